@@ -58,6 +58,10 @@ size_t escape_len(struct mosaic_slice text)
 	const uint8_t *p = text.ptr, *end = p + text.len;
 	size_t n = 0;
 	uint32_t point, len;
+	for (; end - p >= 8 && is_plain_word(swar_load(p)); p += 8)
+		n += 8;
+	for (; p != end && is_plain_byte(*p); p++)
+		n++;
 	for (; p != end; p += len) {
 		uint8_t escape = escape_of(p, end, &point, &len);
 		n += escape == 'u' ? 6 : escape != 0 ? 2 : 1;

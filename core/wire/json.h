@@ -1,8 +1,8 @@
 /*
- * JSON of bodies and files. Reading goes through jansson after a pass that makes strict JSON of
- * what fastjson writes and accepts: unquoted integer or identifier keys, single quotes, objects as
- * keys (such a key becomes its own text). Writing is our own, because jansson cannot write bare
- * keys. Cold paths only: the message path never comes here.
+ * JSON of bodies and files. Values are jansson's; reading and writing are our own, because jansson
+ * knows nothing of what fastjson writes and accepts: unquoted integer or identifier keys, single
+ * quotes, objects as keys (such a key becomes its own text). Cold paths only: the message path
+ * never comes here.
  */
 #ifndef WIRE_JSON_H
 #define WIRE_JSON_H
@@ -17,8 +17,6 @@
 /* NULL and *err filled (E_CORRUPT with line and what was expected) when it cannot be read even
  * leniently. The caller owns the reference. */
 json_t *json_read(struct mosaic_slice text, struct mosaic_error *err);
-/* Rewrites lenient JSON as strict JSON. 0 or MOSAIC_E_CORRUPT. */
-int json_relax(struct mosaic_slice text, struct buf *out);
 
 /* Members of an object with Java's tolerance: numbers may be strings and the reverse; null and
  * wrong types give the fallback. */

@@ -1,7 +1,4 @@
-/*
- * Reading of JSON bodies and files: json_relax makes strict JSON of what fastjson writes and takes,
- * jansson does the rest. Line breaks are kept, so that the lines in jansson's errors are right.
- */
+/* Reading of JSON bodies and files, as leniently as fastjson does, into jansson's values. */
 #include "base/err.h"
 #include "base/num.h"
 #include "base/utf8.h"
@@ -11,13 +8,13 @@
 
 #define WHOLE_MAX 9007199254740992.0 /* 2^53: above, a double has gaps */
 
-struct relax {
+struct reader {
 	const uint8_t *start, *at, *end;
-	struct buf *out;
+	struct buf text;      /* the keys of the open members, then the string that is read */
 	const char *expected; /* set by what fails: what should have stood at `at` */
 };
 
-static bool fail(struct relax *r, const char *expected)
+static bool fail(struct reader *r, const char *expected)
 {
 	if (!r->expected)
 		r->expected = expected;
@@ -25,32 +22,23 @@ static bool fail(struct relax *r, const char *expected)
 }
 
 /* The next byte that is not blank, without taking it; 0 at the end. */
-static uint8_t peek(struct relax *r)
+static uint8_t peek(struct reader *r)
 {
 	for (; r->at != r->end; r->at++) {
 		uint8_t c = *r->at;
-		if (c == '\n')
-			buf_append_byte(r->out, c);
-		else if (c != ' ' && c != '\t' && c != '\r' && c != '\f' && c != '\b')
+		if (c != ' ' && c != '\n' && c != '\t' && c != '\r' && c != '\f' && c != '\b')
 			return c;
 	}
 	return 0;
 }
 
-/* One character into the inside of a strict string. */
-static void put_char(struct buf *out, uint32_t point)
+static void put_char(struct reader *r, uint32_t point)
 {
-	if (point < 0x20) {
-		buf_printf(out, "\\u%04x", point);
-		return;
-	}
-	if (point == '"' || point == '\\')
-		buf_append_byte(out, '\\');
-	out->len += utf8_put(buf_room(out, 4), point);
+	r->text.len += utf8_put(buf_room(&r->text, 4), point);
 }
 
 /* n hex digits, or -1. */
-static int32_t take_hex(struct relax *r, unsigned n)
+static int32_t take_hex(struct reader *r, unsigned n)
 {
 	int32_t value = 0;
 	for (; n != 0; n--) {
@@ -68,7 +56,7 @@ static int32_t take_hex(struct relax *r, unsigned n)
 }
 
 /* Behind \u. Half of a surrogate pair is '?', as when Java writes it as UTF-8. */
-static bool take_unit(struct relax *r)
+static bool take_unit(struct reader *r)
 {
 	int32_t point = take_hex(r, 4);
 	if (point < 0)
@@ -87,12 +75,12 @@ static bool take_unit(struct relax *r)
 			r->at = behind;
 		}
 	}
-	put_char(r->out, (uint32_t)point);
+	put_char(r, (uint32_t)point);
 	return true;
 }
 
 /* Behind a backslash. */
-static bool take_escape(struct relax *r)
+static bool take_escape(struct reader *r)
 {
 	static const char letters[] = "bfFnrtv/'\"\\", means[] = "\b\f\f\n\r\t\v/'\"\\";
 	uint8_t c = r->at != r->end ? *r->at : 0;
@@ -105,43 +93,43 @@ static bool take_escape(struct relax *r)
 		int32_t point = take_hex(r, 2);
 		if (point < 0)
 			return fail(r, "two hex digits");
-		put_char(r->out, (uint32_t)point);
+		put_char(r, (uint32_t)point);
 		return true;
 	}
 	if (c >= '0' && c <= '7') {
-		put_char(r->out, (uint32_t)(c - '0'));
+		put_char(r, (uint32_t)(c - '0'));
 		return true;
 	}
 	const char *letter = strchr(letters, c);
 	if (!letter)
 		return fail(r, "an escape");
-	put_char(r->out, (uint8_t)means[letter - letters]);
+	put_char(r, (uint8_t)means[letter - letters]);
 	return true;
 }
 
 /* A string in quotes of either kind, at its opening quote. */
-static bool take_string(struct relax *r)
+static bool take_string(struct reader *r)
 {
 	uint8_t quote = *r->at++;
-	buf_append_byte(r->out, '"');
-	while (r->at != r->end && *r->at != quote) {
-		if (*r->at == '\\') {
-			r->at++;
-			if (!take_escape(r))
-				return false;
-		} else {
-			put_char(r->out, utf8_next(&r->at, r->end));
-		}
+	for (;;) {
+		const uint8_t *p = r->at;
+		while (p != r->end && *p != quote && *p != '\\' && *p < 0x80)
+			p++;
+		buf_append(&r->text, r->at, (size_t)(p - r->at));
+		r->at = p;
+		if (p == r->end)
+			return fail(r, "the end of a string");
+		if (*p >= 0x80)
+			put_char(r, utf8_next(&r->at, r->end));
+		else if (*r->at++ == quote)
+			return true;
+		else if (!take_escape(r))
+			return false;
 	}
-	if (r->at == r->end)
-		return fail(r, "the end of a string");
-	r->at++;
-	buf_append_byte(r->out, '"');
-	return true;
 }
 
 /* Characters of a name, a number or a word. */
-static struct mosaic_slice take_bare(struct relax *r)
+static struct mosaic_slice take_bare(struct reader *r)
 {
 	const uint8_t *start = r->at;
 	for (; r->at != r->end; r->at++) {
@@ -153,138 +141,135 @@ static struct mosaic_slice take_bare(struct relax *r)
 	return slice(start, (size_t)(r->at - start));
 }
 
-static bool take_value(struct relax *r, unsigned depth);
+static json_t *take_value(struct reader *r, unsigned depth);
 
-/* Takes [at, at + n) of the input as the inside of a strict string. */
-static void put_quoted(struct relax *r, struct mosaic_slice text)
-{
-	const uint8_t *p = text.ptr, *end = p + text.len;
-	buf_append_byte(r->out, '"');
-	while (p != end)
-		put_char(r->out, utf8_next(&p, end));
-	buf_append_byte(r->out, '"');
-}
-
-/* A key that is an object or array: checked like any value, then its own text. */
-static bool take_deep_key(struct relax *r, unsigned depth)
+/* A key without quotes is its own text, also one that is an object or an array. */
+static bool take_unquoted_key(struct reader *r, uint8_t first, unsigned depth)
 {
 	const uint8_t *start = r->at;
-	size_t written = r->out->len;
-	if (!take_value(r, depth))
-		return false;
-	r->out->len = written;
-	put_quoted(r, slice(start, (size_t)(r->at - start)));
+	if (first == '{' || first == '[') {
+		json_t *value = take_value(r, depth);
+		if (!value)
+			return false;
+		json_decref(value);
+	} else if (take_bare(r).len == 0) {
+		return fail(r, "a key");
+	}
+	while (start != r->at)
+		put_char(r, utf8_next(&start, r->at));
 	return true;
 }
 
-static bool take_key(struct relax *r, unsigned depth)
+static bool take_member(struct reader *r, json_t *object, unsigned depth)
 {
+	size_t from = r->text.len;
 	uint8_t c = peek(r);
-	if (c == '"' || c == '\'') {
-		if (!take_string(r))
-			return false;
-	} else if (c == '{' || c == '[') {
-		if (!take_deep_key(r, depth))
-			return false;
-	} else {
-		struct mosaic_slice name = take_bare(r);
-		if (name.len == 0)
-			return fail(r, "a key");
-		put_quoted(r, name);
-	}
+	if (c == '"' || c == '\'' ? !take_string(r) : !take_unquoted_key(r, c, depth))
+		return false;
+	size_t len = r->text.len - from;
+	if (memchr(r->text.data + from, 0, len)) /* keys are used as C strings */
+		return fail(r, "a key without NUL");
 	if (peek(r) != ':')
 		return fail(r, "':'");
 	r->at++;
-	buf_append_byte(r->out, ':');
-	return true;
+	json_t *value = take_value(r, depth);
+	r->text.len = from;
+	return json_object_setn_new_nocheck(object, (char *)r->text.data + from, len, value) == 0;
 }
 
 /* Members or elements, at the opening bracket; commas too many are left out. */
-static bool take_list(struct relax *r, uint8_t close, unsigned depth)
+static bool fill(struct reader *r, json_t *list, unsigned depth)
 {
-	bool is_first = true, has_comma = true;
+	uint8_t close = *r->at++ == '{' ? '}' : ']';
+	bool has_comma = true;
 	if (depth == JSON_DEPTH_MAX)
 		return fail(r, "less nesting");
-	buf_append_byte(r->out, *r->at++);
-	for (;;) {
-		uint8_t c = peek(r);
-		if (c == close)
-			break;
-		if (c == ',') {
+	for (uint8_t c; (c = peek(r)) != close; has_comma = c == ',') {
+		if (c == ',')
 			r->at++;
-			has_comma = true;
-			continue;
-		}
-		if (!has_comma)
+		else if (!has_comma)
 			return fail(r, close == '}' ? "',' or '}'" : "',' or ']'");
-		if (!is_first)
-			buf_append_byte(r->out, ',');
-		is_first = has_comma = false;
-		if (close == '}' && !take_key(r, depth + 1))
-			return false;
-		if (!take_value(r, depth + 1))
+		else if (close == '}' ? !take_member(r, list, depth + 1)
+				      : json_array_append_new(list, take_value(r, depth + 1)) != 0)
 			return false;
 	}
 	r->at++;
-	buf_append_byte(r->out, close);
 	return true;
 }
 
-/* "3.0" and "3e2" are whole numbers to Java: they are written without a fraction, so that whoever
- * looks for an integer finds one. False: it is none of these. */
-static bool put_whole(struct relax *r, struct mosaic_slice word)
+/* "3.0" and "3e2" are whole numbers to Java, so whoever looks for an integer finds one. */
+static bool read_whole(struct mosaic_slice word, int64_t *whole)
 {
 	char text[64], *end;
-	if (word.len >= sizeof(text) ||
+	if (word.len == 0 || word.len >= sizeof(text) ||
 	    (word.ptr[0] != '-' && (word.ptr[0] < '0' || word.ptr[0] > '9')))
 		return false;
+	if (num_parse_i64(word, whole) == 0)
+		return true;
 	memcpy(text, word.ptr, word.len);
 	text[word.len] = 0;
 	if (!strpbrk(text, ".eE"))
 		return false;
 	double value = strtod(text, &end);
-	if (*end != 0 || value < -WHOLE_MAX || value > WHOLE_MAX || value != (double)(int64_t)value)
+	if (*end != 0 || value < -WHOLE_MAX || value > WHOLE_MAX)
 		return false;
-	buf_append_i64(r->out, (int64_t)value);
-	return true;
+	*whole = (int64_t)value;
+	return value == (double)*whole;
 }
 
-static bool take_value(struct relax *r, unsigned depth)
+/* What is rare is left to jansson: null, and fractions. */
+static json_t *take_word(struct reader *r)
+{
+	struct mosaic_slice word = take_bare(r);
+	int64_t whole;
+	if (read_whole(word, &whole))
+		return json_integer(whole);
+	if (slice_is(word, "true") || slice_is(word, "false"))
+		return json_boolean(word.ptr[0] == 't');
+	json_t *value = json_loadb((const char *)word.ptr, word.len, JSON_DECODE_ANY, NULL);
+	if (!value)
+		fail(r, "a value");
+	return value;
+}
+
+static json_t *take_text(struct reader *r)
+{
+	size_t from = r->text.len;
+	if (!take_string(r))
+		return NULL;
+	json_t *value = json_stringn_nocheck((char *)r->text.data + from, r->text.len - from);
+	r->text.len = from;
+	return value;
+}
+
+static json_t *take_value(struct reader *r, unsigned depth)
 {
 	uint8_t c = peek(r);
 	if (c == '"' || c == '\'')
-		return take_string(r);
-	if (c == '{' || c == '[')
-		return take_list(r, c == '{' ? '}' : ']', depth);
-	struct mosaic_slice word = take_bare(r);
-	if (word.len == 0)
-		return fail(r, "a value");
-	if (!put_whole(r, word))
-		buf_append_slice(r->out, word);
-	return true;
+		return take_text(r);
+	if (c != '{' && c != '[')
+		return take_word(r);
+	json_t *list = c == '{' ? json_object() : json_array();
+	if (fill(r, list, depth))
+		return list;
+	json_decref(list);
+	return NULL;
 }
 
-static bool relax(struct relax *r)
+static json_t *take_document(struct reader *r)
 {
-	if (!take_value(r, 0))
-		return false;
+	json_t *root = take_value(r, 0);
+	if (!root)
+		return NULL;
 	peek(r);
-	return r->at == r->end || fail(r, "the end");
+	if (r->at == r->end && (json_is_object(root) || json_is_array(root)))
+		return root;
+	fail(r, r->at == r->end ? "'[' or '{'" : "the end");
+	json_decref(root);
+	return NULL;
 }
 
-static struct relax relax_start(struct mosaic_slice text, struct buf *out)
-{
-	const uint8_t *end = text.len != 0 ? text.ptr + text.len : text.ptr;
-	return (struct relax){ text.ptr, text.ptr, end, out, NULL };
-}
-
-int json_relax(struct mosaic_slice text, struct buf *out)
-{
-	struct relax r = relax_start(text, out);
-	return relax(&r) ? 0 : MOSAIC_E_CORRUPT;
-}
-
-static int line_of(const struct relax *r)
+static int line_of(const struct reader *r)
 {
 	int line = 1;
 	for (const uint8_t *p = r->start; p != r->at; p++)
@@ -297,19 +282,16 @@ json_t *json_read(struct mosaic_slice text, struct mosaic_error *err)
 	/* An editor's mark in a document that somebody has changed. */
 	if (slice_has_prefix(text, "\xef\xbb\xbf"))
 		text = slice(text.ptr + 3, text.len - 3);
-	struct buf strict = BUF_INIT;
-	struct relax r = relax_start(text, &strict);
-	json_t *json = NULL;
-	json_error_t why;
-
-	if (!relax(&r)) {
+	struct reader r = { .start = text.ptr,
+			    .at = text.ptr,
+			    .end = text.len != 0 ? text.ptr + text.len : text.ptr };
+	(void)buf_room(&r.text, 1); /* an empty string needs an address too */
+	json_t *json = take_document(&r);
+	if (!json && r.expected)
 		err_set(err, MOSAIC_E_CORRUPT, "line %d: %s expected", line_of(&r), r.expected);
-	} else {
-		json = json_loadb((char *)strict.data, strict.len, JSON_ALLOW_NUL, &why);
-		if (!json)
-			err_set(err, MOSAIC_E_CORRUPT, "line %d: %s", why.line, why.text);
-	}
-	buf_free(&strict);
+	else if (!json)
+		err_set(err, MOSAIC_E_NOMEM, "out of memory");
+	buf_free(&r.text);
 	return json;
 }
 

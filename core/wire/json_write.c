@@ -77,10 +77,13 @@ void jw_array_end(struct json_writer *w) { close_bracket(w, '[', ']'); }
 static void put_text(struct json_writer *w, struct mosaic_slice text)
 {
 	size_t n = escape_len(text);
-	buf_append_byte(w->out, '"');
-	escape_put(buf_room(w->out, n), text);
-	w->out->len += n;
-	buf_append_byte(w->out, '"');
+	uint8_t *at = buf_room(w->out, n + 2);
+	at[0] = at[n + 1] = '"';
+	if (n != text.len)
+		escape_put(at + 1, text);
+	else if (n > 0)
+		memcpy(at + 1, text.ptr, n);
+	w->out->len += n + 2;
 }
 
 static void before_key(struct json_writer *w)

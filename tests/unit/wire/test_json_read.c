@@ -72,6 +72,8 @@ static void what_cannot_be_read_says_where(void **state)
 		{ "[\"\\q\"]", "line 1: an escape expected" },
 		{ "[\"\\u12\"]", "line 1: four hex digits expected" },
 		{ "[\"\\x4\"]", "line 1: two hex digits expected" },
+		{ "{'a\\0':1}", "line 1: a key without NUL expected" },
+		{ "[9223372036854775808]", "line 1: a value expected" },
 		{ "[] x", "line 1: the end expected" },
 		{ "[\"\\", "line 1: an escape expected" },
 		{ "{\"a\":", "line 1: a value expected" },
