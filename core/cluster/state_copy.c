@@ -295,6 +295,8 @@ static void master_dialed(struct dial_wait *wait, struct peer *peer, const char 
 		ask_failed(s, peer ? "it does not read" : why);
 		return;
 	}
+	if (s->at == LAST)
+		header_put_bool(&cw.w, "mosaicOnlyVisible", true);
 	s->call.done = master_answered;
 	s->call.data = s;
 	call_end(&cw, slice(NULL, 0), &s->call, ANSWER_NS);

@@ -332,9 +332,24 @@ static void info_measured(struct mosaic_req *req)
 	info_first_read(&a->first);
 }
 
+/* A slave asks each second, and needs neither the disk nor a hundred figures. */
+static void answer_visible(const struct control *c, const struct ticket *to)
+{
+	struct buf body = BUF_INIT;
+	buf_append_str(&body, "{\"table\":{\"mosaicVisibleOffset\":\"");
+	buf_append_i64(&body, (int64_t)log_revealed(c->tables.log));
+	buf_append_str(&body, "\"}}");
+	reply_body(to, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
 void admin_on_runtime_info(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	if (header_bool(&req->header, "mosaicOnlyVisible", false)) {
+		answer_visible(c, &req->ticket);
+		return;
+	}
 	const struct log_config *store = log_config(c->tables.log);
 	struct info_answer *a = mem_alloc(sizeof(*a));
 	a->control = c;
