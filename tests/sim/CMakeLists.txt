@@ -25,13 +25,17 @@ foreach(name ${memory})
 	target_link_options(sim_world INTERFACE -Wl,--wrap=${name})
 endforeach()
 
-add_executable(sim sim_main.c scenario.c year.c cluster.c simclient.c model.c group.c mutants.c)
+add_library(sim_cluster STATIC cluster.c simclient.c model.c)
+target_compile_options(sim_cluster PRIVATE -Wno-conversion)
+target_link_libraries(sim_cluster PUBLIC sim_world sim_store plugin_transport_memory
+	plugin_flush_sync plugin_flush_async plugin_repl_async plugin_repl_sync)
+
+add_executable(sim sim_main.c scenario.c year.c group.c mutants.c)
 target_include_directories(sim PRIVATE ${CMAKE_SOURCE_DIR}/plugins/store-memory
 	${CMAKE_SOURCE_DIR}/plugins/store-names)
 target_link_options(sim PRIVATE -Wl,--wrap=gather_nothing) # mutants.c
 target_compile_options(sim PRIVATE -Wno-conversion)
-target_link_libraries(sim PRIVATE sim_world sim_store plugin_transport_memory plugin_flush_sync
-	plugin_flush_async plugin_repl_async plugin_repl_sync jansson)
+target_link_libraries(sim PRIVATE sim_cluster)
 
 mosaic_test(sim_transport_memory test_transport_memory.c contract
 	LIBS sim_world plugin_transport_memory)
@@ -54,8 +58,7 @@ mosaic_inside(sim_timers PRIVATE log timer)
 
 # Whole brokers that copy from each other.
 foreach(name succession stand_in)
-	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_world sim_store plugin_transport_memory
-		plugin_flush_async plugin_repl_async plugin_repl_sync jansson)
+	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_cluster)
 	target_sources(sim_${name} PRIVATE scene.c)
 endforeach()
 

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #define NAMESRV_PORT 9876
+#define BROKER_PORT 10911
 
 extern const struct mosaic_plugin mosaic_plugin_transport_memory, mosaic_plugin_store_memory,
 	mosaic_plugin_flush_sync, mosaic_plugin_flush_async, mosaic_plugin_repl_sync,
@@ -102,9 +103,9 @@ static void make_instances(struct member *m)
 	set_option(&m->store, "delay", text);
 	set_option(&m->store, "segment", "64KiB"); /* small: many are filled */
 	set_option(&m->store, "queueSegment", "2000");
-	if (c->copies)
+	if (m->is_replica)
 		plugin_instance_init(&m->replication, &m->cluster->replication);
-	if (c->copies == COPIES_DURABLE)
+	if (m->is_replica && c->copies == COPIES_DURABLE)
 		set_option(&m->replication, "level", "durable");
 }
 
@@ -118,17 +119,17 @@ static void free_instances(struct member *m)
 	plugin_instance_free(&m->replication);
 }
 
-static struct endpoint_config endpoint_of(struct member *m, const char *listen)
+static struct endpoint_config endpoint_of(struct member *m)
 {
 	return (struct endpoint_config){ .hosts = &m->node->hosts, .transport = m->transport,
-					 .listen = listen, .max_connections = 1000 };
+					 .listen = m->address, .max_connections = 1000 };
 }
 
 static int start_broker(struct member *m)
 {
 	struct cluster *c = m->cluster;
 	struct broker_service_config config = {
-		.endpoint = endpoint_of(m, "0.0.0.0:10911"),
+		.endpoint = endpoint_of(m),
 		.store = m->store,
 		.flush = m->flush,
 		.replication = m->replication,
@@ -141,10 +142,10 @@ static int start_broker(struct member *m)
 		.settings = {
 			.self.cluster = "SimCluster",
 			.self.name = m->name ? m->name : m->node->name,
-			.self.broker_id = c->config.copies ? m->index : 0,
-			.messages.slave_read = c->config.copies != COPIES_NONE,
+			.self.broker_id = m->is_replica ? m->index : 0,
+			.messages.slave_read = m->is_replica,
 			.registrar.namesrv = c->namesrv_list,
-			.registrar.n_namesrv = CLUSTER_NAMESRVS,
+			.registrar.n_namesrv = c->n_namesrvs,
 			.messages.max_message_bytes = 16 * 1024,
 			.tables.auto_create_topic = true,
 			.tables.auto_create_group = true,
@@ -158,6 +159,8 @@ static int start_broker(struct member *m)
 			.messages.max_waiting_acks = 100000,
 			.tables.max_topics = 10000,
 			.tables.max_groups = 1000,
+			.timers = { .is_enabled = true, .may_recall = true, .max_pending = 100000,
+				    .max_delay_ms = 24 * 3600 * 1000, .most_near = 8 },
 		},
 	};
 	m->broker = mem_alloc(sizeof(*m->broker));
@@ -170,7 +173,7 @@ static int start_broker(struct member *m)
 static int start_namesrv(struct member *m)
 {
 	struct namesrv_service_config config = {
-		.endpoint = endpoint_of(m, "0.0.0.0:9876"),
+		.endpoint = endpoint_of(m),
 		.settings = { .broker_expiry_ms = 120000, .scan_ms = 5000, .max_topics = 10000,
 			      .max_brokers = 100 },
 	};
@@ -292,11 +295,28 @@ static void member_init(struct cluster *c, struct member *m, const char *kind, u
 	snprintf(name, sizeof(name), "%s%u", kind, index);
 	*m = (struct member){ .cluster = c, .node = sim_node_add(s, name), .index = index,
 			      .is_broker = is_broker };
-	m->name = is_broker && c->config.copies ? "b0" : NULL;
+	snprintf(m->address, sizeof(m->address), "%s:%u", m->node->ip,
+		 is_broker ? BROKER_PORT : NAMESRV_PORT);
 	m->node->killed = on_killed;
 	m->node->owner = m;
 	m->event = (struct sim_event){ .fire = start_fired, .data = m, .kind = 's' };
-	member_start_in(m, sim_below(s, SECOND_NS));
+}
+
+struct member *cluster_add_namesrv(struct cluster *c)
+{
+	struct member *m = &c->namesrvs[c->n_namesrvs];
+	member_init(c, m, "ns", c->n_namesrvs, false);
+	c->namesrv_list[c->n_namesrvs++] = m->address;
+	return m;
+}
+
+struct member *cluster_add_broker(struct cluster *c, uint32_t index)
+{
+	struct member *m = &c->brokers[index];
+	member_init(c, m, "b", index, true);
+	m->is_replica = c->config.copies && index < c->config.n_brokers;
+	m->name = m->is_replica ? "b0" : NULL;
+	return m;
 }
 
 static void drift(struct cluster *c)
@@ -330,16 +350,20 @@ void cluster_init(struct cluster *c, uint64_t seed, const struct cluster_config 
 	c->n_masters = config->n_brokers;
 	if (config->copies)
 		form_group(c);
+}
+
+void cluster_start(struct cluster *c)
+{
+	const struct cluster_config *config = &c->config;
+	struct sim *s = &c->sim;
 	for (uint32_t i = 0; i < CLUSTER_NAMESRVS; i++) {
-		member_init(c, &c->namesrvs[i], "ns", i, false);
-		snprintf(c->namesrv_addresses[i], sizeof(c->namesrv_addresses[i]), "%s:%u",
-			 c->namesrvs[i].node->ip, NAMESRV_PORT);
-		c->namesrv_list[i] = c->namesrv_addresses[i];
+		struct member *m = cluster_add_namesrv(c);
+		member_start_in(m, sim_below(s, SECOND_NS));
 	}
-	for (uint32_t i = 0; i < config->n_brokers; i++)
-		member_init(c, &c->brokers[i], "b", i, true);
-	for (uint32_t i = 0; i < config->n_brokers; i++)
-		c->model.nodes[i] = c->brokers[i].node;
+	for (uint32_t i = 0; i < config->n_brokers; i++) {
+		c->model.nodes[i] = cluster_add_broker(c, i)->node;
+		member_start_in(&c->brokers[i], sim_below(s, SECOND_NS));
+	}
 	for (uint32_t i = 0; i < CLUSTER_CLIENTS; i++) {
 		char name[16];
 		struct client_config cc = { .transport = &config->plugins->transport,
@@ -348,7 +372,7 @@ void cluster_init(struct cluster *c, uint64_t seed, const struct cluster_config 
 					    .n_brokers = c->n_masters,
 					    .consumes = i == 0,
 					    .is_trimmed = config->keep_bytes > 0,
-					    .long_one_in = seed % 4 == 0 ? 2 : 16 };
+					    .long_one_in = s->seed % 4 == 0 ? 2 : 16 };
 		snprintf(name, sizeof(name), "client%u", i);
 		memcpy(cc.namesrv, c->namesrv_list, sizeof(c->namesrv_list));
 		client_start(&c->clients[i], sim_node_add(s, name), &cc);

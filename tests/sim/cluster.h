@@ -11,6 +11,7 @@
 #include "sim/simnet.h"
 
 #define CLUSTER_NAMESRVS 2
+#define CLUSTER_BROKERS (MODEL_BROKERS + 1) /* a group, and a master beside it */
 #define CLUSTER_CLIENTS 2
 
 /* Adopted once per program. */
@@ -31,7 +32,8 @@ struct member {
 	enum member_state state;
 	struct broker_life *broker; /* one of the two, while it is not down */
 	struct namesrv_service *namesrv;
-	bool is_broker;
+	bool is_broker, is_replica;
+	char address[32];
 	struct plugin_instance transport, store, flush, replication;
 	uint64_t most_end; /* that its log has had; group.c */
 	uint32_t first_after_cut; /* the first message that was sent after its last power cut */
@@ -60,20 +62,24 @@ struct cluster {
 	struct sim sim;
 	struct model model;
 	struct cluster_config config;
-	struct member namesrvs[CLUSTER_NAMESRVS], brokers[MODEL_BROKERS];
+	struct member namesrvs[CLUSTER_NAMESRVS], brokers[CLUSTER_BROKERS];
 	struct client clients[CLUSTER_CLIENTS];
-	char namesrv_addresses[CLUSTER_NAMESRVS][32];
 	const char *namesrv_list[CLUSTER_NAMESRVS];
-	uint32_t n_masters;
+	uint32_t n_namesrvs, n_masters;
 	struct loaded_plugin replication;
 };
 
 void cluster_plugins_init(struct cluster_plugins *p);
 void cluster_plugins_fini(struct cluster_plugins *p);
 
-/* Everything starts within a second. */
+/* Without members. */
 void cluster_init(struct cluster *c, uint64_t seed, const struct cluster_config *config,
 		  bool verbose);
+/* They are down. With `copies` the first n_brokers are the replicas of the group "b0". */
+struct member *cluster_add_namesrv(struct cluster *c);
+struct member *cluster_add_broker(struct cluster *c, uint32_t index);
+/* Adds all NameServers, brokers and clients, which start within a second. */
+void cluster_start(struct cluster *c);
 void cluster_fini(struct cluster *c);
 
 void member_start_in(struct member *m, uint64_t ns);

@@ -547,6 +547,7 @@ void scenario_run(const struct scenario *sc, uint64_t seed, const struct cluster
 					 .is_greedy = sc->is_greedy,
 					 .delay_ns = (mix / 21 % 3) * 4 * MS_NS };
 	cluster_init(c, mix, &config, verbose);
+	cluster_start(c);
 	c->sim.only_rule = sc->rule;
 	sc->run(c, sc);
 	*result = (struct scenario_result){ .has_failed = c->sim.has_failed,

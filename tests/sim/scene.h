@@ -1,38 +1,27 @@
 /*
- * Whole brokers that copy from each other, for scenes: a NameServer, the replicas A, B and C of the
- * group "pair", the master OTHER of another name, and a client that waits for each answer.
+ * A cluster (cluster.h) for scenes: a NameServer, the replicas A, B and C of the group "b0", the
+ * master OTHER of another name, and a client that waits for each answer.
  */
 #ifndef SIM_SCENE_H
 #define SIM_SCENE_H
 
-#include "node/broker_life.h"
-#include "node/namesrv_service.h"
-#include "sim/simnet.h"
+#include "sim/cluster.h"
 #include "support/cases.h"
 #include "wire/codes.h"
 #include <setjmp.h>
 #include <stdarg.h>
 #include <cmocka.h>
 
-enum who { A, B, C, OTHER, NAMESRV, CLIENT, MACHINES };
+enum who { A, B, C, OTHER, NAMESRV, MEMBERS };
 enum copying { ASYNC, SYNC };
 #define NO_ANSWER (-1)
 #define TOPIC "Orders"
 
-struct machine {
-	struct sim_node *node;
-	char address[32];
-	struct broker_life *life; /* NULL: no broker runs */
-	struct mosaic_req start;
-	struct mosaic_error err;
-	bool is_up;
-};
-
 struct world {
-	struct sim sim;
-	struct loaded_plugin transport, store, flush, replication;
-	struct machine machines[MACHINES];
-	const char *namesrv[1];
+	struct cluster cluster;
+	struct cluster_plugins plugins;
+	struct member *members[MEMBERS];
+	struct sim_node *client;
 	struct dialer dialer;
 	struct question question;
 	const char *const *fields;
@@ -52,6 +41,7 @@ void pass_ms(struct world *w, uint64_t ms);
 /* Until its start has ended. The files say that A and OTHER are masters. */
 void start(struct world *w, enum who who);
 void crash(struct world *w, enum who who, uint32_t how); /* enum mosaic_disk_crash */
+void stop(struct world *w, enum who who);
 void lose_disk(struct world *w, enum who who);
 void part(struct world *w, enum who a, enum who b);
 

@@ -659,16 +659,25 @@ void client_audit(struct client *c)
 
 /* ---- life ---- */
 
+void client_dialer_init(struct dialer *d, struct sim_node *node, const struct loaded_plugin *plugin)
+{
+	struct sim_node *was = sim_enter(node->sim, node);
+	const struct mosaic_transport_ops *ops = &plugin->ops.transport;
+	const struct mosaic_host *host = node->hosts.make(node, "transport", NULL, NULL);
+	struct mosaic_error err = ERR_INIT;
+	struct plugin_instance instance;
+	struct mosaic_transport *transport;
+	plugin_instance_init(&instance, plugin);
+	ASSERT(ops->create(host, instance.options, &transport, &err) == 0);
+	dialer_init(d, node->hosts.core, ops, transport, NULL);
+	sim_leave(node->sim, was);
+}
+
 void client_start(struct client *c, struct sim_node *node, const struct client_config *config)
 {
 	struct sim_node *was = sim_enter(node->sim, node);
-	struct mosaic_error err = ERR_INIT;
 	*c = (struct client){ .config = *config, .node = node, .host = &node->core.api };
-	plugin_instance_init(&c->plugin, config->transport);
-	c->ops = &config->transport->ops.transport;
-	const struct mosaic_host *host = node->hosts.make(node, "transport", NULL, NULL);
-	ASSERT(c->ops->create(host, c->plugin.options, &c->transport, &err) == 0);
-	dialer_init(&c->dialer, c->host, c->ops, c->transport, NULL);
+	client_dialer_init(&c->dialer, node, config->transport);
 	c->route_timer = (struct mosaic_timer){ .fire = route_fired, .data = c };
 	c->send_timer = (struct mosaic_timer){ .fire = send_fired, .data = c };
 	c->commit_timer = (struct mosaic_timer){ .fire = commit_fired, .data = c };

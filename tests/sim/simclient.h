@@ -41,9 +41,6 @@ struct client {
 	struct client_config config;
 	struct sim_node *node;
 	const struct mosaic_host *host;
-	struct plugin_instance plugin;
-	const struct mosaic_transport_ops *ops;
-	struct mosaic_transport *transport;
 	struct dialer dialer;
 	char addresses[MODEL_BROKERS][32]; /* of brokers, "" when the route has none */
 	uint32_t write_queues[MODEL_BROKERS];
@@ -77,5 +74,9 @@ void client_promote(struct client *c, uint32_t replica);
 bool client_is_idle(const struct client *c);
 /* Every queue is read and committed up to its end: no message of the model is beyond. */
 bool client_is_caught_up(const struct client *c);
+
+/* For who asks by himself. What it needs goes with the node. */
+void client_dialer_init(struct dialer *d, struct sim_node *node,
+			const struct loaded_plugin *plugin);
 
 #endif

@@ -45,7 +45,7 @@ static void grow(void)
 {
 	struct block *old = heap.blocks;
 	size_t size = heap.size;
-	heap.size = size ? size * 2 : 1 << 16;
+	heap.size = size ? size * 2 : 1 << 12;
 	heap.blocks = __real_calloc(heap.size, sizeof(*heap.blocks));
 	if (!heap.blocks)
 		abort();
@@ -71,7 +71,7 @@ static void take(size_t i)
 {
 	heap.count--;
 	for (size_t j = i;;) {
-		heap.blocks[i].ptr = NULL;
+		heap.blocks[i] = (struct block){ NULL, HEAP_WORLD };
 		for (;;) {
 			j = (j + 1) & (heap.size - 1);
 			if (!heap.blocks[j].ptr)
@@ -117,26 +117,13 @@ uint32_t heap_count(uint32_t owner)
 
 uint32_t heap_kill(uint32_t owner)
 {
-	struct block *old = heap.blocks;
-	size_t size = heap.size;
 	uint32_t n = 0;
-	if (heap.count == 0)
-		return 0;
-	heap.blocks = __real_calloc(size, sizeof(*heap.blocks));
-	if (!heap.blocks)
-		abort();
-	heap.count = 0;
-	for (size_t i = 0; i < size; i++) {
-		if (!old[i].ptr)
-			continue;
-		if (old[i].owner != owner) {
-			put(old[i].ptr, old[i].owner);
-			continue;
+	for (size_t i = 0; i < heap.size && owner != HEAP_WORLD; i++) {
+		for (; heap.blocks[i].owner == owner; n++) { /* take() may move another one here */
+			__real_free(heap.blocks[i].ptr);
+			take(i);
 		}
-		__real_free(old[i].ptr);
-		n++;
 	}
-	__real_free(old);
 	return n;
 }
 

@@ -41,7 +41,8 @@ void sim_trace(struct sim *s, uint64_t value)
 static void say(struct sim *s, const char *who, const char *text)
 {
 	char *line = s->lines[s->n_lines++ % SIM_LINES];
-	snprintf(line, SIM_LINE, "%10.4f %-8s %s", (double)s->now_ns / 1e9, who, text);
+	snprintf(line, SIM_LINE, "%5u.%04u %-8s %s", (unsigned)(s->now_ns / SECOND_NS),
+		 (unsigned)(s->now_ns % SECOND_NS / 100000), who, text);
 	if (s->is_verbose)
 		fprintf(stderr, "%s\n", line);
 }

@@ -10,7 +10,7 @@ static bool locks(struct world *w, enum who at, const char *client, int queue)
 	char body[300];
 	snprintf(body, sizeof(body),
 		 "{\"consumerGroup\":\"G\",\"clientId\":\"%s\",\"mqSet\":[{\"topic\":\"" TOPIC
-		 "\",\"brokerName\":\"pair\",\"queueId\":%d}]}", client, queue);
+		 "\",\"brokerName\":\"b0\",\"queueId\":%d}]}", client, queue);
 	assert_int_equal(ask(w, at, REQ_LOCK_BATCH_MQ, NULL, body), RES_SUCCESS);
 	return answer_has(w, TOPIC);
 }

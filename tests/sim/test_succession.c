@@ -53,11 +53,11 @@ static void a_master_that_stood_still_takes_nothing_that_waited_for_it(void **st
 	(void)state;
 	send_many(w, A, 5);
 	pass_ms(w, 1000);
-	sim_node_pause(w->machines[A].node, 60 * SECOND_NS);
+	sim_node_pause(w->members[A]->node, 60 * SECOND_NS);
 	promote(w, B);
 	begin_asking(w, A, REQ_SEND_MESSAGE_V2, SEND_FIELDS(""), "late");
 	pass_ms(w, 500);
-	sim_node_resume(w->machines[A].node);
+	sim_node_resume(w->members[A]->node);
 	assert_int_equal(await_answer(w), RES_SERVICE_NOT_AVAILABLE);
 	both_have(w, B, A, 5);
 	assert_false(was_logged(w, "tail_kept"));
@@ -68,7 +68,7 @@ static void a_master_that_stood_still_and_was_not_replaced_refuses_nothing(void 
 {
 	struct world *w = world_create(ASYNC);
 	(void)state;
-	sim_node_pause(w->machines[A].node, 4 * SECOND_NS);
+	sim_node_pause(w->members[A]->node, 4 * SECOND_NS);
 	send_many(w, A, 1);
 	both_have(w, A, B, 1);
 	world_destroy(w);
@@ -86,7 +86,7 @@ static void a_master_that_is_cut_off_refuses_until_it_knows(void **state)
 		assert_int_equal(pull_at(w, A, "9"), RES_PULL_NOT_FOUND);
 		if (next == B)
 			promote(w, B);
-		simnet_heal(w->sim.net);
+		simnet_heal(w->cluster.sim.net);
 		both_have(w, next, next == A ? B : A, 0);
 		world_destroy(w);
 	}
@@ -113,7 +113,7 @@ static void a_nameserver_is_enough_to_hear_of_a_promotion(void **state)
 	promote(w, B);
 	pass_ms(w, SETTLE_MS);
 	assert_false(is_master(w, A));
-	simnet_heal(w->sim.net);
+	simnet_heal(w->cluster.sim.net);
 	both_have(w, B, A, 0);
 	world_destroy(w);
 }
@@ -225,7 +225,7 @@ static void a_slave_that_has_not_noted_the_new_term_gives_back_too(void **state)
 	send_many(w, B, 50);
 	crash(w, B, MOSAIC_CRASH_POWER);
 	pass_ms(w, 5000);
-	w->machines[A].life->service.replication.roster.log_term = 0;
+	w->members[A]->broker->service.replication.roster.log_term = 0;
 	start(w, B);
 	both_have(w, B, A, 50);
 	world_destroy(w);
@@ -332,7 +332,7 @@ static void status_and_figures_say_who_copies(void **state)
 	ask(w, A, REQ_GET_BROKER_HA_STATUS, NULL, "");
 	assert_true(answer_has(w, "\"diff\":0,\"inSync\":true"));
 	ask(w, B, REQ_GET_BROKER_HA_STATUS, NULL, "");
-	assert_true(answer_has(w, "\"masterAddr\":\"10.0.0.1:7000\""));
+	assert_true(answer_has(w, "\"masterAddr\":\"10.0.0.1:10912\""));
 	ask(w, A, REQ_GET_BROKER_RUNTIME_INFO, NULL, "");
 	assert_true(answer_has(w, "ReplicasInSync\":\"1\",\"mosaicAcksWithoutCopy\":\"0\""));
 	assert_true(answer_has(w, "\"mosaicReplicaLagBytes\":\"0\""));
