@@ -23,19 +23,19 @@
 /* ---- life ---- */
 
 /* A message with a level goes to the schedule topic; where it was bound for goes with it. */
-static int levels_take(void *ctx, struct message *m, struct props_edit *props)
+static struct send_result levels_take(void *ctx, struct message *m, struct props_edit *props)
 {
 	struct levels *s = ctx;
 	int32_t level = sends_delay_level(props);
 	if (level == 0 || slice_is(m->topic, TOPIC_SCHEDULE))
-		return 0;
+		return send_status(0);
 	uint32_t n = num_format_i64(s->queue_text, m->queue_id);
 	int rc = props_edit_put(props, slice_str(PROP_REAL_TOPIC), m->topic);
 	if (rc == 0)
 		rc = props_edit_put(props, slice_str(PROP_REAL_QUEUE_ID), slice(s->queue_text, n));
 	m->topic = slice_str(TOPIC_SCHEDULE);
 	m->queue_id = level - 1;
-	return rc;
+	return send_status(rc);
 }
 
 struct levels *levels_create(const struct tables *tables, struct sends *sends,

@@ -28,20 +28,22 @@ static bool send_append_one(struct sends *sends, struct send *s, struct props_ed
 {
 	struct message m;
 	uint64_t end;
-	sends->handle.len = 0;
 	send_message(sends, s, &m);
-	int rc = sends_store(sends, &m, edit, &end);
-	if (rc == MOSAIC_E_AGAIN)
-		return false;
-	if (rc != 0) {
-		send_failed(sends, &s->req->ticket, rc);
-		return true;
+	struct send_result result = sends_store(sends, &m, edit, &end);
+	if (UNLIKELY(result.status != 0)) {
+		if (result.remark)
+			send_refuse(&s->req->ticket, result.code, result.remark);
+		else if (result.status != MOSAIC_E_AGAIN)
+			send_failed(sends, &s->req->ticket, result.status);
+		return result.status != MOSAIC_E_AGAIN;
 	}
-	struct sent sent = { .queue_id = send_answered_queue(s),
+	/* As in Apache, the queue is the chosen one also if it waits elsewhere first. */
+	struct sent sent = { .queue_id = s->logical_queue,
 			     .queue_offset = m.queue_offset,
 			     .phys_offset = m.phys_offset,
 			     .uniq = s->uniq,
-			     .handle = sends->handle };
+			     .kind = result.recall_handle.len > 0 ? SENT_TIMER : SENT_PLAIN,
+			     .text = result.recall_handle };
 	send_wait_gate(sends, s, &sent, end);
 	return true;
 }
@@ -144,6 +146,7 @@ struct sends *sends_create(const struct tables *tables, const struct message_lim
 	s->holds = holds;
 	s->balance = balance;
 	s->run = send_run;
+	s->special_keys = tables->limits->has_light_queues ? PROP_KEYS_ANY : 0;
 	list_init(&s->parked);
 	list_init(&s->early);
 	return s;

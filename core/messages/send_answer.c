@@ -13,7 +13,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#define REFUSED (-1000) /* by a claim; no status of the log */
 #define UNIQ_INLINE 64
 #define WAITS_KEPT 4096 /* as many as producers have in flight in a good day: about 800 KiB */
 
@@ -38,25 +37,22 @@ static void send_answer(const struct sends *sends, const struct ticket *to, int3
 {
 	struct reply r;
 	uint8_t id[MESSAGE_ID_MAX];
-	struct mosaic_slice ids = sent->ids;
-	if (UNLIKELY(sent->phys_offset < 0)) {
-		reply_code(to, code);
-		return;
-	}
-	if (!reply_begin(&r, to, code,
-			 REPLY_ROOM + (uint32_t)(ids.len + sent->handle.len + 6 * sent->uniq.len),
+	if (!reply_begin(&r, to, code, REPLY_ROOM + (uint32_t)(sent->text.len + 6 * sent->uniq.len),
 			 0))
 		return;
-	if (!ids.ptr)
-		ids = slice(id, message_offset_id(id, &sends->tables.self->store_host,
-						  sent->phys_offset));
+	struct mosaic_slice ids = slice(
+		id, message_offset_id(id, &sends->tables.self->store_host, sent->phys_offset));
+	if (UNLIKELY(sent->kind != SENT_PLAIN)) {
+		if (sent->kind == SENT_BATCH)
+			ids = sent->text;
+		else
+			header_put(&r.w, "recallHandle", sent->text);
+	}
 	header_put(&r.w, "msgId", ids);
 	header_put_i64(&r.w, "queueId", sent->queue_id);
 	header_put_i64(&r.w, "queueOffset", sent->queue_offset);
 	if (sent->uniq.len > 0)
 		header_put(&r.w, "transactionId", sent->uniq);
-	if (sent->handle.len > 0)
-		header_put(&r.w, "recallHandle", sent->handle);
 	put_region(&r);
 	reply_end(&r);
 }
@@ -72,24 +68,9 @@ static int32_t disk_full(const struct sends *sends, char *remark, size_t cap)
 	return RES_SERVICE_NOT_AVAILABLE;
 }
 
-void sends_give_handle(struct sends *s, struct mosaic_slice handle)
-{
-	s->handle = handle;
-}
-
-int sends_refuse(struct sends *s, int32_t code, const char *remark)
-{
-	s->refused_code = code;
-	s->refused_remark = remark;
-	return REFUSED;
-}
-
 int32_t sends_refusal(const struct sends *sends, int error, char *remark, size_t cap)
 {
 	switch (error) {
-	case REFUSED:
-		snprintf(remark, cap, "%s", sends->refused_remark);
-		return sends->refused_code;
 	case MOSAIC_E_AGAIN:
 		snprintf(remark, cap,
 			 "[PC_SYNCHRONIZED]broker busy, start flow control for a while");
@@ -121,6 +102,15 @@ void send_failed(const struct sends *sends, const struct ticket *to, int error)
 	send_refuse(to, code, remark);
 }
 
+void sends_answer_failed(const struct sends *s, const struct ticket *to, struct send_result result)
+{
+	char remark[640];
+	if (!result.remark)
+		result = send_refused(sends_refusal(s, result.status, remark, sizeof(remark)),
+				      remark);
+	reply_remark(to, result.code, "%s", result.remark);
+}
+
 /* ---- at the gate ---- */
 
 struct send_wait {
@@ -131,8 +121,8 @@ struct send_wait {
 	int32_t queue_id;
 	int64_t queue_offset;
 	int64_t phys_offset;
-	char *ids; /* batch: comma list of message ids; owned */
-	char *handle; /* timer; owned */
+	enum sent_kind kind;
+	char *text; /* owned */
 	uint32_t uniq_len;
 	uint8_t uniq[UNIQ_INLINE];
 };
@@ -152,7 +142,7 @@ static struct send_wait *wait_take(struct sends *s)
 
 static uint64_t wait_weight(const struct send_wait *w)
 {
-	return sizeof(*w) + (w->ids ? strlen(w->ids) : 0) + (w->handle ? strlen(w->handle) : 0);
+	return sizeof(*w) + (w->text ? strlen(w->text) : 0);
 }
 
 bool send_gate_is_full(const struct sends *s)
@@ -161,14 +151,21 @@ bool send_gate_is_full(const struct sends *s)
 	return s->n_waits >= c->max_waiting_acks || s->wait_bytes >= c->max_parked_bytes;
 }
 
+static void wait_add(struct sends *s, struct send_wait *w, const struct ticket *to, uint64_t end)
+{
+	w->to = ticket_keep(to);
+	s->n_waits++;
+	s->wait_bytes += wait_weight(w);
+	gate_add(log_gate(s->tables.log), &w->gate, end);
+}
+
 static void wait_give(struct sends *s, struct send_wait *w)
 {
 	s->n_waits--;
 	s->wait_bytes -= wait_weight(w);
 	ticket_drop(&w->to);
-	free(w->ids);
-	free(w->handle);
-	w->ids = w->handle = NULL;
+	free(w->text);
+	w->text = NULL;
 	if (s->n_free >= WAITS_KEPT) {
 		free(w);
 		return;
@@ -201,8 +198,8 @@ static void send_acked(struct gate_wait *gate, enum gate_result result)
 			     .queue_offset = w->queue_offset,
 			     .phys_offset = w->phys_offset,
 			     .uniq = slice(w->uniq, w->uniq_len),
-			     .ids = slice_str(w->ids),
-			     .handle = slice_str(w->handle) };
+			     .kind = w->kind,
+			     .text = slice_str(w->text) };
 	send_answer(w->sends, &w->to, sends_gate_code(result), &sent);
 	wait_give(w->sends, w);
 }
@@ -219,28 +216,37 @@ void send_wait_gate(struct sends *s, const struct send *send, const struct sent 
 		return;
 	}
 	struct send_wait *w = wait_take(s);
-	w->to = ticket_keep(to);
 	w->queue_id = sent->queue_id;
 	w->queue_offset = sent->queue_offset;
 	w->phys_offset = sent->phys_offset;
-	w->ids = sent->ids.ptr ? slice_dup(sent->ids) : NULL;
-	w->handle = sent->handle.len > 0 ? slice_dup(sent->handle) : NULL;
+	w->kind = sent->kind;
+	w->text = sent->kind != SENT_PLAIN ? slice_dup(sent->text) : NULL;
 	w->uniq_len = sent->uniq.len <= UNIQ_INLINE ? (uint32_t)sent->uniq.len : 0;
 	if (w->uniq_len > 0) /* a batch may have none */
 		memcpy(w->uniq, sent->uniq.ptr, w->uniq_len);
 	w->gate.done = send_acked;
-	s->n_waits++;
-	s->wait_bytes += wait_weight(w);
-	gate_add(log_gate(log), &w->gate, end);
+	wait_add(s, w, to, end);
+}
+
+static void code_acked(struct gate_wait *gate, enum gate_result result)
+{
+	struct send_wait *w = CONTAINER_OF(gate, struct send_wait, gate);
+	reply_code(&w->to, sends_gate_code(result));
+	wait_give(w->sends, w);
 }
 
 void sends_answer_kept(struct sends *s, const struct request *req)
 {
-	if (send_gate_is_full(s))
+	struct log *log = s->tables.log;
+	if (gate_is_open(log_gate(log), log_end(log))) {
+		reply_code(&req->ticket, RES_SUCCESS);
+	} else if (send_gate_is_full(s)) {
 		reply_code(&req->ticket, RES_FLUSH_DISK_TIMEOUT);
-	else
-		send_wait_gate(s, &(struct send){ .req = req, .waits = true },
-			       &(struct sent){ .phys_offset = -1 }, log_end(s->tables.log));
+	} else {
+		struct send_wait *w = wait_take(s);
+		w->gate.done = code_acked;
+		wait_add(s, w, &req->ticket, log_end(log));
+	}
 }
 
 void send_waits_free(struct sends *s)

@@ -140,7 +140,7 @@ static int back_copy(struct back *back, const struct group *group, enum back_for
 	/* The count is its producer's. With none, a committed message would be a half again. */
 	m.reconsume_times = (int32_t)num_min(num_max(m.reconsume_times, 0) + 1, INT32_MAX);
 	return form == BACK_UNCHANGED ? sends_append(back->sends, &m, &end)
-				      : sends_store(back->sends, &m, props, &end);
+				      : sends_store(back->sends, &m, props, &end).status;
 }
 
 /* In the first form that fits. MOSAIC_PENDING: the topic is new, the request runs again when it is
@@ -161,7 +161,6 @@ static int back_store(struct back *back, const struct group *group, const struct
  * consumer gives back again what was not answered. */
 static void back_run(struct back *back)
 {
-	char remark[640];
 	const struct ticket *to = &back->req->ticket;
 	const struct group *group = groups_find(back->sends->tables.groups, back->group);
 	if (!group) {
@@ -171,14 +170,10 @@ static void back_run(struct back *back)
 		return;
 	}
 	int rc = back_store(back, group, &back->record.m);
-	if (rc == MOSAIC_PENDING)
-		return;
-	if (rc == 0) {
+	if (rc == 0)
 		reply_code(to, RES_SUCCESS);
-		return;
-	}
-	int32_t code = sends_refusal(back->sends, rc, remark, sizeof(remark));
-	reply_remark(to, code, "%s", remark);
+	else if (rc != MOSAIC_PENDING)
+		sends_answer_failed(back->sends, to, send_status(rc));
 }
 
 /* A copy of any other would show what still waits, or was rolled back, recalled or withdrawn. */

@@ -75,7 +75,7 @@ static int batch_store(struct sends *sends, const struct send *s, struct message
 			sent->queue_offset = m->queue_offset;
 	}
 	log_batch_end(&batch, end);
-	sent->ids = buf_slice(&sends->ids);
+	sent->text = buf_slice(&sends->ids);
 	stats_put(sends->tables.stats, s->to, n, s->req->body.len);
 	return 0;
 }
@@ -84,7 +84,7 @@ bool send_append_batch(struct sends *sends, struct send *s, struct props_edit *e
 {
 	const struct ticket *to = &s->req->ticket;
 	struct message m;
-	struct sent sent = { .queue_id = send_answered_queue(s), .uniq = s->uniq };
+	struct sent sent = { .queue_id = s->logical_queue, .uniq = s->uniq, .kind = SENT_BATCH };
 	uint64_t end, bytes;
 	if (slice_has_prefix(s->topic, RETRY_PREFIX)) {
 		SEND_REFUSE(to, RES_MESSAGE_ILLEGAL,

@@ -4,6 +4,8 @@
  *   send_parse   fields of the header
  *   send_check   topic, permission, queue; unknown topics are made, and what a consumer gives back
  *                too often goes to the dead-letter topic
+ *
+ * What only some topics or brokers need stands behind one test, is_special().
  */
 #include "base/num.h"
 #include "messages/remarks.h"
@@ -111,7 +113,7 @@ static bool send_check_retry(struct sends *sends, struct send *s)
 		most = s->max_reconsume;
 	if (s->reconsume_times > most || locks_group_has_any(sends->tables.locks, name)) {
 		s->to = topics_add_of_group(sends->tables.topics, DLQ_PREFIX, name, 1, 0);
-		s->queue_id = 0;
+		s->queue_id = s->logical_queue = 0;
 	}
 	if (!s->to) {
 		send_refuse(&s->req->ticket, RES_SYSTEM_ERROR,
@@ -162,11 +164,6 @@ static bool send_check_welcome(const struct sends *sends, const struct send *s)
 static bool send_check_queue(struct sends *sends, struct send *s)
 {
 	const struct ticket *to = &s->req->ticket;
-	if (s->queue_id < 0 && s->to->mapping)
-		s->queue_id = mapping_any_queue(s->to);
-	s->logical_queue = s->queue_id;
-	if (!mapping_resolve(s->to, s->req, &s->queue_id))
-		return false;
 	int32_t queues = topic_queue_count(s->to);
 	if (s->queue_id >= queues || queues == 0) {
 		SEND_REFUSE(
@@ -181,11 +178,39 @@ static bool send_check_queue(struct sends *sends, struct send *s)
 		s->queue_id = s->to->write_queues > 0 ? sends_pick_queue(sends, s->to, s->props,
 									 s->to->write_queues)
 						      : 0;
+	s->logical_queue = s->queue_id;
 	const struct queue *queue =
 		(uint32_t)s->queue_id < s->to->n_queues ? s->to->queues[s->queue_id] : NULL;
 	if (LIKELY(queue))
 		queue_prefetch(queue);
 	return true;
+}
+
+static bool send_check_static_queue(struct sends *sends, struct send *s)
+{
+	int32_t logical = s->queue_id < 0 ? mapping_any_queue(s->to) : s->queue_id;
+	s->queue_id = logical;
+	if (!mapping_translate(s->to, s->req, &s->queue_id) || !send_check_queue(sends, s))
+		return false;
+	s->logical_queue = logical;
+	return true;
+}
+
+/* By | and not ||: this is one branch on the way of a plain message. */
+static bool is_special(const struct sends *sends, const struct topic *topic, bool is_retry)
+{
+	const struct table_limits *broker = sends->tables.limits;
+	return is_retry | topic->is_elsewhere | (topic->mapping != NULL) |
+	       !(broker->permission & PERM_WRITE) | broker->has_light_queues |
+	       sends->limits->checks_permission | sends->limits->checks_type;
+}
+
+static bool send_check_special(struct sends *sends, struct send *s, bool is_retry)
+{
+	return send_check_welcome(sends, s) &&
+	       (s->to->mapping ? send_check_static_queue(sends, s) : send_check_queue(sends, s)) &&
+	       (!is_retry || send_check_retry(sends, s)) &&
+	       (!sends->tables.limits->has_light_queues || send_check_light(sends, s));
 }
 
 bool send_check(struct sends *sends, struct send *s)
@@ -221,7 +246,7 @@ bool send_check(struct sends *sends, struct send *s)
 			    SLICE_ARG(s->topic));
 		return false;
 	}
-	return send_check_welcome(sends, s) && send_check_queue(sends, s) &&
-	       (!is_retry || send_check_retry(sends, s)) &&
-	       (!sends->tables.limits->has_light_queues || send_check_light(sends, s));
+	if (UNLIKELY(is_special(sends, s->to, is_retry)))
+		return send_check_special(sends, s, is_retry);
+	return send_check_queue(sends, s);
 }

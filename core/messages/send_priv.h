@@ -23,9 +23,7 @@ struct sends {
 	struct holds *holds;
 	struct chooser *balance;
 	struct send_claim *claims;
-	int32_t refused_code; /* by one of them, last */
-	const char *refused_remark;
-	struct mosaic_slice handle; /* of the message being stored */
+	uint64_t special_keys; /* a message without any of these properties is plain */
 	/* Runs a parked request again. is_parked: it stays where it is while there is no room. */
 	void (*run)(struct sends *s, const struct request *req, bool is_parked);
 	struct send_wait *free_waits; /* send_answer.c */
@@ -53,24 +51,18 @@ struct send {
 	bool batch, waits, has_max_reconsume, is_unit;
 	const char *no_default; /* what is missing for making the topic */
 	struct topic *to;
-	int32_t logical_queue; /* of a static topic: what the producer calls queue_id */
+	int32_t logical_queue; /* what the answer names: queue_id, unless the topic is static */
 	struct mosaic_slice uniq;
 };
 
 /* What the answer says. */
 struct sent {
 	int32_t queue_id;
-	int64_t queue_offset, phys_offset; /* -1: of no message, the answer is its code alone */
-	struct mosaic_slice uniq, ids; /* ids: only for batches */
-	struct mosaic_slice handle;    /* only for timers */
+	int64_t queue_offset, phys_offset;
+	struct mosaic_slice uniq;
+	enum sent_kind { SENT_PLAIN, SENT_BATCH, SENT_TIMER } kind;
+	struct mosaic_slice text; /* of a batch the ids of its messages, of a timer its handle */
 };
-
-/* The queue that an answer names. For a message that waits elsewhere first, too, it is the one that
- * the producer chose, as in Apache. */
-static inline int32_t send_answered_queue(const struct send *s)
-{
-	return s->to->mapping ? s->logical_queue : s->queue_id;
-}
 
 /* ---- send_store.c ---- */
 

@@ -28,6 +28,7 @@ void sends_claim(struct sends *s, struct send_claim *claim)
 {
 	claim->next = s->claims;
 	s->claims = claim;
+	s->special_keys |= prop_key_bit(claim->key);
 }
 
 struct props_edit *sends_edit(struct sends *s)
@@ -35,7 +36,7 @@ struct props_edit *sends_edit(struct sends *s)
 	return &s->edit;
 }
 
-int sends_append(struct sends *sends, struct message *m, uint64_t *end)
+static inline int append(struct sends *sends, struct message *m, bool may_be_light, uint64_t *end)
 {
 	struct topic *topic = topics_find(sends->tables.topics, m->topic);
 	if (!topic || topic->is_elsewhere)
@@ -48,9 +49,8 @@ int sends_append(struct sends *sends, struct message *m, uint64_t *end)
 	queue_prefetch_stream(queue);
 	m->store_host = sends->tables.self->store_host;
 	m->body_crc = hash_crc32(m->body.ptr, m->body.len) & 0x7fffffff;
-	int rc = UNLIKELY(sends->tables.limits->has_light_queues)
-			 ? sends_append_light(sends, topic, queue, m, end)
-			 : log_append(sends->tables.log, queue, m, end);
+	int rc = may_be_light ? sends_append_light(sends, topic, queue, m, end)
+			      : log_append(sends->tables.log, queue, m, end);
 	if (rc == 0)
 		stats_put(sends->tables.stats, topic, 1, m->body.len);
 	else
@@ -58,15 +58,13 @@ int sends_append(struct sends *sends, struct message *m, uint64_t *end)
 	return rc;
 }
 
-int sends_store(struct sends *s, struct message *m, struct props_edit *props, uint64_t *end)
+int sends_append(struct sends *s, struct message *m, uint64_t *end)
 {
-	for (const struct send_claim *claim = s->claims; claim; claim = claim->next) {
-		if (!props_edit_get(props, claim->key).ptr)
-			continue;
-		int rc = claim->take(claim->ctx, m, props);
-		if (rc != 0)
-			return rc;
-	}
+	return append(s, m, s->tables.limits->has_light_queues, end);
+}
+
+static void write_props(struct sends *s, struct message *m, const struct props_edit *props)
+{
 	buf_clear(&s->props);
 	props_edit_write(props, &s->props);
 	m->props = buf_slice(&s->props);
@@ -75,5 +73,32 @@ int sends_store(struct sends *s, struct message *m, struct props_edit *props, ui
 	m->uniq_key = props_edit_get(props, &prop_key_uniq_key);
 	m->keys = props_edit_get(props, &prop_key_keys);
 	m->has_keys = true;
-	return sends_append(s, m, end);
+}
+
+/* One that may be claimed, or name light queues. */
+static struct send_result store_special(struct sends *s, struct message *m,
+					struct props_edit *props, uint64_t *end)
+{
+	struct send_result result = { 0 };
+	for (const struct send_claim *claim = s->claims; claim; claim = claim->next) {
+		if (!props_edit_get(props, claim->key).ptr)
+			continue;
+		struct send_result taken = claim->take(claim->ctx, m, props);
+		if (taken.status != 0)
+			return taken;
+		if (taken.recall_handle.len > 0)
+			result = taken;
+	}
+	write_props(s, m, props);
+	result.status = sends_append(s, m, end);
+	return result;
+}
+
+struct send_result sends_store(struct sends *s, struct message *m, struct props_edit *props,
+			       uint64_t *end)
+{
+	if (UNLIKELY(props_edit_may_have(props, s->special_keys)))
+		return store_special(s, m, props, end);
+	write_props(s, m, props);
+	return send_status(append(s, m, false, end));
 }

@@ -28,6 +28,24 @@ void send_on_message(void *sends, struct request *req); /* 10, 310, 320 */
  * request. False: it was refused. */
 bool sends_read_one(struct sends *s, const struct request *req, struct message *m);
 
+/* What has become of a message. Its texts are borrowed until the next one. */
+struct send_result {
+	int status;         /* 0; an error of log_append; MOSAIC_E_INVAL: a service refuses it */
+	int32_t code;       /* of that refusal */
+	const char *remark; /* of it; NULL: the status says why */
+	struct mosaic_slice recall_handle; /* of a timer */
+};
+
+static inline struct send_result send_status(int status)
+{
+	return (struct send_result){ .status = status };
+}
+
+static inline struct send_result send_refused(int32_t code, const char *remark)
+{
+	return (struct send_result){ .status = MOSAIC_E_INVAL, .code = code, .remark = remark };
+}
+
 /*
  * Who keeps messages with a certain property for later: they are stored where he says, and he
  * brings them to their topic. Others pass without a look at him.
@@ -35,27 +53,22 @@ bool sends_read_one(struct sends *s, const struct request *req, struct message *
 struct send_claim {
 	const struct prop_key *key; /* of the property */
 	/* Topic, queue and properties as they are to be stored; what is put into props stays until
-	 * the next message. 0, or why it cannot be kept. */
-	int (*take)(void *ctx, struct message *m, struct props_edit *props);
+	 * the next message. */
+	struct send_result (*take)(void *ctx, struct message *m, struct props_edit *props);
 	void *ctx;
 	struct send_claim *next; /* private */
 };
 void sends_claim(struct sends *s, struct send_claim *claim);
-/* For take() to return: the error of which sends_refusal() says this. The remark is borrowed until
- * the next message. */
-int sends_refuse(struct sends *s, int32_t code, const char *remark);
-/* For take(): the answer has this recallHandle. Borrowed as the remark is. */
-void sends_give_handle(struct sends *s, struct mosaic_slice handle);
 /* What the property DELAY says: a level, 0: none. */
 int32_t sends_delay_level(const struct props_edit *props);
 
 /*
  * Stores one message in topic and queue (the topic is not checked), or where a claim sends it. m:
- * topic, queue_id, body, flags, born and hosts set; props is written from the edit. 0 and *end, or
- * the error of log_append; E_NOTFOUND when the topic is unknown.
+ * topic, queue_id, body, flags, born and hosts set; props is written from the edit. Status 0 sets
+ * *end; E_NOTFOUND: the topic is unknown.
  */
-NODISCARD int sends_store(struct sends *s, struct message *m, struct props_edit *props,
-			  uint64_t *end);
+NODISCARD struct send_result sends_store(struct sends *s, struct message *m,
+					 struct props_edit *props, uint64_t *end);
 /* Room for the properties of one message, until it is stored or refused. */
 struct props_edit *sends_edit(struct sends *s);
 /* Appends a message whose properties are final. Errors as above. */
@@ -63,7 +76,9 @@ NODISCARD int sends_append(struct sends *s, struct message *m, uint64_t *end);
 /* Answers a request that has appended something, without fields: 0 when the log up to its end is as
  * safe as the broker promises; else 10, 11 or 12, as of a send. */
 void sends_answer_kept(struct sends *s, const struct request *req);
-/* RocketMQ's response code and remark for an error of log_append / sends_store. */
+/* Answers a request whose message was not stored. */
+void sends_answer_failed(const struct sends *s, const struct ticket *to, struct send_result result);
+/* RocketMQ's response code and remark for an error of log_append / sends_append. */
 int32_t sends_refusal(const struct sends *s, int error, char *remark, size_t cap);
 /* And for what was stored and has left the gate. */
 int32_t sends_gate_code(enum gate_result result);

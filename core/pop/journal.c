@@ -35,9 +35,7 @@ static void owed_kept(struct gate_wait *gate, enum gate_result result)
 
 void journal_refuse(const struct journal *j, const struct ticket *to, int error)
 {
-	char remark[512];
-	int32_t code = sends_refusal(j->sends, error, remark, sizeof(remark));
-	reply_remark(to, code, "%s", remark);
+	sends_answer_failed(j->sends, to, send_status(error));
 }
 
 /* All entries are written (0), or given up. */

@@ -30,21 +30,20 @@ static bool read_time(const struct props_edit *props, int64_t now_ms, int64_t *a
 	return false;
 }
 
-static int refuse_time(struct timers *t)
+static struct send_result refuse_time(struct timers *t)
 {
 	buf_clear(&t->text);
 	buf_printf(&t->text,
 		   "timer message illegal: its time must be a number, and at most %" PRIu64
 		   "ms ahead (timers.maxDelay)", t->options->max_delay_ms);
-	return sends_refuse(t->sends, RES_MESSAGE_ILLEGAL, buf_cstr(&t->text));
+	return send_refused(RES_MESSAGE_ILLEGAL, buf_cstr(&t->text));
 }
 
-/* 0, or the refusal. */
-static int check(struct timers *t, const struct props_edit *props, int64_t now_ms)
+static struct send_result check(struct timers *t, const struct props_edit *props, int64_t now_ms)
 {
 	int64_t at_ms;
 	if (!t->options->is_enabled)
-		return sends_refuse(t->sends, RES_SYSTEM_ERROR,
+		return send_refused(RES_SYSTEM_ERROR,
 				    "accurate timer message is not enabled, timerWheelEnable is "
 				    "false");
 	if (!read_time(props, now_ms, &at_ms) ||
@@ -52,14 +51,14 @@ static int check(struct timers *t, const struct props_edit *props, int64_t now_m
 	    (at_ms <= now_ms && props_edit_find(props, PROP_TIMER_RECALLS).ptr))
 		return refuse_time(t);
 	if (at_ms > now_ms && window_count(t->window) >= t->options->max_pending)
-		return sends_refuse(t->sends, RES_SYSTEM_ERROR,
+		return send_refused(RES_SYSTEM_ERROR,
 				    "timer message is under flow control: too many are waiting "
 				    "(timers.maxPending)");
-	return 0;
+	return send_status(0);
 }
 
-static void give_handle(struct timers *t, const struct message *m, const struct props_edit *props,
-			int64_t slot_ms)
+static struct mosaic_slice make_handle(struct timers *t, const struct message *m,
+				       const struct props_edit *props, int64_t slot_ms)
 {
 	uint8_t time[20];
 	struct recall_handle handle = { .topic = m->topic,
@@ -68,11 +67,12 @@ static void give_handle(struct timers *t, const struct message *m, const struct 
 					.key = props_edit_get(props, &prop_key_uniq_key) };
 	buf_clear(&t->text);
 	recall_handle_write(&handle, &t->text);
-	sends_give_handle(t->sends, buf_slice(&t->text));
+	return buf_slice(&t->text);
 }
 
 /* A slot ends with its time: it is due when all that are in it are. */
-static int divert(struct timers *t, struct message *m, struct props_edit *props, int64_t at_ms)
+static struct send_result divert(struct timers *t, struct message *m, struct props_edit *props,
+				 int64_t at_ms)
 {
 	int64_t slot_ms = (at_ms - 1) / t->precision_ms * t->precision_ms;
 	struct mosaic_slice slot = slice(t->slot_text, num_format_i64(t->slot_text, slot_ms));
@@ -80,33 +80,32 @@ static int divert(struct timers *t, struct message *m, struct props_edit *props,
 	if (props_edit_put(props, slice_str(PROP_TIMER_SLOT), slot) != 0 ||
 	    props_edit_put(props, slice_str(PROP_REAL_TOPIC), m->topic) != 0 ||
 	    props_edit_put(props, slice_str(PROP_REAL_QUEUE_ID), id) != 0)
-		return MOSAIC_E_LIMIT;
-	give_handle(t, m, props, slot_ms);
+		return send_status(MOSAIC_E_LIMIT);
+	struct send_result result = { .recall_handle = make_handle(t, m, props, slot_ms) };
 	window_bound_for(t->window, m->topic);
 	m->topic = slice_str(TIMER_TOPIC);
 	m->queue_id = 0;
 	t->tables.stats->now.timers_in++;
-	return 0;
+	return result;
 }
 
-static int take_timer(void *timers, struct message *m, struct props_edit *props)
+static struct send_result take_timer(void *timers, struct message *m, struct props_edit *props)
 {
 	struct timers *t = OBJECT_OF(timers, timers, TIMERS_MAGIC);
 	if (sends_delay_level(props) > 0) { /* the level wins */
 		for (size_t i = 0; i < ARRAY_LEN(ways); i++)
 			props_edit_drop(props, ways[i].key);
-		return 0;
+		return send_status(0);
 	}
 	/* One that has a slot has waited already, and is sent on by its consumer. */
 	if (props_edit_find(props, PROP_TIMER_SLOT).ptr || slice_is(m->topic, TIMER_TOPIC) ||
 	    !record_has_unit(m->sys_flag))
-		return 0;
-	/* A half message that Apache's broker took is not refused when it is committed. */
+		return send_status(0);
 	int64_t now_ms = (int64_t)host_wall_ms(t->tables.host), at_ms;
-	int rc = m->prepared_offset != 0 ? 0 : check(t, props, now_ms);
-	if (rc != 0)
-		return rc;
-	return read_time(props, now_ms, &at_ms) && at_ms > now_ms ? divert(t, m, props, at_ms) : 0;
+	struct send_result result = check(t, props, now_ms);
+	if (result.status != 0 || !read_time(props, now_ms, &at_ms) || at_ms <= now_ms)
+		return result;
+	return divert(t, m, props, at_ms);
 }
 
 void timers_claim(struct timers *t)

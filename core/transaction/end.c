@@ -33,25 +33,27 @@ static const char *fault_of(struct transactions *t, const struct header *h,
 	return NULL;
 }
 
-static int roll_back(struct transactions *t, const struct request *req, const struct message *half)
+static struct send_result roll_back(struct transactions *t, const struct request *req,
+				    const struct message *half)
 {
 	const char *fault = fault_of(t, &req->header, half);
 	if (fault)
-		return sends_refuse(t->sends, RES_SYSTEM_ERROR, fault);
+		return send_refused(RES_SYSTEM_ERROR, fault);
 	int rc = half_end(t, half->queue_offset, NULL);
 	if (!req->ticket.oneway && half_ops_write(t) != 0)
-		return sends_refuse(t->sends, RES_FLUSH_DISK_TIMEOUT,
+		return send_refused(RES_FLUSH_DISK_TIMEOUT,
 				    "rolled back, but the log has no room to say so");
-	return rc;
+	return send_status(rc);
 }
 
-static int commit(struct transactions *t, const struct request *req, const struct message *half)
+static struct send_result commit(struct transactions *t, const struct request *req,
+				 const struct message *half)
 {
 	const char *fault = fault_of(t, &req->header, half);
 	if (fault)
-		return sends_refuse(t->sends, RES_SYSTEM_ERROR, fault);
+		return send_refused(RES_SYSTEM_ERROR, fault);
 	if (half_is_orphan(t, half))
-		return MOSAIC_E_NOTFOUND;
+		return send_status(MOSAIC_E_NOTFOUND);
 	struct message m = *half;
 	half_restore(&m);
 	m.sys_flag = (m.sys_flag & ~SYS_TRANSACTION_MASK) | SYS_TRANSACTION_COMMIT;
@@ -62,7 +64,7 @@ static int commit(struct transactions *t, const struct request *req, const struc
 	/* A half whose topic is gone is given up in the end. A full disk must not lead to that. */
 	if (rc == MOSAIC_E_NOSPACE)
 		map_remove(&t->checks.counts, NUMBER_KEY(half->queue_offset));
-	return rc;
+	return send_status(rc);
 }
 
 void transactions_on_end(void *transactions, struct request *req)

@@ -22,16 +22,16 @@ int64_t half_number(const struct message *half, const char *name, int64_t fallba
 
 /* ---- its beginning ---- */
 
-int half_admit(struct transactions *t)
+struct send_result half_admit(struct transactions *t)
 {
 	if (!t->options->is_enabled)
-		return sends_refuse(t->sends, RES_NO_PERMISSION,
+		return send_refused(RES_NO_PERMISSION,
 				    "sending transaction message is forbidden "
 				    "(transactions.enabled)");
 	if (window_count(t->window) >= t->options->max_open)
-		return sends_refuse(t->sends, RES_SYSTEM_BUSY,
+		return send_refused(RES_SYSTEM_BUSY,
 				    "too many transactions are open (transactions.maxOpen)");
-	return 0;
+	return send_status(0);
 }
 
 /* NULL, or why it can be no half. */
@@ -57,20 +57,20 @@ static bool copies_fit(const struct transactions *t, const struct message *m,
 	       RECORD_FIXED_BYTES + m->body.len + bytes <= log_segment_bytes(t->tables.log);
 }
 
-int half_take(void *transactions, struct message *m, struct props_edit *props)
+struct send_result half_take(void *transactions, struct message *m, struct props_edit *props)
 {
 	struct transactions *t = transactions;
 	/* A committed message keeps its TRAN_MSG, also when a consumer sends it back. */
 	bool is_retry = m->reconsume_times > 0 &&
 			(m->sys_flag & SYS_TRANSACTION_MASK) != SYS_TRANSACTION_PREPARED;
 	if (is_retry || !num_parse_bool(props_edit_get(props, &prop_key_tran_msg)))
-		return 0;
-	int rc = half_admit(t);
-	if (rc != 0)
-		return rc;
+		return send_status(0);
+	struct send_result admitted = half_admit(t);
+	if (admitted.status != 0)
+		return admitted;
 	const char *fault = fault_of(props);
 	if (fault)
-		return sends_refuse(t->sends, RES_MESSAGE_ILLEGAL, fault);
+		return send_refused(RES_MESSAGE_ILLEGAL, fault);
 	struct mosaic_slice queue =
 		slice(t->queue_text, num_format_i64(t->queue_text, m->queue_id));
 	struct mosaic_slice key = props_edit_get(props, &prop_key_uniq_key);
@@ -79,12 +79,12 @@ int half_take(void *transactions, struct message *m, struct props_edit *props)
 	    props_edit_put(props, slice_str(PROP_REAL_QUEUE_ID), queue) != 0 ||
 	    props_edit_put(props, slice_str("__transactionId__"), key) != 0 ||
 	    !copies_fit(t, m, props))
-		return MOSAIC_E_LIMIT;
+		return send_status(MOSAIC_E_LIMIT);
 	window_bound_for(t->window, m->topic);
 	m->topic = slice_str(TOPIC_HALVES);
 	m->queue_id = 0;
 	m->sys_flag &= ~SYS_TRANSACTION_MASK;
-	return 0;
+	return send_status(0);
 }
 
 /* ---- its copies ---- */

@@ -22,17 +22,14 @@ struct inbox_job {
 
 /* ---- one request ---- */
 
-static void answer(struct transactions *t, const struct request *req, int status)
+static void answer(struct transactions *t, const struct request *req, struct send_result result)
 {
-	char remark[640];
 	if (req->ticket.oneway)
 		return;
-	if (status == 0) {
+	if (result.status == 0)
 		sends_answer_kept(t->sends, req);
-		return;
-	}
-	int32_t code = sends_refusal(t->sends, status, remark, sizeof(remark));
-	reply_remark(&req->ticket, code, "%s", remark);
+	else
+		sends_answer_failed(t->sends, &req->ticket, result);
 }
 
 /* The read of its record has ended. False: it waits for room. */
@@ -45,13 +42,13 @@ static bool job_finish(struct transactions *t, const struct inbox_job *job,
 			     "Find prepared transaction message failed");
 		return true;
 	}
-	int rc = job->run(t, req, &in->record.m);
+	struct send_result result = job->run(t, req, &in->record.m);
 	record_unpin(&in->record);
-	in->is_waiting = rc == MOSAIC_E_AGAIN;
+	in->is_waiting = result.status == MOSAIC_E_AGAIN;
 	if (in->is_waiting)
 		commit_log_wait_room(log_bytes(t->tables.log), &in->room);
 	else
-		answer(t, req, rc);
+		answer(t, req, result);
 	return !in->is_waiting;
 }
 
@@ -76,7 +73,7 @@ void inbox_add(struct transactions *t, const struct request *req, int64_t phys_o
 		return;
 	job.kept = in->bytes < INBOX_BYTES ? request_keep(req) : NULL;
 	if (!job.kept) {
-		answer(t, req, MOSAIC_E_AGAIN);
+		answer(t, req, send_status(MOSAIC_E_AGAIN));
 		return;
 	}
 	struct inbox_job *waiting = mem_alloc(sizeof(*waiting));

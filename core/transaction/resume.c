@@ -4,23 +4,24 @@
  */
 #include "transaction/transactions_priv.h"
 
-static int resume(struct transactions *t, const struct request *req, const struct message *m)
+static struct send_result resume(struct transactions *t, const struct request *req,
+				 const struct message *m)
 {
 	uint64_t end;
 	(void)req;
 	if (!slice_is(m->topic, TOPIC_GIVEN_UP) || !record_has_unit(m->sys_flag))
-		return sends_refuse(t->sends, RES_SYSTEM_ERROR,
+		return send_refused(RES_SYSTEM_ERROR,
 				    "only a message of " TOPIC_GIVEN_UP " can be resumed");
 	if (map_get(&t->resumed, NUMBER_KEY(m->phys_offset)))
-		return 0;
+		return send_status(0);
 	struct half_life life = { .n_checks = 0, .began_ms = -1, .resumes = m->phys_offset };
 	struct message half = half_copy(t, m, TOPIC_HALVES, life);
-	int rc = half_admit(t);
-	if (rc == 0)
-		rc = sends_append(t->sends, &half, &end);
-	if (rc == 0)
+	struct send_result result = half_admit(t);
+	if (result.status == 0)
+		result.status = sends_append(t->sends, &half, &end);
+	if (result.status == 0)
 		map_put(&t->resumed, NUMBER_KEY(m->phys_offset), t);
-	return rc;
+	return result;
 }
 
 void transactions_on_resume(void *transactions, struct request *req)

@@ -83,9 +83,10 @@ void half_ops_lead(struct transactions *t, bool leads);
 
 /* A property that is a number from 0 on. */
 int64_t half_number(const struct message *half, const char *name, int64_t fallback);
-int half_take(void *transactions, struct message *m, struct props_edit *props); /* a send_claim */
-/* 0, or the refusal of one more open half, for sends_refusal(). */
-NODISCARD int half_admit(struct transactions *t);
+/* A send_claim. */
+struct send_result half_take(void *transactions, struct message *m, struct props_edit *props);
+/* Whether one more half may be open. */
+NODISCARD struct send_result half_admit(struct transactions *t);
 /* What a copy tells of the life of its half; -1: nothing. */
 struct half_life {
 	int64_t n_checks, began_ms, resumes;
@@ -102,9 +103,9 @@ NODISCARD int half_end(struct transactions *t, int64_t id, struct message *outco
 
 /* ---- inbox.c ---- */
 
-/* Does what a request asks for the record that it names. 0, or an error for sends_refusal(); after
- * MOSAIC_E_AGAIN it runs again. */
-typedef int (*inbox_fn)(struct transactions *t, const struct request *req, const struct message *m);
+/* Does what a request asks for the record that it names. After MOSAIC_E_AGAIN it runs again. */
+typedef struct send_result (*inbox_fn)(struct transactions *t, const struct request *req,
+				       const struct message *m);
 void inbox_init(struct transactions *t);
 /* Answers the request; with 0 when what run() has appended is as safe as a message. */
 void inbox_add(struct transactions *t, const struct request *req, int64_t phys_offset,

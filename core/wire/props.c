@@ -108,7 +108,7 @@ static bool has_key(const struct props_edit *edit, uint32_t i, const struct prop
 static uint32_t find(const struct props_edit *edit, const struct prop_key *key)
 {
 	uint32_t i = 0;
-	if (!(edit->hashes_seen >> key->hash % 64 & 1))
+	if (!props_edit_may_have(edit, prop_key_bit(key)))
 		return edit->count;
 	if (UNLIKELY(edit->count > FEW_PAIRS)) {
 		i = edit->first[key->hash & (edit->n_buckets - 1)];
@@ -163,7 +163,7 @@ int props_edit_set(struct props_edit *edit, const struct prop_key *key, struct m
 	if (i == edit->count) {
 		edit->pairs[i].name = slice(key->text, key->len);
 		edit->pairs[i].hash = key->hash;
-		edit->hashes_seen |= UINT64_C(1) << key->hash % 64;
+		edit->hashes_seen |= prop_key_bit(key);
 		edit->count++;
 		bool grows = edit->count > edit->n_buckets / 4 * 3;
 		if (grows)

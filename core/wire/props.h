@@ -82,6 +82,19 @@ extern const struct prop_key prop_key_cluster, prop_key_delay, prop_key_keys, pr
 extern const struct prop_key *const prop_keys[];
 extern const uint32_t prop_n_keys;
 
+/* Keys as a set that one test looks for: their bits, joined by |. Other names share these bits. */
+#define PROP_KEYS_ANY UINT64_MAX
+
+static inline uint64_t prop_key_bit(const struct prop_key *key)
+{
+	return UINT64_C(1) << key->hash % 64;
+}
+
+static inline bool props_edit_may_have(const struct props_edit *edit, uint64_t keys)
+{
+	return (edit->hashes_seen & keys) != 0;
+}
+
 /* 0, or MOSAIC_E_LIMIT when there are more than PROPS_MAX_COUNT pairs. Names and values borrow. */
 NODISCARD int props_edit_parse(struct props_edit *edit, struct mosaic_slice props);
 /* Sets or replaces (a replaced pair keeps its place, as in a Java map). 0 or MOSAIC_E_LIMIT. */

@@ -589,12 +589,13 @@ static void a_new_slave_refuses_what_waits_for_room(void **state)
 	rig_close(&r);
 }
 
-static int take_elsewhere(void *ctx, struct message *m, struct props_edit *props)
+static struct send_result take_elsewhere(void *ctx, struct message *m, struct props_edit *props)
 {
-	(void)props;
+	if (slice_is(props_edit_get(props, &prop_key_tags), "unwanted"))
+		return send_refused(RES_NO_PERMISSION, "not this one");
 	m->topic = slice_str(ctx);
 	m->queue_id = 0;
-	return 0;
+	return (struct send_result){ .recall_handle = slice_str("handle") };
 }
 
 static void who_claims_a_property_says_where_its_messages_wait(void **state)
@@ -611,7 +612,11 @@ static void who_claims_a_property_says_where_its_messages_wait(void **state)
 	struct fake_frame f = rig_send(&r, c, "T", 2, "TAGS\1A\2", "kept");
 	assert_int_equal(f.header.code, RES_SUCCESS);
 	assert_int_equal(rig_i64(&f, "queueId"), 2);
-	rig_send(&r, c, "T", 2, "", "plain");
+	assert_true(slice_is(header_str(&f.header, "recallHandle"), "handle"));
+	f = rig_send(&r, c, "T", 2, "TAGS\1unwanted\2", "refused");
+	assert_int_equal(f.header.code, RES_NO_PERMISSION);
+	f = rig_send(&r, c, "T", 2, "", "plain");
+	assert_null(header_find(&f.header, "recallHandle"));
 	assert_int_equal(log_queue_find(r.log, slice_str("Elsewhere"), 0)->visible, 2);
 	assert_int_equal(log_queue_find(r.log, slice_str("T"), 2)->visible, 1);
 	rig_close(&r);
