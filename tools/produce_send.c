@@ -51,15 +51,15 @@ static int check_topic(struct produce *p)
 	free(queues);
 	if (rc != MOSAIC_E_NOTFOUND)
 		return rc;
+	const struct mosaic_error why = p->err;
 	rc = connect_queues(p->client, p->topic, false, &queues, &n, &p->err);
 	free(queues);
 	if (rc == 0)
-		return err_set(&p->err, MOSAIC_E_INVAL, "topic %s is read-only: no broker of "
-			       "NameServer %s has a queue of it to write to (its permission)",
-			       p->topic, p->namesrv);
+		return err_set(&p->err, MOSAIC_E_INVAL, "%s, says NameServer %s", why.text,
+			       p->namesrv);
 	if (rc == MOSAIC_E_NOTFOUND)
 		return err_set(&p->err, rc, "no broker of NameServer %s has topic %s to write to, "
-			       "and none makes it (autoCreateTopic)", p->namesrv, p->topic);
+			       "and no master makes it (autoCreateTopic)", p->namesrv, p->topic);
 	return rc;
 }
 

@@ -455,6 +455,55 @@ static void an_order_configuration_says_which_queues_there_are(void **state)
 	rig_close(&r);
 }
 
+static void a_static_topic_is_written_by_its_logical_queues(void **state)
+{
+	static const char *const names[] = { "B", "A", "-", "A" };
+	char body[1024];
+	struct rig r;
+	struct outcome o;
+	(void)state;
+	snprintf(body, sizeof(body), "{topicQueueMappingByBroker:{"
+		 "A:{epoch:2,totalQueues:4,currIdMap:{1:0,3:1,9:2}},"
+		 "B:{epoch:1,totalQueues:3,currIdMap:{0:0,1:1}}},%s", &TWO_BROKERS[1]);
+	rig_open(&r, NS_A);
+	r.sender.begins_anywhere = false;
+	rig_send(&r, "T", &o);
+	r.ns = rig_accept(&r, NS_A);
+	rig_route(&r, 0, body);
+	const struct route *route = route_peek(&r.engine, "T");
+	assert_int_equal(route->n_writes, 4);
+	for (int i = 0; i < 4; i++) {
+		assert_string_equal(route->writes[i].broker->name, names[i]);
+		assert_int_equal(route->writes[i].id, i);
+	}
+	struct mosaic_conn *b = rig_accept(&r, BROKER_B);
+	struct fake_frame f = rig_next(b, REQ_SEND_MESSAGE_V2);
+	rig_stored(&r, b, &f, RES_NOT_LEADER_FOR_QUEUE);
+	rig_route(&r, 0, body);
+	rig_take(&r);
+	assert_int_equal(o.n, 1);
+	assert_int_equal(o.result.status, 0);
+	rig_close(&r);
+}
+
+static void a_missing_master_is_told_from_a_missing_permission(void **state)
+{
+	(void)state;
+	for (int id = 0; id < 2; id++) {
+		char body[256];
+		struct rig r;
+		struct outcome o;
+		snprintf(body, sizeof(body), "{brokerDatas:[{brokerAddrs:{%d:'a'},brokerName:'A'}],"
+			 "queueDatas:[{brokerName:'A',perm:4,readQueueNums:1}]}", id);
+		rig_open(&r, NS_A);
+		rig_send(&r, "T", &o);
+		r.ns = rig_accept(&r, NS_A);
+		rig_route(&r, 0, body);
+		assert_non_null(strstr(o.result.text, id == 0 ? "read-only" : "no master"));
+		rig_close(&r);
+	}
+}
+
 static void programs_begin_at_different_queues(void **state)
 {
 	uint32_t seen = 0;
@@ -1033,6 +1082,8 @@ int main(void)
 		cmocka_unit_test(a_broker_that_does_not_read_is_waited_for),
 		cmocka_unit_test(a_sharding_key_has_one_queue_and_one_attempt),
 		cmocka_unit_test(an_order_configuration_says_which_queues_there_are),
+		cmocka_unit_test(a_static_topic_is_written_by_its_logical_queues),
+		cmocka_unit_test(a_missing_master_is_told_from_a_missing_permission),
 		cmocka_unit_test(programs_begin_at_different_queues),
 		cmocka_unit_test(a_new_topic_is_made_by_all_brokers_not_by_the_first_alone),
 		cmocka_unit_test(a_chosen_queue_is_the_one),

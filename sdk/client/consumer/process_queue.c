@@ -1,4 +1,5 @@
 #include "consumer/process_queue.h"
+#include "base/bytes.h"
 #include "consumer/subscription.h"
 #include "consumer/unwrap.h"
 #include "wire/props.h"
@@ -66,7 +67,7 @@ static bool next_record(struct mosaic_slice *rest, struct message *m, uint32_t *
 	return true;
 }
 
-/* The same, with the offset that it has in the queue that was pulled. */
+/* The same, with its place in the queue that was pulled. */
 static bool next_pulled(struct mosaic_slice *rest, const struct member_sub *sub,
 			struct message *m, uint32_t *len)
 {
@@ -76,8 +77,10 @@ static bool next_pulled(struct mosaic_slice *rest, const struct member_sub *sub,
 	if (sub->topic[0] != LIGHT_PREFIX[0])
 		return true;
 	for (light_places_init(&p, m); light_places_next(&p);)
-		if (slice_is(p.m.topic, sub->topic))
+		if (slice_is(p.m.topic, sub->topic)) {
+			m->queue_id = p.m.queue_id;
 			m->queue_offset = p.m.queue_offset;
+		}
 	return true;
 }
 
@@ -139,6 +142,8 @@ static int64_t add_records(struct process_queue *q, struct mosaic_slice body,
 			continue;
 		*item = (struct item){ .from = p, .record = at, .len = len };
 		memcpy(at, body.ptr - len, len);
+		put_be64(at + RECORD_AT_QUEUE_OFFSET, (uint64_t)m.queue_offset);
+		put_be32(at + RECORD_AT_QUEUE_ID, (uint32_t)m.queue_id);
 		add(q, item++, &m);
 		at += len;
 	}

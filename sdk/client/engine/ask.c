@@ -70,6 +70,23 @@ static void count_connection(struct engine *e, struct peer *peer)
 	atomic_fetch_add_explicit(&e->numbers.connections, 1, memory_order_relaxed);
 }
 
+/* Of a static topic too, we read the queues that each broker has, not the logical ones. */
+static bool reads_queues(int32_t code)
+{
+	switch (code) {
+	case REQ_PULL_MESSAGE:
+	case REQ_QUERY_CONSUMER_OFFSET:
+	case REQ_UPDATE_CONSUMER_OFFSET:
+	case REQ_SEARCH_OFFSET_BY_TIMESTAMP:
+	case REQ_GET_MAX_OFFSET:
+	case REQ_GET_MIN_OFFSET:
+	case REQ_QUERY_ASSIGNMENT:
+		return true;
+	default:
+		return false;
+	}
+}
+
 static void dialed(struct dial_wait *wait, struct peer *peer, const char *why)
 {
 	struct ask *a = wait->data;
@@ -85,7 +102,8 @@ static void dialed(struct dial_wait *wait, struct peer *peer, const char *why)
 		peer->is_greeted = true;
 	else if (!a->is_quiet)
 		a->engine->greet(a->engine, peer);
-	if (!call_begin(&cw, peer, a->code, a->is_oneway, (uint32_t)(HEADER_ROOM + a->room),
+	if (!call_begin(&cw, peer, a->code, a->is_oneway,
+			(uint32_t)(HEADER_ROOM + HEADER_FIELD_ROOM(2, 5) + a->room),
 			(uint32_t)a->body.len)) {
 		if (!peer_is_open(peer)) {
 			dial(a); /* it was about to close: the dialer makes another one */
@@ -97,6 +115,8 @@ static void dialed(struct dial_wait *wait, struct peer *peer, const char *why)
 	}
 	if (a->fill)
 		a->fill(a, &cw.w);
+	if (reads_queues(a->code))
+		header_put_bool(&cw.w, "lo", false); /* "logical" */
 	if (a->is_oneway) {
 		call_end_oneway(&cw, a->body);
 		end(a, 0, "");

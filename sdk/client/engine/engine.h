@@ -114,7 +114,8 @@ struct route_queue {
 };
 
 /* A topic. Queues are sorted by broker name and id, as Java's clients sort them; writes of a topic
- * with an order configuration are as that has them, also those of brokers without an address. */
+ * with an order configuration are as that has them, also those of brokers without an address;
+ * writes of a static topic are its logical queues. */
 struct route {
 	struct engine *engine;
 	char *topic;
@@ -124,7 +125,7 @@ struct route {
 	struct queue_view view; /* of writes, when a balance plugin wants to see them */
 	bool is_default; /* not made yet: writes are those of TBW102, reads are none */
 	/* the rest is route.c's, next is send.c's */
-	bool wants_default, asks_default, is_asking;
+	bool wants_default, asks_default, is_asking, lacks_master;
 	bool is_hasty, was_cut_short; /* this round leaves a silent NameServer early; it has */
 	uint32_t n_tried, at; /* NameServers in this round; the one that is asked */
 	uint32_t n_lost_from; /* queues that there were before some were lost; 0: none were */

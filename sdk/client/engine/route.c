@@ -163,6 +163,34 @@ static bool read_order(struct route *r, json_t *root, struct route_queue **write
 	return r->n_writes > 0;
 }
 
+/* Of a static topic: all its logical queues by their ids, each with the broker that has claimed it
+ * last. One whose broker is away keeps its place, and so its keys. false: it is none. */
+static bool read_logical(struct route *r, json_t *root, struct route_queue **writes)
+{
+	json_t *all = json_object_get(root, "topicQueueMappingByBroker"), *mapping, *own_id;
+	const char *name, *key;
+	int64_t total = 0;
+	json_object_foreach(all, name, mapping)
+		if (json_get_i64(mapping, "totalQueues", 0) > total)
+			total = json_get_i64(mapping, "totalQueues", 0);
+	struct known_broker *nobody = total > 0 ? broker_get(r->engine, slice_str("-")) : NULL;
+	if (!nobody)
+		return false;
+	add_queues(r, writes, &r->n_writes, nobody, total);
+	json_object_foreach(all, name, mapping) {
+		struct known_broker *b = broker_find(r->engine, name);
+		json_object_foreach(json_object_get(mapping, "currIdMap"), key, own_id) {
+			unsigned long id = strtoul(key, NULL, 10);
+			if (!b || id >= r->n_writes)
+				continue;
+			const json_t *rival = json_object_get(all, (*writes)[id].broker->name);
+			if (json_get_i64(mapping, "epoch", 0) >= json_get_i64(rival, "epoch", 0))
+				(*writes)[id].broker = b;
+		}
+	}
+	return true;
+}
+
 /* Those of the topic itself. */
 static uint32_t queues_of(const struct route *r)
 {
@@ -195,13 +223,15 @@ static void read_queues(struct route *r, json_t *root)
 	uint32_t had = queues_of(r);
 	queue_view_free(&r->view);
 	r->n_writes = r->n_reads = 0;
-	bool is_ordered = read_order(r, root, &writes);
+	r->lacks_master = false;
+	bool is_ordered = read_logical(r, root, &writes) || read_order(r, root, &writes);
 	json_array_foreach(json_object_get(root, "queueDatas"), i, data) {
 		struct mosaic_slice name = json_get_str(data, "brokerName");
 		struct known_broker *b = map_get(&r->engine->brokers, name);
 		int64_t perm = json_get_i64(data, "perm", 0);
 		if (!b || b->n_addresses == 0)
 			continue;
+		r->lacks_master |= !broker_address(b, 0);
 		if ((perm & PERM_WRITE) != 0 && broker_address(b, 0) && !is_ordered)
 			add_queues(r, &writes, &r->n_writes, b, json_get_i64(data, n_to_write, 0));
 		if ((perm & PERM_READ) != 0 && !r->asks_default)
@@ -347,6 +377,16 @@ static void no_such_topic(struct route *r)
 	end(r, MOSAIC_E_NOTFOUND, "the topic has no route and brokers make none", had);
 }
 
+/* For who does not find the kind of queues that he waits for. */
+static const char *why_unserved(const struct route *r)
+{
+	if (r->n_writes == 0 && r->lacks_master)
+		return "there is no master to take messages now, only slaves";
+	if (r->n_writes == 0 && r->n_reads > 0)
+		return "the topic is read-only (its permission, or its brokers')";
+	return "no broker of the topic serves it now";
+}
+
 static void answered(struct ask *a)
 {
 	struct route *r = a->data;
@@ -359,8 +399,7 @@ static void answered(struct ask *a)
 		next_namesrv(r, a->why);
 	} else if (a->response->code == RES_SUCCESS) {
 		if (route_read(r, a->answer, &is_changed))
-			end(r, MOSAIC_E_NOTFOUND, "no broker of the topic serves it now",
-			    is_changed);
+			end(r, MOSAIC_E_NOTFOUND, why_unserved(r), is_changed);
 		else
 			next_namesrv(r, "the NameServer's answer cannot be read");
 	} else if (a->response->code == RES_TOPIC_NOT_EXIST) {

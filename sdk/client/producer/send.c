@@ -93,6 +93,7 @@ void send_end(struct client_send *s, int status, const char *text)
 static bool is_route_old(const struct client_send *s, int status)
 {
 	return status == MOSAIC_E_IO && (s->result.broker_code == RES_INVALID_PARAMETER ||
+					 s->result.broker_code == RES_NOT_LEADER_FOR_QUEUE ||
 					 s->result.broker_code == RES_TOPIC_NOT_EXIST);
 }
 
@@ -127,6 +128,7 @@ static bool is_passing(int32_t code)
 	case RES_INVALID_PARAMETER:
 	case RES_NO_BUYER_ID:
 	case RES_NOT_IN_CURRENT_UNIT:
+	case RES_NOT_LEADER_FOR_QUEUE:
 	case RES_GO_AWAY:
 		return true;
 	default:
