@@ -37,18 +37,19 @@ mosaic_floor(messages USES tables log records rpc wire base
 mosaic_floor(wait     USES messages tables log records rpc wire base)
 mosaic_floor(delay    USES wait messages tables log records rpc wire base PUBLIC levels.h)
 mosaic_floor(transaction USES wait messages tables log records rpc wire base PUBLIC transactions.h)
-mosaic_floor(reply    USES messages tables log records rpc wire base PUBLIC replies.h)
 mosaic_floor(pop      USES wait messages tables log records rpc wire base PUBLIC pops.h)
 mosaic_floor(timer    USES wait messages tables log records rpc wire base PUBLIC timers.h)
 mosaic_floor(cluster  USES timer delay messages tables log records rpc wire base
 	PUBLIC master_look.h question.h registrar.h roll_call.h roster.h stand_in.h state_copy.h
-	succession.h)
+	succession.h neighbours.h)
+mosaic_floor(reply    USES cluster messages tables log records rpc wire base PUBLIC replies.h)
+mosaic_floor(moved    USES cluster messages tables log records rpc wire base PUBLIC moved.h)
 mosaic_floor(control  USES cluster transaction pop timer delay messages tables log index records rpc wire base
 	PUBLIC control.h requests.h settings.h)
-mosaic_floor(broker   USES control cluster transaction pop reply timer delay wait messages tables log records dispatch rpc wire base
+mosaic_floor(broker   USES control moved cluster transaction pop reply timer delay wait messages tables log records dispatch rpc wire base
 	PUBLIC broker.h keep.h role.h unfinished.h)
 mosaic_floor(namesrv  USES dispatch rpc wire base PUBLIC namesrv.h)
-mosaic_floor(node     USES broker control cluster transaction pop reply timer messages tables namesrv log index records config
+mosaic_floor(node     USES broker control moved cluster transaction pop reply timer messages tables namesrv log index records config
 	plugin loop dispatch rpc wire base PUBLIC kv_file.h node.h options.h requests_page.h)
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME broker) # beside it: client, plugin

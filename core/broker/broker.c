@@ -88,7 +88,6 @@ struct broker *broker_create(const struct broker_config *config)
 	b->holds = holds_create(c->host, &c->messages);
 	b->sends = sends_create(&b->tables, &c->messages, b->holds, &c->balance);
 	b->pulls = pulls_create(&b->tables, &c->messages, b->holds);
-	b->replies = replies_create(&b->tables, &c->replies, b->sends, b->holds);
 	b->states = states_create(c->host, c->log);
 	b->levels = levels_create(&b->tables, b->sends, b->holds);
 	b->timers = timers_create(&b->tables, &c->timers, b->sends, b->holds, b->states);
@@ -98,6 +97,10 @@ struct broker *broker_create(const struct broker_config *config)
 	b->transactions =
 		transactions_create(&b->tables, &c->transactions, b->sends, b->holds, b->states);
 	b->registrar = registrar_create(&b->tables, &c->registrar);
+	b->neighbours = neighbours_create(&b->tables, b->registrar, &c->registrar);
+	b->replies = replies_create(&b->tables, &c->replies, b->sends, b->holds, b->neighbours);
+	b->moved = moved_create(&(struct moved_config){ &b->tables, &c->messages, b->neighbours,
+							c->registrar.peer_handler });
 	b->settings = create_settings(b);
 	b->control = create_control(b);
 	return b;
@@ -110,12 +113,14 @@ void broker_destroy(struct broker *b)
 	b->magic = b->control->magic = 0;
 	free(b->control);
 	settings_destroy(b->settings);
+	moved_destroy(b->moved);
+	replies_destroy(b->replies);
+	neighbours_destroy(b->neighbours);
 	registrar_destroy(b->registrar);
 	pops_destroy(b->pops);
 	transactions_destroy(b->transactions);
 	timers_destroy(b->timers);
 	levels_destroy(b->levels);
-	replies_destroy(b->replies);
 	states_destroy(b->states);
 	pulls_destroy(b->pulls);
 	sends_destroy(b->sends);

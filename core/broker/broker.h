@@ -6,8 +6,9 @@
  * This folder makes its parts and joins them; they know each other only downwards:
  *
  *   control    answers of operators and clients about all that is below
- *   cluster    tells NameServers
+ *   moved      logical queues that lie in pieces on several brokers
  *   reply      brings replies to those who sent a request
+ *   cluster    tells NameServers, asks other brokers
  *   pop        messages that are taken and acknowledged one by one
  *   transaction  messages that wait for their producer's word
  *   timer      messages that wait until a time of their own
@@ -27,6 +28,7 @@
 #include "cluster/registrar.h"
 #include "dispatch/row.h"
 #include "messages/sends.h"
+#include "moved/moved.h"
 #include "pop/pops.h"
 #include "reply/replies.h"
 #include "tables/tables.h"
@@ -82,6 +84,8 @@ struct broker {
 	struct pops *pops;
 	struct timers *timers;
 	struct registrar *registrar;
+	struct neighbours *neighbours;
+	struct moved *moved;
 	struct settings *settings; /* what was changed at run time */
 	struct control *control;
 	struct opening *opening; /* while it opens */

@@ -19,6 +19,18 @@ static void stop_holds(struct broker *b)
 	holds_stop(b->holds);
 }
 
+static void start_forwarding(struct broker *b)
+{
+	moved_start(b->moved);
+}
+
+static void stop_forwarding(struct broker *b)
+{
+	replies_stop(b->replies);
+	moved_stop(b->moved);
+	neighbours_stop(b->neighbours);
+}
+
 static void start_levels(struct broker *b)
 {
 	levels_start(b->levels);
@@ -77,6 +89,7 @@ static const struct role_service {
 } services[] = {
 	{ ROLE_MASTER, NULL, stop_sends }, /* that wait for room or for their topic */
 	{ ROLE_ANY, NULL, stop_holds },
+	{ ROLE_ANY, start_forwarding, stop_forwarding },
 	{ ROLE_MASTER | ROLE_READER, start_levels, stop_levels },
 	{ ROLE_ANY, start_states, NULL },
 	{ ROLE_MASTER | ROLE_READER, start_leading, stop_leading },

@@ -12,22 +12,18 @@
 
 static const struct {
 	const char *name;
-	int64_t (*count)(const json_t *document); /* NULL: that it is there is enough */
-	bool has_topics;                          /* without topics.json they are only here */
+	bool has_topics; /* without topics.json they are only here */
 	const char *what, *todo;
 } looks[] = {
-	{ "kvStore/CURRENT", NULL, false, "popped messages in RocksDB",
+	{ "kvStore/CURRENT", false, "popped messages in RocksDB",
 	  "they do not come again; run `mqadmin exportPopRecord` at Apache's broker" },
-	{ "config/topicQueueMapping.json", mappings_count_moved, false,
-	  "moved queues of static topics",
-	  "they are not served; consume them at Apache's broker and make the topic anew" },
-	{ "config/topics/CURRENT", NULL, true, "topics in RocksDB", TO_JSON },
-	{ "config/subscriptionGroups/CURRENT", NULL, false, "groups in RocksDB", TO_JSON },
-	{ "config/consumerOffsets/CURRENT", NULL, false, "offsets in RocksDB", TO_JSON },
-	{ "config/rdb/CURRENT", NULL, true, "topics, groups and offsets in RocksDB", TO_JSON },
-	{ "config/users/CURRENT", NULL, false, "users of access control",
+	{ "config/topics/CURRENT", true, "topics in RocksDB", TO_JSON },
+	{ "config/subscriptionGroups/CURRENT", false, "groups in RocksDB", TO_JSON },
+	{ "config/consumerOffsets/CURRENT", false, "offsets in RocksDB", TO_JSON },
+	{ "config/rdb/CURRENT", true, "topics, groups and offsets in RocksDB", TO_JSON },
+	{ "config/users/CURRENT", false, "users of access control",
 	  "everybody may do everything here" },
-	{ "config/acls/CURRENT", NULL, false, "rules of access control",
+	{ "config/acls/CURRENT", false, "rules of access control",
 	  "everybody may do everything here" },
 };
 
@@ -43,20 +39,11 @@ static void say_unfinished(const struct tables *tables, const char *what, int64_
 
 static int take_document(struct unfinished *u)
 {
-	struct mosaic_slice text = slice(u->doc.content, u->doc.len);
-	struct mosaic_error why = ERR_INIT;
-	int64_t n = UNFINISHED_UNCOUNTED;
 	if (looks[u->at].has_topics && !u->has_topics)
 		return err_set(&u->err, MOSAIC_E_UNSUPPORTED,
 			       "%s has the topics, and config/topics.json is not there: " TO_JSON,
 			       looks[u->at].name);
-	if (looks[u->at].count) {
-		json_t *document = json_read(text, &why);
-		n = looks[u->at].count(document);
-		json_decref(document);
-	}
-	if (n != 0)
-		say_unfinished(u->tables, looks[u->at].what, n, looks[u->at].todo);
+	say_unfinished(u->tables, looks[u->at].what, UNFINISHED_UNCOUNTED, looks[u->at].todo);
 	return 0;
 }
 
@@ -224,14 +211,7 @@ void unfinished_survey(const struct unfinished_files *files, unfinished_fn *foun
 		struct unfinished_item item = { looks[i].name, looks[i].what, looks[i].todo,
 						UNFINISHED_UNCOUNTED,
 						looks[i].has_topics && !files->topics };
-		if (!files->read(files->ctx, item.file, &content))
-			continue;
-		if (looks[i].count) {
-			json_t *document = json_read(buf_slice(&content), NULL);
-			item.n = looks[i].count(document);
-			json_decref(document);
-		}
-		if (item.n != 0)
+		if (files->read(files->ctx, item.file, &content))
 			found(ctx, &item);
 	}
 	buf_free(&content);

@@ -28,6 +28,7 @@ struct sharing {
 	struct ticket ticket;
 	struct call call;
 	json_t *question;
+	bool knows_logical; /* queues of static topics */
 };
 
 /* The queues that one broker has of the topic. */
@@ -70,6 +71,26 @@ static uint32_t read_parts(const json_t *route, struct sharing_part **parts, uin
 	}
 	qsort(*parts, n, sizeof(**parts), by_broker);
 	return n;
+}
+
+/* Of a static topic: its logical queues, as if one broker had them whose name is made of the
+ * mapping's scope. False: it is none. */
+static bool read_logical(const json_t *route, struct sharing_part *part, struct buf *name)
+{
+	const json_t *newest = NULL;
+	const char *broker;
+	json_t *one;
+	json_object_foreach(json_object_get(route, "topicQueueMappingByBroker"), broker, one)
+		if (!newest || json_get_i64(one, "epoch", 0) > json_get_i64(newest, "epoch", 0))
+			newest = one;
+	struct mosaic_slice scope = json_get_str(newest, "scope");
+	int64_t n = json_get_i64(newest, "totalQueues", 0);
+	if (n <= 0 || n > QUEUES_MOST)
+		return false;
+	buf_append_str(name, "__syslo__");
+	buf_append_slice(name, slice_is(scope, "__global__") ? slice_str("global__") : scope);
+	*part = (struct sharing_part){ buf_slice(name), (uint32_t)n };
+	return true;
 }
 
 struct place {
@@ -201,8 +222,14 @@ static void write_share(const struct sharing *a, const json_t *route, struct jso
 	if (pop->is_enabled && s.owner != owner_is_each && !slice_has_prefix(s.topic, RETRY_PREFIX))
 		s.mode = modes_get(t->modes, s.topic, group, pop->is_default);
 	uint32_t n_parts = read_parts(route, &parts, &s.n_queues);
+	struct buf name = BUF_INIT;
+	if (a->knows_logical && !s.mode.pops && read_logical(route, parts, &name)) {
+		n_parts = 1;
+		s.n_queues = parts->n;
+	}
 	if (s.n_queues > 0)
 		write_queues(&s, parts, n_parts, w);
+	buf_free(&name);
 	free(parts);
 }
 
@@ -272,5 +299,6 @@ void assignment_on_query(void *control, struct request *req)
 	a->control = control;
 	a->ticket = ticket_keep(&req->ticket);
 	a->question = question;
+	a->knows_logical = header_bool(&req->header, "lo", true);
 	ask_route(a, topic);
 }

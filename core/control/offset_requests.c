@@ -148,7 +148,8 @@ void offset_on_update(void *control, struct request *req)
 	else if (header_i32(h, "queueId", &queue_id) != 0)
 		reply_remark(&req->ticket, RES_INVALID_PARAMETER, "QueueId is null, topic is %.*s",
 			     SLICE_ARG(*topic));
-	else if (!mapping_resolve(topics_find(c->tables.topics, *topic), req, &queue_id))
+	else if (!mapping_resolve(c->tables.topics, topics_find(c->tables.topics, *topic), req,
+				  &queue_id))
 		return;
 	else if (!has_queue(c, *topic, queue_id))
 		reply_remark(&req->ticket, RES_INVALID_PARAMETER,

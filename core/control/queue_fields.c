@@ -1,14 +1,4 @@
 #include "control/queue_fields.h"
-#include "wire/codes.h"
-
-void reply_offset(const struct ticket *to, const char *field, int64_t value)
-{
-	struct reply r;
-	if (!reply_begin(&r, to, RES_SUCCESS, REPLY_ROOM, 0))
-		return;
-	header_put_i64(&r.w, field, value);
-	reply_end(&r);
-}
 
 bool read_queue(const struct topics *topics, const struct request *req, struct mosaic_slice *topic,
 		int32_t *queue_id)
@@ -19,7 +9,7 @@ bool read_queue(const struct topics *topics, const struct request *req, struct m
 		return false;
 	}
 	*topic = *name;
-	return mapping_resolve(topics_find(topics, *name), req, queue_id);
+	return mapping_resolve(topics, topics_find(topics, *name), req, queue_id);
 }
 
 void write_queue(const char *broker, const char *topic, int32_t queue_id, struct json_writer *w)

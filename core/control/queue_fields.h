@@ -1,4 +1,4 @@
-/* What requests about one queue share: its fields, and an answer with one number. [core] */
+/* What requests about one queue share: its fields. [core] */
 #ifndef CONTROL_QUEUE_FIELDS_H
 #define CONTROL_QUEUE_FIELDS_H
 
@@ -6,9 +6,8 @@
 #include "tables/mappings.h"
 #include "wire/json.h"
 
-void reply_offset(const struct ticket *to, const char *field, int64_t value);
 /* Topic and queue id of a request; answers and returns false when one is missing, or when it
- * is a logical queue that is not here. */
+ * is a logical queue that is not here as a whole. */
 bool read_queue(const struct topics *topics, const struct request *req, struct mosaic_slice *topic,
 		int32_t *queue_id);
 /* {"brokerName":..,"queueId":..,"topic":..}, which is a key in some bodies. */

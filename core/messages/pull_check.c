@@ -163,7 +163,7 @@ static bool pull_check(struct pull *p)
 		return pull_forbid(p, FORBIDDEN_TOPIC,
 				   "the topic[%.*s] pulling message is forbidden",
 				   SLICE_ARG(p->topic));
-	if (!mapping_resolve(p->topic_config, p->req, &p->queue_id))
+	if (!mapping_resolve(t->topics, p->topic_config, p->req, &p->queue_id))
 		return false;
 	if (p->queue_id < 0 || p->queue_id >= p->topic_config->read_queues) {
 		reply_remark(to, RES_INVALID_PARAMETER,

@@ -6,14 +6,6 @@
 #include "messages/gather.h"
 #include "messages/pulls.h"
 
-enum pull_sys_flag {
-	PULL_COMMIT_OFFSET = 0x1,
-	PULL_SUSPEND = 0x2,
-	PULL_SUBSCRIPTION = 0x4,
-	PULL_CLASS_FILTER = 0x8,
-	PULL_LITE = 0x10
-};
-
 /* Why a pull runs. */
 struct pull_turn {
 	bool was_held;   /* it is answered now, whatever there is */

@@ -6,6 +6,14 @@
 #include "messages/limits.h"
 #include "tables/tables.h"
 
+enum pull_sys_flag {
+	PULL_COMMIT_OFFSET = 0x1,
+	PULL_SUSPEND = 0x2,
+	PULL_SUBSCRIPTION = 0x4,
+	PULL_CLASS_FILTER = 0x8,
+	PULL_LITE = 0x10
+};
+
 struct pulls;
 
 struct pulls *pulls_create(const struct tables *tables, const struct message_limits *limits,

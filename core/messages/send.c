@@ -39,7 +39,7 @@ static bool send_append_one(struct sends *sends, struct send *s, struct props_ed
 	}
 	/* As in Apache, the queue is the chosen one also if it waits elsewhere first. */
 	struct sent sent = { .queue_id = s->logical_queue,
-			     .queue_offset = m.queue_offset,
+			     .queue_offset = send_logical_offset(s, m.queue_offset),
 			     .phys_offset = m.phys_offset,
 			     .uniq = s->uniq,
 			     .kind = result.recall_handle.len > 0 ? SENT_TIMER : SENT_PLAIN,

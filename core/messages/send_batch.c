@@ -72,7 +72,7 @@ static int batch_store(struct sends *sends, const struct send *s, struct message
 	while (batch_next(&at, limit, &item) == 1) {
 		batch_put(sends, &batch, &item, m);
 		if (n++ == 0)
-			sent->queue_offset = m->queue_offset;
+			sent->queue_offset = send_logical_offset(s, m->queue_offset);
 	}
 	log_batch_end(&batch, end);
 	sent->text = buf_slice(&sends->ids);

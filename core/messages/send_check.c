@@ -189,8 +189,13 @@ static bool send_check_queue(struct sends *sends, struct send *s)
 static bool send_check_static_queue(struct sends *sends, struct send *s)
 {
 	int32_t logical = s->queue_id < 0 ? mapping_any_queue(s->to) : s->queue_id;
-	s->queue_id = logical;
-	if (!mapping_translate(s->to, s->req, &s->queue_id) || !send_check_queue(sends, s))
+	if (!mapping_is_served(s->to, logical, &s->req->ticket))
+		return false;
+	struct piece last = mapping_last_piece(s->to, logical);
+	s->queue_id = last.queue_id;
+	s->offset_delta = last.logical - last.start;
+	s->is_moving = last.logical < 0;
+	if (!send_check_queue(sends, s))
 		return false;
 	s->logical_queue = logical;
 	return true;

@@ -52,6 +52,8 @@ struct send {
 	const char *no_default; /* what is missing for making the topic */
 	struct topic *to;
 	int32_t logical_queue; /* what the answer names: queue_id, unless the topic is static */
+	int64_t offset_delta;  /* of a logical queue that has moved: to its offsets from ours */
+	bool is_moving;        /* then that is not known yet, and the answer says -1 */
 	struct mosaic_slice uniq;
 };
 
@@ -63,6 +65,12 @@ struct sent {
 	enum sent_kind { SENT_PLAIN, SENT_BATCH, SENT_TIMER } kind;
 	struct mosaic_slice text; /* of a batch the ids of its messages, of a timer its handle */
 };
+
+/* Without a branch: every message passes here. */
+static inline int64_t send_logical_offset(const struct send *s, int64_t offset)
+{
+	return (offset + s->offset_delta) | -(int64_t)s->is_moving;
+}
 
 /* ---- send_store.c ---- */
 

@@ -5,45 +5,25 @@
  *   push_begin        PUSH_REPLY_MESSAGE_TO_CLIENT 326
  *   push_answered     the requester has it: the reply is stored and answered as any send
  *
- * Failure modes: the requester is not connected to this broker, or does not answer in time: code 1,
- * on which clients try another broker; too many replies are on their way: code 2.
+ * Failure modes: the requester is not connected to this broker: the others are asked (forward.c);
+ * to none, or it does not answer in time: code 1; too many replies are on their way: code 2.
  */
-#include "reply/replies.h"
 #include "base/mem.h"
 #include "messages/burst.h"
-#include "rpc/call.h"
+#include "reply/replies_priv.h"
 #include "tables/names.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 
 #define PROP_REPLY_TO_CLIENT "REPLY_TO_CLIENT"
 #define PUSH_TIMEOUT_NS (10 * SECOND_NS) /* as Apache's broker waits */
-#define REPLIES_MAGIC OBJECT_WORD('r', 'p', 'l', 'y')
-
-struct replies {
-	uint32_t magic;
-	struct tables tables;
-	const struct reply_options *options;
-	struct sends *sends;
-	struct holds *holds;
-	struct list pushes; /* struct reply_push.link */
-	uint64_t push_bytes;
-	struct buf props; /* scratch */
-};
-
-/* A reply on its way to the requester. */
-struct reply_push {
-	struct list link;
-	struct call call;
-	struct replies *replies;
-	struct kept_request *kept;
-	char *client_id;
-};
 
 static void push_free(struct reply_push *p)
 {
 	list_remove(&p->link);
 	p->replies->push_bytes -= p->kept->bytes;
+	visit_end(&p->visit);
+	json_decref(p->brokers);
 	kept_request_free(p->kept);
 	free(p->client_id);
 	free(p);
@@ -109,6 +89,16 @@ static void push_begin(struct reply_push *p, struct peer *requester, const struc
 	call_end(&cw, m->body, &p->call, PUSH_TIMEOUT_NS);
 }
 
+static void push_forwarded(struct reply_push *p, const struct header *answer)
+{
+	if (answer)
+		reply_as(&p->kept->req.ticket, answer);
+	else
+		reply_remark(&p->kept->req.ticket, RES_SYSTEM_ERROR,
+			     "push reply message fail, channel of <%s> not found.", p->client_id);
+	push_free(p);
+}
+
 /* NULL: too many are on their way, and it was refused. */
 static struct reply_push *push_create(struct replies *r, const struct request *req,
 				      struct mosaic_slice client_id)
@@ -122,6 +112,7 @@ static struct reply_push *push_create(struct replies *r, const struct request *r
 	}
 	struct reply_push *p = mem_alloc(sizeof(*p));
 	*p = (struct reply_push){ .replies = r, .kept = kept, .client_id = slice_dup(client_id) };
+	p->forwarded = push_forwarded;
 	list_add_tail(&r->pushes, &p->link);
 	r->push_bytes += kept->bytes;
 	return p;
@@ -145,36 +136,39 @@ void replies_on_send(void *replies, struct request *req)
 		return;
 	}
 	struct peer *requester = clients_producer_peer(r->tables.clients, client_id);
-	if (!requester) {
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "push reply message fail, channel of <%.*s> not found.",
-			     SLICE_ARG(client_id));
-		return;
-	}
 	struct reply_push *p = push_create(r, req, client_id);
-	if (p)
+	if (p && requester)
 		push_begin(p, requester, &m);
+	else if (p)
+		reply_forward(p);
 }
 
 /* ---- life ---- */
 
 struct replies *replies_create(const struct tables *tables, const struct reply_options *options,
-			       struct sends *sends, struct holds *holds)
+			       struct sends *sends, struct holds *holds,
+			       struct neighbours *neighbours)
 {
 	struct replies *r = mem_alloc(sizeof(*r));
 	*r = (struct replies){ .magic = REPLIES_MAGIC,
 			       .tables = *tables,
 			       .options = options,
 			       .sends = sends,
-			       .holds = holds };
+			       .holds = holds,
+			       .neighbours = neighbours };
 	list_init(&r->pushes);
 	return r;
 }
 
 void replies_stop(struct replies *r)
 {
-	LIST_FOR_SAFE(it, &r->pushes)
-		call_cancel(&LIST_ENTRY(it, struct reply_push, link)->call);
+	LIST_FOR_SAFE(it, &r->pushes) {
+		struct reply_push *p = LIST_ENTRY(it, struct reply_push, link);
+		if (p->call.done)
+			call_cancel(&p->call);
+		else
+			push_fail(p);
+	}
 }
 
 void replies_destroy(struct replies *r)

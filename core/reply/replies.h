@@ -2,6 +2,7 @@
 #ifndef REPLY_REPLIES_H
 #define REPLY_REPLIES_H
 
+#include "cluster/neighbours.h"
 #include "messages/sends.h"
 
 struct reply_options {
@@ -12,7 +13,8 @@ struct reply_options {
 extern const struct option_table reply_option_table;
 
 struct replies *replies_create(const struct tables *tables, const struct reply_options *options,
-			       struct sends *sends, struct holds *holds);
+			       struct sends *sends, struct holds *holds,
+			       struct neighbours *neighbours);
 /* Replies that are on their way are answered as failed. */
 void replies_stop(struct replies *r);
 void replies_destroy(struct replies *r); /* stopped */

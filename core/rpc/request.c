@@ -228,6 +228,26 @@ void reply_body(const struct ticket *to, int32_t code, struct mosaic_slice body)
 		reply_end_copy(&r, body);
 }
 
+void reply_offset(const struct ticket *to, const char *field, int64_t value)
+{
+	struct reply r;
+	if (!reply_begin(&r, to, RES_SUCCESS, REPLY_ROOM, 0))
+		return;
+	header_put_i64(&r.w, field, value);
+	reply_end(&r);
+}
+
+void reply_as(const struct ticket *to, const struct header *answer)
+{
+	size_t room = header_copy_room(answer) + HEADER_FIELD_ROOM(6, answer->remark.len);
+	struct reply r;
+	if (!reply_begin(&r, to, answer->code, HEADER_ROOM + (uint32_t)room, 0))
+		return;
+	header_copy_fields(&r.w, answer, NULL);
+	header_put_remark(&r.w, answer->remark);
+	reply_end(&r);
+}
+
 void reply_missing(const struct ticket *to, const char *field)
 {
 	reply_remark(to, RES_SYSTEM_ERROR, "the request has no valid field %s", field);

@@ -68,6 +68,9 @@ void reply_end_spans(struct reply *r, struct mosaic_out_span *first, uint32_t bo
 void reply_code(const struct ticket *to, int32_t code);
 void reply_remark(const struct ticket *to, int32_t code, const char *format, ...) PRINTF_LIKE(3, 4);
 void reply_body(const struct ticket *to, int32_t code, struct mosaic_slice body);
+void reply_offset(const struct ticket *to, const char *field, int64_t value);
+/* With the code, fields and remark of another node's answer. */
+void reply_as(const struct ticket *to, const struct header *answer);
 /* Java's answer when a required field is missing or is no number: code 1 and a remark naming it. */
 void reply_missing(const struct ticket *to, const char *field);
 /* Java's answer to a code that nobody serves: 3, " request type N not supported". */

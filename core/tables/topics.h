@@ -63,6 +63,8 @@ struct topics_watch {
 	void (*deleted)(struct topics_watch *w, struct mosaic_slice name);
 };
 
+struct request;
+
 struct topics {
 	const struct mosaic_host *host;
 	struct log *log;
@@ -72,6 +74,10 @@ struct topics {
 	struct deleted *deleted;
 	struct document *document, *mappings_document;
 	struct list watches;
+	/* Takes over a request about a logical queue that lies in pieces (mappings.h). */
+	void (*serve_moved)(void *moved, const struct topic *topic, int32_t logical_queue,
+			    const struct request *req);
+	void *moved;
 	struct map table; /* name -> struct topic */
 	struct map left;  /* names without a topic that have queues with messages */
 	struct data_version version;

@@ -88,6 +88,22 @@ static const char *assigned(struct fixture *x, char *out, size_t cap)
 	return is_said ? out : NULL;
 }
 
+static void of_a_static_topic_the_logical_queues_are_shared(void **state)
+{
+	struct fixture x;
+	struct fake_frame f;
+	char text[64];
+	(void)state;
+	start(&x);
+	ask(&x, "m2", "G", "CLUSTERING", "AVG");
+	assert_true(next_question(&x, &f));
+	fake_conn_respond(x.ns, f.header.opaque, RES_SUCCESS,
+			  slice_str("{topicQueueMappingByBroker:{a:{epoch:1,totalQueues:2},"
+				    "b:{epoch:2,scope:'__global__',totalQueues:3}}}"), NULL);
+	assert_string_equal(assigned(&x, text, sizeof(text)), "__syslo__global__2");
+	rig_close(&x.r);
+}
+
 static void queues_of_all_brokers_are_shared(void **state)
 {
 	static const struct {
@@ -187,6 +203,7 @@ static void without_a_nameserver_it_is_an_error(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(of_a_static_topic_the_logical_queues_are_shared),
 		cmocka_unit_test(queues_of_all_brokers_are_shared),
 		cmocka_unit_test(members_that_pop_have_queues_in_common),
 		cmocka_unit_test(what_is_not_known_is_not_said),

@@ -1,5 +1,5 @@
 /* Replies (324, 325) on their way to the requester (326). */
-#include "control_rig.h"
+#include "trio_rig.h"
 
 #define TOPIC "DefaultCluster_REPLY_TOPIC"
 #define TO_ASKER "REPLY_TO_CLIENT\1asker\2CORRELATION_ID\1c-1"
@@ -127,6 +127,38 @@ static void what_is_refused_is_not_pushed(void **state)
 	rig_close(&t.r);
 }
 
+static void a_reply_finds_the_broker_of_its_requester(void **state)
+{
+	struct trio t;
+	(void)state;
+	trio_open(&t);
+	struct talk at_a = { .replier = t.clients[A] };
+	struct mosaic_conn *asker = dial_as(&t.rigs[C], "asker");
+	for (int i = 0; i < 2; i++) {
+		post_reply(&at_a, TO_ASKER, "far");
+		struct fake_frame f = trio_wait(&t, asker);
+		assert_true(slice_is(f.body, "far"));
+		fake_conn_respond(asker, f.header.opaque, RES_SUCCESS, NO_BODY, NULL);
+		f = trio_wait(&t, at_a.replier);
+		assert_int_equal(f.header.code, RES_SUCCESS);
+		assert_int_equal(rig_i64(&f, "queueOffset"), i);
+	}
+	assert_int_equal(t.n_requests[B], 1); /* the second one went straight there */
+	assert_int_equal(t.rigs[A].log->stats.records + t.rigs[B].log->stats.records, 0);
+
+	post_reply(&at_a, "REPLY_TO_CLIENT\1nobody", "lost");
+	assert_int_equal(trio_wait(&t, at_a.replier).header.code, RES_SYSTEM_ERROR);
+	assert_int_equal(t.n_requests[A], 0);
+
+	t.is_silent[C] = true;
+	asker = dial_as(&t.rigs[B], "asker");
+	post_reply(&at_a, TO_ASKER, "past a silent one");
+	assert_true(slice_is(trio_wait(&t, asker).body, "past a silent one"));
+	broker_end_requests(t.rigs[A].broker);
+	assert_int_equal(trio_wait(&t, at_a.replier).header.code, RES_SYSTEM_ERROR);
+	trio_close(&t);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -134,6 +166,7 @@ int main(void)
 		cmocka_unit_test(a_reply_that_does_not_arrive_fails_and_is_not_stored),
 		cmocka_unit_test(the_connection_that_was_heard_last_gets_the_reply),
 		cmocka_unit_test(what_is_refused_is_not_pushed),
+		cmocka_unit_test(a_reply_finds_the_broker_of_its_requester),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -39,9 +39,6 @@ static void each_kind_is_named_with_its_number(void **state)
 {
 	static const char *const cases[][3] = {
 		{ "kvStore/CURRENT", "MANIFEST-5", "what=\"popped messages in RocksDB\"" },
-		{ "config/topicQueueMapping.json",
-		  "{\"topicQueueMappingInfoMap\":{\"S\":{\"hostedQueues\":{0:[{},{}]}}}}",
-		  "what=\"moved queues of static topics\" number=1 " },
 		{ "config/consumerOffsets/CURRENT", "MANIFEST-5", "what=\"offsets in RocksDB\"" },
 		{ "config/acls/CURRENT", "MANIFEST-5", "what=\"rules of access control\"" },
 	};
@@ -62,10 +59,6 @@ static void each_kind_is_named_with_its_number(void **state)
 		assert_int_equal(look(&r, &u, true), 0);
 		assert_true(fake_host_logged(&r.host, cases[i][2]));
 	}
-	left[1] = "{\"topicQueueMappingInfoMap\":{}}";
-	left[0] = "config/topicQueueMapping.json";
-	assert_int_equal(look(&r, &u, true), 0);
-	assert_false(fake_host_logged(&r.host, "unfinished_of_apache"));
 	assert_non_null(log_queue(r.log, slice_str("%LMQ%a"), 0));
 	assert_int_equal(look(&r, &u, true), 0);
 	assert_true(fake_host_logged(&r.host, "what=\"light queues (LMQ)\" number=1 "));

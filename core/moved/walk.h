@@ -1,0 +1,84 @@
+/* What the files of this folder share: one request on its way over the pieces of its queue. */
+#ifndef MOVED_WALK_H
+#define MOVED_WALK_H
+
+#include "moved/moved.h"
+#include "moved/own_call.h"
+
+#define MOVED_MAGIC OBJECT_WORD('m', 'o', 'v', 'd')
+#define WALK_NUMBERS 4
+
+struct moved {
+	uint32_t magic;
+	struct moved_config config;
+	struct list walks;
+	uint64_t walk_bytes;
+	struct mosaic_timer round;
+	bool is_running;
+};
+
+/* A field that a piece is asked with, in the place of the client's. */
+struct walk_number {
+	const char *name; /* NULL: no more */
+	int64_t value;
+};
+
+struct walk {
+	struct list link;
+	struct moved *moved;
+	struct kept_request *kept; /* NULL: nobody has asked, and nobody is answered */
+	char *topic;
+	int32_t logical_queue;
+	json_t *pieces;
+	uint32_t n_pieces, at; /* those that have their place in the logical queue */
+	struct piece piece;    /* the one at `at` */
+
+	int64_t offset, min, max; /* logical: what it is about; the ends of the piece */
+	void (*found)(struct walk *w); /* goes on after a search over several pieces */
+
+	struct walk_number numbers[WALK_NUMBERS]; /* of the question under way */
+	void (*answered)(struct walk *w, const struct header *answer, struct mosaic_slice body);
+	struct visit visit;
+	struct own_call own;
+};
+
+typedef void walk_step(struct walk *w, const struct header *answer, struct mosaic_slice body);
+
+/* At the first piece. req may be NULL. NULL: too many are under way. */
+struct walk *walk_create(struct moved *m, const struct topic *topic, int32_t logical_queue,
+			 const struct request *req);
+void walk_go_to(struct walk *w, uint32_t at);
+static inline bool walk_is_at_last(const struct walk *w) { return w->at + 1 == w->n_pieces; }
+/* Asks the piece, with the client's fields and w->numbers. Without an answer the walk ends. */
+void walk_ask(struct walk *w, int32_t code, walk_step *answered);
+/* An offset in the piece's answer, as a logical one. False: it has none; the walk has ended with
+ * the piece's refusal. */
+bool walk_read_offset(struct walk *w, const struct header *answer, const char *field,
+		      int64_t *offset);
+
+/* Each of these ends the walk. */
+void walk_end(struct walk *w);
+void walk_fail(struct walk *w, int32_t code, const char *why);
+void walk_tell_offset(struct walk *w, int64_t offset);
+walk_step walk_pass_answer;
+
+/* ---- ends.c ---- */
+
+void walk_min(struct walk *w);
+void walk_max(struct walk *w);
+void walk_earliest(struct walk *w);
+void walk_search(struct walk *w);
+void walk_forget_empty(struct walk *w);
+
+/* ---- offsets.c ---- */
+
+void walk_query(struct walk *w);
+void walk_commit(struct walk *w);
+/* Sets w->offset to the group's, looking back from the present piece. It stays if there is none. */
+void walk_find_group(struct walk *w, void (*found)(struct walk *w));
+
+/* ---- pull.c ---- */
+
+void walk_pull(struct walk *w);
+
+#endif
