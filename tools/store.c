@@ -5,9 +5,11 @@
 #include "output.h"
 #include <getopt.h>
 #include <inttypes.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 
 static const char usage[] =
 	"usage: mosaic store inspect|verify|repair DIR [options]\n"
@@ -180,12 +182,25 @@ static int verify(struct store_dir *d, struct store_dir *other, bool is_json)
 	return report_end(&r, well) == 0 ? 0 : 1;
 }
 
+/* By whatever name or link. */
+static bool is_same_log(const struct store_dir *d, const char *other)
+{
+	char path[PATH_MAX];
+	struct stat a, b;
+	snprintf(path, sizeof(path), "%s/commitlog", other);
+	return fstatat(d->fd, "commitlog", &a, 0) == 0 && stat(path, &b) == 0 &&
+	       a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
 static int run_verify(struct store_dir *d, const struct store_args *q)
 {
 	struct mosaic_error err = ERR_INIT;
 	struct store_dir other;
 	if (!q->against)
 		return verify(d, NULL, q->is_json);
+	if (is_same_log(d, q->against))
+		return usage_error("mosaic store", "--against names the store of another replica: "
+				   "%s has the very same commit log", q->against);
 	int status = 1;
 	if (store_dir_open(&other, q->against, NULL, false, &err) != 0)
 		output_error("mosaic store", err.text);
