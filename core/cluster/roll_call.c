@@ -40,7 +40,8 @@ static void put_own_log(struct question *q, struct call_writer *cw)
 	header_put_bool(&cw->w, "mosaicOpens", !rc->replica->is_open);
 }
 
-/* Locks go from the master to its slaves, and back to a master that opens. */
+/* Locks go from the master to its slaves, and back to a master that opens. Those that a slave has
+ * given go to the master until they come back from there. */
 static void put_progress(struct roll_call *rc, const struct header *question, struct json_writer *w)
 {
 	int64_t id;
@@ -48,20 +49,37 @@ static void put_progress(struct roll_call *rc, const struct header *question, st
 		rc->master_ns = host_now_ns(rc->tables->host);
 	jw_key(w, "delayCursors");
 	levels_write_cursors(rc->levels, w);
-	if (rc->tables->self->is_slave && !header_bool(question, "mosaicOpens", false))
-		return;
+	forwarded_write(&rc->roster->timers, w);
 	jw_key(w, "locks");
-	locks_write(rc->tables->locks, w);
+	locks_write(rc->tables->locks,
+		    !rc->tables->self->is_slave || header_bool(question, "mosaicOpens", false), w);
 }
 
 /* Cursors count messages of the other log, which must be here too. */
 static void take_progress(struct roll_call *rc, const struct standing *s, const json_t *ours)
 {
 	if (s->is_master && rc->tables->self->is_slave)
-		locks_clear(rc->tables->locks);
+		locks_forget_copies(rc->tables->locks);
 	locks_read(rc->tables->locks, json_object_get(ours, "locks"));
 	if (!s->is_master && s->is_in_ours)
 		levels_take_cursors(rc->levels, json_object_get(ours, "delayCursors"));
+}
+
+static bool is_of_this_log(const struct roll_call *rc, const struct forwarded *f)
+{
+	return f->end > 0 && replica_has(rc->replica, f->epoch, f->end);
+}
+
+void roll_call_hear_timers(struct roll_call *rc, struct forwarded f)
+{
+	struct forwarded *known = &rc->roster->timers;
+	if (!is_of_this_log(rc, &f))
+		return;
+	if (!is_of_this_log(rc, known) || forwarded_is_newer(&f, known)) {
+		*known = f;
+		document_changed(rc->roster->document);
+	}
+	timers_were_forwarded(rc->timers, known);
 }
 
 void roll_call_answer(struct roll_call *rc, const struct header *question, struct json_writer *w)
@@ -98,6 +116,7 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->topics_counter = json_get_i64(ours, "topicsCounter", 0);
 	roster_hear(rc->roster, json_get_i64(ours, "term", 0), leader ? leader : "",
 		    (uint32_t)json_get_i64(ours, "highestEpoch", 0));
+	roll_call_hear_timers(rc, forwarded_read(ours));
 	if (s->log_term >= rc->roster->term)
 		take_progress(rc, s, ours);
 }

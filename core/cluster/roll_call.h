@@ -6,7 +6,7 @@
  *
  * These are RocketMQ's own requests, so that its NameServers and brokers answer too. Ours add a
  * member "mosaic" to 907 when they are asked for it. What is heard of terms goes into the roster.
- * Locks of queues and the cursors of delay levels travel with it (stand_in.h).
+ * Locks of queues and the cursors of delay levels and timers travel with it (stand_in.h).
  *
  * Failure modes: who does not answer in ROLL_ANSWER_NS is silent in this roll. All [core].
  */
@@ -24,6 +24,7 @@ struct roll_call {
 	const struct registrar_config *config;
 	struct roster *roster;
 	struct levels *levels;
+	struct timers *timers;
 	const struct replica *replica;
 	void (*done)(struct roll_call *rc); /* `roll` is complete; never inside a call */
 	void *data;
@@ -45,6 +46,8 @@ void roll_call_begin(struct roll_call *rc);
 void roll_call_stop(struct roll_call *rc);
 void roll_call_fini(struct roll_call *rc); /* after the transport was closed */
 
+/* Counts, and is kept and passed on, if it is news about this log. */
+void roll_call_hear_timers(struct roll_call *rc, struct forwarded f);
 /* The other side: what this replica says of itself, as members of an open object. */
 void roll_call_answer(struct roll_call *rc, const struct header *question, struct json_writer *w);
 

@@ -122,6 +122,7 @@ static void roster_save(void *table, struct buf *out)
 		jw_put_i64(&w, r->members[i].address, r->members[i].id);
 	jw_object_end(&w);
 	jw_put_i64(&w, "term", r->term);
+	forwarded_write(&r->timers, &w);
 	jw_put_bool(&w, "wasSlave", r->was_slave);
 	jw_object_end(&w);
 }
@@ -139,6 +140,7 @@ static int roster_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	serve(r, json_get_bool(root, "wasSlave", false), json_get_i64(root, "logTerm", 0));
 	r->epoch_before = (uint32_t)json_get_i64(root, "epochBefore", 0);
 	r->may_lack = json_get_bool(root, "mayLack", false);
+	r->timers = forwarded_read(root);
 	json_object_foreach (json_object_get(root, "members"), address, id)
 		roster_add(r, address, json_integer_value(id));
 	json_decref(root);

@@ -9,7 +9,7 @@
 #ifndef CLUSTER_ROSTER_H
 #define CLUSTER_ROSTER_H
 
-#include "tables/tables.h"
+#include "timer/timers.h"
 
 #define ROSTER_MOST 32   /* other replicas; who was not heard of for longest makes room */
 #define ROSTER_ADDRESS 264
@@ -30,6 +30,7 @@ struct roster {
 	uint32_t epoch_before; /* the same, when this broker was promoted */
 	bool was_slave;   /* when it served last: to open as a master is a promotion */
 	bool may_lack;    /* a master has crashed, and too few slaves were asked since */
+	struct forwarded timers; /* what a slave has delivered for its master */
 	struct roster_member members[ROSTER_MOST];
 	uint32_t n;
 };

@@ -11,8 +11,9 @@
 #define STALE_NS (180 * SECOND_NS)
 #define ANSWER_NS (10 * SECOND_NS)
 #define RETRY_NS SECOND_NS
+#define TIMERS 0 /* among the levels, which count from 1 */
 
-/* The message of one level that is on its way. */
+/* The message of one level, or the timer, that is on its way. */
 struct delivery {
 	struct stand_in *all;
 	const struct message *m; /* NULL: none */
@@ -30,7 +31,8 @@ struct stand_in {
 	const struct mosaic_host *host;
 	uint64_t level_ns; /* when it last had all that the master had; 0: never */
 	bool is_on;
-	struct delivery deliveries[DELAY_LEVELS];
+	struct delivery deliveries[1 + DELAY_LEVELS];
+	struct forwarded with_timer; /* how far timers are when theirs has arrived */
 };
 
 static bool is_master_gone(const struct stand_in *s)
@@ -42,9 +44,16 @@ static bool is_master_gone(const struct stand_in *s)
 
 static void delivery_end(struct delivery *d, int status)
 {
+	struct stand_in *s = d->all;
+	int32_t level = (int32_t)(d - s->deliveries);
 	d->m = NULL;
 	d->is_failing = false;
-	levels_forwarded(d->all->rc->levels, (int32_t)(d - d->all->deliveries) + 1, status);
+	if (level != TIMERS) {
+		levels_forwarded(s->rc->levels, level, status);
+	} else if (status == 0) {
+		roll_call_hear_timers(s->rc, s->with_timer);
+		timers_forward_next(s->rc->timers);
+	}
 }
 
 static void delivery_failed(struct delivery *d, const char *why)
@@ -52,7 +61,7 @@ static void delivery_failed(struct delivery *d, const char *why)
 	const struct mosaic_host *host = d->all->host;
 	if (!d->is_failing)
 		LOG_WARN(host, "delayed_messages_wait", "level=%d topic=%.*s why=\"%s\"",
-			 (int)(d - d->all->deliveries) + 1, SLICE_ARG(d->m->topic), why);
+			 (int)(d - d->all->deliveries), SLICE_ARG(d->m->topic), why);
 	d->is_failing = true;
 	d->address[0] = 0;
 	d->n_failed++;
@@ -160,7 +169,7 @@ static bool is_left_out(struct mosaic_slice name)
 static void forward(void *ctx, int32_t level, const struct message *m)
 {
 	struct stand_in *s = ctx;
-	struct delivery *d = &s->deliveries[level - 1];
+	struct delivery *d = &s->deliveries[level];
 	if (!slice_eq(buf_slice(&d->topic), m->topic))
 		d->address[0] = 0;
 	buf_clear(&d->topic);
@@ -170,6 +179,18 @@ static void forward(void *ctx, int32_t level, const struct message *m)
 	s->host->timer_start(s->host, &d->next, 0);
 }
 
+static void forward_timer(void *ctx, const struct message *m, int64_t slot_ms)
+{
+	struct stand_in *s = ctx;
+	const struct log *log = s->rc->tables->log;
+	s->with_timer = (struct forwarded){ .slot_ms = slot_ms,
+					    .offset = (uint64_t)m->phys_offset,
+					    .begin = log_begin(log),
+					    .end = log_revealed(log),
+					    .epoch = replica_tip(s->rc->replica).epoch };
+	forward(s, TIMERS, m);
+}
+
 /* ---- life ---- */
 
 struct stand_in *stand_in_create(struct roll_call *roll_call)
@@ -177,7 +198,7 @@ struct stand_in *stand_in_create(struct roll_call *roll_call)
 	struct stand_in *s = mem_alloc(sizeof(*s));
 	s->rc = roll_call;
 	s->host = roll_call->tables->host;
-	for (struct delivery *d = s->deliveries; d < s->deliveries + DELAY_LEVELS; d++)
+	for (struct delivery *d = s->deliveries; d <= s->deliveries + DELAY_LEVELS; d++)
 		*d = (struct delivery){ .all = s, .next = { .fire = go_on, .data = d } };
 	return s;
 }
@@ -195,6 +216,7 @@ void stand_in_judge(struct stand_in *s, bool is_level)
 			 "text=\"the master is gone: delayed messages go to other masters\"");
 		s->is_on = true;
 		levels_forward(s->rc->levels, forward, s);
+		timers_forward(s->rc->timers, forward_timer, s);
 	}
 }
 
@@ -204,7 +226,8 @@ void stand_in_end(struct stand_in *s)
 		return;
 	s->is_on = false;
 	levels_stop(s->rc->levels);
-	for (struct delivery *d = s->deliveries; d < s->deliveries + DELAY_LEVELS; d++) {
+	timers_forward(s->rc->timers, NULL, NULL);
+	for (struct delivery *d = s->deliveries; d <= s->deliveries + DELAY_LEVELS; d++) {
 		s->host->timer_stop(s->host, &d->next);
 		question_cancel(&d->question);
 		d->address[0] = 0;
@@ -215,7 +238,7 @@ void stand_in_end(struct stand_in *s)
 
 void stand_in_destroy(struct stand_in *s)
 {
-	for (uint32_t i = 0; i < DELAY_LEVELS; i++) {
+	for (uint32_t i = 0; i <= DELAY_LEVELS; i++) {
 		buf_free(&s->deliveries[i].topic);
 		buf_free(&s->deliveries[i].props);
 	}

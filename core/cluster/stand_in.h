@@ -4,6 +4,7 @@
  *
  *   the level has one -> 105: the route of its topic -> 310 -> the level's cursor moves on
  *
+ * Timers are one more level, with a cursor of their own kind (struct forwarded).
  * The master takes these cursors at its roll calls, the first one before it delivers anything.
  *
  * Failure modes: while no other master takes a message its level waits, and that is logged once; a

@@ -10,7 +10,7 @@
  *
  * Failure modes: a read that pends gives all back, and when it has ended the caller runs the whole
  * again; what retention takes meanwhile is asked for again by the client; what is damaged is
- * skipped.
+ * skipped, but not at a slave: its master may have it whole.
  */
 #include "messages/gather.h"
 #include "base/mem.h"
@@ -368,10 +368,13 @@ int gather_run(struct gather *g)
 {
 	if (!gather_locate(g))
 		return 0;
+	uint64_t n_damaged = g->want.log->damage.n;
 	int rc = gather_collect(g);
 	if (rc == 0)
 		rc = gather_fetch(g);
-	if (rc == 0 && g->n_records > 0)
+	if (rc == 0 && g->want.log->is_copy && g->want.log->damage.n != n_damaged)
+		gather_nothing(g, RES_PULL_NOT_FOUND, "DAMAGED_AT_THIS_SLAVE", g->want.offset);
+	else if (rc == 0 && g->n_records > 0)
 		gather_status(g, RES_SUCCESS, "FOUND", g->next);
 	else if (rc == 0)
 		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "NO_MATCHED_MESSAGE", g->next);

@@ -103,6 +103,9 @@ static void begin(struct mosaic_req *step)
 {
 	struct broker_life *life = OBJECT_OF(step->data, broker_life, BROKER_LIFE_MAGIC);
 	int rc = broker_service_create(&life->service, &life->config, &life->err);
+	if (rc == 0)
+		locks_swap(life->locks, life->service.broker->tables.locks);
+	locks_destroy(life->locks);
 	if (rc != 0) {
 		life->is_dead = true;
 		step->status = rc;
@@ -142,6 +145,8 @@ static void stopped(struct mosaic_req *step)
 		return;
 	}
 	keep_port(life);
+	life->locks = locks_create(host_of(life));
+	locks_swap(life->locks, life->service.broker->tables.locks);
 	life->config.restored_to = life->service.config.restored_to;
 	broker_service_kind.destroy(&life->service);
 	host_of(life)->post(host_of(life), then(life, begin));

@@ -26,6 +26,7 @@ struct broker_life {
 	char listen[300];
 	uint64_t upto, own; /* of a cut */
 	bool is_cut;
+	struct locks *locks; /* between two lives: consumers hold them all the same */
 	struct kept_tail tail;
 	struct mosaic_req step;
 	struct mosaic_error err;

@@ -147,6 +147,7 @@ static void opened(struct mosaic_req *req)
 	if (req->status == 0) {
 		n->broker->config.registrar.ha_port = r->replica.listen_port;
 		roster_hear(&r->roster, 0, "", r->replica.file.epochs.highest);
+		roll_call_hear_timers(&r->roll_call, r->roster.timers);
 		if (r->part == PART_LEADS)
 			leading_begin(n);
 		r->roster.host->timer_start(r->roster.host, &r->beat, 0);
@@ -228,6 +229,7 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 					   .config = &n->broker->config.registrar,
 					   .roster = &r->roster,
 					   .levels = n->broker->levels,
+					   .timers = n->broker->timers,
 					   .replica = &r->replica,
 					   .done = roll_called,
 					   .data = n };
@@ -299,6 +301,7 @@ void replication_info(const struct broker_service *n,
 	put(to, "mosaicReplicaBytesSent", (int64_t)status.n_sent);
 	put(to, "mosaicReplicaBytesReceived", (int64_t)status.n_received);
 	put(to, "mosaicTableCopies", r->state_copy ? state_copy_count(r->state_copy) : 0);
+	put(to, "mosaicAwaitsOldMaster", r->awaits_old_master);
 	put(to, "mosaicTerm", r->roster.log_term);
 }
 

@@ -34,6 +34,8 @@ struct replication {
 	struct mosaic_timer beat;
 	struct fence fence;            /* of a master */
 	bool is_cut_off;               /* as the log says */
+	uint64_t leads_since_ns;
+	bool awaits_old_master;        /* that may still take messages */
 	struct standing source;        /* the slave that it restores from */
 	struct state_copy *state_copy; /* of a slave */
 	struct stand_in *stand_in;     /* also */

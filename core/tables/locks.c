@@ -17,6 +17,7 @@
 struct lock {
 	char *client_id;
 	uint64_t taken_ns;
+	bool is_copy; /* another replica has it too */
 };
 
 struct lock_group {
@@ -52,20 +53,20 @@ static void lock_group_free(struct lock_group *g)
 	free(g);
 }
 
-void locks_clear(struct locks *l)
+void locks_destroy(struct locks *l)
 {
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&l->groups, &pos));)
 		lock_group_free(e->value);
 	map_free(&l->groups);
-	l->groups = (struct map){ 0 };
-	l->n_locks = 0;
+	free(l);
 }
 
-void locks_destroy(struct locks *l)
+void locks_swap(struct locks *a, struct locks *b)
 {
-	locks_clear(l);
-	free(l);
+	struct locks was = *a;
+	*a = *b;
+	*b = was;
 }
 
 static bool lock_has_expired(const struct locks *l, const struct lock *lock)
@@ -94,19 +95,14 @@ static void group_remove_if_empty(struct locks *l, struct mosaic_slice name)
 	}
 }
 
-/* Expired locks of all groups go when the bound is reached. */
-static void purge_expired(struct locks *l)
+static void purge(struct locks *l, bool also_copies)
 {
-	uint64_t now = host_now_ns(l->host);
 	struct map_entry *group, *e;
-	if (l->purged_ns > 0 && now - l->purged_ns < PURGE_NS)
-		return;
-	l->purged_ns = now;
 	for (uint32_t pos = 0; (group = map_next(&l->groups, &pos));) {
 		struct lock_group *g = group->value;
 		for (uint32_t at = 0; (e = map_next(&g->queues, &at));) {
 			struct lock *lock = e->value;
-			if (!lock_has_expired(l, lock))
+			if (!lock_has_expired(l, lock) && !(also_copies && lock->is_copy))
 				continue;
 			map_remove(&g->queues, e->key);
 			lock_free(lock);
@@ -114,6 +110,16 @@ static void purge_expired(struct locks *l)
 		}
 		group_remove_if_empty(l, group->key);
 	}
+}
+
+/* Expired locks of all groups go when the bound is reached. */
+static void purge_expired(struct locks *l)
+{
+	uint64_t now = host_now_ns(l->host);
+	if (l->purged_ns > 0 && now - l->purged_ns < PURGE_NS)
+		return;
+	l->purged_ns = now;
+	purge(l, false);
 }
 
 /* ---- one queue ---- */
@@ -150,14 +156,16 @@ static struct lock *lock_add(struct locks *l, struct mosaic_slice group, struct 
 }
 
 static bool take_aged(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
-		      struct mosaic_slice client_id, uint64_t age_ns)
+		      struct mosaic_slice client_id, uint64_t age_ns, bool is_copy)
 {
 	uint8_t room[KEY_MAX];
 	struct mosaic_slice key = lock_key(queue, room);
 	const struct lock_group *g = map_get(&l->groups, group);
 	struct lock *lock = g ? map_get(&g->queues, key) : NULL;
 	bool is_his = lock && slice_is(client_id, lock->client_id);
-	if (lock && !is_his && !lock_has_expired(l, lock))
+	uint64_t now = host_now_ns(l->host);
+	bool is_newer = !lock || age_ns < now - lock->taken_ns;
+	if (lock && !is_his && !lock_has_expired(l, lock) && !(is_copy && is_newer))
 		return false;
 	if (!lock)
 		lock = lock_add(l, group, key);
@@ -167,8 +175,8 @@ static bool take_aged(struct locks *l, struct mosaic_slice group, const struct l
 		free(lock->client_id);
 		lock->client_id = slice_dup(client_id);
 	}
-	uint64_t now = host_now_ns(l->host);
-	if (!is_his || age_ns < now - lock->taken_ns)
+	lock->is_copy = is_copy;
+	if (!is_his || is_newer)
 		lock->taken_ns = now - age_ns;
 	return true;
 }
@@ -176,7 +184,7 @@ static bool take_aged(struct locks *l, struct mosaic_slice group, const struct l
 bool locks_take(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		struct mosaic_slice client_id)
 {
-	return take_aged(l, group, queue, client_id, 0);
+	return take_aged(l, group, queue, client_id, 0, false);
 }
 
 void locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
@@ -211,15 +219,23 @@ static void write_lock(const struct locks *l, struct mosaic_slice group, const s
 	jw_object_end(w);
 }
 
-void locks_write(const struct locks *l, struct json_writer *w)
+void locks_forget_copies(struct locks *l)
+{
+	purge(l, true);
+}
+
+void locks_write(const struct locks *l, bool also_copies, struct json_writer *w)
 {
 	struct map_entry *group, *e;
 	jw_array(w);
 	for (uint32_t pos = 0; (group = map_next(&l->groups, &pos));) {
 		const struct lock_group *g = group->value;
-		for (uint32_t at = 0; (e = map_next(&g->queues, &at));)
-			if (w->out->len < WRITTEN_MOST && !lock_has_expired(l, e->value))
+		for (uint32_t at = 0; (e = map_next(&g->queues, &at));) {
+			const struct lock *lock = e->value;
+			if (w->out->len < WRITTEN_MOST && !lock_has_expired(l, lock) &&
+			    (also_copies || !lock->is_copy))
 				write_lock(l, group->key, e, w);
+		}
 	}
 	jw_array_end(w);
 }
@@ -238,6 +254,6 @@ void locks_read(struct locks *l, const json_t *array)
 		if (group.len > 0 && client.len > 0 && age_ms <= LOCK_EXPIRY_MS &&
 		    queue.topic.len > 0 && queue.topic.len <= LOCK_NAME_MAX &&
 		    queue.broker.len <= LOCK_NAME_MAX)
-			(void)take_aged(l, group, &queue, client, age_ms * MS_NS);
+			(void)take_aged(l, group, &queue, client, age_ms * MS_NS, true);
 	}
 }

@@ -19,6 +19,7 @@ struct lock_queue {
 
 struct locks *locks_create(const struct mosaic_host *host);
 void locks_destroy(struct locks *l);
+void locks_swap(struct locks *a, struct locks *b);
 /* True when any queue of the group is locked and the lock has not expired. */
 bool locks_group_has_any(const struct locks *l, struct mosaic_slice group);
 /* The queue is the client's now: it was free, or his. Names are not empty and not too long. */
@@ -29,9 +30,9 @@ void locks_release(struct locks *l, struct mosaic_slice group, const struct lock
 		   struct mosaic_slice client_id);
 
 /* For another replica: an array of those that hold, with their ages; 2 MiB at most. */
-void locks_write(const struct locks *l, struct json_writer *w);
-/* Takes over those whose queues are free here. */
+void locks_write(const struct locks *l, bool also_copies, struct json_writer *w);
+/* Takes them over as copies. Of two clients the one who has asked later has the queue. */
 void locks_read(struct locks *l, const json_t *array);
-void locks_clear(struct locks *l);
+void locks_forget_copies(struct locks *l);
 
 #endif

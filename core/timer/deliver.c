@@ -175,6 +175,10 @@ static int32_t choose_queue(struct timers *t, const struct timer *x, struct topi
 /* What was accepted must pass: a copy that is too long goes without what the broker has added. */
 static int deliver(struct timers *t, const struct timer *x)
 {
+	if (t->forward) {
+		int sent = timers_send_away(t, x->m, x->slot_ms);
+		return sent != 0 ? sent : window_drop(t->window, x->id);
+	}
 	struct topic *topic = topics_find(t->tables.topics, x->topic);
 	if (!topic || topic->is_elsewhere || topic_queue_count(topic) == 0 ||
 	    slice_is(x->topic, TIMER_TOPIC))
@@ -259,8 +263,10 @@ static int serve(struct timers *t, const struct timer *x, struct window_turn *tu
 	}
 	if ((uint64_t)x->m->phys_offset < deleted_topic_begin(t->tables.deleted, x->topic))
 		return skip(t, x, "its topic was deleted");
+	if (!x->recalls.ptr && timers_was_forwarded(t, x->m, x->slot_ms))
+		return window_drop(t->window, x->id);
 	if (turn->must_carry || turn->due_ms == AT_ONCE)
-		return carry(t, x);
+		return t->forward ? MOSAIC_E_AGAIN : carry(t, x);
 	if (is_fenced(t, x->slot_ms))
 		return MOSAIC_E_AGAIN;
 	if (x->recalls.ptr)

@@ -45,6 +45,7 @@ void timers_destroy(struct timers *t)
 	map_free(&t->delivered);
 	buf_free(&t->text);
 	buf_free(&t->key);
+	buf_free(&t->sent_bytes);
 	free(t);
 }
 

@@ -33,4 +33,31 @@ void timers_on_metrics(void *timers, struct request *req);    /* 61 */
 /* A slave has its master's answer to 60, and the log up to where it was then. */
 void timers_copy_checkpoint(struct timers *t, struct mosaic_slice answer);
 
+/* ---- while a master is gone: forward.c ---- */
+
+/*
+ * How far a slave has come in its master's stead. Timers are served in the order of (slot, offset
+ * in the log), so this is a cursor: the messages between begin and end that are not behind it need
+ * no delivery any more. All zero: there are none.
+ */
+struct forwarded {
+	int64_t slot_ms;
+	uint64_t offset;
+	uint64_t begin, end; /* of the slave's log */
+	uint32_t epoch;      /* at that end: it says of which log the offsets are */
+};
+
+/* As a member of an open object, and from that object. */
+void forwarded_write(const struct forwarded *f, struct json_writer *w);
+struct forwarded forwarded_read(const json_t *object);
+bool forwarded_is_newer(const struct forwarded *a, const struct forwarded *b);
+
+/* Sends the message elsewhere. It stays until timers_forward_next(), which comes later. */
+typedef void timers_forward_fn(void *ctx, const struct message *m, int64_t slot_ms);
+/* Of a slave: what is due is given to `forward`, one at a time. NULL ends that. */
+void timers_forward(struct timers *t, timers_forward_fn *forward, void *ctx);
+void timers_forward_next(struct timers *t); /* the last one has arrived */
+/* These end without a delivery. The caller knows that they are of this log. */
+void timers_were_forwarded(struct timers *t, const struct forwarded *f);
+
 #endif

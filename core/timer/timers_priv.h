@@ -36,6 +36,13 @@ struct timers {
 	struct slot_fence fences[2]; /* the second takes what is new, so that the first ends */
 	uint64_t n_skipped, tell_skipped_ns;
 
+	timers_forward_fn *forward; /* NULL: it does not stand in for a master */
+	void *forward_ctx;
+	struct message sent; /* the one that was given to it last */
+	struct buf sent_bytes;
+	bool is_sending;
+	struct forwarded forwarded;
+
 	struct document *checkpoint;
 	struct apache_progress apache;
 	bool is_from_apache;   /* it has written the checkpoint that was loaded */
@@ -53,6 +60,11 @@ int timers_act(void *timers, struct window_turn *turn);
 void timers_lead(void *timers, bool leads);
 /* What was just appended to the queue has a say in this slot. */
 void timers_fence(struct timers *t, int64_t slot_ms);
+
+/* forward.c */
+bool timers_was_forwarded(const struct timers *t, const struct message *m, int64_t slot_ms);
+/* MOSAIC_PENDING until it has arrived, then 0. */
+int timers_send_away(struct timers *t, const struct message *m, int64_t slot_ms);
 
 /* checkpoint.c */
 extern const struct document_row timers_checkpoint;

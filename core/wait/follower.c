@@ -133,7 +133,8 @@ static int follow_one(struct follower *f)
 	f->record.done = record_fetched;
 	f->record.data = f;
 	rc = record_read(log_bytes(f->log), f->unit.phys_offset, &f->record);
-	if (rc == MOSAIC_E_NOTFOUND || rc == MOSAIC_E_CORRUPT) {
+	/* The master may have it whole, and would take a slave's cursor. */
+	if ((rc == MOSAIC_E_NOTFOUND || rc == MOSAIC_E_CORRUPT) && !log_bytes(f->log)->is_copy) {
 		lose_record(f, rc);
 		return 0;
 	}

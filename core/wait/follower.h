@@ -3,7 +3,8 @@
  * over, and remembers where it is. Whoever owns it saves the cursor.
  *
  * Failure modes: what cannot be read for a moment, or not be done, is tried again; records that are
- * lost are skipped, and the owner is told once for a run of them. All [core].
+ * lost are skipped, and the owner is told once for a run of them; a slave waits there.
+ * All [core].
  */
 #ifndef WAIT_FOLLOWER_H
 #define WAIT_FOLLOWER_H

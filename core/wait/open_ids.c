@@ -146,3 +146,14 @@ int open_ids_load(struct open_ids *ids, struct mosaic_slice *saved, int64_t upto
 	*saved = slice(p + len, saved->len - len);
 	return 0;
 }
+
+void open_ids_copy(struct open_ids *to, const struct open_ids *from)
+{
+	struct buf bytes = BUF_INIT;
+	open_ids_save(from, &bytes);
+	struct mosaic_slice saved = buf_slice(&bytes);
+	*to = (struct open_ids){ 0 };
+	int rc = open_ids_load(to, &saved, from->next);
+	ASSERT(rc == 0);
+	buf_free(&bytes);
+}

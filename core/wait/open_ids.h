@@ -48,6 +48,7 @@ void open_ids_grow(struct open_ids *ids, int64_t upto);
 bool open_ids_remove(struct open_ids *ids, int64_t id); /* false: it was not open */
 void open_ids_remove_below(struct open_ids *ids, int64_t id);
 void open_ids_clear(struct open_ids *ids);
+void open_ids_copy(struct open_ids *to, const struct open_ids *from); /* `to` is not cleared */
 
 void open_ids_save(const struct open_ids *ids, struct buf *out);
 /* Takes what was saved from the front of *saved, without the ids from `upto` on. 0 or E_CORRUPT. */

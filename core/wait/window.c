@@ -98,7 +98,7 @@ int window_drop(struct window *w, int64_t id)
 			     .born_host = w->self->store_host,
 			     .store_host = w->self->store_host };
 	uint64_t end;
-	int rc = log_append(w->log, q, &m, &end);
+	int rc = w->stands_in ? 0 : log_append(w->log, q, &m, &end);
 	if (rc == 0)
 		window_done(w, id);
 	return rc;

@@ -103,4 +103,14 @@ NODISCARD int window_drop(struct window *w, int64_t id);
  * window leads next, though it was not deleted, it is made again. */
 void window_bound_for(struct window *w, struct mosaic_slice topic);
 
+/*
+ * A slave gives turns in its master's stead, and appends nothing. What is done meanwhile is open
+ * again afterwards, until the log says otherwise. Nothing is carried, and all wait behind a record
+ * that is damaged: the master may have it whole. After act() has returned MOSAIC_PENDING,
+ * window_run() gives the same turn again.
+ */
+void window_stand_in(struct window *w, bool is_on);
+/* Does what is due, for a moment, and sees to it that it runs again when there is more. */
+void window_run(struct window *w);
+
 #endif

@@ -3,10 +3,18 @@
 #include "wait/window_priv.h"
 #include <stdlib.h>
 
+static struct open_ids *logged_ids(struct window *w)
+{
+	if (!w->stands_in)
+		return window_ids(w);
+	open_ids_grow(&w->logged, state_queue(w->state)->max_offset);
+	return &w->logged;
+}
+
 static void window_save(void *window, struct buf *out)
 {
 	struct window *w = window;
-	open_ids_save(window_ids(w), out);
+	open_ids_save(logged_ids(w), out);
 	window_targets_save(w, out);
 	if (w->ops->save)
 		w->ops->save(w->owner, out);
@@ -43,6 +51,8 @@ static void window_replay(void *window, const struct message *m)
 	struct window *w = window;
 	if (m->prepared_offset != 0)
 		window_done(w, window_source(w, m));
+	if (w->stands_in)
+		open_ids_remove(logged_ids(w), window_source(w, m));
 	window_targets_replay(w, m);
 	if (w->ops->replay)
 		w->ops->replay(w->owner, m);
@@ -50,12 +60,14 @@ static void window_replay(void *window, const struct message *m)
 
 static int64_t window_first_open(void *window)
 {
-	return window_low(window);
+	return logged_ids(window)->low;
 }
 
 static bool window_holds(void *window, uint64_t below)
 {
 	struct window *w = window;
+	if (w->stands_in)
+		return true;
 	w->carry_below = below;
 	window_run(w);
 	return w->low_phys < below && window_low(w) < state_queue(w->state)->visible;
@@ -98,7 +110,8 @@ static void window_lead(void *window, bool leads)
 {
 	struct window *w = window;
 	if (leads) {
-		window_targets_make(w);
+		if (!w->stands_in)
+			window_targets_make(w);
 		(void)window_now_ms(w);
 		if (window_count(w) > 0)
 			run_soon(w);
@@ -113,6 +126,20 @@ static void window_lead(void *window, bool leads)
 		agenda_stop(&w->agenda);
 		w->carry_below = 0;
 		window_run(w); /* comes to rest */
+	}
+}
+
+void window_stand_in(struct window *w, bool is_on)
+{
+	ASSERT(w->stands_in != is_on && w->leads != is_on);
+	w->stands_in = is_on;
+	w->carry_below = 0;
+	if (is_on)
+		open_ids_copy(&w->logged, window_ids(w));
+	window_lead(w, is_on);
+	if (!is_on) {
+		open_ids_clear(&w->ids);
+		w->ids = w->logged;
 	}
 }
 

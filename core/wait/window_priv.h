@@ -24,6 +24,8 @@ struct window {
 	struct state_ops state_ops;
 	struct state *state;
 	struct open_ids ids;
+	bool stands_in;
+	struct open_ids logged; /* while it does: what is open as far as the log knows */
 
 	int64_t clock_offset_ms; /* of the believed time to the monotonic one */
 	uint64_t ahead_since_ns; /* the wall clock is far ahead of it; 0: it is not */
@@ -45,8 +47,6 @@ struct window {
 
 /* The ids, with what the queue has gained and lost since the last look. */
 struct open_ids *window_ids(struct window *w);
-/* Does what is due, for a moment, and sees to it that it runs again when there is more. */
-void window_run(struct window *w);
 
 /* window_targets.c */
 void window_targets_replay(struct window *w, const struct message *m);

@@ -67,7 +67,7 @@ static int give_turn(struct window *w, struct window_turn *turn, const struct qu
 {
 	struct message m;
 	int rc = read_record(w, turn->id, unit, &m);
-	if (rc == MOSAIC_E_CORRUPT) {
+	if (rc == MOSAIC_E_CORRUPT && !w->stands_in) {
 		w->n_lost++;
 		window_done(w, turn->id);
 		return 0;

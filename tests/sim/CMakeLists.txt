@@ -26,13 +26,13 @@ foreach(name ${memory})
 endforeach()
 
 add_library(sim_cluster STATIC cluster.c simclient.c model.c)
+target_include_directories(sim_cluster PUBLIC ${CMAKE_SOURCE_DIR}/plugins/store-memory
+	${CMAKE_SOURCE_DIR}/plugins/store-names)
 target_compile_options(sim_cluster PRIVATE -Wno-conversion)
 target_link_libraries(sim_cluster PUBLIC sim_world sim_store plugin_transport_memory
 	plugin_flush_sync plugin_flush_async plugin_repl_async plugin_repl_sync)
 
 add_executable(sim sim_main.c scenario.c year.c group.c mutants.c)
-target_include_directories(sim PRIVATE ${CMAKE_SOURCE_DIR}/plugins/store-memory
-	${CMAKE_SOURCE_DIR}/plugins/store-names)
 target_link_options(sim PRIVATE -Wl,--wrap=gather_nothing) # mutants.c
 target_compile_options(sim PRIVATE -Wno-conversion)
 target_link_libraries(sim PRIVATE sim_cluster)

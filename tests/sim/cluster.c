@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/value.h"
+#include "disk.h"
 #include "sim/simheap.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -285,6 +286,13 @@ void member_stop(struct member *m)
 	sim_leave(s, was);
 }
 
+struct mosaic_stream *member_log(const struct member *m)
+{
+	const struct mosaic_stream_name name = { .kind = MOSAIC_COMMIT_LOG };
+	const struct disk *disk = m->node->disk.state;
+	return disk ? (struct mosaic_stream *)names_find(&disk->streams, &name) : NULL;
+}
+
 /* ---- the whole ---- */
 
 static void member_init(struct cluster *c, struct member *m, const char *kind, uint32_t index,
@@ -370,6 +378,7 @@ void cluster_start(struct cluster *c)
 					    .model = &c->model,
 					    .n_namesrv = CLUSTER_NAMESRVS,
 					    .n_brokers = c->n_masters,
+					    .sends_timers = config->copies != COPIES_NONE,
 					    .consumes = i == 0,
 					    .is_trimmed = config->keep_bytes > 0,
 					    .long_one_in = s->seed % 4 == 0 ? 2 : 16 };

@@ -85,6 +85,7 @@ void cluster_fini(struct cluster *c);
 void member_start_in(struct member *m, uint64_t ns);
 void member_kill(struct member *m, uint32_t how); /* enum mosaic_disk_crash */
 void member_stop(struct member *m);               /* properly; checks that nothing leaks */
+struct mosaic_stream *member_log(const struct member *m); /* on its disk; NULL: none yet */
 bool cluster_is_up(const struct cluster *c);
 void cluster_run(struct cluster *c, uint64_t ns);
 

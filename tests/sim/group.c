@@ -17,14 +17,6 @@ static bool is_master(const struct broker_service *b)
 	return b->broker->config.self.broker_id == BROKER_MASTER_ID;
 }
 
-/* On its disk; NULL: it has none yet. */
-static struct mosaic_stream *log_of(const struct member *m)
-{
-	const struct mosaic_stream_name name = { .kind = MOSAIC_COMMIT_LOG };
-	const struct disk *disk = m->node->disk.state;
-	return disk ? (struct mosaic_stream *)names_find(&disk->streams, &name) : NULL;
-}
-
 /* ---- while faults strike ---- */
 
 static uint64_t most_elsewhere(const struct cluster *c, const struct member *m)
@@ -47,8 +39,8 @@ void group_watch(struct cluster *c)
 {
 	struct member *end = c->brokers + c->config.n_brokers;
 	for (struct member *m = c->brokers; m < end; m++)
-		if (log_of(m) && log_of(m)->end > m->most_end)
-			m->most_end = log_of(m)->end;
+		if (member_log(m) && member_log(m)->end > m->most_end)
+			m->most_end = member_log(m)->end;
 	for (struct member *m = c->brokers; m < end && c->config.copies != COPIES_ASYNC; m++) {
 		const struct broker_service *b = serving(m);
 		if (b && is_master(b) && newest_shown(b) > most_elsewhere(c, m))
@@ -99,7 +91,7 @@ bool group_is_whole(const struct cluster *c)
 
 static void check_bytes(struct cluster *c, const struct member *m)
 {
-	struct mosaic_stream *a = log_of(&c->brokers[0]), *b = log_of(m);
+	struct mosaic_stream *a = member_log(&c->brokers[0]), *b = member_log(m);
 	bool is_same = a->begin == b->begin && a->end == b->end;
 	for (uint64_t at = a->begin; is_same && at < a->end; at += a->segment_bytes) {
 		uint64_t len = a->end - at < a->segment_bytes ? a->end - at : a->segment_bytes;

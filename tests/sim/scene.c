@@ -1,5 +1,6 @@
 #include "sim/scene.h"
 #include "base/mem.h"
+#include "disk.h"
 #include <stdlib.h>
 
 void pass_ms(struct world *w, uint64_t ms)
@@ -41,6 +42,14 @@ void lose_disk(struct world *w, enum who who)
 	crash(w, who, MOSAIC_CRASH_PROCESS);
 	disk->destroy(disk);
 	*disk = (struct mosaic_disk){ 0 };
+}
+
+void damage(struct world *w, enum who who, const char *text)
+{
+	struct mosaic_stream *log = member_log(w->members[who]);
+	uint8_t *at = memmem(stream_segment(log, 0)->bytes, log->segment_bytes, text, strlen(text));
+	assert_non_null(at);
+	*at ^= 1;
 }
 
 void part(struct world *w, enum who a, enum who b)
@@ -143,8 +152,13 @@ bool answer_has(const struct world *w, const char *text)
 
 void make_topic(struct world *w, enum who who)
 {
+	set_queues(w, who, "3");
+}
+
+void set_queues(struct world *w, enum who who, const char *n)
+{
 	assert_int_equal(ask(w, who, REQ_UPDATE_AND_CREATE_TOPIC,
-			     FIELDS("topic", TOPIC, "readQueueNums", "3", "writeQueueNums", "3",
+			     FIELDS("topic", TOPIC, "readQueueNums", n, "writeQueueNums", n,
 				    "perm", "6", "topicFilterType", "SINGLE_TAG", "order", "false"),
 			     ""), RES_SUCCESS);
 }

@@ -43,6 +43,7 @@ void start(struct world *w, enum who who);
 void crash(struct world *w, enum who who, uint32_t how); /* enum mosaic_disk_crash */
 void stop(struct world *w, enum who who);
 void lose_disk(struct world *w, enum who who);
+void damage(struct world *w, enum who who, const char *text); /* in its first segment */
 void part(struct world *w, enum who a, enum who b);
 
 /* fields: names and values in turn, then NULL. await_answer() and ask() return the code. */
@@ -56,6 +57,7 @@ int32_t ask(struct world *w, enum who who, int32_t code, const char *const *fiel
 bool answer_has(const struct world *w, const char *text);
 
 void make_topic(struct world *w, enum who who);
+void set_queues(struct world *w, enum who who, const char *n);
 int32_t send_one(struct world *w, enum who who, const char *props);
 void send_many(struct world *w, enum who who, int n); /* each is acknowledged */
 int32_t pull_at(struct world *w, enum who who, const char *offset);

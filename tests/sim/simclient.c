@@ -38,7 +38,7 @@ struct op {
 	char address[32];
 	uint32_t broker, queue, namesrv;
 	uint32_t id, n_ids; /* of the first message, and how many */
-	uint32_t delay_level;
+	uint32_t delay_level; /* 3: a timer */
 	bool commits; /* a pull that commits its offset, too */
 	uint32_t epoch; /* of the broker */
 	int64_t offset;
@@ -83,7 +83,8 @@ static void put_queue(struct call_writer *cw, const struct op *op)
 
 static void put_send(struct call_writer *cw, const struct op *op)
 {
-	static const char *const props[] = { "TAGS\1tag\2", "DELAY\1" "1\2", "DELAY\1" "2\2" };
+	static const char *const props[] = { "TAGS\1tag\2", "DELAY\1" "1\2", "DELAY\1" "2\2",
+					     "TIMER_DELAY_MS\1" "3000\2" };
 
 	header_put_str(&cw->w, "a", "SimProducer");
 	header_put_str(&cw->w, "b", CLIENT_TOPIC);
@@ -269,11 +270,11 @@ static void ask_route(struct client *c, bool default_topic)
 }
 
 /* Now and then the route of the default topic: so the topic comes to every broker, not only to
- * those that were there at the first send. */
+ * those that were there at the first send. A group has but one. */
 static void route_fired(struct mosaic_timer *timer)
 {
 	struct client *c = timer->data;
-	ask_route(c, draw(c, 4) == 0);
+	ask_route(c, draw(c, 4) == 0 && c->config.model->n_replicas == 0);
 }
 
 static void on_probe(struct op *op, enum op_result result)
@@ -348,7 +349,7 @@ static void send_one(struct client *c)
 	op->offset = c->config.model->queues[b][op->queue].acked_end;
 	op->n_ids = is_batch ? 2 + (uint32_t)draw(c, BATCH_MAX - 1) : 1;
 	if (!is_batch && draw(c, 12) == 0)
-		op->delay_level = 1 + (uint32_t)draw(c, 2);
+		op->delay_level = 1 + (uint32_t)draw(c, c->config.sends_timers ? 3 : 2);
 	op->id = model_invoke(c->config.model, op->n_ids, op->delay_level > 0);
 	c->n_sends++;
 	op_start(op);
@@ -478,7 +479,10 @@ static void on_pull(struct op *op, enum op_result result)
 		model_trimmed(c->config.model, p->broker, p->queue, p->offset, next);
 		p->offset = next;
 	} else {
-		if (c->is_auditing && code == RES_TOPIC_NOT_EXIST) /* nothing was ever sent there */
+		/* Nothing may have been sent there; the audit fails if something was. */
+		bool is_absent = code == RES_TOPIC_NOT_EXIST ||
+				 (code > 0 && p->queue >= c->write_queues[p->broker]);
+		if (c->is_auditing && is_absent)
 			audit_end(p);
 		else
 			puller_later(p);

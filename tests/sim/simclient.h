@@ -32,6 +32,7 @@ struct client_config {
 	struct model *model;
 	const char *namesrv[CLIENT_NAMESRVS];
 	uint32_t n_namesrv, n_brokers;
+	bool sends_timers;
 	bool consumes;        /* one client of the cluster follows the queues */
 	bool is_trimmed;      /* the log loses its beginning */
 	uint32_t long_one_in; /* a long body: answers then pass the window of the transport */
