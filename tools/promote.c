@@ -249,6 +249,13 @@ static int hand_over(struct promote *p)
 	return rc != 0 ? rc : restored;
 }
 
+/* So that no two masters take messages when the command has ended. */
+static void await_old_master(struct promote *p)
+{
+	for (int i = 0; i < TRIES && figure(&p->admin, p->slave, "mosaicAwaitsOldMaster") > 0; i++)
+		wait_a_little();
+}
+
 static int promote(struct promote *p, char *name)
 {
 	struct admin *a = &p->admin;
@@ -269,6 +276,7 @@ static int promote(struct promote *p, char *name)
 	rc = p->master ? hand_over(p) : set_id(a, p->slave, 0);
 	if (rc != 0)
 		return rc;
+	await_old_master(p);
 	admin_say(a, "%s is the master of %s", p->slave->address, name);
 	if (p->master)
 		admin_say(a, "%s is its slave", p->master->address);

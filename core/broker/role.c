@@ -118,6 +118,10 @@ void broker_set_role(struct broker *b, enum broker_role from, enum broker_role t
 	b->role = to;
 	b->place = is_master ? 0 : AT_SLAVE;
 	b->config.self.is_slave = to == ROLE_SLAVE;
+	if (is_master)
+		topics_told(b->tables.topics, DOCUMENT_NO_POSITION);
+	else if (to == ROLE_SLAVE && log_end(b->tables.log) < b->tables.topics->told_upto)
+		topics_told(b->tables.topics, log_end(b->tables.log));
 	if (from == ROLE_SLAVE && to == ROLE_MASTER) {
 		offsets_fit(b->tables.offsets);
 		levels_fit(b->levels);

@@ -39,6 +39,7 @@ struct state_copy {
 		struct buf taken; /* the text that was taken over last */
 		uint32_t applied; /* checksum of the text that was taken over last */
 	} copies[6];
+	uint64_t own_end; /* before the first question: the answers know of all below */
 	uint64_t log_end; /* so far consumers saw the master's, after it had answered all of them */
 };
 
@@ -247,6 +248,7 @@ static void take_when_due(struct state_copy *s)
 		s->at = 0;
 	} else if (log_revealed(s->tables.log) >= s->log_end) {
 		take_one(s, TOPICS); /* offsets of deleted ones are not given back */
+		topics_told(s->tables.topics, s->own_end);
 		if (give_back(s))
 			return;
 		take_all(s);
@@ -323,6 +325,7 @@ static void ask_again(struct mosaic_timer *timer)
 		take_when_due(s);
 	} else {
 		s->at = 0;
+		s->own_end = log_end(s->tables.log);
 		ask_next(s);
 	}
 }

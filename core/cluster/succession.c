@@ -89,6 +89,16 @@ bool succession_has_quorum(const struct roster *roster, const struct roll *roll,
 	return n_heard > 0 && n_missing < acks;
 }
 
+bool succession_is_master_silent(const struct roster *roster, const struct roll *roll)
+{
+	for (const struct roster_member *m = roster->members; m < roster->members + roster->n; m++)
+		for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
+			if (m->id == BROKER_MASTER_ID && s->outcome == QUESTION_SILENT &&
+			    strcmp(s->address, m->address) == 0)
+				return true;
+	return false;
+}
+
 enum replica_cuts succession_cuts(const struct roster *roster, uint32_t epoch,
 				  const struct standing *master)
 {

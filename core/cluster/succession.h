@@ -53,6 +53,8 @@ enum verdict succession_judge(const struct candidate *c, const struct roll *roll
 bool succession_is_replaced(const struct roster *roster, const char *address);
 /* Whether each message that `acks` slaves have acknowledged is at one that has answered. */
 bool succession_has_quorum(const struct roster *roster, const struct roll *roll, uint32_t acks);
+/* Whether one that was last known as the master may be at work behind a broken network. */
+bool succession_is_master_silent(const struct roster *roster, const struct roll *roll);
 /* The one with this address; NULL: it has not answered. */
 const struct standing *roll_find(const struct roll *roll, const char *address);
 

@@ -41,7 +41,7 @@ bool fence_passes(struct fence *f, struct request *req, bool needs_master)
 		return true;
 	if (f->state == FENCE_REFUSES || !hold(f, req))
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
-			     "service not available now: this master misses its slaves, "
+			     "service not available now: this master misses other replicas, "
 			     "which may have more messages, or its place");
 	return false;
 }

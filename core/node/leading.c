@@ -9,6 +9,8 @@
  * After a crash it appends nothing, of its own either, until enough slaves have said what they
  * have: else two logs would have other messages at offsets that were acknowledged.
  *
+ * After a promotion it takes no messages while an old master that is silent may still do so.
+ *
  * Failure modes: a slave that goes away during a restore is waited for, until the master restarts.
  */
 #include "control/settings.h"
@@ -16,6 +18,10 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+/* By then an old master has ended the roll call that it was in, and another one: it has heard of
+ * the promotion, or knows that it is cut off. */
+#define GIVES_WAY_NS (2 * ROLL_ANSWER_NS + FENCE_BEAT_NS)
 
 static bool has_acked(struct broker_service *n)
 {
@@ -87,13 +93,16 @@ static void serve(struct broker_service *n, enum verdict verdict)
 	b->config.self.is_unsure = is_cut_off || waits || (lacks_slaves && !has_acked(n));
 	if (b->role == ROLE_WAITING && !waits)
 		broker_set_role(b, ROLE_WAITING, ROLE_MASTER, BROKER_MASTER_ID);
-	fence_set(&r->fence, is_cut_off || waits ? FENCE_REFUSES : FENCE_OPEN, &n->handler);
+	r->awaits_old_master &= host_now_ns(r->roster.host) - r->leads_since_ns < GIVES_WAY_NS;
+	bool refuses = is_cut_off || waits || r->awaits_old_master;
+	fence_set(&r->fence, refuses ? FENCE_REFUSES : FENCE_OPEN, &n->handler);
 }
 
 void leading_begin(struct broker_service *n)
 {
 	const struct roster *roster = &n->replication.roster;
 	const struct standing *who;
+	n->replication.leads_since_ns = host_now_ns(roster->host);
 	serve(n, judge(n, &who));
 	n->broker->opens_waiting = roster->may_lack;
 	if (roster->may_lack)
@@ -168,6 +177,8 @@ enum replication_part leading_choose(struct broker_service *n)
 		begin_restore(n, who);
 		return PART_RESTORES;
 	}
+	r->awaits_old_master =
+		r->roster.was_slave && succession_is_master_silent(&r->roster, &r->roll_call.roll);
 	roster_lead(&r->roster, n->address);
 	n->broker->config.registrar.term = r->roster.term;
 	return PART_LEADS;

@@ -20,6 +20,7 @@ struct topics *topics_create(const struct topics *parts)
 	struct topics *t = mem_alloc(sizeof(*t));
 	*t = *parts;
 	list_init(&t->watches);
+	t->told_upto = DOCUMENT_NO_POSITION;
 	t->version.timestamp = (int64_t)host_wall_ms(t->host);
 	return t;
 }

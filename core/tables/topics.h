@@ -83,6 +83,9 @@ struct topics {
 	struct data_version version;
 	json_t *foreign;    /* foreign_entries.h; NULL: none */
 	uint64_t n_changes; /* since boot; never 0 after topics_add_system */
+	/* Of a slave: the table knows of the queues of all records below. DOCUMENT_NO_POSITION: it
+	 * is this broker's own. */
+	uint64_t told_upto;
 	bool is_of_log;     /* the document was written by this broker, for this log */
 };
 
@@ -153,6 +156,8 @@ void topics_add_system(struct topics *t);
 void topics_find_again(struct topics *t, bool is_lost);
 /* At a slave whose master is gone: messages are copied at once, and their topics each second. */
 void topics_find_untold(struct topics *t);
+/* Sets told_upto, if that makes a difference. */
+void topics_told(struct topics *t, uint64_t upto);
 /* The same for one that has no queue yet: what the log has for it counts. */
 void topics_add_untold(struct topics *t, struct mosaic_slice name);
 

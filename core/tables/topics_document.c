@@ -42,6 +42,8 @@ static void topics_save(void *table, struct buf *out)
 	jw_key(&w, "dataVersion");
 	data_version_write(&t->version, &w);
 	deletions_write_log(deletions, &w);
+	if (t->told_upto != DOCUMENT_NO_POSITION)
+		jw_put_i64(&w, "mosaicToldUpto", (int64_t)t->told_upto);
 	jw_key(&w, "topicConfigTable");
 	jw_object(&w);
 	for (uint32_t pos = 0; (e = map_next(&t->table, &pos));) {
@@ -108,6 +110,7 @@ static int topics_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	if (!root)
 		return MOSAIC_E_CORRUPT;
 	data_version_read(&t->version, json_object_get(root, "dataVersion"));
+	t->told_upto = (uint64_t)json_get_i64(root, "mosaicToldUpto", (int64_t)t->told_upto);
 	t->is_of_log = deletions_take_topics(&t->deleted->list, root);
 	json_object_foreach(json_object_get(root, "topicConfigTable"), name, config) {
 		if (strlen(name) > TOPIC_NAME_LOADED_MAX)

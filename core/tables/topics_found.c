@@ -46,6 +46,15 @@ struct lack {
 	const char *why;
 };
 
+/* Its topic has got more queues since the master told of it, and has not given this one up. */
+static bool is_untold(const struct topics *t, const struct queue *q)
+{
+	if (q->max_phys <= t->told_upto)
+		return false;
+	const struct topic *topic = topics_find(t, queue_topic(q));
+	return topic && q->queue_id >= topic_queue_count(topic);
+}
+
 /* Whether a queue with messages says more than the table. */
 static bool is_news(const struct topics *t, const struct queue *q, const struct lack *lack)
 {
@@ -53,7 +62,7 @@ static bool is_news(const struct topics *t, const struct queue *q, const struct 
 	const struct topic *topic = topics_find(t, name); /* perhaps by another queue, just now */
 	/* No send waits until a light queue's topic is saved, and Apache's broker saves none. */
 	bool may_lack = is_light_queue(name) ? t->limits->has_light_queues : lack->may_lack_new;
-	return lack->is_lost || (may_lack && (!topic || topic->is_unsaved));
+	return lack->is_lost || (may_lack && (!topic || topic->is_unsaved)) || is_untold(t, q);
 }
 
 static void find_again(struct topics *t, const struct lack *lack)
@@ -95,6 +104,20 @@ void topics_find_untold(struct topics *t)
 {
 	find_again(t, &(struct lack){ false, true, "the master is gone, and had made them just "
 						   "before" });
+}
+
+void topics_told(struct topics *t, uint64_t upto)
+{
+	bool matters = upto < t->told_upto || upto == DOCUMENT_NO_POSITION;
+	const struct queue *q;
+	if (upto == t->told_upto)
+		return;
+	for (uint32_t pos = 0; !matters && (q = log_queue_next(t->log, &pos));)
+		matters = is_untold(t, q);
+	if (!matters)
+		return;
+	t->told_upto = upto;
+	document_changed(t->document);
 }
 
 void topics_add_untold(struct topics *t, struct mosaic_slice name)

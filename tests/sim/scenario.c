@@ -293,10 +293,6 @@ static void run_faults(struct cluster *c, const struct scenario *sc)
 static void run_group(struct cluster *c, const struct scenario *sc)
 {
 	await_group(c);
-	if (sc->faults & FAULT_PROMOTE) { /* a slave hears of a new topic's queues a second later */
-		client_set_rate(&c->clients[0], 100 * MS_NS, 1);
-		cluster_run(c, 6 * SECOND_NS);
-	}
 	for (uint32_t i = 0; i < CLUSTER_CLIENTS; i++)
 		c->clients[i].strays = true;
 	run_faults(c, sc);

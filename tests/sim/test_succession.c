@@ -130,6 +130,67 @@ static void a_slave_that_reaches_its_master_is_not_promoted(void **state)
 	world_destroy(w);
 }
 
+static void a_new_master_takes_nothing_until_the_old_one_has_stopped(void **state)
+{
+	(void)state;
+	for (int ms = 0; ms < 5000; ms += 250) {
+		struct world *w = world_create(ASYNC);
+		part(w, A, B);
+		pass_ms(w, ms / 2);
+		ask(w, B, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=0");
+		pass_ms(w, 1900);
+		if (ms % 500 == 0) /* just before it would hear there */
+			part(w, A, NAMESRV);
+		for (int i = 0; send_one(w, B, "") != RES_SUCCESS; i++) {
+			assert_true(i < 100);
+			pass_ms(w, 100);
+		}
+		assert_int_not_equal(send_one(w, A, ""), RES_SUCCESS);
+		world_destroy(w);
+	}
+}
+
+static void send_to_queue(struct world *w, const char *id)
+{
+	assert_int_equal(ask(w, A, REQ_SEND_MESSAGE_V2,
+			     FIELDS("b", TOPIC, "e", id, "f", "0", "g", "1", "h", "0"), "an order"),
+			 RES_SUCCESS);
+}
+
+static void has_queues(struct world *w, enum who who, const char *text)
+{
+	ask(w, who, REQ_GET_TOPIC_CONFIG, FIELDS("topic", TOPIC), "");
+	assert_true(answer_has(w, text));
+}
+
+static void queues_of_the_last_moment_are_read_and_those_given_up_are_not(void **state)
+{
+	(void)state;
+	for (int is_killed = 0; is_killed < 2; is_killed++) {
+		struct world *w = world_create(SYNC);
+		set_queues(w, A, "9");
+		send_to_queue(w, "8");
+		set_queues(w, A, "3");
+		pass_ms(w, 5000);
+		set_queues(w, A, "6");
+		send_to_queue(w, "5");
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		if (is_killed) {
+			crash(w, B, MOSAIC_CRASH_PROCESS);
+			start(w, B);
+		}
+		pass_ms(w, 3000);
+		has_queues(w, B, "\"readQueueNums\":6");
+		promote(w, B);
+		has_queues(w, B, "\"readQueueNums\":6");
+		set_queues(w, B, "2");
+		stop(w, B);
+		start(w, B);
+		has_queues(w, B, "\"readQueueNums\":2");
+		world_destroy(w);
+	}
+}
+
 static void a_promoted_slave_gets_what_another_one_has_more(void **state)
 {
 	struct world *w = world_create(SYNC);
@@ -361,6 +422,8 @@ int main(void)
 		cmocka_unit_test(a_master_goes_on_when_all_others_are_known_to_be_down),
 		cmocka_unit_test(a_nameserver_is_enough_to_hear_of_a_promotion),
 		cmocka_unit_test(a_slave_that_reaches_its_master_is_not_promoted),
+		cmocka_unit_test(a_new_master_takes_nothing_until_the_old_one_has_stopped),
+		cmocka_unit_test(queues_of_the_last_moment_are_read_and_those_given_up_are_not),
 		cmocka_unit_test(a_promoted_slave_gets_what_another_one_has_more),
 		cmocka_unit_test(other_slaves_follow_after_idle_restarts_of_the_old_master),
 		cmocka_unit_test(a_slave_that_was_killed_shows_what_was_acknowledged),
