@@ -143,7 +143,8 @@ static void walk_records(struct walk *w, const struct segment *s)
 		}
 		if (get_be64(s->map + at) == 0 && is_zero(s, at))
 			return; /* nothing was ever written here */
-		uint64_t next = next_whole(s, at + 1);
+		uint64_t next = next_whole(
+			s, at + record_damaged_len(s->map + at, file->size - at, offset));
 		/* Its frame is right, what is wrong is inside. */
 		bool is_body = kind == RECORD_MESSAGE && m.phys_offset == (int64_t)offset;
 		if (is_body && (at + len == next || at + len > file->size - RECORD_BLANK_BYTES ||

@@ -155,10 +155,20 @@ void query_on_key(void *control, struct request *req)
 /* ---- 33 VIEW_MESSAGE_BY_ID ---- */
 
 struct by_offset {
+	const struct tables *tables;
 	struct ticket ticket;
 	struct record_read record;
 	int64_t offset;
 };
+
+/* Nothing can confirm such a record. It is shown, and no request acts on it. */
+static bool has_lost_its_queue(const struct record_read *record)
+{
+	const struct by_offset *o = record->data;
+	const struct topic *topic = topics_find(o->tables->topics, record->m.topic);
+	return (topic && topic->is_elsewhere) ||
+	       (uint64_t)o->offset < deleted_topic_begin(o->tables->deleted, record->m.topic);
+}
 
 static void by_offset_read(struct record_read *record)
 {
@@ -191,8 +201,9 @@ void query_on_offset(void *control, struct request *req)
 	o->offset = offset;
 	o->record.done = by_offset_read;
 	o->record.data = o;
-	int rc = offset < 0 ? MOSAIC_E_NOTFOUND
-			    : record_read(log_bytes(c->tables.log), (uint64_t)offset, &o->record);
+	o->record.needs_no_unit = has_lost_its_queue;
+	o->tables = &c->tables;
+	int rc = record_read_named(log_queues(c->tables.log), offset, &o->record);
 	if (rc == MOSAIC_PENDING)
 		return;
 	o->record.status = rc;

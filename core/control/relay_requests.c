@@ -177,8 +177,7 @@ void admin_on_consume_directly(void *control, struct request *req)
 	}
 	d->record.done = direct_read;
 	d->record.data = d;
-	int rc = offset < 0 ? MOSAIC_E_NOTFOUND
-			    : record_read(log_bytes(c->tables.log), (uint64_t)offset, &d->record);
+	int rc = record_read_named(log_queues(c->tables.log), offset, &d->record);
 	if (rc == MOSAIC_PENDING)
 		return;
 	d->record.status = rc;

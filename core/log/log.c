@@ -310,6 +310,11 @@ struct commit_log *log_bytes(struct log *log)
 	return &log->bytes;
 }
 
+const struct queues *log_queues(const struct log *log)
+{
+	return &log->queues;
+}
+
 struct gate *log_gate(struct log *log)
 {
 	return &log->gate;

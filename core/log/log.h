@@ -159,6 +159,7 @@ struct queue *log_queue_next(const struct log *log, uint32_t *pos);
 
 /* Its parts that others may use by themselves. */
 struct commit_log *log_bytes(struct log *log); /* to read them, to wait for room in them */
+const struct queues *log_queues(const struct log *log);
 struct gate *log_gate(struct log *log);
 struct retention *log_retention(struct log *log);
 struct index *log_index(struct log *log); /* NULL: messages are not found by key */

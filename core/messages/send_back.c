@@ -215,9 +215,7 @@ static void back_begin(struct sends *sends, const struct request *req, const str
 	back->req = req;
 	back->record.done = back_fetched;
 	back->record.data = back;
-	int rc = back->offset < 0 ? MOSAIC_E_NOTFOUND
-				  : record_read(log_bytes(sends->tables.log),
-						(uint64_t)back->offset, &back->record);
+	int rc = record_read_named(log_queues(sends->tables.log), back->offset, &back->record);
 	if (rc != MOSAIC_PENDING) {
 		back_end(back, rc);
 		return;

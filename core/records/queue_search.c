@@ -29,6 +29,18 @@ int queue_unit_ahead(struct cursor *c, struct queue *q, int64_t index, struct qu
 	return read_unit(c, q, index, UNITS_AHEAD, unit);
 }
 
+int queue_confirm(struct cursor *c, const struct queues *queues, const struct message *m)
+{
+	struct queue *q = queues_find(queues, m->topic, m->queue_id);
+	struct queue_unit unit;
+	if (!q || m->queue_offset < 0 || m->queue_offset >= q->visible)
+		return MOSAIC_E_NOTFOUND;
+	int rc = queue_unit_at(c, q, m->queue_offset, &unit);
+	if (rc == 0 && (unit_is_nothing(&unit) || unit.phys_offset != (uint64_t)m->phys_offset))
+		return MOSAIC_E_NOTFOUND;
+	return rc;
+}
+
 /* A hole, which a crash can leave, is at the end: nothing behind it counts. One that stands for
  * nothing begins with the segment in front of its neighbours' (mosaic store repair). */
 static bool unit_is_below(const struct queue *q, const struct queue_unit *unit,

@@ -1,5 +1,7 @@
 #include "records/record_read.h"
+#include "base/hash.h"
 #include "records/damage.h"
+#include "records/queue_search.h"
 
 /* Most records fit into the first read; a longer one is read again as long as it says. */
 #define FIRST_BYTES (64u * 1024)
@@ -10,26 +12,43 @@
 
 static int record_step(struct record_read *r, uint32_t need, uint32_t want);
 
-/* Whether a record that is not whole is one all the same, with a body that has changed. */
-static bool is_damaged(const struct record_read *r)
+/* It has the shape of a record: is it one, and is its body what it was? */
+static int record_prove(struct record_read *r)
 {
-	struct message m;
-	uint32_t len;
-	return record_decode(r->read.ptr, r->read.len, false, &m, &len) == RECORD_MESSAGE &&
-	       m.phys_offset == (int64_t)r->offset;
+	const struct message *m = &r->m;
+	int rc = r->queues ? queue_confirm(&r->unit, r->queues, m) : 0;
+	if (rc == MOSAIC_PENDING)
+		return rc;
+	cursor_drop(&r->unit);
+	bool is_whole = (hash_crc32(m->body.ptr, m->body.len) & INT32_MAX) == m->body_crc;
+	if (rc == 0 && !is_whole) {
+		damage_found(r->log, m->topic, m->queue_id, m->queue_offset, r->offset);
+		rc = MOSAIC_E_CORRUPT;
+	}
+	if (rc == MOSAIC_E_NOTFOUND && is_whole && r->needs_no_unit && r->needs_no_unit(r))
+		rc = 0;
+	if (rc != 0)
+		record_unpin(r);
+	return rc;
+}
+
+static void unit_fetched(struct cursor *unit)
+{
+	struct record_read *r = unit->data;
+	r->status = record_prove(r);
+	if (r->status != MOSAIC_PENDING)
+		r->done(r);
 }
 
 /* The bytes are there: a whole record, or the beginning of a longer one. */
 static int record_try(struct record_read *r)
 {
 	uint32_t len = 0;
-	int kind = record_decode(r->read.ptr, r->read.len, true, &r->m, &len);
+	int kind = record_decode(r->read.ptr, r->read.len, false, &r->m, &len);
 	if (kind == RECORD_MESSAGE && r->m.phys_offset == (int64_t)r->offset) {
 		r->len = len;
-		return 0;
+		return record_prove(r);
 	}
-	if (kind == MOSAIC_E_CORRUPT && is_damaged(r))
-		damage_found(r->log, r->m.topic, r->m.queue_id, r->m.queue_offset, r->offset);
 	commit_log_unpin(r->log, &r->read);
 	if (kind == MOSAIC_E_AGAIN && len > r->want && len <= MOST_BYTES)
 		return record_step(r, len, len);
@@ -65,11 +84,25 @@ static int record_step(struct record_read *r, uint32_t need, uint32_t want)
 	return rc == 0 ? record_try(r) : rc;
 }
 
-int record_read(struct commit_log *log, uint64_t offset, struct record_read *r)
+static int record_begin(struct commit_log *log, const struct queues *queues, uint64_t offset,
+			struct record_read *r)
 {
 	r->log = log;
+	r->queues = queues;
 	r->offset = offset;
+	cursor_init(&r->unit, log->ops, unit_fetched, r);
 	return record_step(r, 1, FIRST_BYTES);
+}
+
+int record_read(struct commit_log *log, uint64_t offset, struct record_read *r)
+{
+	return record_begin(log, NULL, offset, r);
+}
+
+int record_read_named(const struct queues *queues, int64_t offset, struct record_read *r)
+{
+	return offset < 0 ? MOSAIC_E_NOTFOUND
+			  : record_begin(queues->log, queues, (uint64_t)offset, r);
 }
 
 void record_unpin(struct record_read *r)

@@ -7,10 +7,14 @@
 #include "records/cursor.h"
 #include "wire/message.h"
 
+struct queues;
+
 /* Storage is the caller's until record_unpin, or until done() when the read pended. */
 struct record_read {
 	void (*done)(struct record_read *r); /* only after MOSAIC_PENDING; status is set */
 	void *data;
+	/* For record_read_named(), may be NULL: whether `m` will do without a unit. */
+	bool (*needs_no_unit)(const struct record_read *r);
 	int status;
 	struct message m; /* status 0: borrows from the store until record_unpin */
 	uint32_t len;
@@ -18,12 +22,17 @@ struct record_read {
 	uint64_t offset;
 	uint32_t need, want;
 	struct mosaic_read read;
+	const struct queues *queues; /* NULL: a record is known to begin there */
+	struct cursor unit;
 };
 
 /* 0: m and len are set; MOSAIC_PENDING: done() will run; MOSAIC_E_NOTFOUND, MOSAIC_E_CORRUPT (no
  * whole record begins there, or the disk has lost some of it), or an error of the store. After 0
  * the caller unpins. */
 NODISCARD int record_read(struct commit_log *log, uint64_t offset, struct record_read *r);
+/* The same for an offset that a client names. A body may hold what looks like a record, so the unit
+ * in its queue has to confirm the place; else, and until it is revealed: MOSAIC_E_NOTFOUND. */
+NODISCARD int record_read_named(const struct queues *queues, int64_t offset, struct record_read *r);
 void record_unpin(struct record_read *r);
 
 /*

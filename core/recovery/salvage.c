@@ -77,6 +77,10 @@ static void search_record(struct recovery *r)
 				    RECORD_BLANK_BYTES, want, &bytes, &have);
 		if (!recovery_has(r, rc, "cannot read the commit log"))
 			return;
+		if (h->search_at == r->scan.at) {
+			h->search_at += record_damaged_len(bytes, have, h->search_at);
+			continue;
+		}
 		uint32_t skip = next_candidate(bytes, have);
 		if (skip == have) { /* a place may begin in the last bytes of the window */
 			h->search_at += have == left ? have : have - RECORD_BLANK_BYTES + 1;
@@ -220,7 +224,7 @@ void salvage_hole(struct recovery *r, recovery_step then)
 {
 	uint64_t known = known_end(r), far = r->scan.at + SEARCH_BYTES;
 	far = far > known ? far : known;
-	r->hole = (struct recovery_hole){ .search_at = r->scan.at + 1,
+	r->hole = (struct recovery_hole){ .search_at = r->scan.at,
 					  .search_end = far < r->info.end ? far : r->info.end,
 					  .next = UINT64_MAX,
 					  .then = then };

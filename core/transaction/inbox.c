@@ -1,7 +1,7 @@
 /*
- * Requests that name a record of the log. As a rule one runs at once. When its record is cold, the
- * log has no room, or a new master still replays, it waits, and so do all behind it: of two answers
- * for one half the first wins.
+ * Requests that name a record of the log. As a rule one runs at once. When its record is cold or
+ * not revealed, the log has no room, or a new master still replays, it waits, and so do all behind
+ * it: of two answers for one half the first wins.
  *
  * What is refused here is not lost: the half stays open, and its producer is asked.
  */
@@ -11,6 +11,8 @@
 #include <stdlib.h>
 
 #define INBOX_BYTES (16u << 20) /* some 20,000 requests */
+#define REVEAL_WAIT_NS (3 * SECOND_NS)
+#define REVEAL_LOOK_NS (2 * MS_NS)
 #define NO_MASTER "service not available now: the broker stops, or has become a slave"
 
 struct inbox_job {
@@ -18,6 +20,7 @@ struct inbox_job {
 	struct kept_request *kept; /* while it waits */
 	int64_t phys_offset;
 	inbox_fn run;
+	uint64_t came_ns;
 };
 
 /* ---- one request ---- */
@@ -52,15 +55,35 @@ static bool job_finish(struct transactions *t, const struct inbox_job *job,
 	return !in->is_waiting;
 }
 
+/* Until the slaves have a record it has no unit, and so nothing says that it is one. */
+static bool is_held_back(const struct log *log, int64_t phys_offset)
+{
+	return (uint64_t)phys_offset >= log_revealed(log) && (uint64_t)phys_offset < log_end(log);
+}
+
+/* False: it has waited long enough, and is refused. */
+static bool job_await_reveal(struct transactions *t, const struct inbox_job *job,
+			     const struct request *req)
+{
+	const struct mosaic_host *host = t->tables.host;
+	bool waits = host_now_ns(host) - job->came_ns < REVEAL_WAIT_NS;
+	if (waits)
+		host->timer_start(host, &t->inbox.look_again, REVEAL_LOOK_NS);
+	else
+		reply_remark(&req->ticket, RES_SLAVE_NOT_AVAILABLE,
+			     "the slaves do not have the half message: it stays open");
+	return waits;
+}
+
 /* False: it has to wait. */
 static bool job_try(struct transactions *t, const struct inbox_job *job, const struct request *req)
 {
 	struct inbox *in = &t->inbox;
 	if (in->is_waiting || !state_leads(window_state(t->window)))
 		return false;
-	int rc = MOSAIC_E_NOTFOUND;
-	if (job->phys_offset >= 0)
-		rc = record_read(log_bytes(t->tables.log), (uint64_t)job->phys_offset, &in->record);
+	if (is_held_back(t->tables.log, job->phys_offset))
+		return !job_await_reveal(t, job, req);
+	int rc = record_read_named(log_queues(t->tables.log), job->phys_offset, &in->record);
 	in->is_waiting = rc == MOSAIC_PENDING;
 	return !in->is_waiting && job_finish(t, job, req, rc);
 }
@@ -68,7 +91,9 @@ static bool job_try(struct transactions *t, const struct inbox_job *job, const s
 void inbox_add(struct transactions *t, const struct request *req, int64_t phys_offset, inbox_fn run)
 {
 	struct inbox *in = &t->inbox;
-	struct inbox_job job = { .phys_offset = phys_offset, .run = run };
+	struct inbox_job job = { .phys_offset = phys_offset,
+				 .run = run,
+				 .came_ns = host_now_ns(t->tables.host) };
 	if (list_empty(&in->jobs) && job_try(t, &job, req))
 		return;
 	job.kept = in->bytes < INBOX_BYTES ? request_keep(req) : NULL;
@@ -128,9 +153,16 @@ static void room_came(struct mosaic_req *room)
 	run_jobs(t);
 }
 
+static void look_again(struct mosaic_timer *timer)
+{
+	run_jobs(timer->data);
+}
+
 void inbox_lead(struct transactions *t, bool leads)
 {
 	struct inbox_job *job;
+	if (t->inbox.look_again.due_ns != 0)
+		t->tables.host->timer_stop(t->tables.host, &t->inbox.look_again);
 	if (leads && first_job(&t->inbox))
 		run_jobs(t);
 	while (!leads && (job = first_job(&t->inbox))) {
@@ -142,6 +174,7 @@ void inbox_lead(struct transactions *t, bool leads)
 void inbox_init(struct transactions *t)
 {
 	t->inbox = (struct inbox){ .record = { .done = record_came, .data = t },
+				   .look_again = { .fire = look_again, .data = t },
 				   .room = { .done = room_came, .data = t } };
 	list_init(&t->inbox.jobs);
 }

@@ -25,6 +25,7 @@ struct inbox {
 	struct record_read record;
 	struct mosaic_req room;
 	bool is_waiting; /* for one of these two */
+	struct mosaic_timer look_again; /* whether the first one's record is revealed */
 };
 
 struct op_writer {

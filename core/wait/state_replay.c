@@ -25,12 +25,18 @@ static void tell_damage(struct state *s)
 	s->is_astray = true;
 }
 
-/* A record says where it is, so the next whole one is found by trying each byte. */
-static int replay_record(struct state *s)
+/* Behind damage the next record is found by trying each byte. That leads through bodies, so a guess
+ * counts when its unit confirms it. */
+static int replay_record(struct state *s, bool is_guess)
 {
 	struct message m;
 	uint32_t len;
 	int rc = record_walk(log_bytes(s->log), &s->records, s->at, &m, &len);
+	if (rc == 0 && is_guess) {
+		rc = m.phys_offset < 0 ? MOSAIC_E_NOTFOUND
+				       : queue_confirm(&s->units, log_queues(s->log), &m);
+		rc = rc == MOSAIC_E_NOTFOUND ? MOSAIC_E_CORRUPT : rc;
+	}
 	if (rc == MOSAIC_E_CORRUPT || rc == MOSAIC_E_LOST) {
 		tell_damage(s);
 		s->at += rc == MOSAIC_E_LOST ? PAGE_BYTES - s->at % PAGE_BYTES : 1;
@@ -59,7 +65,7 @@ static int replay_step(struct state *s)
 	s->at = s->at > log_begin(s->log) ? s->at : log_begin(s->log);
 	int64_t wanted = s->ops->first_open ? s->ops->first_open(s->owner) : s->next;
 	if (wanted < s->next)
-		return replay_record(s);
+		return replay_record(s, s->is_astray);
 	if (wanted >= q->visible) {
 		s->at = log_revealed(s->log);
 		s->next = q->visible;
@@ -71,7 +77,7 @@ static int replay_step(struct state *s)
 	if (!unit_is_nothing(&unit) && unit.phys_offset >= s->at &&
 	    unit.phys_offset < log_revealed(s->log)) {
 		s->at = unit.phys_offset;
-		rc = replay_record(s);
+		rc = replay_record(s, false);
 	}
 	s->next = rc == 0 ? wanted + 1 : wanted;
 	return rc;

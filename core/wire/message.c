@@ -152,6 +152,22 @@ int record_decode(const uint8_t *at, uint64_t avail, bool check_crc, struct mess
 	return RECORD_MESSAGE;
 }
 
+/* Its size or that of its body may be what has changed, so they have to agree. */
+uint32_t record_damaged_len(const uint8_t *at, uint64_t avail, uint64_t phys_offset)
+{
+	struct message m;
+	uint32_t len;
+	if (avail < RECORD_FIXED_BYTES || get_be64(at + RECORD_AT_PHYS_OFFSET) != phys_offset)
+		return 1;
+	if (record_decode(at, avail, false, &m, &len) == RECORD_MESSAGE)
+		return len;
+	uint32_t sys_flag = get_be32(at + RECORD_AT_SYS_FLAG), total = get_be32(at);
+	uint64_t body = RECORD_AT_BODY + (sys_flag & SYS_BORN_HOST_V6 ? 12u : 0) +
+			(sys_flag & SYS_STORE_HOST_V6 ? 12u : 0);
+	uint64_t end = body <= avail ? body + get_be32(at + body - 4) : total;
+	return end < total && total - end <= 2 * (2 + INT16_MAX) ? (uint32_t)end : 1;
+}
+
 uint32_t message_offset_id(uint8_t *out, const struct host_address *store_host,
 			   int64_t phys_offset)
 {

@@ -27,6 +27,7 @@
 #define RECORD_AT_QUEUE_OFFSET 20
 #define RECORD_AT_PHYS_OFFSET 28
 #define RECORD_AT_SYS_FLAG 36
+#define RECORD_AT_BODY 88 /* with IPv4 hosts */
 
 enum sys_flag {
 	SYS_COMPRESSED = 0x1,
@@ -85,6 +86,10 @@ enum record_kind {
  */
 int record_decode(const uint8_t *at, uint64_t avail, bool check_crc, struct message *m,
 		  uint32_t *len);
+
+/* The bytes at this offset of the log are no whole record. How many of them are its own all the
+ * same, at least 1: who searches for the next record must not find one that a body holds. */
+uint32_t record_damaged_len(const uint8_t *at, uint64_t avail, uint64_t phys_offset);
 
 /* A message id of the broker ("offset id"): upper-case hex of ip, port (4 bytes) and physical
  * offset. Writes 32 or 56 bytes and returns how many. */

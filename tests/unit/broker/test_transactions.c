@@ -1,4 +1,5 @@
 /* Transactions, rule by rule. test_transactions_random.c mixes them with crashes. */
+#include "base/hash.h"
 #include "slow_disk.h"
 #include "transaction_rig.h"
 #include "wait/states.h"
@@ -412,6 +413,111 @@ static void a_dead_letter_is_made_of_no_half_and_waits_for_nothing(void **state)
 	assert_int_equal(first_of(s, "%DLQ%G", 0, "*").prepared_offset, 0);
 }
 
+/* Sends a plain message whose body is a record that fits its place in the log; which that is. */
+static int64_t send_lookalike(struct shop *s, struct message m, bool is_whole)
+{
+	uint8_t record[512];
+	m.body = slice_str("false");
+	m.body_crc = (hash_crc32(m.body.ptr, m.body.len) & INT32_MAX) ^ !is_whole;
+	m.props = slice_str(HALF "REAL_TOPIC\1T\2REAL_QID\0011\2UNIQ_KEY\1a");
+	m.born_host.ip_len = m.store_host.ip_len = 4;
+	m.phys_offset = (int64_t)log_end(s->r.log) + RECORD_AT_BODY;
+	record_encode(record, record_len(&m), &m);
+	fake_conn_request(s->c, REQ_SEND_MESSAGE_V2, slice(record, record_len(&m)), "b", "T", "e",
+			  "0", "f", "0", "g", "1", "h", "0", NULL);
+	assert_int_equal(rig_wait(&s->r, s->c).header.code, RES_SUCCESS);
+	return m.phys_offset;
+}
+
+static void assert_no_record_at(struct shop *s, int64_t at)
+{
+	char offset[24], id[MESSAGE_ID_MAX + 1] = "";
+	uint64_t end = log_end(s->r.log);
+	assert_int_equal(shop_end(s, (struct known_half){ "a", 0, at }, COMMIT), RES_SYSTEM_ERROR);
+	assert_int_equal(shop_resume(s, at), RES_SYSTEM_ERROR);
+	assert_int_equal(send_to_the_dead(s, at), RES_SYSTEM_ERROR);
+	snprintf(offset, sizeof(offset), "%lld", (long long)at);
+	fake_conn_request(s->c, REQ_VIEW_MESSAGE_BY_ID, NO_BODY, "offset", offset, NULL);
+	assert_int_equal(rig_wait(&s->r, s->c).header.code, RES_SYSTEM_ERROR);
+	message_offset_id((uint8_t *)id, &s->r.broker->config.self.store_host, at);
+	fake_conn_request(s->c, REQ_CONSUME_MESSAGE_DIRECTLY, NO_BODY, "msgId", id, NULL);
+	assert_true(slice_has_prefix(rig_wait(&s->r, s->c).header.remark, "there is no message"));
+	assert_int_equal(log_end(s->r.log), end);
+}
+
+static void a_record_inside_a_body_is_none(void **state)
+{
+	struct shop *s = *state;
+	const struct message lookalikes[] = {
+		{ .topic = slice_str(TOPIC_HALVES) },
+		{ .topic = slice_str(TOPIC_GIVEN_UP) },
+		{ .topic = slice_str("T") },
+		{ .topic = slice_str("T"), .queue_offset = -1 },
+		{ .topic = slice_str("T"), .queue_offset = INT64_MAX },
+		{ .topic = slice_str("T"), .sys_flag = SYS_TRANSACTION_ROLLBACK },
+	};
+	struct known_half h = shop_send(s, "a", "");
+	cool_disk(&s->r);
+	for (size_t i = 0; i < 2 * ARRAY_LEN(lookalikes); i++)
+		assert_no_record_at(s, send_lookalike(s, lookalikes[i / 2], i % 2 == 0));
+	assert_int_equal(s->r.log->bytes.damage.n, 0);
+	assert_int_equal(shop_end(s, h, COMMIT), RES_SUCCESS);
+	assert_queue(s, "T", 1, "a");
+}
+
+static void flip_byte(struct shop *s, uint64_t at)
+{
+	struct mosaic_read read = { 0 };
+	assert_int_equal(commit_log_read(log_bytes(s->r.log), at, 1, &read), 0);
+	*(uint8_t *)(uintptr_t)read.ptr ^= 0xff;
+	commit_log_unpin(log_bytes(s->r.log), &read);
+}
+
+static void nor_does_it_end_a_half_when_the_record_around_it_is_damaged(void **state)
+{
+	struct shop *s = *state;
+	struct message commit = { .topic = slice_str("T"),
+				  .prepared_offset = (int64_t)('M' << 8 | 2) << 48 };
+	shop_send(s, "a", "");
+	shop_send(s, "b", "");
+	states_lead(s->r.broker->states, false);
+	uint64_t around = log_end(s->r.log);
+	send_lookalike(s, commit, true);
+	flip_byte(s, around + RECORD_AT_MAGIC);
+	apache_writes(s, TOPIC_HALF_OPS, "1,", "");
+	states_lead(s->r.broker->states, true);
+	assert_asked(s, 7000, "a:1");
+}
+
+static void nor_does_a_recovery_find_it_in_a_torn_record(void **state)
+{
+	struct shop *s = *state;
+	shop_send(s, "a", "");
+	uint64_t around = log_end(s->r.log);
+	send_lookalike(s, (struct message){ .topic = slice_str("T"), .queue_id = 1 }, true);
+	flip_byte(s, around + RECORD_AT_CRC);
+	shop_restart(s, MOSAIC_CRASH_PROCESS, 0);
+	assert_int_equal(log_end(s->r.log), around);
+	assert_queue(s, "T", 1, "");
+}
+
+static void an_end_waits_a_while_for_a_half_that_the_slaves_lack(void **state)
+{
+	struct shop *s = *state;
+	reveal_start(&s->r.log->reveal, true);
+	shop_tell(s, shop_send(s, "a", ""), ROLLBACK);
+	fake_host_advance_ms(&s->r.host, 2000);
+	reveal_upto(&s->r.log->reveal, log_end(s->r.log));
+	fake_host_advance_ms(&s->r.host, 100);
+	assert_int_equal(shop_n_open(s), 0);
+	struct known_half b = shop_send(s, "b", "");
+	SHOP_POST_END(fake_conn_request, s, b, "PG", COMMIT);
+	fake_host_advance_ms(&s->r.host, 3100);
+	assert_int_equal(rig_answer(&s->r, s->c).header.code, RES_SLAVE_NOT_AVAILABLE);
+	reveal_upto(&s->r.log->reveal, log_end(s->r.log));
+	assert_asked(s, 7000, "b:1");
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -435,6 +541,10 @@ int main(void)
 		CASE(what_a_repair_has_withdrawn_does_not_count),
 		CASE(a_flag_of_a_plain_send_hides_no_message_and_ends_no_half),
 		CASE(a_dead_letter_is_made_of_no_half_and_waits_for_nothing),
+		CASE(a_record_inside_a_body_is_none),
+		CASE(nor_does_it_end_a_half_when_the_record_around_it_is_damaged),
+		CASE(nor_does_a_recovery_find_it_in_a_torn_record),
+		CASE(an_end_waits_a_while_for_a_half_that_the_slaves_lack),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
