@@ -113,6 +113,17 @@ static void open_fit(struct mosaic_req *step)
 	documents_flush(o->b->tables.documents, &o->step);
 }
 
+/* Apache's broker does not write down what it deletes. But the table that it has left as a master
+ * is complete; a slave's may be behind, and once a table is lost nothing follows from it. */
+static void note_what_apache_deleted(const struct opening *o)
+{
+	const struct tables *t = &o->b->tables;
+	if (o->are_topics_old)
+		deleted_by_apache(t->deleted, 0);
+	else if (log_is_from_apache(t->log) && !t->topics->is_of_log && !broker_is_copy(o->b))
+		deleted_by_apache(t->deleted, log_end(t->log));
+}
+
 static void open_log_opened(struct mosaic_req *req)
 {
 	struct opening *o = req->data;
@@ -121,6 +132,7 @@ static void open_log_opened(struct mosaic_req *req)
 		open_ended(o, req->status, &o->log.err);
 		return;
 	}
+	note_what_apache_deleted(o);
 	topics_find_again(b->tables.topics, o->are_topics_old);
 	o->step = (struct mosaic_req){ .done = open_fit, .data = o };
 	if (retention_settle(log_retention(b->tables.log), &o->step) == 0)

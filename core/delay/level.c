@@ -93,7 +93,7 @@ static struct topic *level_topic(const struct level *l, const struct message *m)
 static bool is_topic_deleted(const struct level *l, const struct message *m)
 {
 	struct mosaic_slice name = props_find(m->props, PROP_REAL_TOPIC);
-	return (uint64_t)m->phys_offset < deleted_topic_begin(l->all->tables.deleted, name);
+	return topics_was_deleted(l->all->tables.topics, name, (uint64_t)m->phys_offset);
 }
 
 /* topics.json may be lost, and a slave may not have heard of the topic. Topics are then found by

@@ -2,6 +2,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include <stdlib.h>
 
 static void free_all(struct map *map)
@@ -30,7 +31,27 @@ static struct deletion *entry_of(struct map *map, struct mosaic_slice name)
 
 void deletions_add(struct deletions *d, struct map *to, struct mosaic_slice name, uint64_t log_end)
 {
-	*entry_of(to, name) = (struct deletion){ ++d->n, log_end };
+	*entry_of(to, name) = (struct deletion){ ++d->n, log_end, log_end };
+}
+
+void deletions_guess(struct deletions *d, struct mosaic_slice topic, uint64_t log_end)
+{
+	uint64_t waiting_from = deletions_waiting_from(d, topic, false);
+	*entry_of(&d->topics, topic) = (struct deletion){ ++d->n, log_end, waiting_from };
+}
+
+uint64_t deletions_waiting_from(const struct deletions *d, struct mosaic_slice topic, bool is_there)
+{
+	const struct deletion *entry = map_get(&d->topics, topic);
+	uint64_t from = entry ? entry->waiting_from : 0;
+	return is_there || from > d->apache_end ? from : d->apache_end;
+}
+
+/* An offset of the log that is at most `most`, and is that if it is missing. */
+static uint64_t read_upto(const json_t *object, const char *key, uint64_t most)
+{
+	uint64_t offset = (uint64_t)json_get_i64(object, key, -1);
+	return offset < most ? offset : most;
 }
 
 void deletions_count(struct deletions *d, uint64_t n)
@@ -54,12 +75,14 @@ bool deletions_hit_offsets(const struct deletions *d, struct mosaic_slice topic,
 
 bool deletions_fit(struct deletions *d, uint64_t log_end)
 {
-	bool any = false;
+	bool any = d->apache_end > log_end;
 	struct map_entry *e;
+	d->apache_end = any ? log_end : d->apache_end;
 	for (uint32_t pos = 0; (e = map_next(&d->topics, &pos));) {
 		struct deletion *entry = e->value;
 		any |= entry->log_end > log_end;
 		entry->log_end = entry->log_end < log_end ? entry->log_end : log_end;
+		entry->waiting_from = entry->waiting_from < log_end ? entry->waiting_from : log_end;
 	}
 	return any;
 }
@@ -82,6 +105,7 @@ void deletions_forget(struct deletions *d, uint64_t log_begin, uint64_t n)
 #define TOPICS_LOG "mosaicLog"
 #define TOPIC_NUMBER "mosaicDeletions"
 #define TOPIC_LOG_END "mosaicLogOffset"
+#define WAITING_FROM "mosaicWaitingFrom"
 
 void deletions_write_log(const struct deletions *d, struct json_writer *w)
 {
@@ -97,6 +121,7 @@ void deletions_write_topic(const struct deletions *d, struct mosaic_slice topic,
 		return;
 	jw_put_i64(w, TOPIC_NUMBER, (int64_t)entry->number);
 	jw_put_i64(w, TOPIC_LOG_END, (int64_t)entry->log_end);
+	jw_put_i64(w, WAITING_FROM, (int64_t)entry->waiting_from);
 }
 
 bool deletions_take_topics(struct deletions *d, const json_t *document)
@@ -112,7 +137,8 @@ bool deletions_take_topics(struct deletions *d, const json_t *document)
 		if (log_end < 0 || number <= (int64_t)(known ? known->number : 0))
 			continue;
 		*entry_of(&d->topics, slice_str(name)) =
-			(struct deletion){ (uint64_t)number, (uint64_t)log_end };
+			(struct deletion){ (uint64_t)number, (uint64_t)log_end,
+					   read_upto(value, WAITING_FROM, (uint64_t)log_end) };
 		deletions_count(d, (uint64_t)number);
 	}
 	return true;
@@ -121,6 +147,7 @@ bool deletions_take_topics(struct deletions *d, const json_t *document)
 /* ---- for slaves ---- */
 
 #define TOPIC_BEGINS "mosaicTopicBegins"
+#define APACHE_END "mosaicApacheEnd"
 
 void deletions_write_begins(const struct deletions *d, struct json_writer *w)
 {
@@ -132,6 +159,26 @@ void deletions_write_begins(const struct deletions *d, struct json_writer *w)
 		jw_i64(w, (int64_t)((const struct deletion *)e->value)->log_end);
 	}
 	jw_object_end(w);
+	jw_key(w, WAITING_FROM);
+	jw_object(w);
+	for (uint32_t pos = 0; (e = map_next(&d->topics, &pos));) {
+		jw_key_slice(w, e->key);
+		jw_i64(w, (int64_t)((const struct deletion *)e->value)->waiting_from);
+	}
+	jw_object_end(w);
+	jw_put_i64(w, APACHE_END, (int64_t)d->apache_end);
+}
+
+void deletions_take_guesses(struct deletions *d, const json_t *answer)
+{
+	json_t *guesses = json_object_get(answer, WAITING_FROM), *value;
+	const char *name;
+	json_object_foreach (guesses, name, value) {
+		struct deletion *entry = map_get(&d->topics, slice_str(name));
+		if (entry)
+			entry->waiting_from = read_upto(guesses, name, entry->log_end);
+	}
+	d->apache_end = (uint64_t)num_max(json_get_i64(answer, APACHE_END, 0), 0);
 }
 
 const json_t *deletions_begins(const json_t *answer)
@@ -152,6 +199,8 @@ static void write_map(const struct map *map, const char *key, struct json_writer
 		jw_object(w);
 		jw_put_i64(w, "logEnd", (int64_t)entry->log_end);
 		jw_put_i64(w, "number", (int64_t)entry->number);
+		if (entry->waiting_from < entry->log_end)
+			jw_put_i64(w, "waitingFrom", (int64_t)entry->waiting_from);
 		jw_object_end(w);
 	}
 	jw_object_end(w);
@@ -159,6 +208,8 @@ static void write_map(const struct map *map, const char *key, struct json_writer
 
 void deletions_write(const struct deletions *d, struct json_writer *w)
 {
+	if (d->apache_end > 0)
+		jw_put_i64(w, "apacheEnd", (int64_t)d->apache_end);
 	write_map(&d->groups, "groups", w);
 	jw_put_i64(w, "log", (int64_t)d->log);
 	jw_put_i64(w, "number", (int64_t)d->n);
@@ -177,7 +228,8 @@ static int read_map(struct deletions *d, struct map *map, const json_t *table,
 			return err_set(err, MOSAIC_E_CORRUPT, "\"%s\" needs a logEnd and a number",
 				       name);
 		*entry_of(map, slice_str(name)) =
-			(struct deletion){ (uint64_t)number, (uint64_t)log_end };
+			(struct deletion){ (uint64_t)number, (uint64_t)log_end,
+					   read_upto(value, "waitingFrom", (uint64_t)log_end) };
 		deletions_count(d, (uint64_t)number);
 	}
 	return 0;
@@ -188,6 +240,7 @@ int deletions_read(struct deletions *d, const json_t *document, struct mosaic_er
 	int64_t n = json_get_i64(document, "number", 0), log = json_get_i64(document, "log", 0);
 	d->n = n > 0 ? (uint64_t)n : 0;
 	d->log = log > 0 ? (uint64_t)log : 0;
+	d->apache_end = (uint64_t)num_max(json_get_i64(document, "apacheEnd", 0), 0);
 	int rc = read_map(d, &d->topics, json_object_get(document, "topics"), err);
 	return rc == 0 ? read_map(d, &d->groups, json_object_get(document, "groups"), err) : rc;
 }

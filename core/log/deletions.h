@@ -10,7 +10,11 @@
  * Another broker may have deleted a topic, or the document was lost. So a topic that is made while
  * nothing of its name is there counts as deleted just before. topics.json says so too, as it is
  * saved then, and this document is not; but it may have come from another broker, which has another
- * log. All [core].
+ * log.
+ *
+ * That is a guess, and right for a topic that had queues. One whose messages all wait (delayed,
+ * timers, halves) has none, and may just be missing from the table. So for these only what is known
+ * counts: a deletion here, or a table of Apache's broker without the topic. All [core].
  */
 #ifndef LOG_DELETIONS_H
 #define LOG_DELETIONS_H
@@ -24,17 +28,24 @@
 struct deletion {
 	uint64_t number;
 	uint64_t log_end; /* when it happened */
+	uint64_t waiting_from; /* waiting messages count from here on: log_end, if it is no guess */
 };
 
 struct deletions {
 	uint64_t log;      /* a random number that the log has got here; 0: none so far */
 	uint64_t n;        /* the number of the last one */
+	uint64_t apache_end; /* of the log when it was last taken over from Apache's broker */
 	struct map topics; /* name -> struct deletion: the last of each */
 	struct map groups; /* whose offsets were deleted */
 };
 
 void deletions_free(struct deletions *d);
 void deletions_add(struct deletions *d, struct map *to, struct mosaic_slice name, uint64_t log_end);
+/* A topic is made, and nothing of its name is there. */
+void deletions_guess(struct deletions *d, struct mosaic_slice topic, uint64_t log_end);
+/* Messages that wait for the topic count from this offset of the log on. */
+uint64_t deletions_waiting_from(const struct deletions *d, struct mosaic_slice topic,
+				bool is_there);
 /* Another document knows of n of them: there were so many, even if they are not known here. */
 void deletions_count(struct deletions *d, uint64_t n);
 /* Records of the topic count from this offset of the log on. */
@@ -62,6 +73,8 @@ bool deletions_take_topics(struct deletions *d, const json_t *document);
 void deletions_write_begins(const struct deletions *d, struct json_writer *w);
 /* The object with these; NULL: the master is Apache's broker, or an older one. */
 const json_t *deletions_begins(const json_t *answer);
+/* When the begins are taken: which of them are guesses. */
+void deletions_take_guesses(struct deletions *d, const json_t *answer);
 
 /* The members of the document. */
 void deletions_write(const struct deletions *d, struct json_writer *w);

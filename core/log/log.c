@@ -280,6 +280,11 @@ int64_t log_last_store_ms(const struct log *log)
 	return log->bytes.last_store_ms;
 }
 
+bool log_is_from_apache(const struct log *log)
+{
+	return log->checkpoint.file.was_apaches;
+}
+
 bool log_is_broken(const struct log *log)
 {
 	return log->bytes.is_broken;

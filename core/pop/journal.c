@@ -5,8 +5,6 @@
 #include <stdlib.h>
 
 #define PAGE_BYTES 3072 /* with one more entry, a record fits into any segment */
-/* A record with a mark is taken while sends are refused for a full disk: consumers go on. */
-#define MARK ((int64_t)('M' << 8 | 'P') << 48)
 #define RETRY_NS (2 * MS_NS)
 
 struct page {
@@ -110,7 +108,7 @@ static int page_write(struct journal *j, struct page *page)
 	struct message m = { .topic = queue_topic(queue),
 			     .body = body,
 			     .body_crc = hash_crc32(body.ptr, body.len) & INT32_MAX,
-			     .prepared_offset = MARK,
+			     .prepared_offset = STATE_MARK,
 			     .born_ms = (int64_t)host_wall_ms(t->host),
 			     .born_host = t->self->store_host,
 			     .store_host = t->self->store_host };

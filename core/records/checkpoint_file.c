@@ -64,6 +64,7 @@ bool checkpoint_file_read(struct checkpoint_file *f, struct clock *clock,
 	clock_load(clock, content.ptr + AT_CLOCK);
 	p = content.ptr + AT_DURABLE;
 	f->is_ours = is_ours || get_be64(p) == DURABLE_MAGIC;
+	f->was_apaches = (int64_t)get_be64(p + 16) != f->physic_ms;
 	/* Who has written the time since knew nothing of the place. */
 	if (get_be64(p) == DURABLE_MAGIC && (int64_t)get_be64(p + 16) == f->physic_ms &&
 	    get_be32(p + DURABLE_BYTES) == hash_crc32(p, DURABLE_BYTES))

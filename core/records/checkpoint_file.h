@@ -35,6 +35,7 @@ struct checkpoint_file {
 	int64_t physic_ms, logics_ms, index_ms;
 	int64_t master_flushed, confirm;
 	bool is_ours;     /* we have written it once, whoever has since */
+	bool was_apaches; /* when it was read: the time at 0 was not written by us */
 	uint64_t durable; /* the log is on the disk up to here; 0: only physic_ms says */
 	uint64_t resume;  /* the record to start from, UINT64_MAX: not known */
 	int64_t resume_ms;

@@ -57,6 +57,13 @@ void deleted_topic_at(struct deleted *d, struct mosaic_slice topic, uint64_t log
 	document_changed(d->document);
 }
 
+void deleted_by_apache(struct deleted *d, uint64_t log_end)
+{
+	if (d->list.apache_end != log_end)
+		document_changed(d->document);
+	d->list.apache_end = log_end;
+}
+
 void deleted_group_offsets(struct deleted *d, struct mosaic_slice group)
 {
 	deletions_add(&d->list, &d->list.groups, group, log_end(d->log));

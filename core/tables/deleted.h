@@ -24,6 +24,8 @@ void deleted_destroy(struct deleted *d);
 void deleted_topic(struct deleted *d, struct mosaic_slice topic);
 /* It happened when the log ended here, as the master of this slave says. */
 void deleted_topic_at(struct deleted *d, struct mosaic_slice topic, uint64_t log_end);
+/* Topics that the table lacks were deleted by Apache's broker, before this offset of the log. */
+void deleted_by_apache(struct deleted *d, uint64_t log_end);
 void deleted_group_offsets(struct deleted *d, struct mosaic_slice group);
 /* Records of the topic count from this offset of the log on. */
 static inline uint64_t deleted_topic_begin(const struct deleted *d, struct mosaic_slice topic)

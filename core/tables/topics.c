@@ -51,6 +51,12 @@ struct topic *topics_find(const struct topics *t, struct mosaic_slice name)
 	return map_get(&t->table, name);
 }
 
+bool topics_was_deleted(const struct topics *t, struct mosaic_slice name, uint64_t since)
+{
+	bool is_there = topics_find(t, name) || map_get(&t->left, name);
+	return since < deletions_waiting_from(&t->deleted->list, name, is_there);
+}
+
 /* Room for the queues of the present config; pointers that are known stay. */
 static void grow_queues(struct topic *topic)
 {
@@ -91,7 +97,7 @@ static void begin_anew(struct topics *t, struct topic *topic)
 	struct mosaic_slice name = slice(topic->name, topic->name_len);
 	if (!map_remove(&t->left, name)) {
 		topic->is_first_life = deletions_topic_begin(deletions, name) == 0;
-		deletions_add(deletions, &deletions->topics, name, log_end(t->log));
+		deletions_guess(deletions, name, log_end(t->log));
 		LIST_FOR(it, &t->watches)
 		{
 			struct topics_watch *w = LIST_ENTRY(it, struct topics_watch, link);

@@ -101,6 +101,9 @@ static inline void topics_unwatch(struct topics_watch *w)
 	list_remove(&w->link);
 }
 struct topic *topics_find(const struct topics *t, struct mosaic_slice name);
+/* For a message that waits at this offset of the log: its topic is known to have been deleted
+ * since, though there may be one of that name again. */
+bool topics_was_deleted(const struct topics *t, struct mosaic_slice name, uint64_t since);
 /* How many queues it has, for writing or reading; operators and producers may ask for none. */
 static inline int32_t topic_queue_count(const struct topic *topic)
 {

@@ -261,7 +261,7 @@ static int serve(struct timers *t, const struct timer *x, struct window_turn *tu
 		window_done(t->window, x->id);
 		return 0;
 	}
-	if ((uint64_t)x->m->phys_offset < deleted_topic_begin(t->tables.deleted, x->topic))
+	if (topics_was_deleted(t->tables.topics, x->topic, (uint64_t)x->m->phys_offset))
 		return skip(t, x, "its topic was deleted");
 	if (!x->recalls.ptr && timers_was_forwarded(t, x->m, x->slot_ms))
 		return window_drop(t->window, x->id);

@@ -122,8 +122,8 @@ void half_restore(struct message *m)
 
 bool half_is_orphan(const struct transactions *t, const struct message *half)
 {
-	return (uint64_t)half->phys_offset <
-	       deleted_topic_begin(t->tables.deleted, props_find(half->props, PROP_REAL_TOPIC));
+	return topics_was_deleted(t->tables.topics, props_find(half->props, PROP_REAL_TOPIC),
+				  (uint64_t)half->phys_offset);
 }
 
 int half_end(struct transactions *t, int64_t id, struct message *outcome)
@@ -137,6 +137,6 @@ int half_end(struct transactions *t, int64_t id, struct message *outcome)
 	}
 	window_done(t->window, id);
 	map_remove(&t->checks.counts, NUMBER_KEY(id));
-	half_ops_add(t, id);
+	half_ops_add(t, id, !outcome);
 	return 0;
 }

@@ -55,6 +55,7 @@ static int write_record(struct transactions *t)
 	struct message m = { .topic = slice_str(TOPIC_HALF_OPS),
 			     .body = slice(ids->data + from, ids->len - from),
 			     .props = slice_str(PROP_WAIT "\1true\2" PROP_TAGS "\1d\2"),
+			     .prepared_offset = STATE_MARK,
 			     .born_ms = (int64_t)host_wall_ms(t->tables.host),
 			     .born_host = t->tables.self->store_host };
 	int rc = sends_append(t->sends, &m, &end);
@@ -81,9 +82,11 @@ static void time_has_come(struct mosaic_timer *timer)
 	burst_end(t->tables.log, t->holds);
 }
 
-void half_ops_add(struct transactions *t, int64_t id)
+void half_ops_add(struct transactions *t, int64_t id, bool is_rollback)
 {
-	if (t->ops.unwritten.len == 0)
+	if (is_rollback)
+		t->tables.host->timer_start(t->tables.host, &t->ops.timer, 0);
+	else if (t->ops.unwritten.len == 0)
 		write_later(t);
 	append_id(&t->ops, id);
 	if (t->ops.unwritten.len + ID_BYTES > OP_BYTES)

@@ -73,8 +73,8 @@ struct transactions {
 /* ---- ops.c ---- */
 
 void half_ops_init(struct transactions *t);
-/* The next op record names this half, within a second. */
-void half_ops_add(struct transactions *t, int64_t id);
+/* The next op record names this half: within a second, after a rollback in the next turn. */
+void half_ops_add(struct transactions *t, int64_t id, bool is_rollback);
 /* Now. 0, or an error of sends_append(): it is tried again. */
 int half_ops_write(struct transactions *t);
 void half_ops_replay(struct transactions *t, const struct message *m);

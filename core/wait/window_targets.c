@@ -26,7 +26,7 @@ static void forget_needless(struct window *w)
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&w->targets, &pos));)
 		if (window_count(w) == 0 || place_of(e) < log_begin(w->log) ||
-		    place_of(e) < deleted_topic_begin(w->topics->deleted, e->key))
+		    topics_was_deleted(w->topics, e->key, place_of(e)))
 			map_remove(&w->targets, e->key);
 }
 

@@ -4,6 +4,7 @@
  * one again.
  */
 #include "rig.h"
+#include "records/checkpoint_file.h"
 #include "wire/light.h"
 #include <mosaic/draft/disk.h>
 
@@ -385,6 +386,52 @@ static void a_copy_in_light_queues_is_found_after_a_kill(void **state)
 }
 
 /* The second one is met only when it is due. */
+/* Both topics have a message that waits behind others, and topics.json has neither. */
+static struct world *lose_topics_of_waiting_messages(void)
+{
+	static const char table[] = "{\"topicConfigTable\":{}}";
+	struct world *w = malloc(sizeof(*w));
+	world_begin(w, 1);
+	rig_send(&w->r, w->conn, "Other", 0, "DELAY\0013", "first");
+	for (int topic = 0; topic < N_TOPICS; topic++)
+		send_to(w, topic, 0, 3);
+	world_close(w);
+	put_doc("config/topics.json", table, sizeof(table) - 1);
+	return w;
+}
+
+/* One of the two is made by a send before they are due. */
+static void assert_they_come(struct world *w, int times)
+{
+	world_open(w);
+	send(w, 1);
+	world_close(w);
+	world_open(w);
+	pass(w, 11000);
+	for (int i = 0; i < N_TOPICS; i++)
+		assert_int_equal(w->sent[i].n_seen, times);
+	assert_int_equal(w->sent[N_TOPICS].n_seen, 1);
+	assert_int_equal(!topics_find(w->r.broker->tables.topics, slice_str("D")), times == 0);
+	world_end(w);
+	free(w);
+}
+
+static void a_send_that_makes_a_lost_topic_deletes_nothing(void **state)
+{
+	(void)state;
+	assert_they_come(lose_topics_of_waiting_messages(), 1);
+}
+
+static void a_topic_that_apache_has_deleted_stays_deleted(void **state)
+{
+	uint8_t checkpoint[CHECKPOINT_BYTES] = { 0 }; /* a time, and nothing of ours */
+	struct world *w = lose_topics_of_waiting_messages();
+	(void)state;
+	put_be64(checkpoint, UINT64_C(1700000000000));
+	put_doc("checkpoint", (const char *)checkpoint, sizeof(checkpoint));
+	assert_they_come(w, 0);
+}
+
 static void a_lost_topic_without_queues_is_made_again(void **state)
 {
 	static const char before[] = "{\"topicConfigTable\":{}}";
@@ -477,6 +524,8 @@ int main(void)
 		cmocka_unit_test(jumps_are_noticed_while_messages_wait),
 		cmocka_unit_test(a_message_waits_for_its_topic),
 		cmocka_unit_test(a_copy_in_light_queues_is_found_after_a_kill),
+		cmocka_unit_test(a_send_that_makes_a_lost_topic_deletes_nothing),
+		cmocka_unit_test(a_topic_that_apache_has_deleted_stays_deleted),
 		cmocka_unit_test(a_lost_topic_without_queues_is_made_again),
 		cmocka_unit_test(a_clock_that_was_ahead_delays_once),
 		cmocka_unit_test(a_read_that_fails_is_tried_again),

@@ -186,7 +186,7 @@ static void many_questions_are_spread_and_their_ends_share_op_records(void **sta
 			shop_tell(s, h, ROLLBACK);
 		}
 	}
-	assert_int_equal(s->r.log->stats.records, 2000 + 3);
+	assert_in_range(s->r.log->stats.records, 2000 + 3, 2000 + 10);
 	shop_restart(s, MOSAIC_CRASH_PROCESS, 0);
 	assert_int_equal(shop_n_open(s), 0);
 }
@@ -348,6 +348,29 @@ static void a_promoted_slave_makes_the_topic_of_a_half(void **state)
 	shop_promote(s);
 	assert_int_equal(shop_end(s, (struct known_half){ "a", 0, 0 }, COMMIT), RES_SUCCESS);
 	assert_queue(s, "T", 1, "a");
+}
+
+static void so_does_a_send_that_comes_while_it_replays(void **state)
+{
+	struct shop *s = *state;
+	states_lead(s->r.broker->states, false);
+	apache_writes(s, TOPIC_HALVES, "a", "");
+	assert_int_equal(code_of_send(s, ""), RES_SUCCESS);
+	states_lead(s->r.broker->states, true);
+	assert_int_equal(shop_end(s, (struct known_half){ "a", 0, 0 }, COMMIT), RES_SUCCESS);
+}
+
+static void a_rollback_is_in_the_log_at_once_also_on_a_full_disk(void **state)
+{
+	struct shop *s = *state;
+	struct known_half a = shop_send(s, "a", ""), b = shop_send(s, "b", "");
+	log_retention(s->r.log)->is_full = true;
+	assert_int_equal(shop_end(s, a, ROLLBACK), RES_SUCCESS);
+	shop_tell(s, b, ROLLBACK);
+	fake_host_advance_ms(&s->r.host, 1);
+	shop_restart(s, MOSAIC_CRASH_PROCESS, 0);
+	assert_int_equal(shop_end(s, b, COMMIT), RES_SYSTEM_ERROR);
+	assert_int_equal(shop_n_open(s), 0);
 }
 
 static void what_a_repair_has_withdrawn_does_not_count(void **state)
@@ -538,6 +561,8 @@ int main(void)
 		CASE(what_apache_has_ended_in_its_own_ways_is_not_asked_about),
 		CASE(a_topic_that_is_made_again_gets_no_old_half),
 		CASE(a_promoted_slave_makes_the_topic_of_a_half),
+		CASE(so_does_a_send_that_comes_while_it_replays),
+		CASE(a_rollback_is_in_the_log_at_once_also_on_a_full_disk),
 		CASE(what_a_repair_has_withdrawn_does_not_count),
 		CASE(a_flag_of_a_plain_send_hides_no_message_and_ends_no_half),
 		CASE(a_dead_letter_is_made_of_no_half_and_waits_for_nothing),

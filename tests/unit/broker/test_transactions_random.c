@@ -262,6 +262,8 @@ static void stop_and_start(struct trial *t)
 
 static void crash(struct trial *t)
 {
+	fake_host_run(&t->shop.r.host); /* may write an op record */
+	read_log(t);
 	shop_restart(&t->shop, draw(t, 2) ? MOSAIC_CRASH_PROCESS : MOSAIC_CRASH_POWER, t->random);
 	book_anew(t, log_end(t->shop.r.log));
 }

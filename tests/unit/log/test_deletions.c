@@ -6,6 +6,32 @@ static void happened(struct deletions *d, struct map *to, const char *name, uint
 	deletions_add(d, to, slice_str(name), log_end);
 }
 
+static void a_slave_learns_which_deletions_are_guesses(void **state)
+{
+	(void)state;
+	struct deletions master = { .apache_end = 50 }, slave = { 0 };
+	struct buf text = BUF_INIT;
+	struct json_writer w;
+	happened(&master, &master.topics, "A", 100);
+	deletions_guess(&master, slice_str("A"), 300);
+	jw_init(&w, &text);
+	jw_object(&w);
+	deletions_write_begins(&master, &w);
+	jw_object_end(&w);
+	json_t *answer = json_read(buf_slice(&text), NULL);
+	happened(&slave, &slave.topics, "A", 300);
+	deletions_take_guesses(&slave, answer);
+	assert_int_equal(deletions_waiting_from(&slave, slice_str("A"), true), 100);
+	assert_int_equal(deletions_waiting_from(&slave, slice_str("B"), true), 0);
+	assert_int_equal(deletions_waiting_from(&slave, slice_str("B"), false), 50);
+	assert_true(deletions_fit(&slave, 20));
+	assert_int_equal(deletions_waiting_from(&slave, slice_str("A"), false), 20);
+	json_decref(answer);
+	buf_free(&text);
+	deletions_free(&master);
+	deletions_free(&slave);
+}
+
 static void document_says_what_was_deleted(void **state)
 {
 	(void)state;
@@ -277,6 +303,7 @@ static void topics_that_cannot_be_loaded_end_the_start_and_change_nothing(void *
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_slave_learns_which_deletions_are_guesses),
 		cmocka_unit_test(document_says_what_was_deleted),
 		cmocka_unit_test(topics_say_where_they_begin_in_their_own_log_only),
 		cmocka_unit_test(older_offsets_are_void_until_nobody_has_them),
