@@ -118,19 +118,10 @@ static struct mosaic_slice find_property(const struct mosaic_candidate *message,
 	return props_find(message->properties, name);
 }
 
-bool selector_matches(const struct selector *s, const struct message *m, uint64_t *cost)
+struct matcher selector_matcher(const struct selector *s)
 {
-	const struct filter *f = &s->type->filter;
-	struct mosaic_candidate c = { .struct_size = sizeof(c),
-				      .topic = m->topic,
-				      .properties = m->props,
-				      .body = m->body,
-				      .born_ms = m->born_ms,
-				      .store_ms = m->store_ms,
-				      .reconsume_times = m->reconsume_times,
-				      .is_compressed = (m->sys_flag & SYS_COMPRESSED) != 0,
-				      .property = find_property };
-	bool matches = f->ops->match(f->instance, s->compiled, &c) != 0;
-	*cost += c.cost + m->props.len;
-	return matches;
+	return (struct matcher){ .filter = s->type->filter,
+				 .compiled = s->compiled,
+				 .message = { .struct_size = sizeof(struct mosaic_candidate),
+					      .property = find_property } };
 }

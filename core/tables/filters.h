@@ -22,7 +22,7 @@ struct filter_list {
 };
 
 struct selector {
-	bool reads_messages;             /* the tag does not decide alone: ask selector_matches */
+	bool reads_messages;             /* the tag does not decide alone: ask a matcher */
 	const struct mosaic_slice *tags; /* NULL: any */
 	int32_t *codes;                  /* Java's hash codes of the tags */
 	uint32_t n_tags;
@@ -47,7 +47,23 @@ NODISCARD int filters_compile(struct filters *f, struct mosaic_slice type,
 /* Both take NULL. */
 struct selector *selector_ref(struct selector *s);
 void selector_unref(struct selector *s);
-/* Of one that reads messages. Adds to *cost roughly the nanoseconds that it took. */
-bool selector_matches(const struct selector *s, const struct message *m, uint64_t *cost);
+
+/* Asks a selector that reads messages about one after the other. */
+struct matcher {
+	struct filter filter;
+	struct mosaic_selector *compiled;
+	struct mosaic_candidate message; /* the caller fills it: record_to_candidate() */
+};
+
+struct matcher selector_matcher(const struct selector *s);
+
+/* Adds to *cost roughly the nanoseconds that it took. */
+static inline bool matcher_selects(struct matcher *m, uint64_t *cost)
+{
+	m->message.cost = 0;
+	bool matches = m->filter.ops->match(m->filter.instance, m->compiled, &m->message) != 0;
+	*cost += m->message.cost + m->message.properties.len;
+	return matches;
+}
 
 #endif

@@ -3,6 +3,7 @@
 #include "base/hash.h"
 #include "base/num.h"
 #include "wire/props.h"
+#include <mosaic/filter.h>
 
 #define BATCH_FIXED_BYTES 22 /* five integers and the length of the properties */
 
@@ -72,7 +73,10 @@ void record_encode(uint8_t *at, uint32_t len, const struct message *m)
 
 static const uint8_t *get_host(const uint8_t *p, uint32_t ip_len, struct host_address *host)
 {
-	memcpy(host->ip, p, ip_len);
+	if (ip_len == 4) /* a length that the compiler knows is one move */
+		memcpy(host->ip, p, 4);
+	else
+		memcpy(host->ip, p, 16);
 	host->ip_len = ip_len;
 	host->port = get_be32(p + ip_len);
 	return p + ip_len + 4;
@@ -166,6 +170,24 @@ uint32_t record_damaged_len(const uint8_t *at, uint64_t avail, uint64_t phys_off
 			(sys_flag & SYS_STORE_HOST_V6 ? 12u : 0);
 	uint64_t end = body <= avail ? body + get_be32(at + body - 4) : total;
 	return end < total && total - end <= 2 * (2 + INT16_MAX) ? (uint32_t)end : 1;
+}
+
+/* Flattened, so that what a filter is not shown is not decoded. */
+__attribute__((flatten)) bool record_to_candidate(const uint8_t *at, uint32_t size,
+						  struct mosaic_candidate *c)
+{
+	struct message m;
+	uint32_t len;
+	if (record_decode(at, size, false, &m, &len) != RECORD_MESSAGE)
+		return false;
+	c->topic = m.topic;
+	c->properties = m.props;
+	c->body = m.body;
+	c->born_ms = m.born_ms;
+	c->store_ms = m.store_ms;
+	c->reconsume_times = m.reconsume_times;
+	c->is_compressed = (m.sys_flag & SYS_COMPRESSED) != 0;
+	return true;
 }
 
 uint32_t message_offset_id(uint8_t *out, const struct host_address *store_host,

@@ -86,6 +86,9 @@ enum record_kind {
  */
 int record_decode(const uint8_t *at, uint64_t avail, bool check_crc, struct message *m,
 		  uint32_t *len);
+/* Sets what a filter is shown of a record of this size. False: it is none. */
+struct mosaic_candidate;
+bool record_to_candidate(const uint8_t *at, uint32_t size, struct mosaic_candidate *c);
 
 /* The bytes at this offset of the log are no whole record. How many of them are its own all the
  * same, at least 1: who searches for the next record must not find one that a body holds. */

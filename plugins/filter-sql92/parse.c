@@ -118,7 +118,7 @@ static void expect(struct parser *p, enum token_kind kind, const char *why)
 static void emit_step(struct parser *p, struct step step)
 {
 	if (!p->has_failed)
-		p->program->steps[p->program->n_steps++] = step;
+		sql_program_add(p->program, step);
 }
 
 static void emit(struct parser *p, enum op op)
@@ -208,9 +208,11 @@ static enum operand_kind parse_value(struct parser *p)
 	struct step step = { .op = OP_CONSTANT, .value.type = V_NULL };
 	enum token_kind token = p->token.kind;
 	enum operand_kind kind = NOTHING;
-	if (token == T_NAME || token == T_STRING) {
-		kind = token == T_NAME ? PROPERTY : STRING;
-		step.op = token == T_NAME ? OP_PROPERTY : OP_CONSTANT;
+	if (token == T_NAME) {
+		kind = PROPERTY;
+		step = (struct step){ .op = OP_PROPERTY, .name = keep_text(p).text };
+	} else if (token == T_STRING) {
+		kind = STRING;
 		step.value = keep_text(p);
 	} else if (token == T_INTEGER || token == T_DOUBLE) {
 		kind = NUMBER;
@@ -280,12 +282,10 @@ static void parse_in(struct parser *p, struct operand left, bool is_not)
 		fail(p, left.at, "expected a property before IN");
 	advance(p);
 	expect(p, T_OPEN, "expected ( and a list of strings");
-	struct step step = { OP_IN, 1, parse_string(p) };
+	struct step step = { .op = OP_IN, .n = 1, .value = parse_string(p) };
 	for (; take_token(p, T_COMMA); step.n++)
 		parse_string(p);
 	expect(p, T_CLOSE, "expected a comma or )");
-	if (!p->has_failed)
-		sql_texts_sort(step.value.text, step.n);
 	emit_step(p, step);
 	if (is_not)
 		emit(p, OP_NOT);
@@ -296,7 +296,7 @@ static void parse_search(struct parser *p, enum op op, bool is_not)
 	if (op == OP_CONTAINS && ++p->n_contains > CONTAINS_MAX)
 		fail(p, p->token.at, "more than " TEXT_OF(CONTAINS_MAX) " times CONTAINS");
 	advance(p);
-	emit_step(p, (struct step){ op, is_not, parse_string(p) });
+	emit_step(p, (struct step){ .op = op, .n = is_not, .value = parse_string(p) });
 }
 
 static struct operand parse_comparison(struct parser *p)

@@ -5,34 +5,13 @@
  */
 #include "run.h"
 #include "number.h"
+#include "properties.h"
 #include <math.h>
 #include <string.h>
 #include <strings.h>
 
-#define NAME_END 1
-#define PAIR_END 2
 #define STEP_NS 4
 #define NO_ORDER 0u /* a text was not the number that it had to be */
-
-static void find_properties(struct mosaic_selector *p, struct mosaic_slice all)
-{
-	for (uint32_t i = 0; i < p->n_names; i++)
-		p->properties[i].bytes.ptr = NULL;
-	for (size_t at = 0, len; at < all.len; at += len + 1) {
-		const uint8_t *pair = all.ptr + at, *end = memchr(pair, PAIR_END, all.len - at);
-		len = end ? (size_t)(end - pair) : all.len - at;
-		if (!p->begins_name[pair[0]])
-			continue;
-		const uint8_t *name_end = memchr(pair, NAME_END, len - 1); /* a value must follow */
-		if (!name_end)
-			continue;
-		struct mosaic_slice name = { pair, (size_t)(name_end - pair) };
-		struct mosaic_slice value = { name_end + 1, len - name.len - 1 };
-		uint32_t i = sql_texts_find(p->names, p->n_names, name);
-		if (i < p->n_names)
-			p->properties[i] = (struct text){ .bytes = value };
-	}
-}
 
 /* ---- three-valued logic ---- */
 
@@ -64,6 +43,14 @@ static enum value_type join(enum value_type a, enum value_type b, enum value_typ
 
 /* ---- comparing ---- */
 
+static ALWAYS_INLINE bool is_integer(struct text *t, enum value_type type)
+{
+	if (t->as_integer == UNREAD)
+		t->as_integer = sql_read_integer(t->bytes, &t->integer) ? IS_NUMBER : IS_NO_NUMBER;
+	return t->as_integer == IS_NUMBER &&
+	       (type == V_LONG || (t->integer >= INT32_MIN && t->integer <= INT32_MAX));
+}
+
 /* Makes a text a number of this type. False: it is none. */
 static bool convert(struct value *v, enum value_type type)
 {
@@ -76,11 +63,9 @@ static bool convert(struct value *v, enum value_type type)
 		v->real = t->real;
 		return t->as_double == IS_NUMBER;
 	}
-	if (t->as_integer == UNREAD)
-		t->as_integer = sql_read_integer(t->bytes, &t->integer) ? IS_NUMBER : IS_NO_NUMBER;
+	bool fits = is_integer(t, type);
 	v->integer = t->integer;
-	return t->as_integer == IS_NUMBER &&
-	       (type == V_LONG || (t->integer >= INT32_MIN && t->integer <= INT32_MAX));
+	return fits;
 }
 
 static uint32_t order_of_integers(int64_t a, int64_t b)
@@ -160,11 +145,17 @@ static enum value_type search(const struct step *s, struct value v, uint32_t *co
 	return truth(is_found != (s->n != 0));
 }
 
-static enum value_type listed(const struct step *s, struct value property)
+/* OP_IN or OP_RANGE. */
+static ALWAYS_INLINE enum value_type test(struct mosaic_selector *p, const struct step *s)
 {
-	if (property.type == V_NULL)
+	struct text *t = sql_property(p, s->property);
+	if (!t->bytes.ptr)
 		return V_NULL;
-	return truth(sql_texts_find(s->value.text, s->n, property.text->bytes) < s->n);
+	if (s->op == OP_IN)
+		return truth(sql_texts_find(s->value.text, s->n, t->bytes) < s->n);
+	if (!is_integer(t, s->value.type))
+		return V_ERROR;
+	return truth(t->integer >= s->value.integer && t->integer <= s->highest);
 }
 
 /* Only numbers have a negative, and a property is text. */
@@ -180,16 +171,23 @@ static void negate(struct value *v)
 
 /* ---- the machine ---- */
 
-/* A step that is no skip. Returns the new top of the stack. */
-static struct value *run_step(const struct step *s, struct value *top, uint32_t *cost)
+/* A step that pushes a value. */
+static void push(struct mosaic_selector *p, const struct step *s, struct value *to)
+{
+	if (s->op == OP_CONSTANT) {
+		*to = s->value;
+	} else if (s->op == OP_PROPERTY) {
+		to->text = sql_property(p, s->property);
+		to->type = to->text->bytes.ptr ? V_TEXT : V_NULL;
+	} else {
+		to->type = test(p, s);
+	}
+}
+
+/* A step that replaces values. Returns the new top of the stack. */
+static struct value *replace(const struct step *s, struct value *top, uint32_t *cost)
 {
 	switch (s->op) {
-	case OP_CONSTANT:
-	case OP_PROPERTY:
-		top[1] = s->value;
-		if (s->op == OP_PROPERTY && !s->value.text->bytes.ptr)
-			top[1].type = V_NULL;
-		return top + 1;
 	case OP_NEGATE:
 		negate(top);
 		return top;
@@ -201,9 +199,6 @@ static struct value *run_step(const struct step *s, struct value *top, uint32_t 
 		return top;
 	case OP_CONDITION: /* even the text "true" is not TRUE */
 		top->type = top->type == V_NULL ? V_NULL : V_FALSE;
-		return top;
-	case OP_IN:
-		top->type = listed(s, *top);
 		return top;
 	case OP_AND:
 	case OP_OR:
@@ -225,18 +220,33 @@ static struct value *run_step(const struct step *s, struct value *top, uint32_t 
 	}
 }
 
-bool sql_run(struct mosaic_selector *p, struct mosaic_candidate *message)
+static NOINLINE enum value_type run_steps(struct mosaic_selector *p, const struct conjunct *c,
+					  uint32_t *cost)
 {
 	struct value *top = p->stack;
-	uint32_t cost = p->n_steps * STEP_NS;
-	find_properties(p, message->properties);
-	for (uint32_t next = 0; next < p->n_steps;) {
-		const struct step *s = &p->steps[next++];
-		if (s->op != OP_SKIP_AND && s->op != OP_SKIP_OR)
-			top = run_step(s, top, &cost);
+	for (const struct step *s = c->begin; s < c->end; s++) {
+		if (s->op <= OP_PROPERTY)
+			push(p, s, ++top);
+		else if (s->op != OP_SKIP_AND && s->op != OP_SKIP_OR)
+			top = replace(s, top, cost);
 		else if (decides(top->type, truth(s->op == OP_SKIP_OR)))
-			next = s->n;
+			s = &p->steps[s->n - 1];
 	}
-	message->cost = cost;
-	return top->type == V_TRUE;
+	return top->type;
+}
+
+bool sql_run(struct mosaic_selector *p, struct mosaic_candidate *message)
+{
+	const struct conjunct *c = p->first;
+	p->run++;
+	p->pairs = message->properties;
+	message->cost = p->n_steps * STEP_NS + p->n_bytes / 16;
+	do {
+		bool is_test = c->begin + 1 == c->end && c->begin->property; /* needs no stack */
+		if ((is_test ? test(p, c->begin) : run_steps(p, c, &message->cost)) != V_TRUE) {
+			p->first = c;
+			return false;
+		}
+	} while ((c = c->next) != p->first);
+	return true;
 }

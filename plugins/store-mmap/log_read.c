@@ -107,7 +107,11 @@ static bool is_warm(struct mmap_log *log, const struct log_segment *segment, uin
 	uint64_t upto = from + present * page;
 	if (upto >= log->base.end) /* and what this thread writes meanwhile */
 		upto = UINT64_MAX;
-	*warm_slot(log, from) = (struct warm){ from, upto, now };
+	struct warm *w = warm_slot(log, from);
+	if (from >= w->from && from <= w->upto && now - w->ns < WARM_NS / 2)
+		w->upto = upto; /* a pull comes back for the records that its filter selected */
+	else
+		*w = (struct warm){ from, upto, now };
 	return true;
 }
 

@@ -1,5 +1,5 @@
 """Pulls with a condition in SQL92 that selects one message in a hundred. A pull has the broker look
-at 800 messages, so a client in Python keeps up."""
+at 800 messages or more, so a client in Python keeps up."""
 import json, socket, struct, time
 
 MESSAGES, BATCH = 100_000, 100

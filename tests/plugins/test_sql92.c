@@ -4,10 +4,12 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <cmocka.h>
 
 #include "base/buf.h"
 #include "sql92.h"
+#include "wire/props.h"
 
 #define MESSAGE "n\0011\2price\0019.5\2s\1it's\2ok\1TRUE\2big\0013000000000\2empty\1\2n\0015"
 
@@ -68,6 +70,58 @@ static void a_property_that_is_not_the_number_fails_all_unless_it_is_skipped(voi
 	assert_true(selects("TRUE OR s > 1"));
 }
 
+static void the_ends_of_a_range_are_exact(void **state)
+{
+	(void)state;
+	all_are("= TRUE", (const char *[]){ "n > 4", "n < 6", "n <= 5", "n < 9223372036854775807",
+					    "n BETWEEN 5 AND 3000000000", NULL });
+	all_are("= FALSE", (const char *[]){ "n >= 6", "n <= 4", "n < 0", "n BETWEEN 0 AND 4",
+					     "n > 9223372036854775807", NULL });
+	assert_false(selects("big BETWEEN 5 AND 3000000000")); /* 5 asks for 32 bits */
+}
+
+/* Of pairs and near misses, in a block of their own: a sanitizer sees a read beside them. */
+static struct mosaic_slice draw_properties(unsigned *seed)
+{
+	static const char *const pieces[] = { "\1", "\2", "\2", "1", "x", "a", "\2a\1", "\2ab\1",
+					      "a\0011\2", "ab\0011\2", "aa\0011\2",
+					      "long_a_name\0011\2", "long_b_name\0011\2" };
+	char text[512] = "x";
+	for (int n = rand_r(seed) % 30, at = 0; n > 0; n--)
+		at += sprintf(text + at, "%s", pieces[(size_t)rand_r(seed) % ARRAY_LEN(pieces)]);
+	return slice(memcpy(malloc(strlen(text)), text, strlen(text)), strlen(text));
+}
+
+static bool is_1(struct mosaic_slice properties, const char *name)
+{
+	return slice_eq(props_find(properties, name), slice_str("1"));
+}
+
+/* With few names each is searched for, with many the pairs are walked. */
+static void an_answer_depends_on_no_earlier_message_and_no_other_name(void **state)
+{
+	static const char *const conditions[] = {
+		"a = 1 AND (ab = '1' AND long_a_name IS NOT NULL)",
+		"a = 1 AND ab = '1' AND long_a_name IS NOT NULL OR c OR d OR e OR f OR g OR h OR i"
+	};
+	(void)state;
+	for (unsigned i = 0, seed = 1; i < ARRAY_LEN(conditions); i++) {
+		struct sql s;
+		int n_selected = 0;
+		assert_true(sql_open(&s, slice_str(conditions[i]), false));
+		for (int round = 0; round < 50000; round++) {
+			struct mosaic_slice p = draw_properties(&seed);
+			bool is_so =
+				is_1(p, "a") && is_1(p, "ab") && props_find(p, "long_a_name").ptr;
+			assert_int_equal(sql_matches(&s, p), is_so);
+			n_selected += is_so;
+			free((void *)(uintptr_t)p.ptr);
+		}
+		assert_true(n_selected > 1000);
+		sql_close(&s);
+	}
+}
+
 static void a_mistake_is_named_with_its_position(void **state)
 {
 	(void)state;
@@ -118,6 +172,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(conditions_are_true_false_or_null),
 		cmocka_unit_test(a_property_that_is_not_the_number_fails_all_unless_it_is_skipped),
+		cmocka_unit_test(the_ends_of_a_range_are_exact),
+		cmocka_unit_test(an_answer_depends_on_no_earlier_message_and_no_other_name),
 		cmocka_unit_test(a_mistake_is_named_with_its_position),
 		cmocka_unit_test(length_nesting_and_searches_have_limits),
 	};

@@ -117,7 +117,35 @@ static void cold_messages_that_do_not_match_are_got_past(void **state)
 	send_numbers(&r, 0, 50);
 	cool_disk(&r);
 	assert_got(pull(&r, c, "n = 20", 0), "", 16);
-	assert_got(pull(&r, c, "n = 20", 0), "20", 32); /* those that are warm count extra */
+	assert_got(pull(&r, c, "n = 20", 0), "20", 48); /* a view that is warm counts extra */
+	rig_close(&r);
+}
+
+static struct { uint32_t n, most_bytes; } lent;
+
+static int32_t counted_read(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
+			    struct mosaic_read *read)
+{
+	bool is_log = stream == slow_disk.rig->log->bytes.stream;
+	lent.n += is_log;
+	return slow_read(stream, offset, is_log && len > lent.most_bytes ? lent.most_bytes : len,
+			 read);
+}
+
+static void records_are_read_together_in_whatever_pieces_the_store_lends(void **state)
+{
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	struct mosaic_conn *c = rig_dial(&r);
+	send_numbers(&r, 0, 100);
+	break_disk(&r, 0, 0, 0);
+	slow_disk.ops.read = counted_read;
+	for (lent.most_bytes = 50; lent.most_bytes < 50000; lent.most_bytes *= 3) {
+		lent.n = 0;
+		assert_got(pull(&r, c, "n IN ('1', '32', '99')", 0), "1 32 99", 100);
+	}
+	assert_in_range(lent.n, 4, 8);
 	rig_close(&r);
 }
 
@@ -243,6 +271,7 @@ int main(void)
 		cmocka_unit_test(a_mistake_is_told_with_its_position_wherever_it_comes),
 		cmocka_unit_test(a_held_pull_sleeps_until_a_message_matches),
 		cmocka_unit_test(cold_messages_that_do_not_match_are_got_past),
+		cmocka_unit_test(records_are_read_together_in_whatever_pieces_the_store_lends),
 		cmocka_unit_test(a_disk_that_fails_skips_nothing_but_what_is_lost),
 		cmocka_unit_test(another_type_is_served_by_its_filter_and_compiled_once),
 		cmocka_unit_test(a_slow_filter_ends_its_pull_early),
