@@ -16,7 +16,8 @@ foreach(name ${memory})
 endforeach()
 
 # The world without a cluster in it.
-add_library(sim_world STATIC simhost.c simnet.c simheap.c)
+add_library(sim_world STATIC simhost.c simnet.c
+	$<IF:$<BOOL:${MOSAIC_SANITIZE}>,simheap.c,simheap_regions.c>)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(sim_world PRIVATE -Wno-conversion)
 target_link_libraries(sim_world PUBLIC floor_node jansson)
@@ -33,7 +34,9 @@ target_link_libraries(sim_cluster PUBLIC sim_world sim_store plugin_transport_me
 	plugin_flush_sync plugin_flush_async plugin_repl_async plugin_repl_sync)
 
 add_executable(sim sim_main.c scenario.c year.c group.c mutants.c)
-target_link_options(sim PRIVATE -Wl,--wrap=gather_nothing) # mutants.c
+foreach(rule gather_nothing succession_judge succession_has_quorum succession_cuts)
+	target_link_options(sim PRIVATE -Wl,--wrap=${rule}) # mutants.c
+endforeach()
 target_compile_options(sim PRIVATE -Wno-conversion)
 target_link_libraries(sim PRIVATE sim_cluster)
 

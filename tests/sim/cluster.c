@@ -106,8 +106,10 @@ static void make_instances(struct member *m)
 	set_option(&m->store, "queueSegment", "2000");
 	if (m->is_replica)
 		plugin_instance_init(&m->replication, &m->cluster->replication);
-	if (m->is_replica && c->copies == COPIES_DURABLE)
+	if (m->is_replica && c->copies >= COPIES_DURABLE)
 		set_option(&m->replication, "level", "durable");
+	if (m->is_replica && c->copies == COPIES_TWO_DURABLE)
+		set_option(&m->replication, "acks", "2");
 }
 
 static void free_instances(struct member *m)
@@ -237,6 +239,16 @@ void member_kill(struct member *m, uint32_t how)
 	if (m->is_broker)
 		model_broker_down(&m->cluster->model, m->index, how);
 	gone(m);
+}
+
+void member_lose_disk(struct member *m)
+{
+	struct mosaic_disk *disk = &m->node->disk;
+	member_kill(m, MOSAIC_CRASH_PROCESS);
+	sim_say(sim_of(m), "%s loses its disk", m->node->name);
+	if (disk->destroy)
+		disk->destroy(disk);
+	*disk = (struct mosaic_disk){ 0 };
 }
 
 static void on_stopped(struct mosaic_req *req)

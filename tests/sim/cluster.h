@@ -43,7 +43,7 @@ struct member {
 };
 
 /* What an acknowledgement waits for, when the brokers are replicas of one group. */
-enum copies { COPIES_NONE, COPIES_ASYNC, COPIES_RECEIVED, COPIES_DURABLE };
+enum copies { COPIES_NONE, COPIES_ASYNC, COPIES_RECEIVED, COPIES_DURABLE, COPIES_TWO_DURABLE };
 
 struct cluster_config {
 	const struct cluster_plugins *plugins;
@@ -84,6 +84,7 @@ void cluster_fini(struct cluster *c);
 
 void member_start_in(struct member *m, uint64_t ns);
 void member_kill(struct member *m, uint32_t how); /* enum mosaic_disk_crash */
+void member_lose_disk(struct member *m);          /* it is killed, too */
 void member_stop(struct member *m);               /* properly; checks that nothing leaks */
 struct mosaic_stream *member_log(const struct member *m); /* on its disk; NULL: none yet */
 bool cluster_is_up(const struct cluster *c);

@@ -1,6 +1,7 @@
 #include "sim/mutants.h"
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "cluster/succession.h"
 #include "messages/gather.h"
 #include "wire/codes.h"
 #include "wire/message.h"
@@ -12,7 +13,10 @@
 
 extern const struct mosaic_plugin mosaic_plugin_repl_sync;
 
-static enum { NOTHING, WRONG_PROMISE, WRONG_ANSWER, WRONG_FLAG, WRONG_BODY, WRONG_EPOCH } wrong;
+static enum {
+	NOTHING, WRONG_PROMISE, WRONG_ANSWER, WRONG_FLAG, WRONG_BODY, WRONG_EPOCH,
+	NEVER_RESTORES, NEVER_GIVES_WAY, ASKS_NOBODY, CUTS_ANYTHING
+} wrong;
 
 /* ---- promises that the core is not told of ---- */
 
@@ -113,4 +117,55 @@ void mutant_renumbers_epochs(struct loaded_plugin *replication)
 {
 	wrong = WRONG_EPOCH;
 	replication->ops.replication.open = wrong_open;
+}
+
+/* ---- the rules of cluster/succession.h ---- */
+
+__typeof__(succession_judge) __real_succession_judge, __wrap_succession_judge;
+__typeof__(succession_has_quorum) __real_succession_has_quorum, __wrap_succession_has_quorum;
+__typeof__(succession_cuts) __real_succession_cuts, __wrap_succession_cuts;
+
+enum verdict __wrap_succession_judge(const struct candidate *c, const struct roll *roll,
+				     const struct standing **who)
+{
+	enum verdict verdict = __real_succession_judge(c, roll, who);
+	bool is_ignored = (wrong == NEVER_RESTORES && verdict == VERDICT_RESTORE) ||
+			  (wrong == NEVER_GIVES_WAY && verdict == VERDICT_REPLACED);
+	return is_ignored ? VERDICT_LEAD : verdict;
+}
+
+bool __wrap_succession_has_quorum(const struct roster *r, const struct roll *roll, uint32_t acks)
+{
+	return wrong == ASKS_NOBODY || __real_succession_has_quorum(r, roll, acks);
+}
+
+enum replica_cuts __wrap_succession_cuts(const struct roster *r, uint32_t epoch,
+					 const struct standing *master)
+{
+	return wrong == CUTS_ANYTHING ? REPLICA_CUTS_ANYTHING
+				      : __real_succession_cuts(r, epoch, master);
+}
+
+void mutant_never_restores(struct loaded_plugin *replication)
+{
+	(void)replication;
+	wrong = NEVER_RESTORES;
+}
+
+void mutant_never_gives_way(struct loaded_plugin *replication)
+{
+	(void)replication;
+	wrong = NEVER_GIVES_WAY;
+}
+
+void mutant_asks_nobody(struct loaded_plugin *replication)
+{
+	(void)replication;
+	wrong = ASKS_NOBODY;
+}
+
+void mutant_cuts_anything(struct loaded_plugin *replication)
+{
+	(void)replication;
+	wrong = CUTS_ANYTHING;
 }

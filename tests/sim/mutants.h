@@ -11,5 +11,9 @@ void mutant_sends_back(struct loaded_plugin *replication);   /* who is ahead of 
 void mutant_copies_wrong(struct loaded_plugin *replication); /* a bit that no checksum covers */
 void mutant_forges_bodies(struct loaded_plugin *replication); /* and their checksums */
 void mutant_renumbers_epochs(struct loaded_plugin *replication);
+void mutant_never_restores(struct loaded_plugin *replication);
+void mutant_never_gives_way(struct loaded_plugin *replication);
+void mutant_asks_nobody(struct loaded_plugin *replication);
+void mutant_cuts_anything(struct loaded_plugin *replication);
 
 #endif

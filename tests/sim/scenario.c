@@ -246,6 +246,15 @@ static void break_something(struct cluster *c, uint32_t faults)
 	}
 }
 
+static void lose_disk(struct cluster *c)
+{
+	struct member *m = any_broker(c);
+	if (!group_bears_power_cut(c, m))
+		return;
+	member_lose_disk(m);
+	member_start_in(m, draw_down_ns(&c->sim));
+}
+
 /* Ahead or behind, by seconds or hours, or right again. */
 static void set_clock(struct cluster *c)
 {
@@ -280,6 +289,8 @@ static void run_faults(struct cluster *c, const struct scenario *sc)
 			group_watch(c);
 		if ((sc->faults & FAULT_PROMOTE) && sim_chance(s, 4))
 			group_promote(c, any_broker(c));
+		if ((sc->faults & FAULT_DISK) && sim_chance(s, 4))
+			lose_disk(c);
 		break_something(c, sc->faults);
 		if ((sc->faults & FAULT_CLOCK) && sim_chance(s, 10))
 			set_clock(c);
@@ -460,6 +471,9 @@ static void run_year(struct cluster *c, const struct scenario *sc)
 	{ .name = "mutant-" rule_, .about = #mutate_, .rule = rule_, .mutate = mutate_, \
 	  .faults = faults_, .n_brokers = 2, .copies = COPIES_RECEIVED, .must_fail = true, \
 	  .run = run_group }
+#define SUCCESSION_MUTANT(name_, mutate_, n_, faults_) \
+	{ .name = "mutant-" name_, .about = #mutate_, .mutate = mutate_, .faults = faults_, \
+	  .n_brokers = n_, .copies = COPIES_DURABLE, .must_fail = true, .run = run_group }
 
 const struct scenario scenarios[] = {
 	{ .name = "calm", .about = "no faults, answers wait for the disk", .flush_sync = true,
@@ -502,6 +516,12 @@ const struct scenario scenarios[] = {
 	{ .name = "trio", .about = "two slaves, of which the disk of one is waited for",
 	  .n_brokers = 3, .copies = COPIES_DURABLE, .faults = KEEPS_POWER | FAULT_POWER,
 	  .run = run_group },
+	{ .name = "trio-promote", .about = "the disks of both slaves are waited for; promotions",
+	  .n_brokers = 3, .copies = COPIES_TWO_DURABLE, .drifts = true,
+	  .faults = KEEPS_POWER | FAULT_POWER | FAULT_PROMOTE, .run = run_group },
+	{ .name = "pair-disks", .about = "a pair that loses one disk at a time",
+	  .n_brokers = 2, .copies = COPIES_RECEIVED, .faults = KEEPS_POWER | FAULT_DISK,
+	  .run = run_group },
 	/* Mutants: the checkers must see what is wrong. */
 	GROUP_MUTANT("C1", mutant_acks_early, LOSES_MASTER),
 	GROUP_MUTANT("C2", mutant_sends_back, FAULT_PARTITION),
@@ -512,6 +532,10 @@ const struct scenario scenarios[] = {
 	GROUP_MUTANT("C7", mutant_shows_early, FAULT_PARTITION),
 	GROUP_MUTANT("C8", mutant_renumbers_epochs, 0),
 	GROUP_MUTANT("C9", mutant_forges_bodies, 0),
+	SUCCESSION_MUTANT("restore", mutant_never_restores, 2, FAULT_POWER),
+	SUCCESSION_MUTANT("term", mutant_never_gives_way, 2, LOSES_MASTER),
+	SUCCESSION_MUTANT("quorum", mutant_asks_nobody, 3, FAULT_POWER | FAULT_PARTITION),
+	SUCCESSION_MUTANT("cut", mutant_cuts_anything, 2, FAULT_POWER | FAULT_PARTITION),
 	{ .name = "mutant-async", .about = "power cuts, but answers do not wait for the disk",
 	  .faults = FAULT_POWER, .must_fail = true, .run = run_faults },
 	{ .name = "mutant-greedy", .about = "old segments go, whether they are consumed or not",

@@ -13,7 +13,8 @@ enum fault {
 	FAULT_RESET = 32,     /* a connection breaks */
 	FAULT_PAUSE = 64,     /* a node stands still for seconds */
 	FAULT_CLOCK = 128,    /* a broker's wall clock is set */
-	FAULT_PROMOTE = 256   /* a slave is made the master by force */
+	FAULT_PROMOTE = 256,  /* a slave is made the master by force */
+	FAULT_DISK = 512      /* a replica comes back with an empty store */
 };
 
 struct scenario {

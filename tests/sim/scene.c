@@ -38,10 +38,7 @@ void crash(struct world *w, enum who who, uint32_t how)
 
 void lose_disk(struct world *w, enum who who)
 {
-	struct mosaic_disk *disk = &w->members[who]->node->disk;
-	crash(w, who, MOSAIC_CRASH_PROCESS);
-	disk->destroy(disk);
-	*disk = (struct mosaic_disk){ 0 };
+	member_lose_disk(w->members[who]);
 }
 
 void damage(struct world *w, enum who who, const char *text)

@@ -1,18 +1,7 @@
-/* A hash table from address to owner: open addressing, linear probing. */
+/* simheap.h on malloc(), which sanitizers watch: a hash table from address to owner. */
 #include "sim/simheap.h"
 #include <stdlib.h>
 #include <string.h>
-
-/* Names that the linker gives (--wrap). */
-void *__real_malloc(size_t size);
-void *__real_calloc(size_t n, size_t size);
-void *__real_realloc(void *ptr, size_t size);
-void __real_free(void *ptr);
-void *__wrap_malloc(size_t size);
-void *__wrap_calloc(size_t n, size_t size);
-void *__wrap_realloc(void *ptr, size_t size);
-void __wrap_free(void *ptr);
-char *__wrap_strdup(const char *text);
 
 struct block {
 	void *ptr;

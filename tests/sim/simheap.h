@@ -18,4 +18,15 @@ uint32_t heap_enter(uint32_t owner);
 uint32_t heap_kill(uint32_t owner);
 uint32_t heap_count(uint32_t owner);
 
+/* Names that the linker gives (--wrap). */
+void *__real_malloc(size_t size);
+void *__real_calloc(size_t n, size_t size);
+void *__real_realloc(void *ptr, size_t size);
+void __real_free(void *ptr);
+void *__wrap_malloc(size_t size);
+void *__wrap_calloc(size_t n, size_t size);
+void *__wrap_realloc(void *ptr, size_t size);
+void __wrap_free(void *ptr);
+char *__wrap_strdup(const char *text);
+
 #endif
