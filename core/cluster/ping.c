@@ -11,6 +11,12 @@ void nameserver_ping_later(struct nameserver *ns)
 	host->timer_start(host, &ns->ping_timer, PING_NS);
 }
 
+static bool has_lost_place(struct nameserver *ns, const struct call *ping)
+{
+	return ns->is_mosaic ? ping->response->code == RES_QUERY_NOT_FOUND
+			     : rival_is_named(ns, ping->body);
+}
+
 /* Whatever it answers, it lives. */
 static void ping_answered(struct call *call)
 {
@@ -20,9 +26,9 @@ static void ping_answered(struct call *call)
 		peer_close(ns->peer, false, "it does not answer");
 	else if (call->status == 0 && !ns->registrar->is_stopping)
 		nameserver_ping_later(ns);
-	/* Somebody has taken our place there: the next registration finds out who has to go. */
-	if (call->status == 0 && !ns->is_mosaic && ns->told > 0 && ns->state == NS_IDLE &&
-	    rival_is_named(ns, call->body)) {
+	/* If somebody else has it, the next registration finds out who has to go. */
+	if (call->status == 0 && ns->told > 0 && ns->state == NS_IDLE &&
+	    !ns->registrar->is_stopping && has_lost_place(ns, call)) {
 		ns->told = 0;
 		host->timer_start(host, &ns->timer, 0);
 	}
@@ -43,6 +49,8 @@ void nameserver_ping(struct mosaic_timer *timer)
 			registration_room(t->self), 0))
 		return;
 	registration_identify(&cw, t->self);
+	if (ns->is_mosaic)
+		header_put_bool(&cw.w, "mosaicAsksIfKnown", true);
 	ns->ping.done = ping_answered;
 	ns->ping.data = ns;
 	call_end(&cw, slice(NULL, 0), &ns->ping, PING_TIMEOUT_NS);

@@ -96,6 +96,7 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	jw_put_i64(w, "haPort", rc->replica->listen_port);
 	jw_put_bool(w, "hasYours", has_theirs);
 	jw_put_i64(w, "highestEpoch", rc->roster->epoch);
+	jw_put_i64(w, "id", rc->tables->self->broker_id);
 	jw_put_cstr(w, "leader", rc->roster->leader);
 	jw_put_i64(w, "logTerm", rc->roster->log_term);
 	jw_put_i64(w, "term", rc->roster->term);
@@ -111,6 +112,7 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->epoch_before = (uint32_t)json_get_i64(ours, "epochBefore", 0);
 	s->ha_port = (uint32_t)json_get_i64(ours, "haPort", 0);
 	s->has_ours = json_get_bool(ours, "hasYours", false);
+	s->id = json_get_i64(ours, "id", 0);
 	s->is_in_ours = replica_has(rc->replica, s->epoch, s->end);
 	s->log_term = json_get_i64(ours, "logTerm", 0);
 	s->topics_counter = json_get_i64(ours, "topicsCounter", 0);
@@ -198,12 +200,14 @@ static void members_named(struct question *q, enum question_outcome outcome)
 	json_object_foreach (json_object_get(group, "brokerAddrs"), key, value) {
 		const char *address = json_string_value(value);
 		int64_t id;
-		if (!address || strlen(address) >= ROSTER_ADDRESS ||
-		    strcmp(address, rc->tables->self->address) == 0 ||
+		bool is_self = address && strcmp(address, rc->tables->self->address) == 0;
+		rc->roll.is_named |= is_self;
+		if (!address || is_self || strlen(address) >= ROSTER_ADDRESS ||
 		    num_parse_i64(slice_str(key), &id) != 0)
 			continue;
 		roster_add(rc->roster, address, id);
 		ask_member(rc, address);
+		rc->roll.is_id_named |= id == rc->tables->self->broker_id;
 		rc->roll.has_lower_id |= id < rc->tables->self->broker_id;
 		if (id == BROKER_MASTER_ID)
 			snprintf(ns->master, sizeof(ns->master), "%s", address);

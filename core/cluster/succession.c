@@ -99,6 +99,14 @@ bool succession_is_master_silent(const struct roster *roster, const struct roll 
 	return false;
 }
 
+bool succession_is_id_taken(const struct roll *roll, int64_t id)
+{
+	for (uint32_t i = 0; i < roll->n && roll->is_id_named && !roll->is_named; i++)
+		if (roll->others[i].id == id)
+			return true;
+	return false;
+}
+
 enum replica_cuts succession_cuts(const struct roster *roster, uint32_t epoch,
 				  const struct standing *master)
 {

@@ -14,6 +14,7 @@ struct standing {
 	char address[ROSTER_ADDRESS];
 	enum question_outcome outcome; /* not ANSWERED: all that follows is 0 */
 	bool is_master;
+	int64_t id;
 	int64_t log_term;
 	uint64_t end;   /* of its whole records */
 	uint32_t epoch; /* of the last of them; 0: none */
@@ -28,6 +29,8 @@ struct roll {
 	struct standing others[ROSTER_MOST];
 	uint32_t n;
 	bool has_namesrv;  /* one has answered */
+	bool is_named;     /* and names this broker */
+	bool is_id_named;  /* or another one with its id */
 	bool has_lower_id; /* and names a broker before this one: for the first slave, a master */
 };
 
@@ -55,6 +58,8 @@ bool succession_is_replaced(const struct roster *roster, const char *address);
 bool succession_has_quorum(const struct roster *roster, const struct roll *roll, uint32_t acks);
 /* Whether one that was last known as the master may be at work behind a broken network. */
 bool succession_is_master_silent(const struct roster *roster, const struct roll *roll);
+/* Whether a slave is registered nowhere because another replica has its id. */
+bool succession_is_id_taken(const struct roll *roll, int64_t id);
 /* The one with this address; NULL: it has not answered. */
 const struct standing *roll_find(const struct roll *roll, const char *address);
 

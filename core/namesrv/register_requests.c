@@ -194,7 +194,10 @@ void on_broker_heartbeat(void *service, struct request *req)
 		return;
 	if (b)
 		b->heard_ns = host_now_ns(n->host);
-	reply_code(&req->ticket, RES_SUCCESS);
+	/* What an earlier life of that broker had sent may have come late, and taken it out. */
+	bool is_known = b && b->peer == req->ticket.peer;
+	bool wants_to_know = header_bool(&req->header, "mosaicAsksIfKnown", false);
+	reply_code(&req->ticket, wants_to_know && !is_known ? RES_QUERY_NOT_FOUND : RES_SUCCESS);
 }
 
 void on_query_data_version(void *service, struct request *req)

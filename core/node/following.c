@@ -4,6 +4,7 @@
  * not come for it.
  */
 #include "base/mem.h"
+#include "control/settings.h"
 #include "node/replication_priv.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -79,11 +80,25 @@ static const struct standing *master_at(const struct roll *roll, const char *add
 	return s && s->is_master ? s : NULL;
 }
 
+/* A master that becomes a slave takes an id that seems free, and its owner may just be away. */
+static void make_id_unique(struct broker_service *n)
+{
+	const struct replication *r = &n->replication;
+	int64_t id = n->broker->config.self.broker_id, free_id = roster_free_id(&r->roster);
+	if (id == free_id || !succession_is_id_taken(&r->roll_call.roll, id))
+		return;
+	LOG_WARN(r->roster.host, "slave_takes_free_id",
+		 "was=%" PRId64 " id=%" PRId64 " text=\"another slave has its id\"", id, free_id);
+	settings_set_id(n->broker->settings, free_id);
+	n->config.reopen(n->config.life_ctx);
+}
+
 void following_judge(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
 	const struct standing *master = master_at(&r->roll_call.roll, r->look.address);
 	struct mosaic_replica link;
+	make_id_unique(n);
 	r->is_leader_up = master_at(&r->roll_call.roll, r->roster.leader) != NULL;
 	bool is_linked = master && log_replica_at(n->log, 0, &link);
 	/* A master of RocketMQ would not hear of what was delivered for it. */

@@ -35,12 +35,14 @@ static void greet_classic(struct repl_link *l)
 
 /* A master of an older epoch has been replaced. The own log says nothing of that: it may have
  * epochs in which this replica was the master that was replaced. Nor does what the same master said
- * before: its log may be an older copy since, which has not heard of those epochs. */
+ * before: its log may be an older copy since, which has not heard of those epochs. And one that an
+ * operator has chosen counts, however often the replaced one has started since. */
 static uint32_t known_epoch(const struct mosaic_replication *r)
 {
 	const struct repl_follower *f = &r->follower;
 	int is_other = strcmp(f->followed_at, r->address) != 0;
-	return is_other && f->followed > r->epoch ? f->followed : r->epoch;
+	int is_chosen = (r->flags & MOSAIC_ROLE_MAY_FORGET) != 0;
+	return is_other && !is_chosen && f->followed > r->epoch ? f->followed : r->epoch;
 }
 
 void repl_link_greet(struct repl_link *l)

@@ -34,9 +34,13 @@ static void repair(struct cluster *c)
 	simnet_heal(c->sim.net);
 	for (uint32_t i = 0; i < CLUSTER_CLIENTS; i++)
 		c->clients[i].strays = false;
-	for (uint32_t i = 0; i < c->sim.n_nodes; i++)
-		sim_node_resume(&c->sim.nodes[i]);
+	uint64_t until = 0; /* what has waited for a paused node comes then, behind newer things */
+	for (struct sim_node *n = c->sim.nodes; n < c->sim.nodes + c->sim.n_nodes; n++) {
+		until = n->paused_until > until ? n->paused_until : until;
+		sim_node_resume(n);
+	}
 	start_all(c);
+	sim_run_until(&c->sim, until);
 }
 
 /* ---- routes ---- */

@@ -223,6 +223,55 @@ static void other_slaves_follow_after_idle_restarts_of_the_old_master(void **sta
 	world_destroy(w);
 }
 
+/* Each start takes a higher epoch, also of a master that has been replaced and does not know. */
+static void a_slave_leaves_an_old_master_of_a_higher_epoch(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	start(w, C);
+	send_many(w, A, 1);
+	pass_ms(w, 2000);
+	part(w, B, A);
+	part(w, B, C);
+	part(w, B, NAMESRV);
+	for (int i = 0; i < 10; i++) {
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		start(w, A);
+	}
+	promote(w, B);
+	simnet_heal(w->cluster.sim.net);
+	both_have(w, B, C, 1);
+	world_destroy(w);
+}
+
+static void a_slave_whose_id_was_given_away_takes_another(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	assert_int_equal(ask(w, A, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=2"), RES_SUCCESS);
+	pass_ms(w, 500);
+	promote(w, B);
+	start(w, C);
+	both_have(w, B, C, 0);
+	ask(w, NAMESRV, REQ_GET_ROUTEINFO_BY_TOPIC, FIELDS("topic", TOPIC), "");
+	assert_true(answer_has(w, "\"1\":\"10.0.0.3:10911\",\"2\":\"10.0.0.1:10911\""));
+	world_destroy(w);
+}
+
+/* A NameServer that has stood still reads its connections in any order. */
+static void a_master_is_back_in_the_routes_soon_after_a_late_goodbye(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	assert_int_equal(ask(w, NAMESRV, REQ_UNREGISTER_BROKER,
+			     FIELDS("clusterName", "SimCluster", "brokerName", "b0", "brokerId",
+				    "0", "brokerAddr", w->members[A]->address), ""), RES_SUCCESS);
+	pass_ms(w, 6000);
+	ask(w, NAMESRV, REQ_GET_ROUTEINFO_BY_TOPIC, FIELDS("topic", TOPIC), "");
+	assert_true(answer_has(w, "\"0\":\"10.0.0.1:10911\""));
+	world_destroy(w);
+}
+
 static void a_slave_that_was_killed_shows_what_was_acknowledged(void **state)
 {
 	struct world *w = world_create(SYNC);
@@ -426,6 +475,9 @@ int main(void)
 		cmocka_unit_test(queues_of_the_last_moment_are_read_and_those_given_up_are_not),
 		cmocka_unit_test(a_promoted_slave_gets_what_another_one_has_more),
 		cmocka_unit_test(other_slaves_follow_after_idle_restarts_of_the_old_master),
+		cmocka_unit_test(a_slave_leaves_an_old_master_of_a_higher_epoch),
+		cmocka_unit_test(a_slave_whose_id_was_given_away_takes_another),
+		cmocka_unit_test(a_master_is_back_in_the_routes_soon_after_a_late_goodbye),
 		cmocka_unit_test(a_slave_that_was_killed_shows_what_was_acknowledged),
 		cmocka_unit_test(a_lost_tail_is_back_before_the_master_serves),
 		cmocka_unit_test(a_master_that_has_crashed_waits_for_the_slave_that_may_have_more),
