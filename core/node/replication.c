@@ -159,11 +159,11 @@ static void opened(struct mosaic_req *req)
 }
 
 /* Brokers change their ids when one takes the place of another, so it is the log that has a number.
- * A store that was made by copying files has that of its master: their ids differ. */
+ * A store that was made by copying files has that of its master: the ids in their files differ. */
 static uint64_t replica_number(const struct broker_service *n)
 {
 	const struct deleted *deleted = n->broker->tables.offsets->deleted;
-	return deleted->list.log + (uint64_t)n->broker->config.self.broker_id;
+	return deleted->list.log + (uint64_t)n->config.settings.self.broker_id;
 }
 
 /* What could not be saved is tried again; a master that cannot write its epoch does not open. */

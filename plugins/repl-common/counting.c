@@ -148,12 +148,14 @@ static int is_required(const struct mosaic_replica_set *set, const struct repl_p
 	return 0;
 }
 
-/* Those whose acknowledgements count. Returns how many of them must have it. */
+/* Those whose acknowledgements count. Returns how many of them must have it. Unless a controller
+ * says who is who, one that is away may be back under another number, and is no second copy. */
 static uint32_t gather(const struct mosaic_replication *r, uint64_t *ends, uint32_t *n)
 {
 	const struct mosaic_replica_set *set = r->required;
 	for (uint32_t i = 0; i < r->n_peers; i++)
-		if (r->peers[i]->has_position && (!set || is_required(set, r->peers[i])))
+		if (r->peers[i]->has_position &&
+		    (set ? is_required(set, r->peers[i]) : r->peers[i]->sender != NULL))
 			ends[(*n)++] = position(r, r->peers[i]);
 	return set ? set->n - 1 : r->settings.acks;
 }

@@ -61,7 +61,7 @@ struct world *world_create(enum copying copying)
 {
 	struct world *w = mem_alloc(sizeof(*w));
 	struct cluster_config config = { .plugins = &w->plugins, .n_brokers = OTHER };
-	config.copies = copying == SYNC ? COPIES_RECEIVED : COPIES_ASYNC;
+	config.copies = (enum copies)copying;
 	cluster_plugins_init(&w->plugins);
 	cluster_init(&w->cluster, getenv("SEED") ? strtoull(getenv("SEED"), NULL, 10) : 1, &config,
 		     getenv("VERBOSE") != NULL);

@@ -13,7 +13,7 @@
 #include <cmocka.h>
 
 enum who { A, B, C, OTHER, NAMESRV, MEMBERS };
-enum copying { ASYNC, SYNC };
+enum copying { ASYNC = COPIES_ASYNC, SYNC = COPIES_RECEIVED, SYNC_TWO = COPIES_TWO_DURABLE };
 #define NO_ANSWER (-1)
 #define TOPIC "Orders"
 

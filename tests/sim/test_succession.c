@@ -258,6 +258,24 @@ static void a_slave_whose_id_was_given_away_takes_another(void **state)
 	world_destroy(w);
 }
 
+static void a_slave_with_another_id_or_disk_is_no_second_copy(void **state)
+{
+	struct world *w = world_create(SYNC_TWO);
+	(void)state;
+	assert_int_equal(send_one(w, A, "WAIT\1false\2"), RES_SUCCESS);
+	pass_ms(w, 1000);
+	assert_int_equal(ask(w, B, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=5"), RES_SUCCESS);
+	pass_ms(w, 5000);
+	assert_int_equal(count_messages(w, A), 0);
+	lose_disk(w, B);
+	start(w, B);
+	pass_ms(w, 5000);
+	assert_int_equal(count_messages(w, A), 0);
+	start(w, C);
+	both_have(w, A, C, 1);
+	world_destroy(w);
+}
+
 /* A NameServer that has stood still reads its connections in any order. */
 static void a_master_is_back_in_the_routes_soon_after_a_late_goodbye(void **state)
 {
@@ -477,6 +495,7 @@ int main(void)
 		cmocka_unit_test(other_slaves_follow_after_idle_restarts_of_the_old_master),
 		cmocka_unit_test(a_slave_leaves_an_old_master_of_a_higher_epoch),
 		cmocka_unit_test(a_slave_whose_id_was_given_away_takes_another),
+		cmocka_unit_test(a_slave_with_another_id_or_disk_is_no_second_copy),
 		cmocka_unit_test(a_master_is_back_in_the_routes_soon_after_a_late_goodbye),
 		cmocka_unit_test(a_slave_that_was_killed_shows_what_was_acknowledged),
 		cmocka_unit_test(a_lost_tail_is_back_before_the_master_serves),
