@@ -78,3 +78,16 @@ sim_test(scenarios --runs ${runs})
 sim_test(seeds --seeds ${CMAKE_CURRENT_SOURCE_DIR}/seeds.txt --runs 0)
 sim_test(same_seed_same_run --twice --runs 5)
 sim_test(mutants_are_found --mutants --runs 500)
+
+if(MOSAIC_SANITIZE)
+	return()
+endif()
+
+# Label `seeds`: 21,000 runs of a master with its slaves, in parts that several cores can share.
+mosaic_label(seeds sim)
+foreach(scenario pair-async pair-sync pair-promote pair-disks trio trio-promote)
+	foreach(first 1001 2751)
+		mosaic_run(seeds_${scenario}_${first} seeds
+			COMMAND sim --scenario ${scenario} --seed ${first} --runs 1750)
+	endforeach()
+endforeach()
