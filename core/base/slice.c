@@ -32,3 +32,13 @@ char *slice_dup(struct mosaic_slice a)
 		memcpy(copy, a.ptr, a.len);
 	return copy;
 }
+
+struct mosaic_slice slice_take_item(struct mosaic_slice *list)
+{
+	const uint8_t *comma = memchr(list->ptr, ',', list->len);
+	size_t len = comma ? (size_t)(comma - list->ptr) : list->len;
+	struct mosaic_slice item = slice(list->ptr, len);
+	len += comma != NULL;
+	*list = slice(list->ptr + len, list->len - len);
+	return item;
+}

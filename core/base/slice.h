@@ -36,6 +36,8 @@ static inline bool slice_has_prefix(struct mosaic_slice a, const char *prefix)
 int slice_compare(struct mosaic_slice a, struct mosaic_slice b);
 /* Equal but for the case of ASCII letters. */
 bool slice_is_nocase(struct mosaic_slice a, const char *text);
+/* Takes the first item off a list with commas. */
+struct mosaic_slice slice_take_item(struct mosaic_slice *list);
 /* A NUL-terminated copy owned by the caller (free), never NULL: out of memory ends the process. */
 char *slice_dup(struct mosaic_slice a);
 

@@ -107,6 +107,9 @@ const struct request_row broker_rows[] = {
 	ROW(QUERY_TOPICS_BY_CONSUMER, admin_on_topics_of_group, ADMINISTRATES, ANY, NULL, "group"),
 	ROW(INVOKE_BROKER_TO_RESET_OFFSET, admin_on_reset_offset, ADMINISTRATES, ANY, "topic",
 	    "group"),
+	ROW(QUERY_CORRECTION_OFFSET, offset_on_compare, ADMINISTRATES, ANY, "topic",
+	    "compareGroup"),
+	ROW(CLONE_GROUP_OFFSET, offset_on_copy, ADMINISTRATES, ANY, "topic", "destGroup"),
 	ROW(VIEW_BROKER_STATS_DATA, admin_on_stats_item, ADMINISTRATES, ANY, NULL, NULL),
 	ROW(QUERY_CONSUME_QUEUE, admin_on_query_queue, ADMINISTRATES, ANY, "topic",
 	    "consumerGroup"),
@@ -123,6 +126,7 @@ const struct request_row broker_rows[] = {
 	ROW(GET_BROKER_HA_STATUS, ha_on_status, OF_NODES, ANY, NULL, NULL),
 	ROW(GET_BROKER_EPOCH_CACHE, ha_on_epochs, OF_NODES, ANY, NULL, NULL),
 	ROW(EXCHANGE_BROKER_HA_INFO, ha_on_exchange, OF_NODES, ANY, NULL, NULL),
+	ROW(RESET_MASTER_FLUSH_OFFSET, ha_on_reset_flushed, ADMINISTRATES, ANY, NULL, NULL),
 	/* What a slave copies from its master; tools read it too. */
 	ROW(GET_ALL_TOPIC_CONFIG, topic_on_get_all, OF_NODES, ANY, NULL, NULL),
 	ROW(GET_ALL_SUBSCRIPTIONGROUP_CONFIG, group_on_get_all, OF_NODES, ANY, NULL, NULL),

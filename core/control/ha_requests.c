@@ -1,6 +1,6 @@
 /*
  * How a broker stands among its replicas, in RocketMQ's forms: 907 (`mqadmin haStatus`, and the
- * roll call), 1007 (`mqadmin getBrokerEpoch`), 906 (slaves with enableSlaveActingMaster).
+ * roll call), 1007 (`mqadmin getBrokerEpoch`), 906 and 908 (of enableSlaveActingMaster).
  */
 #include "control/control.h"
 #include "control/requests.h"
@@ -121,4 +121,15 @@ void ha_on_exchange(void *control, struct request *req)
 	header_put_str(&r.w, "masterHaAddress", ha_address);
 	reply_end(&r);
 	free(ha_address);
+}
+
+/* Apache's slaves remember how far their master had flushed, and its masters ignore this. */
+void ha_on_reset_flushed(void *control, struct request *req)
+{
+	if (OBJECT_OF(control, control, CONTROL_MAGIC)->tables.self->broker_id == BROKER_MASTER_ID)
+		reply_code(&req->ticket, RES_SUCCESS);
+	else
+		reply_remark(&req->ticket, RES_REQUEST_CODE_NOT_SUPPORTED,
+			     "this slave keeps no flush offset of its master: replicas find where "
+			     "their logs agree by their epochs");
 }

@@ -38,6 +38,10 @@ void offset_on_get_all(void *control, struct request *req); /* 43 */
 /* 45: how far delay levels are; slaves ask */
 void offset_on_get_delays(void *control, struct request *req);
 
+/* copy_requests.c */
+void offset_on_compare(void *control, struct request *req); /* 308 */
+void offset_on_copy(void *control, struct request *req);    /* 314 */
+
 /* queue_requests.c */
 void offset_on_search(void *control, struct request *req);   /* 29 */
 void offset_on_max(void *control, struct request *req);      /* 30 */
@@ -90,6 +94,7 @@ void mode_on_get_all(void *control, struct request *req); /* 402 */
 /* ha_requests.c */
 void ha_on_status(void *control, struct request *req);
 void ha_on_epochs(void *control, struct request *req);
+void ha_on_reset_flushed(void *control, struct request *req); /* 908 */
 void ha_on_exchange(void *control, struct request *req);
 
 #endif

@@ -11,6 +11,8 @@
 #include "tables/tables.h"
 #include "wire/props.h"
 
+#define REGION "DefaultRegion"
+
 struct sends;
 
 /* holds: whom messages of its own wake at the end of a burst. balance: chooses queues where a

@@ -61,7 +61,7 @@ static void push_begin(struct reply_push *p, struct peer *requester, const struc
 	buf_clear(&r->props);
 	buf_append_str(&r->props, "PUSH_REPLY_TIME\1");
 	buf_append_i64(&r->props, now_ms);
-	buf_append_byte(&r->props, '\2');
+	buf_append_str(&r->props, "\2" PROP_MSG_REGION "\1" REGION "\2" PROP_TRACE_ON "\1true\2");
 	buf_append_slice(&r->props, m->props);
 	size_t room = 2 * CALL_ROOM + HEADER_FIELD_ROOM(0, group.len + m->topic.len + r->props.len);
 	if (group.len > GROUP_NAME_MAX ||

@@ -364,6 +364,34 @@ static void no_group_stands_behind_a_queues_end(void **state)
 	rig_close(&r);
 }
 
+static void offsets_of_groups_are_compared_and_copied(void **state)
+{
+	static const char *const groups[] = { "G", "H", "I" };
+	static const int64_t offsets[][2] = { { 1, 9 }, { 5, 6 }, { 7, 4 } };
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	struct mosaic_conn *c = rig_dial(&r);
+	struct offsets *o = r.broker->tables.offsets;
+	rig_set_topic(&r, c, "T", "3", "");
+	rig_heartbeat(&r, rig_dial(&r), "m", "G", "Other", "*", 1);
+	for (int i = 0; i < 6; i++)
+		offsets_commit(o, slice_str("T"), slice_str(groups[i / 2]), i % 2,
+			       offsets[i / 2][i % 2]);
+	fake_conn_request(c, REQ_QUERY_CORRECTION_OFFSET, NO_BODY, "topic", "T", "compareGroup",
+			  "G", "filterGroups", "X,G", NULL);
+	struct fake_frame f = rig_wait(&r, c);
+	assert_body(&f, "{\"correctionOffsets\":{0:9223372036854775807,1:4}}");
+	for (int is_offline = 0; is_offline < 2; is_offline++) {
+		fake_conn_request(c, REQ_CLONE_GROUP_OFFSET, NO_BODY, "srcGroup", "G", "destGroup",
+				  "H", "offline", is_offline ? "true" : "false", NULL);
+		assert_int_equal(rig_wait(&r, c).header.code, 0);
+		assert_int_equal(offsets_get(o, slice_str("T"), slice_str("H"), 1),
+				 is_offline ? 9 : 6);
+	}
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -381,6 +409,7 @@ int main(void)
 		cmocka_unit_test(version_is_bumped_each_500_commits),
 		cmocka_unit_test(deleting_by_topic_and_by_group),
 		cmocka_unit_test(no_group_stands_behind_a_queues_end),
+		cmocka_unit_test(offsets_of_groups_are_compared_and_copied),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

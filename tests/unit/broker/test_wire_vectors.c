@@ -2,7 +2,7 @@
  * Every request that Apache's clients and tools were seen to send to a broker, with the answer of
  * Apache's: in the same state ours has the same code, header fields and shape of the body. What is
  * meant to differ stands in one list, and must really differ. Those to NameServers are in
- * tests/unit/namesrv/test_vectors.c.
+ * tests/unit/namesrv/test_vectors.c. What the broker asks of clients is compared likewise.
  */
 #include "vector_scene.h"
 #include <glob.h>
@@ -21,10 +21,7 @@ static const struct difference {
 	{ 1007, 1007, 1, "there is no controller" },
 	{ 354, 355, ALL, "there is no RocksDB" },
 	{ 2001, 2004, ALL, "cold reads have one rate, the store's option coldRead" },
-	{ 308, 308, ALL, "no command of mqadmin sends it" },
-	{ 314, 314, ALL, "mqadmin cloneGroupOffset does its work by 208 and 15" },
-	{ 906, 906, ALL, "only for enableSlaveActingMaster; our replicas compare their epochs" },
-	{ 908, 908, ALL, "only for enableSlaveActingMaster; our replicas compare their epochs" },
+	{ 906, 906, ALL, "only a master with replication answers, and this one has none" },
 	{ 907, 907, 2, "that is the answer of a slave, and this broker is a master" },
 	{ 45, 45, 0, "no dataVersion: cursors name the position of the log that they hold for" },
 	{ 323, 323, ALL, "Apache resumes any message as a half, we only one that was given up" },
@@ -120,7 +117,34 @@ static const char *other_answer(const struct fake_frame *ours, const struct exch
 	return field ? field : other_body(ours->body, e->response);
 }
 
+static const char *other_request(const struct fake_frame *ours, const struct exchange *e)
+{
+	const json_t *header = json_object_get(e->request, "header");
+	struct mosaic_slice name, value, props = header_str(&ours->header, "properties");
+	if (header_is_oneway(&ours->header) != e->is_oneway)
+		return "whether it wants an answer";
+	struct props_iter it = props_iter(json_get_str(e->fields, "properties"));
+	while (props_next(&it, &name, &value))
+		if (!memmem(props.ptr, props.len, name.ptr, name.len))
+			return "a property";
+	const char *field = other_field(&ours->header, json_object_get(header, "extFields"));
+	return field ? field : other_body(ours->body, e->request);
+}
+
 /* ---- replaying ---- */
+
+/* Whether ours asks a client as Apache's did. */
+static bool provoke(const struct exchange *e, size_t number)
+{
+	struct scene s;
+	scene_open(&s, e);
+	struct fake_frame ours = scene_provoke(&s, e->code);
+	const char *other = other_request(&ours, e);
+	if (other)
+		print_error("%d to a client, exchange %zu: %s differs\n", e->code, number, other);
+	rig_close(&s.rig);
+	return !other;
+}
 
 /* Whether it went as captured, or else as the list says. */
 static bool replay(const struct exchange *e, size_t number)
@@ -160,11 +184,13 @@ static void captured_requests_are_answered_as_by_apache(void **state)
 		assert_non_null(all);
 		for (size_t i = 0; i < json_array_size(all); i++) {
 			const json_t *captured = json_array_get(all, i);
-			if (!slice_is(json_get_str(captured, "direction"), "client->broker"))
+			struct mosaic_slice direction = json_get_str(captured, "direction");
+			bool is_to_client = slice_is(direction, "broker->client");
+			if (!is_to_client && !slice_is(direction, "client->broker"))
 				continue;
 			struct exchange e = exchange_of(captured);
 			n++;
-			n_wrong += !replay(&e, i);
+			n_wrong += is_to_client ? !provoke(&e, i) : !replay(&e, i);
 		}
 		json_decref(file);
 	}

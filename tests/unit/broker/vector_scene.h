@@ -186,4 +186,39 @@ static inline bool scene_play(struct scene *s, const struct exchange *e, struct 
 	return false;
 }
 
+/* Does what makes the broker send a request of this code to the client, and returns that. */
+static inline struct fake_frame scene_provoke(struct scene *s, int32_t code)
+{
+	static const char reply[] = "REPLY_TO_CLIENT\001192.0.2.2@c4\2CORRELATION_ID\1c\2"
+				    "UNIQ_KEY\1u\2MSG_TYPE\1reply\2TTL\0019";
+	struct fake_frame f;
+	switch (code) {
+	case REQ_CHECK_TRANSACTION_STATE:
+		rig_post(s->asker, "VecTopic", 0, "TRAN_MSG\1true\2PGROUP\1PG_VEC", "half");
+		break;
+	case REQ_NOTIFY_CONSUMER_IDS_CHANGED:
+		rig_heartbeat(&s->rig, s->asker, "another", "CG_VEC", "VecTopic", "*", 1);
+		break;
+	case REQ_GET_CONSUMER_STATUS_FROM_CLIENT:
+		fake_conn_request(s->asker, REQ_INVOKE_BROKER_TO_GET_CONSUMER_STATUS, NO_BODY,
+				  "topic", "VecTopic", "group", "CG_VEC", NULL);
+		break;
+	case REQ_GET_CONSUMER_RUNNING_INFO:
+		fake_conn_request(s->asker, code, NO_BODY, "clientId", "192.0.2.2@c4",
+				  "consumerGroup", "CG_VEC", "jstackEnable", "false", NULL);
+		break;
+	default:
+		fake_conn_request(s->asker, REQ_SEND_REPLY_MESSAGE_V2, slice_str("pong"), "a", "PG",
+				  "b", "VecReq", "e", "0", "f", "0", "g", "1", "h", "0", "i", reply,
+				  NULL);
+	}
+	for (int seconds = 0;; seconds++) {
+		assert_true(seconds < 60);
+		fake_host_advance_ms(&s->rig.host, 1000);
+		while (fake_conn_next(s->client, &f))
+			if (!header_is_response(&f.header) && f.header.code == code)
+				return f;
+	}
+}
+
 #endif
