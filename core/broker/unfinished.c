@@ -58,6 +58,10 @@ static const struct {
 	{ BATCH_QUEUE, "topics with batch queues (BatchCQ)",
 	  "what Apache's broker has stored in them is not delivered, and nothing is taken for "
 	  "them: let it run until they are consumed" },
+	{ "PRIORITY", "topics of priority messages",
+	  "what they have is delivered without regard to priority, and more of it is refused" },
+	{ "LITE", "parents of lite topics",
+	  "what they have can be read in the parent, and messages for lite topics are refused" },
 	{ "COMPACTION", "compacted topics",
 	  "they are kept as all others are, for their time, and not compacted" },
 };
@@ -116,7 +120,7 @@ static void say_kind(const struct tables *tables, const char *attribute, const c
 }
 
 #define LIGHT_WHAT "light queues (LMQ)"
-#define LIGHT_TODO "they are served and written only with the option lightQueues"
+#define LIGHT_TODO "they and the offsets of all groups are read only with the option lightQueues"
 
 static void say_light_queues(const struct tables *tables)
 {

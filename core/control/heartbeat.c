@@ -139,6 +139,7 @@ static bool update_subscriptions(struct heartbeat *h, struct client_member *m, c
 		struct subscription *sub = read_subscription(h, g, data);
 		if (!sub)
 			continue;
+		topics_add_light(h->control->tables.topics, slice_str(sub->topic)); /* its route */
 		map_put(&keep, slice_str(sub->topic), g);
 		subscribed += hash_bytes(sub->topic, strlen(sub->topic)) ^ (uint64_t)sub->version;
 		wishes_add(&wishes, sub);

@@ -24,7 +24,7 @@ static void set_mode(struct control *c, const struct request *req, const json_t 
 		reply_remark(to, RES_NO_PERMISSION, POP_IS_OFF);
 	} else if (slice_has_prefix(name, RETRY_PREFIX)) {
 		reply_remark(to, RES_NO_PERMISSION, "retry topic is not allowed to set mode");
-	} else if (!(topic = topics_find(c->tables.topics, name))) {
+	} else if (!(topic = topics_find_to_read(c->tables.topics, name))) {
 		reply_remark(to, RES_TOPIC_NOT_EXIST, "topic[%.*s] not exist", SLICE_ARG(name));
 	} else if (!(group = groups_find_or_add(c->tables.groups, of))) {
 		reply_remark(to, RES_SUBSCRIPTION_GROUP_NOT_EXIST,

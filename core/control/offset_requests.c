@@ -6,6 +6,7 @@
 #include "control/requests.h"
 #include "tables/earlier_life.h"
 #include "wire/codes.h"
+#include "wire/light.h"
 #include <stdlib.h>
 
 #define MEMORY_PERCENT 40 /* accessMessageInMemoryMaxRatio */
@@ -139,10 +140,11 @@ void offset_on_update(void *control, struct request *req)
 	int64_t offset;
 	if (!group || !topic)
 		reply_missing(&req->ticket, group ? "topic" : "consumerGroup");
-	else if (!groups_find(c->tables.groups, *group))
+	else if (!(is_light_queue(*group) ? groups_find_or_add(c->tables.groups, *group)
+					  : groups_find(c->tables.groups, *group)))
 		reply_remark(&req->ticket, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
 			     "Group %.*s not exist!", SLICE_ARG(*group));
-	else if (!topics_find(c->tables.topics, *topic))
+	else if (!topics_find_to_read(c->tables.topics, *topic))
 		reply_remark(&req->ticket, RES_TOPIC_NOT_EXIST, "Topic %.*s not exist!",
 			     SLICE_ARG(*topic));
 	else if (header_i32(h, "queueId", &queue_id) != 0)

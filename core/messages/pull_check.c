@@ -150,9 +150,7 @@ static bool pull_check(struct pull *p)
 	if (!p->group_config->consume_enable)
 		return pull_forbid(p, FORBIDDEN_GROUP,
 				   "subscription group no permission, %.*s", SLICE_ARG(p->group));
-	p->topic_config = topics_find(t->topics, p->topic);
-	if (!p->topic_config)
-		p->topic_config = topics_add_light(t->topics, p->topic);
+	p->topic_config = topics_find_to_read(t->topics, p->topic);
 	if (!p->topic_config) {
 		reply_remark(to, RES_TOPIC_NOT_EXIST,
 			     "topic[%.*s] not exist, apply first please! " FAQ_SUFFIX,

@@ -126,8 +126,8 @@ static bool send_check_retry(struct sends *sends, struct send *s)
 /* An unknown topic: made as the default topic says; a retry topic always. NULL: not made. */
 static struct topic *send_make_topic(struct sends *sends, const struct send *s, bool is_retry)
 {
-	struct topic *t = NULL;
-	if (!s->no_default)
+	struct topic *t = topics_add_light(sends->tables.topics, s->topic);
+	if (!t && !s->no_default)
 		t = topics_add_on_send(sends->tables.topics, s->topic, s->default_topic,
 				       s->default_queues);
 	if (!t && is_retry)

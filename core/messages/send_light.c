@@ -45,7 +45,7 @@ static bool has_room_later(struct mosaic_slice props, uint32_t n_names)
 	return true;
 }
 
-/* A name without the prefix means nothing, as at Apache's broker. */
+/* A name without the prefix means nothing. */
 bool send_check_light(struct sends *sends, const struct send *s)
 {
 	const struct mosaic_slice all = props_find(s->props, PROP_LIGHT_QUEUES);
@@ -53,12 +53,12 @@ bool send_check_light(struct sends *sends, const struct send *s)
 	if (s->batch)
 		return check_batch(s);
 	for (struct mosaic_slice rest = all; rest.len > 0;) {
-		struct mosaic_slice name = light_take_item(&rest);
+		struct mosaic_slice name = slice_take_item(&rest);
 		if (++n <= LIGHT_QUEUES_MAX && (!is_light_queue(name) || light_name_is_legal(name)))
 			continue;
 		SEND_REFUSE(&s->req->ticket, RES_MESSAGE_ILLEGAL,
 			    "the message is illegal, see name %u in " PROP_LIGHT_QUEUES ": there "
-			    "may be %d, of 255 ASCII characters without blanks and /\\@\"",
+			    "may be %d, of 255 bytes of printable text without /\\@\"",
 			    n, LIGHT_QUEUES_MAX);
 		return false;
 	}
@@ -69,7 +69,7 @@ bool send_check_light(struct sends *sends, const struct send *s)
 		return false;
 	}
 	for (struct mosaic_slice rest = all; rest.len > 0;) {
-		struct mosaic_slice name = light_take_item(&rest);
+		struct mosaic_slice name = slice_take_item(&rest);
 		if (!is_light_queue(name) || topics_add_light(sends->tables.topics, name))
 			continue;
 		SEND_REFUSE(&s->req->ticket, RES_SYSTEM_ERROR,
@@ -80,44 +80,56 @@ bool send_check_light(struct sends *sends, const struct send *s)
 	return true;
 }
 
-/* One item for each name; an empty one where it is no light queue, or has the message already. */
-static void write_offsets(const struct tables *t, struct topic *own, struct mosaic_slice names,
-			  struct buf *out)
+/* Both lists, of the light queues that get the message and of nothing else: Apache's broker, as a
+ * slave or on this store, stops filling all its queues at a name without an offset. */
+static void write_places(const struct tables *t, struct topic *own, struct mosaic_slice names,
+			 struct buf *out)
 {
 	struct map seen = MAP_INIT;
+	struct buf offsets = BUF_INIT;
 	map_put(&seen, slice(own->name, own->name_len), own);
-	buf_append_str(out, PROP_LIGHT_OFFSETS "\1");
 	while (names.len > 0) {
-		struct mosaic_slice name = light_take_item(&names);
+		struct mosaic_slice name = slice_take_item(&names);
 		struct topic *topic = topics_add_light(t->topics, name);
 		const struct queue *q = topic ? topic_queue(t->log, topic, 0) : NULL;
-		if (q && !map_put(&seen, name, topic))
-			buf_printf(out, "%lld", (long long)q->max_offset);
-		buf_append_byte(out, names.len > 0 ? ',' : 2);
+		if (!q || map_put(&seen, name, topic))
+			continue;
+		buf_append_str(out, offsets.len > 0 ? "," : PROP_LIGHT_QUEUES "\1");
+		buf_append_slice(out, name);
+		buf_append_str(&offsets, offsets.len > 0 ? "," : "\2" PROP_LIGHT_OFFSETS "\1");
+		buf_append_i64(&offsets, q->max_offset);
 	}
+	if (offsets.len > 0) {
+		buf_append_slice(out, buf_slice(&offsets));
+		buf_append_byte(out, 2);
+	}
+	buf_free(&offsets);
 	map_free(&seen);
+}
+
+static bool is_offsets(struct mosaic_slice name)
+{
+	return slice_is(name, PROP_LIGHT_OFFSETS);
+}
+
+static bool is_either_list(struct mosaic_slice name)
+{
+	return is_offsets(name) || slice_is(name, PROP_LIGHT_QUEUES);
 }
 
 int sends_append_light(struct sends *sends, struct topic *topic, struct queue *queue,
 		       struct message *m, uint64_t *end)
 {
 	struct mosaic_slice given = m->props, names = props_find(given, PROP_LIGHT_QUEUES);
-	struct mosaic_slice name, value;
 	struct buf *props = &sends->light_props;
 	if (!names.ptr)
 		return log_append(sends->tables.log, queue, m, end);
-	buf_clear(props);
-	for (struct props_iter it = props_iter(given); props_next(&it, &name, &value);) {
-		if (slice_is(name, PROP_LIGHT_OFFSETS))
-			continue;
-		buf_append(props, name.ptr, name.len + 1 + value.len);
-		buf_append_byte(props, 2);
-	}
 	bool is_copy = topic->is_system || slice_has_prefix(m->topic, RETRY_PREFIX) ||
 		       slice_has_prefix(m->topic, DLQ_PREFIX);
 	bool is_dispatched = !is_copy && record_has_unit(m->sys_flag);
+	props_copy_without(given, is_dispatched ? is_either_list : is_offsets, props);
 	if (is_dispatched)
-		write_offsets(&sends->tables, topic, names, props);
+		write_places(&sends->tables, topic, names, props);
 	m->props = buf_slice(props);
 	int rc = (is_dispatched ? log_append_light : log_append)(sends->tables.log, queue, m, end);
 	m->props = given;

@@ -116,7 +116,7 @@ struct topic *pop_check_key(struct pops *pops, const struct request *req,
 {
 	const struct tables *t = &pops->tables;
 	const struct ticket *to = &req->ticket;
-	struct topic *topic = topics_find(t->topics, key->topic);
+	struct topic *topic = topics_find_to_read(t->topics, key->topic);
 	if (!(t->limits->permission & PERM_READ))
 		reply_remark(to, RES_NO_PERMISSION, "the broker[%s] pop message is forbidden",
 			     t->self->address);

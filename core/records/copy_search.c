@@ -26,7 +26,7 @@ static uint32_t room_for_offsets(struct mosaic_slice props)
 {
 	struct mosaic_slice names = props_find(props, PROP_LIGHT_QUEUES);
 	uint32_t room = names.ptr ? sizeof(PROP_LIGHT_OFFSETS) : 0;
-	for (; names.len > 0; light_take_item(&names))
+	for (; names.len > 0; slice_take_item(&names))
 		room += OFFSET_BYTES_MAX;
 	return room;
 }

@@ -8,6 +8,7 @@
 #include "tables/attributes.h"
 #include "tables/groups_priv.h"
 #include "tables/names.h"
+#include "wire/light.h"
 #include <stdlib.h>
 
 #define SYSTEM_GROUP_PREFIX "CID_RMQ_SYS_"
@@ -73,7 +74,8 @@ struct group *groups_find_or_add(struct groups *g, struct mosaic_slice name)
 	struct group *group = groups_find(g, name);
 	if (LIKELY(group))
 		return group;
-	if (!g->limits->auto_create_group && !slice_has_prefix(name, SYSTEM_GROUP_PREFIX))
+	if (!g->limits->auto_create_group && !slice_has_prefix(name, SYSTEM_GROUP_PREFIX) &&
+	    !(g->limits->has_light_queues && is_light_queue(name)))
 		return NULL;
 	if (name.len > GROUP_NAME_MAX || !name_is_legal(name) ||
 	    map_count(&g->table) >= g->limits->max_groups)

@@ -119,6 +119,8 @@ int64_t offsets_get(const struct offsets *o, struct mosaic_slice topic, struct m
 void offsets_changed(struct offsets *o)
 {
 	document_changed(o->document);
+	if (o->light_document)
+		document_changed(o->light_document);
 	if (++o->n_commits % VERSION_STEP == 0)
 		data_version_bump(&o->version, o->host);
 }

@@ -32,7 +32,7 @@ struct offsets {
 	const struct topics *topics;
 	struct topics_watch watch;
 	struct offsets_watch *watched_by; /* may be NULL */
-	struct document *document;
+	struct document *document, *light_document; /* that: NULL without light queues */
 	struct map table;       /* "topic@group" -> struct offset_table */
 	struct map pull_table;  /* the same for the offsets that pulls have reached; not saved */
 	struct map reset_table; /* the same for pending server-side resets (222); not saved */
@@ -79,6 +79,7 @@ void offsets_each_group(const struct offsets *o, struct mosaic_slice topic,
 /* The document as one value: the answer to 43 and the file. */
 void offsets_write(const struct offsets *o, struct json_writer *w);
 extern const struct document_row offsets_document; /* config/consumerOffset.json */
+extern const struct document_row light_offsets_document;
 /* The log is open, the documents are loaded: no group stands behind a queue's end, or it would skip
  * what comes there next. */
 void offsets_fit(struct offsets *o);

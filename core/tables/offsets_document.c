@@ -41,7 +41,7 @@ static void write_group_topics(const struct offsets *o, struct json_writer *w)
 	map_free(&groups);
 }
 
-static void write_members(const struct offsets *o, struct json_writer *w)
+void offsets_write_members(const struct offsets *o, struct json_writer *w)
 {
 	struct map_entry *e;
 	jw_key(w, "dataVersion");
@@ -69,7 +69,7 @@ static void write_members(const struct offsets *o, struct json_writer *w)
 void offsets_write(const struct offsets *o, struct json_writer *w)
 {
 	jw_object(w);
-	write_members(o, w);
+	offsets_write_members(o, w);
 	jw_object_end(w);
 }
 
@@ -80,7 +80,7 @@ static void offsets_save(void *table, struct buf *out)
 	deleted_offsets_saving(o->deleted);
 	jw_init_pretty(&w, out);
 	jw_object(&w);
-	write_members(o, &w);
+	offsets_write_members(o, &w);
 	jw_put_i64(&w, DELETIONS_KNOWN, (int64_t)o->deleted->list.n);
 	document_put_position(o->log, &w);
 	jw_object_end(&w);

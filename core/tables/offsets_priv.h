@@ -1,4 +1,4 @@
-/* What offsets.c and offsets_document.c share. */
+/* What offsets.c and the files of its documents share. */
 #ifndef TABLES_OFFSETS_PRIV_H
 #define TABLES_OFFSETS_PRIV_H
 
@@ -12,6 +12,7 @@ bool offset_tables_set(struct map *tables, struct mosaic_slice key, int32_t queu
 /* Splits "topic@group"; false for keys of another form ("topic@group@broadcast"). */
 bool offset_key_split(struct mosaic_slice key, struct mosaic_slice *topic,
 		      struct mosaic_slice *group);
+void offsets_write_members(const struct offsets *o, struct json_writer *w);
 void offsets_changed(struct offsets *o);
 
 #endif

@@ -21,6 +21,9 @@ void tables_create(struct tables *t, struct filter_list filters)
 	t->topics->document = documents_add(t->documents, &topics_document, t->topics, deletions);
 	t->groups->document = documents_add(t->documents, &groups_document, t->groups, deletions);
 	t->offsets->document = documents_add(t->documents, &offsets_document, t->offsets, NULL);
+	if (t->limits->has_light_queues)
+		t->offsets->light_document = documents_add(t->documents, &light_offsets_document,
+							   t->offsets, t->offsets->document);
 	t->topics->mappings_document =
 		documents_add(t->documents, &mappings_document, t->topics, t->topics->document);
 	t->modes = modes_create(t->topics, t->documents);

@@ -195,6 +195,12 @@ struct topic *topics_add_light(struct topics *t, struct mosaic_slice name)
 	return topics_add(t, name, 1, PERM_READ | PERM_WRITE, false);
 }
 
+struct topic *topics_find_to_read(struct topics *t, struct mosaic_slice name)
+{
+	struct topic *topic = topics_find(t, name);
+	return LIKELY(topic) ? topic : topics_add_light(t, name);
+}
+
 void topics_set_order(struct topics *t, struct topic *topic, bool order)
 {
 	if (topic->order == order)

@@ -1,25 +1,20 @@
 #include "wire/light.h"
 #include "base/num.h"
+#include "base/utf8.h"
 #include "wire/props.h"
 
 #define NAME_BYTES_MAX 255 /* of a folder */
 
 bool light_name_is_legal(struct mosaic_slice name)
 {
-	for (size_t i = 0; i < name.len; i++)
-		if (name.ptr[i] <= ' ' || name.ptr[i] > '~' || strchr("/\\@\",", name.ptr[i]))
+	if (!is_light_queue(name) || name.len > NAME_BYTES_MAX)
+		return false;
+	for (const uint8_t *at = name.ptr, *end = at + name.len; at < end;) {
+		uint32_t c = utf8_next(&at, end);
+		if (c < ' ' || c == UTF8_REPLACEMENT || (c < 128 && strchr("/\\@\",\x7f", (int)c)))
 			return false;
-	return is_light_queue(name) && name.len <= NAME_BYTES_MAX;
-}
-
-struct mosaic_slice light_take_item(struct mosaic_slice *list)
-{
-	const uint8_t *comma = memchr(list->ptr, ',', list->len);
-	size_t len = comma ? (size_t)(comma - list->ptr) : list->len;
-	struct mosaic_slice item = slice(list->ptr, len);
-	len += comma != NULL;
-	*list = slice(list->ptr + len, list->len - len);
-	return item;
+	}
+	return true;
 }
 
 /* Apache's broker leaves both properties on the copies that it puts into these topics. */
@@ -41,8 +36,8 @@ void light_places_init(struct light_places *p, const struct message *record)
 bool light_places_next(struct light_places *p)
 {
 	while (p->names.len > 0) {
-		p->m.topic = light_take_item(&p->names);
-		if (num_parse_i64(light_take_item(&p->offsets), &p->m.queue_offset) == 0 &&
+		p->m.topic = slice_take_item(&p->names);
+		if (num_parse_i64(slice_take_item(&p->offsets), &p->m.queue_offset) == 0 &&
 		    p->m.queue_offset >= 0 && is_light_queue(p->m.topic)) {
 			p->count++;
 			return true;

@@ -20,8 +20,6 @@ static inline bool is_light_queue(struct mosaic_slice topic)
 
 /* More is allowed than in names of topics: MQTT's gateway puts its wildcards there. */
 bool light_name_is_legal(struct mosaic_slice name);
-/* Takes the first item off such a list. */
-struct mosaic_slice light_take_item(struct mosaic_slice *list);
 
 /* The light queues of a record, one by one. */
 struct light_places {

@@ -39,7 +39,8 @@ static void one_record_is_read_in_each_queue_that_it_names(void **state)
 			      "3"), 0);
 	struct fake_frame f = rig_answer(&r, held);
 	assert_int_equal(record_decode(f.body.ptr, f.body.len, true, &m, &len), RECORD_MESSAGE);
-	assert_true(slice_is(props_find(m.props, PROP_LIGHT_OFFSETS), "1,,,0"));
+	assert_true(slice_is(props_find(m.props, PROP_LIGHT_OFFSETS), "1,0"));
+	assert_true(slice_is(props_find(m.props, PROP_LIGHT_QUEUES), "%LMQ%a,%LMQ%b%+"));
 	assert_int_equal(rig_send(&r, c, "%LMQ%a", 0, TO "%LMQ%a", "4").header.code, 0);
 	has(&r, c, "T", "1 2 3");
 	has(&r, c, "%LMQ%a", "1 3 4");
@@ -111,6 +112,49 @@ static void the_longest_delayed_message_that_is_taken_arrives(void **state)
 	rig_close(&r);
 }
 
+static void light_queues_and_their_groups_need_not_be_made(void **state)
+{
+	struct rig r;
+	struct mosaic_conn *c = open_light(&r);
+	(void)state;
+	assert_int_equal(send(&r, c, TO "%LMQ%große Küche", "1"), 0);
+	has(&r, c, "%LMQ%große Küche", "1");
+	assert_int_equal(send(&r, c, TO "%LMQ%\xff", "x"), RES_MESSAGE_ILLEGAL);
+	r.broker->config.tables.auto_create_group = false;
+	fake_conn_request(c, REQ_UPDATE_CONSUMER_OFFSET, NO_BODY, "topic", "%LMQ%a", "queueId", "0",
+			  "consumerGroup", "%LMQ%g", "commitOffset", "0", NULL);
+	assert_int_equal(rig_wait(&r, c).header.code, 0);
+	fake_conn_request(c, REQ_POP_MESSAGE, NO_BODY, "topic", "%LMQ%b", "consumerGroup", "G",
+			  "maxMsgNums", "1", "queueId", "-1", "invisibleTime", "12000", "pollTime",
+			  "0", "bornTime", "0", "initMode", "0", NULL);
+	assert_int_equal(rig_wait(&r, c).header.code, RES_POLLING_TIMEOUT);
+	assert_int_equal(rig_send(&r, c, "%LMQ%c", 1, "", "x").header.code, RES_INVALID_PARAMETER);
+	rig_heartbeat(&r, c, "m", "G", "%LMQ%d", "*", 1);
+	assert_non_null(topics_find(r.broker->tables.topics, slice_str("%LMQ%d")));
+	rig_close(&r);
+}
+
+static void offsets_are_taken_from_apaches_file_and_not_from_our_copy(void **state)
+{
+	static const char file[] = "{lmqOffsetTable:{'T@%LMQ%g':3},offsetTable:{'T@G':{1:4}}}";
+	const struct mosaic_slice topic = slice_str("T");
+	struct buf copy = BUF_INIT;
+	struct rig r;
+	(void)state;
+	open_light(&r);
+	struct offsets *o = r.broker->tables.offsets;
+	assert_int_equal(light_offsets_document.load(o, slice_str(file), NULL), 0);
+	assert_int_equal(offsets_get(o, topic, slice_str("%LMQ%g"), 0), 3);
+	assert_int_equal(offsets_get(o, topic, slice_str("G"), 1), 4);
+	light_offsets_document.save(o, &copy);
+	assert_non_null(strstr(buf_cstr(&copy), "\"T@%LMQ%g\":3"));
+	offsets_commit(o, topic, slice_str("G"), 1, 5);
+	assert_int_equal(light_offsets_document.load(o, buf_slice(&copy), NULL), 0);
+	assert_int_equal(offsets_get(o, topic, slice_str("G"), 1), 5);
+	buf_free(&copy);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -119,6 +163,8 @@ int main(void)
 		cmocka_unit_test(a_message_arrives_when_it_is_due_and_its_retries_never),
 		cmocka_unit_test(what_cannot_reach_its_queues_is_refused),
 		cmocka_unit_test(without_the_option_the_property_means_nothing),
+		cmocka_unit_test(light_queues_and_their_groups_need_not_be_made),
+		cmocka_unit_test(offsets_are_taken_from_apaches_file_and_not_from_our_copy),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
