@@ -46,6 +46,13 @@ mosaic_label(interop interop_halves)
 mosaic_run(interop_transactions interop COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/transactions)
 set_tests_properties(interop_transactions PROPERTIES FIXTURES_REQUIRED interop)
 
+add_executable(interop_talk talk.c)
+target_include_directories(interop_talk PRIVATE ${mosaic_SOURCE_DIR}/sdk/include)
+target_link_libraries(interop_talk PRIVATE mosaic_client)
+mosaic_label(interop interop_talk)
+mosaic_run(interop_two_brokers interop COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/two_brokers)
+set_tests_properties(interop_two_brokers PROPERTIES FIXTURES_REQUIRED interop)
+
 mosaic_run(interop_timers interop COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/timers)
 set_tests_properties(interop_timers PROPERTIES FIXTURES_REQUIRED interop)
 

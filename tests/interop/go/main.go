@@ -4,6 +4,7 @@
 //	interop ports N                print N TCP ports that are free now, chosen by the kernel
 //	interop member NAMESRV GROUP TOPIC   a member of a group with others; see member.go
 //	interop traffic NAMESRV TOPIC [GROUP]   sends or consumes until it is killed; see traffic.go
+//	interop talk NAMESRV           requests and replies; see talk.go
 //
 // The cases stand in cases.go. Each has a topic and a group of its own, so any order works.
 package main
@@ -41,6 +42,10 @@ func main() {
 		rlog.SetLogLevel("error")
 		runTraffic(os.Args[2], os.Args[3], os.Args[4:])
 		return
+	}
+	if len(os.Args) == 3 && os.Args[1] == "talk" {
+		rlog.SetLogLevel("error")
+		runTalk(os.Args[2])
 	}
 	if len(os.Args) < 2 {
 		fmt.Fprintln(os.Stderr, "usage: interop NAMESRV [case-regex]")

@@ -23,6 +23,7 @@ import org.apache.rocketmq.common.message.MessageQueue;
 /** What one case works in: a topic and a group of its own, and what is shut down at its end. */
 class Room implements AutoCloseable {
 	static final long PATIENCE_MS = 45_000;
+	private static final long PID = ProcessHandle.current().pid();
 
 	interface Condition {
 		boolean holds() throws Exception;
@@ -35,10 +36,13 @@ class Room implements AutoCloseable {
 	private int clients;
 
 	Room(String namesrv, String name) {
-		String id = name + "_" + ProcessHandle.current().pid();
+		this(namesrv, "java_" + name + "_" + PID, "javagroup_" + name + "_" + PID);
+	}
+
+	Room(String namesrv, String topic, String group) {
 		this.namesrv = namesrv;
-		topic = "java_" + id;
-		group = "javagroup_" + id;
+		this.topic = topic;
+		this.group = group;
 	}
 
 	@Override
