@@ -42,7 +42,9 @@ int cursor_get(struct cursor *c, struct mosaic_stream *stream, uint64_t offset, 
 			return status; /* the read that this step waited for failed */
 		c->read = (struct mosaic_read){ .req = { .done = cursor_filled, .data = c } };
 		c->asked = want > need ? want : need;
-		int rc = c->ops->read(stream, offset, c->asked, &c->read);
+		int rc = c->is_scattered && c->ops->read_scattered
+				 ? c->ops->read_scattered(stream, offset, c->asked, &c->read)
+				 : c->ops->read(stream, offset, c->asked, &c->read);
 		if (rc < 0)
 			return rc;
 		c->stream = stream;

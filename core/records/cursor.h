@@ -14,6 +14,7 @@ struct cursor {
 	const struct mosaic_store_ops *ops;
 	void (*resume)(struct cursor *c); /* after MOSAIC_PENDING */
 	void *data;                       /* the owner's */
+	bool is_scattered;                /* the owner's: as read_scattered() of the store */
 	struct mosaic_stream *stream;     /* private from here; NULL: no window */
 	struct mosaic_read read;
 	uint32_t asked;

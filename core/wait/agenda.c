@@ -123,6 +123,16 @@ bool agenda_first(struct agenda *a, struct due_id *due)
 	return true;
 }
 
+uint32_t agenda_peek(struct agenda *a, int64_t by_ms, struct due_id *due, uint32_t most)
+{
+	uint32_t n = 0;
+	for (; n < most && agenda_first(a, &due[n]) && due[n].ms <= by_ms; n++)
+		pop(a);
+	for (uint32_t i = 0; i < n; i++)
+		push(a, due[i]);
+	return n;
+}
+
 void agenda_put_off(struct agenda *a, int64_t due_ms)
 {
 	int64_t id = a->heap[0].id;

@@ -34,6 +34,8 @@ void agenda_stop(struct agenda *a);
 void agenda_add(struct agenda *a, struct due_id due);
 /* False: there is none, or a search must tell. */
 bool agenda_first(struct agenda *a, struct due_id *due);
+/* The first ones that are due by that time, `most` at most; how many. They stay. */
+uint32_t agenda_peek(struct agenda *a, int64_t by_ms, struct due_id *due, uint32_t most);
 /* The first one is due later. One that is done leaves by itself. */
 void agenda_put_off(struct agenda *a, int64_t due_ms);
 

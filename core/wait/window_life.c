@@ -155,6 +155,20 @@ static void bytes_came(struct cursor *c)
 	window_run(c->data);
 }
 
+static void read_came(struct cursor *c)
+{
+	struct window_reader *r = c->data;
+	if (window_read_came(r))
+		window_run(r->window);
+}
+
+static void reader_init(struct window_reader *r, struct window *w)
+{
+	r->window = w;
+	cursor_init(&r->units, log_bytes(w->log)->ops, read_came, r);
+	cursor_init(&r->records, log_bytes(w->log)->ops, read_came, r);
+}
+
 struct window *window_create(const struct window_config *config)
 {
 	struct window *w = mem_alloc(sizeof(*w));
@@ -182,8 +196,9 @@ struct window *window_create(const struct window_config *config)
 					   .holds = window_holds };
 	w->state = state_add(config->states, &w->state_ops, w);
 	cursor_init(&w->far_units, log_bytes(w->log)->ops, bytes_came, w);
-	cursor_init(&w->units, log_bytes(w->log)->ops, bytes_came, w);
-	cursor_init(&w->records, log_bytes(w->log)->ops, bytes_came, w);
+	reader_init(&w->reader, w);
+	for (uint32_t i = 0; i < WINDOW_AHEAD; i++)
+		reader_init(&w->ahead[i], w);
 	return w;
 }
 

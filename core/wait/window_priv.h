@@ -12,6 +12,15 @@ struct lap {
 	uint64_t bytes;             /* carried since */
 };
 
+#define WINDOW_AHEAD 128
+
+/* Reads one record after the other: window_read.c. */
+struct window_reader {
+	struct window *window;
+	int64_t id;
+	struct cursor units, records;
+};
+
 struct window {
 	const struct window_ops *ops;
 	void *owner;
@@ -35,9 +44,14 @@ struct window {
 	struct queue_watch watch;
 	struct mosaic_timer timer;
 	int64_t wakes_ms; /* when the timer fires, by the believed time */
-	struct cursor far_units, units, records;
-	bool is_serving; /* the last two were moved for a record that is due, not for carrying */
-	int64_t last_id; /* of the record that was read last */
+	struct cursor far_units;
+	struct window_reader reader;
+	bool is_serving; /* it was moved for a record that is due, not for carrying */
+	struct window_reader ahead[WINDOW_AHEAD]; /* from ahead_at to n_ahead: of the next turns */
+	uint32_t ahead_at, n_ahead;
+	struct window_reader *awaited; /* of the first turn */
+	int64_t last_id;               /* of the record that was read last */
+	uint64_t last_end;
 	uint64_t n_lost; /* and not yet told */
 
 	uint64_t carry_below; /* retention wants the log below */
@@ -47,6 +61,19 @@ struct window {
 
 /* The ids, with what the queue has gained and lost since the last look. */
 struct open_ids *window_ids(struct window *w);
+
+/* window_read.c; results as those of cursor_get() */
+static inline bool window_reader_waits(const struct window_reader *r)
+{
+	return r->units.is_waiting || r->records.is_waiting;
+}
+struct window_reader *window_reader_of(struct window *w, int64_t id); /* whose turn is first */
+int window_read_unit(struct window_reader *r, struct queue_unit *unit);
+/* E_CORRUPT: it will never be read. */
+int window_read_record(struct window_reader *r, const struct queue_unit *unit, struct message *m);
+void window_read_ahead(struct window *w, int64_t now_ms); /* the first turn pends */
+bool window_read_came(struct window_reader *r);           /* true: a run waits for it */
+void window_readers_rest(struct window *w);
 
 /* window_targets.c */
 void window_targets_replay(struct window *w, const struct message *m);

@@ -14,8 +14,6 @@
 #define UNITS_AT_ONCE 16384
 #define TURNS_AT_ONCE 256
 #define BYTES_AT_ONCE (1u << 20)
-#define AHEAD_BYTES (256u << 10) /* of the log, when records are read in their order */
-#define NEIGHBOUR_IDS 16
 #define RETRY_MS 100
 #define WATCH_CLOCK_MS 1000
 #define LAP_NS (3600 * SECOND_NS)
@@ -23,50 +21,12 @@
 /* How a job ends, beside 0 (nothing is left), MOSAIC_PENDING and errors. */
 #define MORE (MOSAIC_PENDING + 1)
 
-/* ---- reading ---- */
-
-static bool is_neighbour(const struct window *w, int64_t id)
+static int give_turn(struct window_reader *r, struct window_turn *turn,
+		     const struct queue_unit *unit)
 {
-	return id > w->last_id && id - w->last_id <= NEIGHBOUR_IDS;
-}
-
-static int read_unit(struct window *w, int64_t id, struct queue_unit *unit)
-{
-	struct queue *q = state_queue(w->state);
-	return is_neighbour(w, id) ? queue_unit_ahead(&w->units, q, id, unit)
-				   : queue_unit_at(&w->units, q, id, unit);
-}
-
-/* E_CORRUPT: it will never be read. */
-static int read_record(struct window *w, int64_t id, const struct queue_unit *unit,
-		       struct message *m)
-{
-	struct commit_log *log = log_bytes(w->log);
-	uint64_t at = unit->phys_offset;
-	uint32_t want = is_neighbour(w, id) && unit->size < AHEAD_BYTES ? AHEAD_BYTES : unit->size;
-	uint32_t have, len;
-	const uint8_t *bytes;
-	if (unit_is_nothing(unit) || at < log->begin || at >= log->end)
-		return MOSAIC_E_CORRUPT;
-	want = damage_readable(log, at, want);
-	if (want < unit->size)
-		return MOSAIC_E_CORRUPT;
-	int rc = cursor_get(&w->records, log->stream, at, unit->size, want, &bytes, &have);
-	if (rc == MOSAIC_E_LOST)
-		damage_lost(log, &w->records.read); /* the next try knows whom it has hit */
-	if (rc != 0)
-		return rc;
-	w->last_id = id;
-	*m = (struct message){ 0 };
-	bool is_whole = record_decode(bytes, have, true, m, &len) == RECORD_MESSAGE &&
-			record_has_unit(m->sys_flag); /* else a repair has withdrawn it */
-	return is_whole && m->queue_offset == id ? 0 : MOSAIC_E_CORRUPT;
-}
-
-static int give_turn(struct window *w, struct window_turn *turn, const struct queue_unit *unit)
-{
+	struct window *w = r->window;
 	struct message m;
-	int rc = read_record(w, turn->id, unit, &m);
+	int rc = window_read_record(r, unit, &m);
 	if (rc == MOSAIC_E_CORRUPT && !w->stands_in) {
 		w->n_lost++;
 		window_done(w, turn->id);
@@ -108,9 +68,12 @@ static int serve_due(struct window *w, int64_t now_ms)
 		if (!agenda_first(&w->agenda, &first) || first.ms > now_ms)
 			return 0;
 		struct window_turn turn = { .id = first.id, .due_ms = first.ms };
-		int rc = read_unit(w, turn.id, &unit);
+		struct window_reader *r = window_reader_of(w, turn.id);
+		int rc = window_read_unit(r, &unit);
 		if (rc == 0)
-			rc = give_turn(w, &turn, &unit);
+			rc = give_turn(r, &turn, &unit);
+		if (rc == MOSAIC_PENDING)
+			window_read_ahead(w, now_ms);
 		if (rc != 0)
 			return rc;
 		if (agenda_first(&w->agenda, &first) && first.id == turn.id)
@@ -144,7 +107,8 @@ static int carry(struct window *w)
 		struct window_turn turn = { .id = window_low(w), .must_carry = true };
 		if (w->low_phys >= w->carry_below || turn.id >= q->visible)
 			return 0;
-		int rc = queue_unit_ahead(&w->units, q, turn.id, &unit);
+		w->reader.id = turn.id;
+		int rc = queue_unit_ahead(&w->reader.units, q, turn.id, &unit);
 		if (rc != 0)
 			return rc;
 		if (unit_is_nothing(&unit) ||
@@ -155,7 +119,7 @@ static int carry(struct window *w)
 		w->low_phys = unit.phys_offset;
 		if (w->low_phys >= w->carry_below || !w->leads || !may_carry(w, w->low_phys))
 			return 0;
-		rc = give_turn(w, &turn, &unit);
+		rc = give_turn(&w->reader, &turn, &unit);
 		if (rc != 0)
 			return rc;
 		w->lap.bytes += unit.size;
@@ -163,11 +127,11 @@ static int carry(struct window *w)
 	return MORE;
 }
 
-/* Carrying and what is due share two cursors, so one waits for the other. Carrying is first: it is
+/* Carrying and what is due share a reader, so one waits for the other. Carrying is first: it is
  * rare, and the disk may depend on it. */
 static int give_turns(struct window *w, int64_t now_ms)
 {
-	if (w->units.is_waiting || w->records.is_waiting)
+	if (window_reader_waits(&w->reader))
 		return MOSAIC_PENDING;
 	int carried = w->is_serving ? MORE : carry(w);
 	if (carried == 0)
@@ -175,7 +139,7 @@ static int give_turns(struct window *w, int64_t now_ms)
 	if (carried == MOSAIC_PENDING)
 		return carried;
 	int rc = w->leads ? serve_due(w, now_ms) : 0;
-	w->is_serving = rc == MOSAIC_PENDING;
+	w->is_serving = window_reader_waits(&w->reader);
 	return rc != 0 ? rc : carried;
 }
 
@@ -183,10 +147,9 @@ static int give_turns(struct window *w, int64_t now_ms)
 
 static void rest(struct window *w)
 {
-	struct cursor *cursors[] = { &w->far_units, &w->units, &w->records };
-	for (size_t i = 0; i < ARRAY_LEN(cursors); i++)
-		if (!cursors[i]->is_waiting)
-			cursor_drop(cursors[i]);
+	if (!w->far_units.is_waiting)
+		cursor_drop(&w->far_units);
+	window_readers_rest(w);
 	if (w->n_lost > 0)
 		LOG_WARN(w->host, "waiting_messages_lost",
 			 "topic=%s messages=%" PRIu64 " reason=\"their records are damaged\"",

@@ -82,7 +82,7 @@ struct log_engine {
 	void (*commit)(struct log_stream *log, uint32_t len);
 	/* Whether reserve() would lend something now. */
 	bool (*has_room)(const struct log_stream *log);
-	int32_t (*read)(struct log_stream *log, uint64_t offset, uint32_t len,
+	int32_t (*read)(struct log_stream *log, uint64_t offset, uint32_t len, bool is_scattered,
 			struct mosaic_read *read);
 	void (*unpin)(struct mosaic_read *read); /* pin[1] is MOSAIC_COMMIT_LOG */
 	/* Somebody waits in log->syncs, unless that was a false alarm. */
@@ -214,6 +214,8 @@ int32_t store_room(struct mosaic_stream *stream, struct mosaic_req *req);
 int32_t store_start_at(struct mosaic_stream *stream, uint64_t offset);
 int32_t store_read(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
 		   struct mosaic_read *read);
+int32_t store_read_scattered(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
+			     struct mosaic_read *read);
 void store_unpin(struct mosaic_stream *stream, struct mosaic_read *read);
 int32_t store_sync(struct mosaic_stream *stream, struct mosaic_sync *req);
 int32_t store_sync_queues(struct mosaic_store *store, struct mosaic_req *req);
@@ -241,6 +243,7 @@ int32_t doc_save(struct mosaic_store *store, struct mosaic_doc *doc);
 		.sync = store_sync, .sync_queues = store_sync_queues,                             \
 		.truncate = store_truncate, .trim = store_trim, .doc_load = doc_load,             \
 		.doc_release = doc_release, .doc_save = doc_save, .space = store_space,           \
+		.read_scattered = store_read_scattered,                                           \
 		.write = store_write, .distrust = store_distrust, __VA_ARGS__                     \
 	}
 

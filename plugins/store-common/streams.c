@@ -125,8 +125,15 @@ int32_t store_read(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
 {
 	if (is_index(stream))
 		return ifile_read(ifile_of(stream), offset, len, read);
-	return is_log(stream) ? engine_of(stream)->read(log_of(stream), offset, len, read)
+	return is_log(stream) ? engine_of(stream)->read(log_of(stream), offset, len, false, read)
 			      : cqueue_read(cqueue_of(stream), offset, len, read);
+}
+
+int32_t store_read_scattered(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
+			     struct mosaic_read *read)
+{
+	return is_log(stream) ? engine_of(stream)->read(log_of(stream), offset, len, true, read)
+			      : store_read(stream, offset, len, read);
 }
 
 /* The stream may have been dropped meanwhile: the pin says what it is. */

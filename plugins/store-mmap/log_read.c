@@ -33,6 +33,7 @@ struct mmap_cold {
 	struct pace_turn turn;
 	struct mosaic_read *read;
 	struct log_segment *segment;
+	bool only_asks;         /* the kernel, for now; it waits when others have asked too */
 	bool is_there;          /* when it is its turn; else: */
 	bool has_ahead;         /* all that was waited for has come */
 	bool reaches_end;       /* of the log, with it */
@@ -150,6 +151,15 @@ static size_t cold_bytes(const struct mmap_cold *cold)
 	return cold->n_need + cold->n_ahead + cold->n_behind;
 }
 
+/* [reader] */
+static void cold_await(struct mmap_cold *cold, int fd)
+{
+	if (bring_in(fd, cold->from, cold->n_need))
+		cold->has_ahead = bring_in(fd, cold->from + cold->n_need, cold->n_ahead);
+	else
+		cold_failed(cold, fd);
+}
+
 static void cold_run(struct job *job)
 {
 	struct mmap_cold *cold = (struct mmap_cold *)job;
@@ -165,10 +175,8 @@ static void cold_run(struct job *job)
 	/* No more than that: the kernel's own read-ahead, of 8 MiB on some disks, has no pace. */
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
 	(void)posix_fadvise(fd, (off_t)cold->from, (off_t)cold_bytes(cold), POSIX_FADV_WILLNEED);
-	if (bring_in(fd, cold->from, cold->n_need))
-		cold->has_ahead = bring_in(fd, cold->from + cold->n_need, cold->n_ahead);
-	else
-		cold_failed(cold, fd);
+	if (!cold->only_asks)
+		cold_await(cold, fd);
 	close(fd);
 }
 
@@ -198,6 +206,11 @@ static void cold_done(struct job *job)
 	struct mosaic_store *store = job->store;
 	struct mosaic_read *read = cold->read;
 	int32_t status = cold_status(cold);
+	if (cold->only_asks && !cold->is_there && status == 0) {
+		cold->only_asks = false;
+		worker_submit(&mlog_of(store)->reader, job);
+		return;
+	}
 	if (status == MOSAIC_E_LOST || (status == MOSAIC_E_IO && cold->lost.len > 0))
 		lost_tell(store, status, &cold->lost);
 	if (status == MOSAIC_E_LOST) {
@@ -235,20 +248,11 @@ static void cold_go(struct pace_turn *turn)
 	worker_submit(&mlog_of(cold->job.store)->reader, &cold->job);
 }
 
-/* Fetches [read->ptr, + len) and what comes behind up to `limit`, which is wanted soon. */
-static int32_t mlog_read_cold(struct mmap_log *log, struct log_segment *segment, uint64_t limit,
-			      struct mosaic_read *read)
+/* What comes behind, up to `limit`, is wanted soon. */
+static void cold_plan_ahead(struct mmap_log *log, struct mmap_cold *cold, uint64_t limit)
 {
-	struct mosaic_store *store = log->base.stream.store;
-	struct mmap_cold *cold = calloc(1, sizeof(*cold));
-	int32_t rc = cold ? store_accept(store) : MOSAIC_E_NOMEM;
-	if (rc < 0) {
-		free(cold);
-		return rc;
-	}
-	uint64_t in_segment = read->offset - segment->start;
-	cold->from = mlog_page_floor(log, in_segment);
-	cold->n_need = in_segment + read->len - cold->from;
+	const struct log_segment *segment = cold->segment;
+	const struct mosaic_read *read = cold->read;
 	size_t most = limit - segment->start - cold->from - cold->n_need;
 	bool is_paced = pace_is_on(&log->base.pace);
 	size_t ahead = is_paced ? READ_PACED : READ_AHEAD;
@@ -261,10 +265,29 @@ static int32_t mlog_read_cold(struct mmap_log *log, struct log_segment *segment,
 	if (reads_on && !is_paced)
 		cold->n_behind = READ_AHEAD < most ? READ_AHEAD : most;
 	log->brought_upto = segment->start + cold->from + cold->n_need + cold->n_ahead;
+}
+
+/* Fetches [read->ptr, + len). */
+static int32_t mlog_read_cold(struct mmap_log *log, struct log_segment *segment, uint64_t limit,
+			      bool is_scattered, struct mosaic_read *read)
+{
+	struct mosaic_store *store = log->base.stream.store;
+	struct mmap_cold *cold = calloc(1, sizeof(*cold));
+	int32_t rc = cold ? store_accept(store) : MOSAIC_E_NOMEM;
+	if (rc < 0) {
+		free(cold);
+		return rc;
+	}
+	uint64_t in_segment = read->offset - segment->start;
+	cold->from = mlog_page_floor(log, in_segment);
+	cold->n_need = in_segment + read->len - cold->from;
 	cold->lost.begin = log->base.begin;
 	cold->lost.written = log->base.synced;
 	cold->read = read;
 	cold->segment = segment;
+	cold->only_asks = cold->job.is_patient = is_scattered;
+	if (!is_scattered)
+		cold_plan_ahead(log, cold, limit);
 	segment->refs++;
 	cold->job.store = store;
 	cold->job.run = cold_run;
@@ -277,7 +300,8 @@ static int32_t mlog_read_cold(struct mmap_log *log, struct log_segment *segment,
 
 /* ---- both ---- */
 
-int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, struct mosaic_read *read)
+int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool is_scattered,
+		  struct mosaic_read *read)
 {
 	struct mmap_log *log = (struct mmap_log *)base;
 	if (offset < log->base.begin || offset >= log->base.end)
@@ -295,7 +319,7 @@ int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, struct
 	read->pin[0] = (uint64_t)(uintptr_t)segment;
 	read->pin[1] = MOSAIC_COMMIT_LOG;
 	if (!is_warm(log, segment, offset, read->len))
-		return mlog_read_cold(log, segment, limit, read);
+		return mlog_read_cold(log, segment, limit, is_scattered, read);
 	segment->refs++;
 	return 0;
 }

@@ -126,7 +126,8 @@ int32_t mlog_reserve(struct log_stream *log, uint32_t max_len, struct mosaic_spa
 void mlog_commit(struct log_stream *log, uint32_t len);
 
 /* log_read.c */
-int32_t mlog_read(struct log_stream *log, uint64_t offset, uint32_t len, struct mosaic_read *read);
+int32_t mlog_read(struct log_stream *log, uint64_t offset, uint32_t len, bool is_scattered,
+		  struct mosaic_read *read);
 void mlog_unpin(struct mosaic_read *read);
 
 /* log_sync.c */

@@ -4,6 +4,8 @@
  * is asked for.
  *
  * The cache is bounded; blocks that somebody has pinned are not evicted and count all the same.
+ * Those that a recovery, a replay or the index has walked through get an eighth of it: each start
+ * after a kill would else fill it with what nobody reads again.
  *
  * Failure modes: a load that fails concerns those who wait for it, and nobody else: log_read.c.
  * Around there nothing is loaded that nobody has asked for: a disk may take seconds to find that it
@@ -17,13 +19,30 @@
 #define LOAD_ON_BYTES (UINT32_C(512) << 10) /* when it is read on */
 #define LOAD_PACED (UINT32_C(128) << 10)    /* the same beside a writer */
 #define READ_ON_GAP (UINT64_C(64) << 10)    /* so near to the end of a block is reading on */
+#define WALK_BYTES (UINT32_C(512) << 10)    /* who reads so much at once is no consumer */
+#define PASSED_SHARE 8
+#define PASSED_LEAST (UINT64_C(4) << 20) /* a walker comes back for the end of its last piece */
 
 /* ---- the cache ---- */
+
+static void set_passed(struct block *block, bool is_passed)
+{
+	block->log->passed_bytes -= block->is_passed ? block->capacity : 0;
+	block->log->passed_bytes += is_passed ? block->capacity : 0;
+	block->is_passed = is_passed;
+}
+
+void cache_used(struct block *block, uint32_t len)
+{
+	if (block->is_cached)
+		set_passed(block, len >= WALK_BYTES);
+}
 
 static void cache_take(struct block *block)
 {
 	if (!block->is_cached)
 		return;
+	set_passed(block, false);
 	block_list_take(&block->log->cache, block);
 	block->is_cached = false;
 	block_unref(block);
@@ -32,12 +51,15 @@ static void cache_take(struct block *block)
 static void cache_add(struct uring_log *log, struct block *block)
 {
 	uint64_t most = log->base.stream.store->options.cache_bytes;
-	struct block *oldest = log->cache.oldest;
-	while (oldest && log->cache.bytes + block->capacity > most) {
-		struct block *newer = oldest->newer;
-		if (oldest->refs == 1) /* nobody else's */
-			cache_take(oldest);
-		oldest = newer;
+	uint64_t most_passed = most / PASSED_SHARE > PASSED_LEAST ? most / PASSED_SHARE
+								  : PASSED_LEAST;
+	for (struct block *old = log->cache.oldest, *newer; old; old = newer) {
+		bool is_full = log->cache.bytes + block->capacity > most;
+		if (!is_full && log->passed_bytes <= most_passed)
+			break;
+		newer = old->newer;
+		if (old->refs == 1 && (is_full || old->is_passed)) /* nobody else's */
+			cache_take(old);
 	}
 	block_list_add(&log->cache, block);
 	block->is_cached = true;

@@ -56,9 +56,10 @@ static int32_t read_copy(struct uring_log *log, uint64_t offset, uint32_t len, s
 	if (!copy)
 		return MOSAIC_E_NOMEM;
 	for (uint64_t at = offset; at < upto;) {
-		const struct block *from = source_of(log, at, loaded);
+		struct block *from = source_of(log, at, loaded);
 		uint64_t end = from->upto < upto ? from->upto : upto;
 		memcpy(copy->bytes + (at - start), from->bytes + (at - from->start), end - at);
+		cache_used(from, len);
 		at = end;
 	}
 	copy->upto = upto;
@@ -78,6 +79,7 @@ static int32_t read_now(struct uring_log *log, uint64_t offset, uint32_t len, st
 	int32_t rc = offset + len <= block->upto
 			     ? lend(block, offset, len, read)
 			     : read_copy(log, offset, len, loaded, read, missing);
+	cache_used(block, len);
 	if (rc == 0 && block->is_cached)
 		cache_load_on(log, block, offset);
 	return rc;
@@ -190,7 +192,8 @@ void ulog_reads_go_on(struct uring_log *log)
 	}
 }
 
-int32_t ulog_read(struct log_stream *base, uint64_t offset, uint32_t len, struct mosaic_read *read)
+int32_t ulog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool is_scattered,
+		  struct mosaic_read *read)
 {
 	struct uring_log *log = (struct uring_log *)base;
 	struct mosaic_store *store = log->base.stream.store;
@@ -212,6 +215,7 @@ int32_t ulog_read(struct log_stream *base, uint64_t offset, uint32_t len, struct
 		return rc;
 	}
 	*cold = (struct uring_cold){ .log = log, .read = read, .offset = offset, .len = len };
+	cold->tries = is_scattered ? TRIES_WIDE : 0;
 	cold_wait(cold, missing);
 	return MOSAIC_PENDING;
 }

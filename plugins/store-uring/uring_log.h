@@ -64,6 +64,7 @@ struct block {
 	struct uring_cold *first_waiter, **last_waiter;
 	uint32_t loaded, n_cuts; /* how often the log had been cut when the load began */
 	bool is_loading, is_cached, is_sequential;
+	bool is_passed; /* its last reader walks through the log, and will not come back */
 };
 
 struct block_list {
@@ -168,6 +169,7 @@ struct uring_log {
 
 	/* log_cache.c, log_read.c */
 	struct block_list cache;
+	uint64_t passed_bytes; /* of its blocks */
 	uint32_t n_loading;
 	struct uring_cold *first_waiting, **last_waiting; /* for another load to end */
 	struct narrow narrow[NARROW_MOST]; /* the last loads of more than was asked that failed */
@@ -238,6 +240,8 @@ bool ulog_is_still(const struct log_stream *log);
 struct block *cache_find(struct uring_log *log, uint64_t offset);
 /* The one that a read of `offset` waits for; `is_exact`: of these bytes alone. NULL: no memory. */
 struct block *cache_load(struct uring_log *log, uint64_t offset, uint32_t len, bool is_exact);
+/* A read of `len` bytes has got some from this block. */
+void cache_used(struct block *block, uint32_t len);
 /* Somebody reads at `offset` of the block: loads the next piece, when it is time. */
 void cache_load_on(struct uring_log *log, struct block *block, uint64_t offset);
 /* Forgets what was read of [from, ...) or of everything below `below`. */
@@ -246,7 +250,8 @@ void ulog_cache_cut(struct uring_log *log, uint64_t below, uint64_t from);
 void block_load(struct block *block, int32_t os_errno);
 
 /* log_read.c */
-int32_t ulog_read(struct log_stream *log, uint64_t offset, uint32_t len, struct mosaic_read *read);
+int32_t ulog_read(struct log_stream *log, uint64_t offset, uint32_t len, bool is_scattered,
+		  struct mosaic_read *read);
 void ulog_unpin(struct mosaic_read *read);
 /* The load that it waited for has ended; `loaded`: with this block. */
 void ulog_read_on(struct uring_cold *cold, struct block *loaded, int32_t os_errno);

@@ -33,6 +33,7 @@ static struct {
 	int os_errno, n_left;
 	int nothing_is_resident, queues_fail;
 	uint32_t n_probes, n_by_core, n_by_reader, n_by_others, n_by_ring;
+	uint64_t n_bytes;
 	pthread_t core;
 } disk;
 
@@ -45,6 +46,7 @@ static void count(uint32_t *n)
 static bool read_fails(uint64_t at, uint64_t len)
 {
 	uint64_t from = at / PAGE * PAGE, upto = (at + len + PAGE - 1) / PAGE * PAGE;
+	__atomic_add_fetch(&disk.n_bytes, upto - from, __ATOMIC_SEQ_CST);
 	return from < disk.upto && upto > disk.from &&
 	       __atomic_sub_fetch(&disk.n_left, 1, __ATOMIC_SEQ_CST) >= 0;
 }
@@ -409,6 +411,33 @@ static void what_a_read_has_fetched_ahead_is_not_asked_for(void **state)
 	stop(&k);
 }
 
+static void scattered_reads_fetch_their_own_pages_alone(void **state)
+{
+	enum { N = 50, STEP = 5 * PAGE, BAD = 7 };
+	struct store_kit k;
+	struct mosaic_read reads[N] = { 0 };
+	uint32_t n_done[N];
+	start_cold(&k, state);
+	disk.n_bytes = 0;
+	break_disk(BAD * STEP, BAD * STEP + PAGE, EIO, 1000);
+	for (uint64_t i = 0; i < N; i++) {
+		kit_expect(&reads[i].req, &n_done[i]);
+		assert_int_equal(k.ops->read_scattered(k.log, i * STEP + 9, 300, &reads[i]),
+				 MOSAIC_PENDING);
+	}
+	for (uint64_t i = 0; i < N; i++) {
+		kit_wait(&k, &n_done[i]);
+		assert_int_equal(reads[i].req.status, i == BAD ? MOSAIC_E_LOST : 0);
+		if (i == BAD)
+			continue;
+		for (uint32_t at = 0; at < 300; at++)
+			assert_int_equal(reads[i].ptr[at], kit_byte(i * STEP + 9 + at));
+		k.ops->unpin(k.log, &reads[i]);
+	}
+	assert_in_range(disk.n_bytes, N * PAGE, 2 * N * PAGE);
+	stop(&k);
+}
+
 /* Milliseconds to read what was written in another life, while somebody writes. */
 static uint64_t read_beside_a_writer(struct store_kit *k)
 {
@@ -448,6 +477,7 @@ static const struct CMUnitTest rules[] = {
 	KIT_RULE(the_last_bytes_may_be_cold_too),
 	KIT_RULE(a_reader_at_the_end_seldom_asks_the_kernel),
 	KIT_RULE(what_a_read_has_fetched_ahead_is_not_asked_for),
+	KIT_RULE(scattered_reads_fetch_their_own_pages_alone),
 	KIT_RULE(who_reads_from_far_back_has_a_rate_beside_a_writer),
 };
 

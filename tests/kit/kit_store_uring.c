@@ -162,6 +162,39 @@ static void what_is_larger_than_the_cache_is_read(void **state)
 	stop(&k);
 }
 
+/* Reads the log in pieces of this size; whether its beginning is in memory afterwards. */
+static bool stays_cached(struct store_kit *k, uint64_t len, uint32_t piece)
+{
+	struct mosaic_read read = { 0 };
+	uint32_t n_done;
+	for (uint64_t at = 0; at < len; at += piece - 100) {
+		assert_int_equal(kit_read(k, k->log, at, piece, &read), 0);
+		k->ops->unpin(k->log, &read);
+	}
+	kit_expect(&read.req, &n_done);
+	int32_t rc = k->ops->read(k->log, 0, 100, &read);
+	if (rc == MOSAIC_PENDING)
+		kit_wait(k, &n_done);
+	k->ops->unpin(k->log, &read);
+	return rc == 0;
+}
+
+static void consumers_fill_the_cache_and_a_walk_through_the_log_does_not(void **state)
+{
+	struct store_kit k;
+	(void)state;
+	start(&k);
+	kit_option(&k, "cache", "32MiB");
+	kit_option(&k, "segment", "16MiB");
+	kit_open_at(&k, 0);
+	kit_append(&k, k.log, 8 * MIB);
+	assert_int_equal(kit_close(&k), 0);
+	kit_open_at(&k, 8 * MIB);
+	assert_false(stays_cached(&k, 8 * MIB, MIB / 2));
+	assert_true(stays_cached(&k, 8 * MIB, MIB / 4));
+	stop(&k);
+}
+
 static void pinned_blocks_are_not_evicted(void **state)
 {
 	struct store_kit k;
@@ -573,6 +606,7 @@ int main(void)
 		cmocka_unit_test(a_forbidden_io_uring_is_said_and_nothing_is_touched),
 		cmocka_unit_test(a_file_system_without_o_direct_is_said),
 		cmocka_unit_test(what_is_larger_than_the_cache_is_read),
+		cmocka_unit_test(consumers_fill_the_cache_and_a_walk_through_the_log_does_not),
 		cmocka_unit_test(pinned_blocks_are_not_evicted),
 		cmocka_unit_test(many_reads_at_once_are_all_answered),
 		cmocka_unit_test(a_read_goes_from_files_into_memory),

@@ -29,6 +29,7 @@
  * What may be NULL in the table says so; the host asks nothing of it then.
  *
  * Kind change log, newest first:
+ *   1.1  read_scattered()
  *   1.0  what was 0.7; MOSAIC_STORE_CAP_ROCKETMQ; bits that every store must have are asked for no
  *        more; an unknown kind of stream is E_UNSUPPORTED
  *   0.1 to 0.7  first shapes; "since 0.N" names what a store of an earlier one may lack
@@ -40,7 +41,7 @@
 #include <mosaic/plugin.h>
 
 #define MOSAIC_STORE_MAJOR 1
-#define MOSAIC_STORE_MINOR 0
+#define MOSAIC_STORE_MINOR 1
 #define MOSAIC_KIND_STORE                                                                          \
 	.kind = MOSAIC_STORE, .kind_major = MOSAIC_STORE_MAJOR, .kind_minor = MOSAIC_STORE_MINOR,  \
 	.kind_minor_needed = MOSAIC_KIND_NEEDED(MOSAIC_STORE_MINOR)
@@ -256,6 +257,11 @@ struct mosaic_store_ops {
 	 * The next sync of the stream (of the queues) writes these bytes again.
 	 */
 	void (*distrust)(struct mosaic_stream *stream, uint64_t from);
+
+	/* [core] since 1.1, may be NULL: read() of the commit log for one who wants many small
+	 * pieces from all over it at once. Nothing is fetched beside what is asked for. */
+	int32_t (*read_scattered)(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
+				  struct mosaic_read *read);
 };
 
 #ifdef __cplusplus

@@ -18,6 +18,9 @@ static struct world {
 	char handle[200];    /* of the last send */
 	const char *damaged; /* documents whose name begins so are saved short */
 	uint32_t n_saved;    /* of the timers' */
+	uint32_t n_reading;
+	int32_t read_error; /* of each fifth read */
+	uint64_t n_reads;
 } w;
 
 static const void *extension(const char *id)
@@ -230,6 +233,66 @@ static void many_more_than_fit_into_memory_come_in_order(void **state)
 	}
 }
 
+static void read_ends(struct mosaic_timer *timer)
+{
+	struct mosaic_read *read = timer->data;
+	free(timer);
+	w.n_reading--;
+	read->req.done(&read->req);
+}
+
+/* A disk that takes 5 to 11 ms for each read, and any number of them at once. */
+static int32_t read_slowly(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
+			   struct mosaic_read *read)
+{
+	struct mosaic_timer *timer = malloc(sizeof(*timer));
+	bool fails = ++w.n_reads % 5 == 0 && w.read_error != 0;
+	read->req.status = fails ? w.read_error : w.r.store_ops->read(stream, offset, len, read);
+	*timer = (struct mosaic_timer){ .fire = read_ends, .data = read };
+	w.n_reading++;
+	w.r.host.host.timer_start(&w.r.host.host, timer, (5 + w.n_reads % 7) * MS_NS);
+	return MOSAIC_PENDING;
+}
+
+/* Timers of one second, each with a long message behind it. */
+static void send_scattered(int n)
+{
+	static char filler[17000];
+	memset(filler, 'x', sizeof(filler) - 1);
+	w.options.timers.most_near = 0;
+	restart();
+	for (int i = 0; i < n; i++) {
+		send_in(1000, (char[]){ (char)('a' + i % 26), 0 });
+		rig_send(&w.r, w.c, "T", 1, "", filler);
+	}
+	w.ops.read = read_slowly;
+}
+
+static void cold_scattered_ones_are_read_side_by_side(void **state)
+{
+	(void)state;
+	send_scattered(400);
+	fake_host_advance_ms(&w.r.host, 1200);
+	w.ops.read = w.r.store_ops->read;
+	assert_int_equal(timers_pending(w.r.broker->timers), 0);
+	assert_in_range(w.n_reads, 400, 2 * 400 + 10);
+	after(0, "a b c d e f g h i j k l m n o p q r s t u v w x y z a b c d e f");
+}
+
+static void also_when_reads_fail_and_the_role_changes(void **state)
+{
+	(void)state;
+	send_scattered(12);
+	w.read_error = MOSAIC_E_IO;
+	for (int ms = 0; ms < 2000 && w.n_reading < 5; ms++)
+		fake_host_advance_ms(&w.r.host, 1);
+	states_lead(w.r.broker->states, false);
+	states_lead(w.r.broker->states, true);
+	fake_host_advance_ms(&w.r.host, 5000);
+	w.ops.read = w.r.store_ops->read;
+	after(0, "a b c d e f g h i j k l");
+}
+
 static void the_longest_properties_that_are_taken_are_delivered(void **state)
 {
 	static char props[PROPS_MAX] = "TIMER_DELAY_SEC\0011\2long\1";
@@ -432,6 +495,8 @@ int main(void)
 		CASE(handle_and_recall_are_answered_when_they_are_durable),
 		CASE(a_clock_that_leaps_ahead_is_believed_when_it_stays),
 		CASE(many_more_than_fit_into_memory_come_in_order),
+		CASE(cold_scattered_ones_are_read_side_by_side),
+		CASE(also_when_reads_fail_and_the_role_changes),
 		CASE(the_longest_properties_that_are_taken_are_delivered),
 		CASE(a_topic_that_is_made_again_gets_none_of_the_old_ones),
 		CASE(an_older_table_of_topics_costs_no_timer),
