@@ -71,6 +71,7 @@ struct retention {
 	const char *(*holds)(void *owner, uint64_t below, bool is_urgent);
 	void *owner;
 	struct retention_stats stats;
+	uint64_t disk_bytes;   /* its size; 0: not known */
 	uint32_t used_percent; /* of the disk, rounded up; 0: not known */
 	bool is_full;          /* above stop_percent */
 	uint32_t manual;       /* rounds that do not wait for the hour */

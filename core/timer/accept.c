@@ -39,6 +39,14 @@ static struct send_result refuse_time(struct timers *t)
 	return send_refused(RES_MESSAGE_ILLEGAL, buf_cstr(&t->text));
 }
 
+/* Retention frees nothing of what waits: beyond their share, timers would stop all other sends. */
+static bool fill_their_share(const struct timers *t)
+{
+	uint64_t most = log_retention(t->tables.log)->disk_bytes / 100 *
+			(uint64_t)t->options->max_disk_percent;
+	return most > 0 && window_bytes(t->window) >= most;
+}
+
 static struct send_result check(struct timers *t, const struct props_edit *props, int64_t now_ms)
 {
 	int64_t at_ms;
@@ -54,6 +62,10 @@ static struct send_result check(struct timers *t, const struct props_edit *props
 		return send_refused(RES_SYSTEM_ERROR,
 				    "timer message is under flow control: too many are waiting "
 				    "(timers.maxPending)");
+	if (at_ms > now_ms && fill_their_share(t))
+		return send_refused(RES_SYSTEM_ERROR,
+				    "timer message is under flow control: those that wait fill "
+				    "their share of the disk (timers.maxDiskPercent)");
 	return send_status(0);
 }
 
@@ -82,6 +94,7 @@ static struct send_result divert(struct timers *t, struct message *m, struct pro
 	    props_edit_put(props, slice_str(PROP_REAL_QUEUE_ID), id) != 0)
 		return send_status(MOSAIC_E_LIMIT);
 	struct send_result result = { .recall_handle = make_handle(t, m, props, slot_ms) };
+	window_expect(t->window, RECORD_FIXED_BYTES + m->body.len + props_edit_len(props));
 	window_bound_for(t->window, m->topic);
 	m->topic = slice_str(TIMER_TOPIC);
 	m->queue_id = 0;

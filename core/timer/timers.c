@@ -9,6 +9,7 @@ static const struct window_ops window_ops = {
 	.kind = WINDOW_TIMERS,
 	.topic = TIMER_TOPIC,
 	.document = "config/timers.state",
+	.is_weighed = true,
 	.due = timers_due,
 	.act = timers_act,
 	.opened = timers_opened,

@@ -14,6 +14,7 @@ struct timer_options {
 	uint64_t precision_ms, max_delay_ms;
 	int64_t max_pending;
 	uint32_t most_near; /* no option. Due times in memory; 0: 256 Ki, which are 4 MiB */
+	int64_t max_disk_percent; /* 0: no limit */
 };
 
 extern const struct option_table timer_option_table;

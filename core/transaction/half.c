@@ -50,9 +50,7 @@ static const char *fault_of(const struct props_edit *props)
 static bool copies_fit(const struct transactions *t, const struct message *m,
 		       const struct props_edit *props)
 {
-	size_t bytes = COPY_GROWTH;
-	for (uint32_t i = 0; i < props->count; i++)
-		bytes += props->pairs[i].name.len + props->pairs[i].value.len + 2;
+	size_t bytes = COPY_GROWTH + props_edit_len(props);
 	return bytes <= PROPS_MAX &&
 	       RECORD_FIXED_BYTES + m->body.len + bytes <= log_segment_bytes(t->tables.log);
 }

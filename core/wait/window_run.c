@@ -1,12 +1,14 @@
 /*
- * A run has three jobs, each for a bounded time:
+ * A run has four jobs, each for a bounded time:
  *
  *   search     reads units for the agenda
+ *   weigh      reads units for window_bytes()
  *   serve_due  gives a turn to those that are due
  *   carry      gives one to those that lie where retention wants to delete
  *
  * A job keeps nothing over a read that pends: the next run finds the bytes in the cursor.
  */
+#include "base/num.h"
 #include "messages/burst.h"
 #include "wait/window_priv.h"
 #include <inttypes.h>
@@ -30,11 +32,14 @@ static int give_turn(struct window_reader *r, struct window_turn *turn,
 	if (rc == MOSAIC_E_CORRUPT && !w->stands_in) {
 		w->n_lost++;
 		window_done(w, turn->id);
-		return 0;
+		rc = 0;
+	} else if (rc == 0) {
+		turn->m = &m;
+		rc = w->ops->act(w->owner, turn);
+		turn->m = NULL;
 	}
-	turn->m = &m;
-	rc = rc != 0 ? rc : w->ops->act(w->owner, turn);
-	turn->m = NULL;
+	if (turn->id < w->weight.below && !unit_is_nothing(unit) && !window_is_open(w, turn->id))
+		w->weight.bytes -= unit->size < w->weight.bytes ? unit->size : w->weight.bytes;
 	return rc;
 }
 
@@ -57,6 +62,28 @@ static int search(struct window *w)
 		agenda_found(&w->agenda, due_ms);
 	}
 	return MORE;
+}
+
+static int weigh(struct window *w)
+{
+	struct queue *q = state_queue(w->state);
+	struct weight *weight = &w->weight;
+	struct queue_unit unit;
+	weight->below = num_max(weight->below, window_low(w));
+	for (uint32_t n = 0; weight->below < q->visible; n++, weight->below++) {
+		if (n == UNITS_AT_ONCE)
+			return MORE;
+		if (!open_ids_has(&w->ids, weight->below))
+			continue;
+		int rc = queue_unit_ahead(&w->far_units, q, weight->below, &unit);
+		if (rc != 0)
+			return rc;
+		uint64_t size = unit_is_nothing(&unit) ? 0 : unit.size;
+		weight->bytes += size;
+		weight->expected -= size < weight->expected ? size : weight->expected;
+	}
+	weight->expected = 0;
+	return 0;
 }
 
 static int serve_due(struct window *w, int64_t now_ms)
@@ -186,6 +213,8 @@ void window_run(struct window *w)
 		return;
 	}
 	int searched = w->far_units.is_waiting ? MOSAIC_PENDING : search(w);
+	if (searched == 0 && w->ops->is_weighed)
+		searched = weigh(w);
 	burst_end(w->log, w->holds);
 	if (turns == MORE || searched == MORE) {
 		run_after(w, now_ms, 0);

@@ -217,6 +217,14 @@ struct mosaic_slice props_edit_find(const struct props_edit *edit, const char *n
 	return props_edit_get(edit, &key);
 }
 
+size_t props_edit_len(const struct props_edit *edit)
+{
+	size_t len = 0;
+	for (uint32_t i = 0; i < edit->count; i++)
+		len += edit->pairs[i].name.len + edit->pairs[i].value.len + 2;
+	return len;
+}
+
 static void write_pair(struct buf *out, struct mosaic_slice name, struct mosaic_slice value)
 {
 	uint8_t *p = buf_room(out, name.len + value.len + 2);

@@ -107,6 +107,7 @@ NODISCARD int props_edit_set(struct props_edit *edit, const struct prop_key *key
 			     struct mosaic_slice value);
 void props_edit_drop(struct props_edit *edit, const struct prop_key *key);
 struct mosaic_slice props_edit_get(const struct props_edit *edit, const struct prop_key *key);
+size_t props_edit_len(const struct props_edit *edit); /* of its text */
 /* Appends the text to out, each pair ended by \2. */
 void props_edit_write(const struct props_edit *edit, struct buf *out);
 

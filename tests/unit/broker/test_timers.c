@@ -19,7 +19,8 @@ static struct world {
 	const char *damaged; /* documents whose name begins so are saved short */
 	uint32_t n_saved;    /* of the timers' */
 	uint32_t n_reading;
-	int32_t read_error; /* of each fifth read */
+	int32_t read_error; /* of one read in five */
+	unsigned seed;
 	uint64_t n_reads;
 } w;
 
@@ -64,7 +65,8 @@ static int begin(void **state)
 	w.options = (struct rig_options){ .extension = extension,
 					  .segment = SEGMENT,
 					  .log_store_ops = &w.ops };
-	w.options.timers = (struct timer_options){ true, true, false, 1000, HOUR_MS, 50000, 64 };
+	w.options.timers = (struct timer_options){ true, true, false, 1000, HOUR_MS, 50000,
+						   .most_near = 64 };
 	open_broker();
 	return rig_set_topic(&w.r, w.c, "T", "2", "").header.code;
 }
@@ -246,11 +248,11 @@ static int32_t read_slowly(struct mosaic_stream *stream, uint64_t offset, uint32
 			   struct mosaic_read *read)
 {
 	struct mosaic_timer *timer = malloc(sizeof(*timer));
-	bool fails = ++w.n_reads % 5 == 0 && w.read_error != 0;
+	bool fails = rand_r(&w.seed) % 5 == 0 && w.read_error != 0;
 	read->req.status = fails ? w.read_error : w.r.store_ops->read(stream, offset, len, read);
 	*timer = (struct mosaic_timer){ .fire = read_ends, .data = read };
 	w.n_reading++;
-	w.r.host.host.timer_start(&w.r.host.host, timer, (5 + w.n_reads % 7) * MS_NS);
+	w.r.host.host.timer_start(&w.r.host.host, timer, (5 + w.n_reads++ % 7) * MS_NS);
 	return MOSAIC_PENDING;
 }
 
@@ -380,6 +382,35 @@ static void a_log_that_is_full_of_timers_is_not_copied_round_and_round(void **st
 	assert_true(fake_host_logged(&w.r.host, "messages still wait in it"));
 }
 
+/* Of 10 KB each, until they are refused. */
+static int count_taken(const char *props)
+{
+	static char body[9800];
+	int n = 0;
+	memset(body, 'x', sizeof(body) - 1);
+	while (n < 200 && send_with(props, body) == RES_SUCCESS)
+		n++;
+	return n;
+}
+
+static void those_that_wait_get_a_share_of_the_disk(void **state)
+{
+	(void)state;
+	w.options.store_limit = 10000000;
+	w.options.retention = (struct retention_config){ 10 * SECOND_NS, .stop_percent = 90 };
+	w.options.timers.max_disk_percent = 10;
+	restart();
+	send_in(HOUR_MS, "far");
+	after(2000, "");
+	assert_in_range(count_taken("TIMER_DELAY_SEC\00110"), 99, 101);
+	assert_int_equal(send_with("", "plain"), RES_SUCCESS);
+	restart();
+	after(2000, "plain");
+	assert_int_equal(count_taken("TIMER_DELAY_SEC\00110"), 0);
+	fake_host_advance_ms(&w.r.host, 10000);
+	assert_in_range(count_taken("TIMER_DELAY_SEC\00110"), 99, 101);
+}
+
 static void a_disk_that_is_too_full_for_sends_still_gets_what_is_due(void **state)
 {
 	(void)state;
@@ -504,6 +535,7 @@ int main(void)
 		CASE(a_damaged_document_is_made_again_from_the_log),
 		CASE(a_damaged_record_costs_itself_alone),
 		CASE(a_log_that_is_full_of_timers_is_not_copied_round_and_round),
+		CASE(those_that_wait_get_a_share_of_the_disk),
 		CASE(a_disk_that_is_too_full_for_sends_still_gets_what_is_due),
 		CASE(a_slave_of_apache_goes_on_where_that_was),
 		CASE(so_does_one_with_units_that_apache_wrote),
