@@ -7,6 +7,11 @@ uint32_t hash_crc32(const void *bytes, size_t len)
 	return libdeflate_crc32(0, bytes, len);
 }
 
+uint32_t hash_crc32_on(uint32_t crc, const void *bytes, size_t len)
+{
+	return libdeflate_crc32(crc, bytes, len);
+}
+
 int32_t hash_java(struct mosaic_slice utf8)
 {
 	return hash_java_more(0, utf8);

@@ -97,6 +97,7 @@ void lane_add(struct lane *l, const struct lease *lease)
 	uint32_t slot = slot_of(l, lease->offset);
 	memmove(&l->slots[slot + 1], &l->slots[slot], (l->n_slots - slot) * sizeof(*lease));
 	l->slots[slot] = *lease;
+	l->slots[slot].side = l->side;
 	l->n_slots++;
 	l->n_leases++;
 	refresh(l, slot, l->n_slots - 1);

@@ -19,6 +19,7 @@ struct lease {
 	int64_t first_pop_ms, last_pop_ms;
 	int32_t attempt;   /* 0: the first */
 	bool is_suspended; /* given back untried: the next attempt has the same number */
+	bool side;         /* not that of its lane: the running save has still to write it */
 };
 
 /* Begins as zeros. */
@@ -31,6 +32,11 @@ struct lane {
 	/* Whose turn it is (take.c). Not in the log: after a start anybody may be first. */
 	bool is_fresh_turn, has_blocked;
 	int64_t ready_from;
+	/* Of the running save (ledger_save.c). */
+	bool side;
+	uint32_t n_unsaved;
+	size_t save_at;    /* in the document: room for these */
+	int64_t save_from; /* none of them has a lower offset */
 
 	/* Private. Leases by offset; one that has ended stays, never due, until the array is made
 	 * anew. Above them a binary tree: node i has the earliest time of nodes 2i and 2i + 1. */

@@ -2,10 +2,10 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "pop/ledger_save.h"
 #include <stdlib.h>
 
 #define KEY_MAX (2 * ENTRY_NAME_MAX + 1)
-#define DOCUMENT_VERSION 1
 #define MS ((int64_t)MS_NS)
 
 /* ---- accounts and lanes ---- */
@@ -66,13 +66,20 @@ static void drop_account(struct ledger *l, struct account *a)
 	free(a);
 }
 
-void ledger_clear(struct ledger *l)
+void ledger_free(struct ledger *l)
 {
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&l->accounts, &pos));)
 		drop_account(l, e->value);
 	map_free(&l->accounts);
+	free(l->saving.accounts);
 	*l = (struct ledger){ .accounts = MAP_INIT };
+}
+
+void ledger_clear(struct ledger *l)
+{
+	ledger_save_more(l, INT64_MAX);
+	ledger_free(l);
 }
 
 uint64_t ledger_fitting(const struct ledger *l, const struct entry *e, int64_t pop_ms)
@@ -158,6 +165,8 @@ static struct lane *apply(struct ledger *l, const struct entry *e, const struct 
 		return NULL;
 	}
 	struct account *a = get_account(l, e->topic, e->group);
+	if (a->unsaved)
+		ledger_save_before(l, a, e);
 	if (e->kind == ENTRY_DROP) {
 		drop_account(l, a);
 		return NULL;
@@ -185,14 +194,7 @@ void ledger_apply(struct ledger *l, const struct ledger_record *r, ledger_tell t
 	l->next_record = r->index + 1;
 }
 
-/*
- * ---- the document ----
- *
- *   all     1 version | 8 wall clock | 8 next record | 1 has a gap | lanes
- *   lane    1 + n topic | 1 + n group | 8 changed at | 2 queue id | 8 next | 8 committed |
- *           8 attempt id | 8 reset version | 4 number of leases | leases
- *   lease   8 offset | 4 ms until it is due | 8 first pop time | 8 last | 4 attempt | 1 suspended
- */
+/* ---- from its document: ledger_save.h ---- */
 
 int64_t ledger_then_ns(struct ledger_now now, int64_t then_ms)
 {
@@ -201,41 +203,33 @@ int64_t ledger_then_ns(struct ledger_now now, int64_t then_ms)
 	return now.ns - num_max(passed_ms, 0) * MS;
 }
 
-static void save_lane(const struct account *a, uint32_t queue_id, int64_t now_ns, struct buf *out)
+static int compare_leases(const void *a, const void *b)
 {
-	const struct lane *lane = a->lanes[queue_id];
-	pack_name(out, a->topic);
-	pack_name(out, a->group);
-	pack(out, a->changed_at, 8);
-	pack(out, queue_id, 2);
-	pack(out, (uint64_t)lane->next, 8);
-	pack(out, (uint64_t)lane->committed, 8);
-	pack(out, lane->attempt_id, 8);
-	pack(out, (uint64_t)lane->reset_version, 8);
-	pack(out, lane->n_leases, 4);
-	for (const struct lease *lease = NULL; (lease = lane_after(lane, lease));) {
-		pack(out, (uint64_t)lease->offset, 8);
-		pack(out, (uint64_t)num_max((lease->due_ns - now_ns + MS - 1) / MS, 0), 4);
-		pack(out, (uint64_t)lease->first_pop_ms, 8);
-		pack(out, (uint64_t)lease->last_pop_ms, 8);
-		pack(out, (uint64_t)lease->attempt, 4);
-		pack(out, lease->is_suspended, 1);
-	}
+	const struct lease *x = a, *y = b;
+	return (x->offset > y->offset) - (x->offset < y->offset);
 }
 
-void ledger_save(const struct ledger *l, struct ledger_now now, struct buf *out)
+/* How many there are. A lane takes them cheaply in the order of their offsets. */
+static uint32_t load_leases(struct lane *lane, struct unpacker *u, int64_t saved_ns)
 {
-	struct map_entry *e;
-	pack(out, DOCUMENT_VERSION, 1);
-	pack(out, (uint64_t)now.wall_ms, 8);
-	pack(out, (uint64_t)l->next_record, 8);
-	pack(out, l->has_gap, 1);
-	for (uint32_t pos = 0; (e = map_next(&l->accounts, &pos));) {
-		const struct account *a = e->value;
-		for (uint32_t i = 0; i < a->n_lanes; i++)
-			if (a->lanes[i])
-				save_lane(a, i, now.ns, out);
+	uint32_t n = (uint32_t)unpack(u, 4);
+	u->is_bad |= n > u->rest.len / SAVED_LEASE_BYTES;
+	if (u->is_bad || n == 0)
+		return 0;
+	struct lease *leases = mem_alloc(n * sizeof(*leases));
+	for (struct lease *lease = leases; lease < leases + n; lease++) {
+		lease->offset = unpack_offset(u);
+		lease->due_ns = saved_ns + (int64_t)unpack(u, 4) * MS;
+		lease->first_pop_ms = unpack_offset(u);
+		lease->last_pop_ms = unpack_offset(u);
+		lease->attempt = (int32_t)(unpack(u, 4) & INT32_MAX);
+		lease->is_suspended = unpack(u, 1) != 0;
 	}
+	qsort(leases, n, sizeof(*leases), compare_leases);
+	for (uint32_t i = 0; i < n; i++)
+		lane_add(lane, &leases[i]);
+	free(leases);
+	return n;
 }
 
 static void load_lane(struct ledger *l, struct unpacker *u, int64_t saved_ns)
@@ -248,23 +242,15 @@ static void load_lane(struct ledger *l, struct unpacker *u, int64_t saved_ns)
 	lane->committed = unpack_offset(u);
 	lane->attempt_id = unpack(u, 8);
 	lane->reset_version = (int64_t)unpack(u, 8);
-	for (uint64_t n = unpack(u, 4); n > 0 && !u->is_bad; n--) {
-		struct lease lease = { .offset = unpack_offset(u) };
-		lease.due_ns = saved_ns + (int64_t)unpack(u, 4) * MS;
-		lease.first_pop_ms = unpack_offset(u);
-		lease.last_pop_ms = unpack_offset(u);
-		lease.attempt = (int32_t)(unpack(u, 4) & INT32_MAX);
-		lease.is_suspended = unpack(u, 1) != 0;
-		lane_add(lane, &lease);
-		a->n_leases++;
-		l->n_leases++;
-	}
+	uint32_t n = load_leases(lane, u, saved_ns);
+	a->n_leases += n;
+	l->n_leases += n;
 }
 
 int ledger_load(struct ledger *l, struct ledger_now now, struct mosaic_slice saved)
 {
 	struct unpacker u = { .rest = saved };
-	if (unpack(&u, 1) != DOCUMENT_VERSION)
+	if (unpack(&u, 1) != LEDGER_DOCUMENT_VERSION)
 		return MOSAIC_E_CORRUPT;
 	int64_t saved_ns = ledger_then_ns(now, unpack_offset(&u));
 	l->next_record = unpack_offset(&u);

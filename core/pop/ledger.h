@@ -17,18 +17,30 @@ struct account {
 	uint32_t n_leases;
 	uint32_t n_lanes;
 	struct lane **lanes; /* by queue id; NULL: nothing was popped there */
+	struct account **unsaved; /* its place in ledger_saving.accounts; NULL: it has none */
+	bool has_room;            /* in the document of that save */
 	uint8_t names[];
+};
+
+/* A save that runs. */
+struct ledger_saving {
+	struct buf *out;
+	int64_t now_ns;
+	struct account **accounts; /* NULL where one is written */
+	uint32_t at, n_accounts;
 };
 
 /* Begins as zeros. */
 struct ledger {
+	struct ledger_saving saving;
 	struct map accounts;
 	uint32_t n_leases;
 	int64_t next_record; /* in the ledger's queue */
 	bool has_gap;        /* a record is missing, so what seems done may not be */
 };
 
-void ledger_clear(struct ledger *l);
+void ledger_clear(struct ledger *l); /* a save that runs is completed first */
+void ledger_free(struct ledger *l);  /* here it is given up */
 /* NULL: there is none. */
 struct account *ledger_find(const struct ledger *l, struct mosaic_slice topic,
 			    struct mosaic_slice group);
@@ -54,7 +66,6 @@ void ledger_apply(struct ledger *l, const struct ledger_record *r, ledger_tell t
 struct ledger_now {
 	int64_t ns, wall_ms;
 };
-void ledger_save(const struct ledger *l, struct ledger_now now, struct buf *out);
 /* Into an empty one: 0 or MOSAIC_E_CORRUPT. */
 NODISCARD int ledger_load(struct ledger *l, struct ledger_now now, struct mosaic_slice saved);
 /* The running clock's time of an earlier one of the wall clock; rather too late than too early. */

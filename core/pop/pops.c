@@ -1,10 +1,13 @@
 /* Makes the service, keeps its ledger as a state of the log, and that in step with the tables. */
 #include "base/mem.h"
 #include "base/num.h"
+#include "pop/ledger_save.h"
 #include "pop/pops_priv.h"
 #include "pop/revive.h"
 #include "tables/names.h"
 #include <stdlib.h>
+
+#define SAVE_AT_ONCE 8192 /* leases: some hundred microseconds */
 
 /* ---- from the ledger to the tables ---- */
 
@@ -141,7 +144,12 @@ static struct ledger_now now_of(const struct pops *p)
 static void pops_save(void *service, struct buf *out)
 {
 	struct pops *p = service;
-	ledger_save(&p->ledger, now_of(p), out);
+	ledger_save_begin(&p->ledger, now_of(p), out);
+}
+
+static bool pops_save_more(void *service)
+{
+	return ledger_save_more(&((struct pops *)service)->ledger, SAVE_AT_ONCE);
 }
 
 static int pops_load(void *service, struct mosaic_slice saved)
@@ -168,6 +176,7 @@ static const struct state_ops pop_state = {
 	.topic = TOPIC_POP_LEDGER,
 	.document = "config/pop.state",
 	.save = pops_save,
+	.save_more = pops_save_more,
 	.load = pops_load,
 	.clear = pops_clear,
 	.replay = pops_replay,
@@ -211,7 +220,7 @@ void pops_destroy(struct pops *p)
 	p->tables.offsets->watched_by = NULL;
 	topics_unwatch(&p->topics_watch);
 	revive_destroy(p->revive);
-	ledger_clear(&p->ledger);
+	ledger_free(&p->ledger);
 	free(p->read);
 	free(p);
 }

@@ -47,6 +47,9 @@ struct state_ops {
 	void (*lead)(void *owner, bool leads);
 
 	/* The others may be NULL. */
+	/* save() has only begun, and keeps `out`: this goes on with it, once in each turn of the
+	 * loop, until it returns false. It writes what the owner knew at the time of save(). */
+	bool (*save_more)(void *owner);
 	/* Once, before the replay: the tables are loaded, and so is the document if there is
 	 * one. */
 	void (*opened)(void *owner, bool has_document);

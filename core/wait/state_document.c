@@ -10,6 +10,7 @@
 
 #define FORMAT 1
 #define HEAD_BYTES 24
+#define SUM_AT_ONCE (1u << 20)
 
 /* ---- loading ---- */
 
@@ -109,7 +110,7 @@ static void position_is_durable(struct mosaic_req *req)
 		save_ended(s, rc);
 }
 
-static void write_content(struct state *s)
+static void begin_content(struct state *s)
 {
 	uint8_t head[HEAD_BYTES] = { 0 };
 	put_be32(head + 4, FORMAT);
@@ -117,7 +118,37 @@ static void write_content(struct state *s)
 	put_be64(head + 16, (uint64_t)s->saved_next);
 	buf_append(&s->content, head, sizeof(head));
 	s->ops->save(s->owner, &s->content);
-	put_be32(s->content.data, hash_crc32(s->content.data + 4, s->content.len - 4));
+	s->n_summed = 4;
+	s->crc = 0;
+}
+
+/* False: it is complete. */
+static bool continue_content(struct state *s)
+{
+	if (s->ops->save_more && s->ops->save_more(s->owner))
+		return true;
+	size_t left = s->content.len - s->n_summed, n = left < SUM_AT_ONCE ? left : SUM_AT_ONCE;
+	s->crc = hash_crc32_on(s->crc, s->content.data + s->n_summed, n);
+	s->n_summed += n;
+	put_be32(s->content.data, s->crc);
+	return n < left;
+}
+
+static void save_slice(struct mosaic_timer *slice)
+{
+	struct state *s = slice->data;
+	if (continue_content(s)) {
+		s->host->timer_start(s->host, slice, 0);
+		return;
+	}
+	/* To the end, not the position: a store wants its syncs in ascending order. */
+	s->sync = (struct mosaic_sync){ .req = { .done = position_is_durable, .data = s },
+					.upto = log_end(s->log) };
+	int rc = commit_log_sync(log_bytes(s->log), &s->sync);
+	if (rc == MOSAIC_PENDING)
+		return;
+	s->sync.req.status = rc;
+	position_is_durable(&s->sync.req);
 }
 
 void state_save(struct state *s, void (*then)(struct state *s, int status))
@@ -128,14 +159,8 @@ void state_save(struct state *s, void (*then)(struct state *s, int status))
 	s->saved_at = state_position(s);
 	s->saved_next = state_next(s);
 	s->saving_unneeded = s->unneeded;
-	write_content(s);
+	begin_content(s);
 	s->is_changed = false;
-	/* To the end, not the position: a store wants its syncs in ascending order. */
-	s->sync = (struct mosaic_sync){ .req = { .done = position_is_durable, .data = s },
-					.upto = log_end(s->log) };
-	int rc = commit_log_sync(log_bytes(s->log), &s->sync);
-	if (rc == MOSAIC_PENDING)
-		return;
-	s->sync.req.status = rc;
-	position_is_durable(&s->sync.req);
+	s->slice = (struct mosaic_timer){ .fire = save_slice, .data = s };
+	save_slice(&s->slice);
 }

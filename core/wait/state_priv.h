@@ -34,6 +34,9 @@ struct state {
 	uint64_t unneeded, saving_unneeded, saved_unneeded;
 	void (*then)(struct state *s, int status); /* after a load or a save */
 	struct buf content;
+	struct mosaic_timer slice; /* a long content is written, then summed, in many turns */
+	size_t n_summed;
+	uint32_t crc;
 	struct mosaic_sync sync;
 	struct mosaic_doc doc;
 	char backup[64];

@@ -544,6 +544,23 @@ static void a_ledger_with_a_hole_repeats_and_loses_nothing(void **state)
 	pop_gives(x, PLAIN, "");
 }
 
+static void a_ledger_that_takes_many_turns_to_save_is_whole(void **state)
+{
+	struct pop_rig *x = *state;
+	for (int i = 0; i < 400; i++)
+		send_to(x, 0, "abcdefgh");
+	for (int i = 0; i < 1100; i++) {
+		post_pop(x->c, ASK(.group = NUMBER(i % 11)));
+		assert_int_equal(code_of(x), RES_SUCCESS);
+	}
+	uint64_t unacked = figures(x).unacked;
+	assert_true(unacked > 33000); /* more than a megabyte */
+	rig_close(&x->r);
+	pop_rig_start(x);
+	assert_false(fake_host_logged(&x->r.host, "state_not_loaded"));
+	assert_int_equal(figures(x).unacked, unacked);
+}
+
 static void the_ledger_is_no_topic(void **state)
 {
 	struct pop_rig *x = *state;
@@ -732,6 +749,7 @@ int main(void)
 		CASE(a_filter_reads_through_cold_messages),
 		CASE(a_lease_ends_with_its_message),
 		CASE(a_ledger_with_a_hole_repeats_and_loses_nothing),
+		CASE(a_ledger_that_takes_many_turns_to_save_is_whole),
 		CASE(the_ledger_is_no_topic),
 		CASE(at_a_limit_only_ready_messages_come),
 		CASE(the_ledger_follows_offsets_that_others_move),

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <cmocka.h>
 
-#include "pop/ledger.h"
+#include "pop/ledger_save.h"
 
 #define OFFSETS 700
 
@@ -37,25 +37,90 @@ static void a_lane_finds_what_a_search_finds(void **state)
 	lane_end_all(&lane);
 }
 
+static const struct ledger_now now = { 5000, 1700000000000 };
+
+static void save_whole(struct ledger *l, struct buf *out)
+{
+	buf_clear(out);
+	ledger_save_begin(l, now, out);
+	assert_false(ledger_save_more(l, INT64_MAX));
+}
+
 /* Whatever a record has done to a ledger, its document gives the same one. */
 static bool apply_and_reload(struct mosaic_slice body)
 {
-	static const struct ledger_now now = { 5000, 1700000000000 };
 	struct buf saved = BUF_INIT, again = BUF_INIT;
 	struct ledger l = { 0 };
 	ledger_apply(&l, &(struct ledger_record){ .body = body }, NULL, NULL);
 	bool is_whole = !l.has_gap;
-	ledger_save(&l, now, &saved);
+	save_whole(&l, &saved);
 	ledger_clear(&l);
 	assert_int_equal(ledger_load(&l, now, slice(saved.data, saved.len - 1)), MOSAIC_E_CORRUPT);
 	ledger_clear(&l);
 	assert_int_equal(ledger_load(&l, now, buf_slice(&saved)), 0);
-	ledger_save(&l, now, &again);
+	save_whole(&l, &again);
 	assert_true(slice_eq(buf_slice(&saved), buf_slice(&again)));
 	ledger_clear(&l);
 	buf_free(&saved);
 	buf_free(&again);
 	return is_whole;
+}
+
+static const char *const groups[] = { "G", "H", "I" };
+
+static void apply_any(struct ledger *l, unsigned *seed)
+{
+	struct entry e = { .topic = slice_str("T"), .group = slice_str(groups[rand_r(seed) % 3]) };
+	struct entry_writer w = { 0 };
+	int n_kinds = rand_r(seed) % 20 ? ENTRY_PASS : ENTRY_CLEAR;
+	e.kind = 1 + rand_r(seed) % n_kinds;
+	e.queue_id = rand_r(seed) % 2;
+	e.offset = rand_r(seed) % 200;
+	e.set = e.pop_ms = e.invisible_ms = rand_r(seed);
+	entry_write(&w, &e);
+	ledger_apply(l, &(struct ledger_record){ buf_slice(&w.body), .at = e.set }, NULL, NULL);
+	buf_free(&w.body);
+}
+
+/* What a document says of one group, in the order of its lanes and leases. */
+static void extract(const struct buf *document, size_t group, struct buf *out)
+{
+	struct entry_writer w = { 0 };
+	struct ledger l = { 0 };
+	assert_int_equal(ledger_load(&l, now, buf_slice(document)), 0);
+	for (size_t i = 1; i < 3; i++)
+		entry_write(&w, &(struct entry){ ENTRY_DROP, slice_str("T"),
+						 .group = slice_str(groups[(group + i) % 3]) });
+	ledger_apply(&l, &(struct ledger_record){ .body = buf_slice(&w.body) }, NULL, NULL);
+	save_whole(&l, out);
+	ledger_free(&l);
+	buf_free(&w.body);
+}
+
+static void a_save_in_slices_shows_the_moment_at_which_it_began(void **state)
+{
+	struct buf whole = BUF_INIT, sliced = BUF_INIT, a = BUF_INIT, b = BUF_INIT;
+	struct ledger l = { 0 };
+	unsigned seed = 1, n_slices = 0;
+	(void)state;
+	for (int round = 0; round < 500; round++) {
+		apply_any(&l, &seed);
+		save_whole(&l, &whole);
+		buf_clear(&sliced);
+		for (ledger_save_begin(&l, now, &sliced); ledger_save_more(&l, 5); n_slices++)
+			apply_any(&l, &seed);
+		for (size_t group = 0; group < 3; group++) {
+			extract(&whole, group, &a);
+			extract(&sliced, group, &b);
+			assert_true(slice_eq(buf_slice(&a), buf_slice(&b)));
+		}
+	}
+	assert_true(n_slices > 5000);
+	ledger_free(&l);
+	buf_free(&whole);
+	buf_free(&sliced);
+	buf_free(&a);
+	buf_free(&b);
 }
 
 static void records_may_be_cut_or_changed_anywhere(void **state)
@@ -97,6 +162,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_lane_finds_what_a_search_finds),
+		cmocka_unit_test(a_save_in_slices_shows_the_moment_at_which_it_began),
 		cmocka_unit_test(records_may_be_cut_or_changed_anywhere),
 		cmocka_unit_test(the_bytes_of_a_record_stay),
 	};
