@@ -7,13 +7,15 @@
 #include <stdlib.h>
 
 /* Of the selectors of one type that nobody uses: some thousand usual ones, or a few huge ones. */
-#define UNUSED_BYTES_MAX (512 * 1024)
+#define UNUSED_BYTES_MAX (8u << 20)
+#define USED_BYTES_MAX (256u << 20)
+#define GROWTH_GUESS 16 /* from an expression to its selector, where the filter does not say */
 
 struct served_type {
 	struct filter filter;
 	struct map selectors; /* by expression */
 	struct list unused;   /* selector.unused, the oldest first */
-	size_t unused_bytes;
+	size_t unused_bytes, bytes; /* of those, of all */
 };
 
 struct filters {
@@ -39,6 +41,7 @@ static void forget_unused(struct served_type *t, size_t keep_bytes)
 		selector_ref(s); /* takes it off the list */
 		map_remove(&t->selectors, slice(s->expression, s->len));
 		t->filter.ops->release(t->filter.instance, s->compiled);
+		t->bytes -= s->bytes;
 		free(s->codes);
 		free(s);
 	}
@@ -58,7 +61,7 @@ struct selector *selector_ref(struct selector *s)
 {
 	if (s && s->n_refs++ == 0) {
 		list_remove(&s->unused);
-		s->type->unused_bytes -= sizeof(*s) + s->len;
+		s->type->unused_bytes -= s->bytes;
 	}
 	return s;
 }
@@ -68,16 +71,28 @@ void selector_unref(struct selector *s)
 	if (!s || --s->n_refs > 0)
 		return;
 	list_add_tail(&s->type->unused, &s->unused);
-	s->type->unused_bytes += sizeof(*s) + s->len;
-	forget_unused(s->type, UNUSED_BYTES_MAX);
+	s->type->unused_bytes += s->bytes;
+	/* This one stays in any case, or it would be compiled for each pull. */
+	forget_unused(s->type, s->bytes > UNUSED_BYTES_MAX ? s->bytes : UNUSED_BYTES_MAX);
+}
+
+static int ask_filter(const struct served_type *t, struct mosaic_compilation *c,
+		      struct mosaic_error *err)
+{
+	if (c->expression.len == 0)
+		return err_set(err, MOSAIC_E_INVAL, "the expression is empty");
+	if (t->bytes - t->unused_bytes >= USED_BYTES_MAX)
+		return err_set(err, MOSAIC_E_LIMIT,
+			       "the expressions that are in use take %u MiB: subscribe with fewer "
+			       "or shorter ones", USED_BYTES_MAX >> 20);
+	return t->filter.ops->compile(t->filter.instance, c, err);
 }
 
 static struct selector *compile(struct served_type *t, struct mosaic_slice expression, char **why)
 {
 	struct mosaic_compilation c = { .struct_size = sizeof(c), .expression = expression };
 	struct mosaic_error err = ERR_INIT;
-	int rc = expression.len > 0 ? t->filter.ops->compile(t->filter.instance, &c, &err)
-				    : err_set(&err, MOSAIC_E_INVAL, "the expression is empty");
+	int rc = ask_filter(t, &c, &err);
 	if (rc < 0) {
 		err.text[sizeof(err.text) - 1] = '\0';
 		*why = slice_dup(slice_str(err.text[0] ? err.text : status_text(rc)));
@@ -95,6 +110,9 @@ static struct selector *compile(struct served_type *t, struct mosaic_slice expre
 	s->codes = s->n_tags > 0 ? mem_alloc(s->n_tags * sizeof(s->codes[0])) : NULL;
 	for (uint32_t i = 0; i < s->n_tags; i++)
 		s->codes[i] = hash_java(s->tags[i]);
+	s->bytes = sizeof(*s) + 2 * expression.len + s->n_tags * sizeof(s->codes[0]) +
+		   (c.bytes > 0 ? c.bytes : GROWTH_GUESS * expression.len);
+	t->bytes += s->bytes;
 	map_put(&t->selectors, expression, s);
 	return s;
 }

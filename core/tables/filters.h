@@ -31,6 +31,7 @@ struct selector {
 	struct served_type *type;
 	struct mosaic_selector *compiled;
 	struct list unused;
+	size_t bytes; /* of memory, with the filter's */
 	size_t len;
 	uint8_t expression[];
 };

@@ -64,11 +64,13 @@ static int32_t sql_compile(struct mosaic_filter *filter, struct mosaic_compilati
 		       : no_memory(error);
 	if (rc == 0 && !sql_program_link(p))
 		rc = no_memory(error);
-	if (rc == 0)
-		c->selector = p;
-	else
+	if (rc != 0) {
 		sql_program_destroy(p);
-	return rc;
+		return rc;
+	}
+	c->selector = p;
+	c->bytes = p->allocated;
+	return 0;
 }
 
 static void sql_release(struct mosaic_filter *filter, struct mosaic_selector *selector)

@@ -4,6 +4,12 @@
 /* A name may be made a condition, an AND comes with its skip, <> is = and NOT. */
 #define STEPS_PER_TOKEN 2
 
+static void *allocate(struct mosaic_selector *p, size_t bytes)
+{
+	p->allocated += bytes;
+	return p->host->alloc(p->host, bytes);
+}
+
 struct mosaic_selector *sql_program_create(const struct mosaic_host *host,
 					   struct mosaic_slice expression)
 {
@@ -11,17 +17,17 @@ struct mosaic_selector *sql_program_create(const struct mosaic_host *host,
 	size_t n_tokens = 1, n_texts = 1, n_names = 1; /* no block is of 0 bytes */
 	if (!p)
 		return NULL;
-	*p = (struct mosaic_selector){ .host = host };
+	*p = (struct mosaic_selector){ .host = host, .allocated = sizeof(*p) };
 	for (struct token t = sql_lex(expression, 0); t.kind != T_END && t.kind != T_STRANGE;
 	     t = sql_lex(expression, t.end)) {
 		n_tokens++;
 		n_names += t.kind == T_NAME;
 		n_texts += t.kind == T_NAME || t.kind == T_STRING;
 	}
-	p->steps = host->alloc(host, n_tokens * STEPS_PER_TOKEN * sizeof(*p->steps));
-	p->texts = host->alloc(host, n_texts * sizeof(*p->texts));
-	p->names = host->alloc(host, n_names * sizeof(*p->names));
-	p->bytes = host->alloc(host, expression.len + 1);
+	p->steps = allocate(p, n_tokens * STEPS_PER_TOKEN * sizeof(*p->steps));
+	p->texts = allocate(p, n_texts * sizeof(*p->texts));
+	p->names = allocate(p, n_names * sizeof(*p->names));
+	p->bytes = allocate(p, expression.len + 1);
 	if (p->steps && p->texts && p->names && p->bytes)
 		return p;
 	sql_program_destroy(p);
@@ -124,9 +130,9 @@ static bool make_room(struct mosaic_selector *p)
 		height += growth(p->steps[i].op);
 		most = height > most ? height : most;
 	}
-	p->conjuncts = p->host->alloc(p->host, (n_ands + 1) * sizeof(*p->conjuncts));
-	p->properties = p->host->alloc(p->host, (p->n_names + 1) * sizeof(*p->properties));
-	p->stack = p->host->alloc(p->host, (size_t)(most + 1) * sizeof(*p->stack));
+	p->conjuncts = allocate(p, (n_ands + 1) * sizeof(*p->conjuncts));
+	p->properties = allocate(p, (p->n_names + 1) * sizeof(*p->properties));
+	p->stack = allocate(p, (size_t)(most + 1) * sizeof(*p->stack));
 	return p->conjuncts && p->properties && p->stack;
 }
 

@@ -79,6 +79,7 @@ struct conjunct {
 
 struct mosaic_selector {
 	const struct mosaic_host *host;
+	size_t allocated; /* bytes, all told */
 	struct step *steps;
 	struct text *texts; /* literals and names, in the order of the expression */
 	uint8_t *bytes;     /* of those */

@@ -47,7 +47,8 @@ static int32_t tag_compile(struct mosaic_filter *filter, struct mosaic_compilati
 		snprintf(error->text, sizeof(error->text), "there is no tag: write \"a || b\"");
 		return error->code = MOSAIC_E_INVAL;
 	}
-	tags = filter->host->alloc(filter->host, n * sizeof(*tags) + text.len);
+	c->bytes = n * sizeof(*tags) + text.len;
+	tags = filter->host->alloc(filter->host, c->bytes);
 	if (!tags) {
 		snprintf(error->text, sizeof(error->text), "no memory for %zu tags", n);
 		return error->code = MOSAIC_E_NOMEM;

@@ -14,6 +14,7 @@
  *   FIL-05 release() frees what compile() has allocated, and so does a compile() that fails.
  *
  * Kind change log, newest first:
+ *   1.1  mosaic_compilation.bytes
  *   1.0  first shape
  */
 #ifndef MOSAIC_FILTER_H
@@ -23,7 +24,7 @@
 #include <mosaic/plugin.h>
 
 #define MOSAIC_FILTER_MAJOR 1
-#define MOSAIC_FILTER_MINOR 0
+#define MOSAIC_FILTER_MINOR 1
 #define MOSAIC_KIND_FILTER                                                                         \
 	.kind = MOSAIC_FILTER, .kind_major = MOSAIC_FILTER_MAJOR,                                  \
 	.kind_minor = MOSAIC_FILTER_MINOR,                                                         \
@@ -46,6 +47,9 @@ struct mosaic_compilation {
 	 * others without reading them; as it compares hash codes, a few get through. NULL: a
 	 * message may match whatever its tag is. */
 	const struct mosaic_slice *tags;
+	/* out, since 1.1: the memory of the selector. The host bounds that of all together. 0: it
+	 * is guessed from the length of the expression. */
+	uint64_t bytes;
 };
 
 /* A stored message that may be delivered. All of it lives during the call. */

@@ -167,7 +167,7 @@ static void a_disk_that_fails_skips_nothing_but_what_is_lost(void **state)
 
 /* ---- a stranger's filter: the tag is A, and the body begins with the expression ---- */
 
-static struct { uint32_t compiled, released, asked, cost; } seen;
+static struct { uint32_t compiled, released, asked, cost, bytes; } seen;
 
 static int32_t body_compile(struct mosaic_filter *f, struct mosaic_compilation *c,
 			    struct mosaic_error *error)
@@ -178,6 +178,7 @@ static int32_t body_compile(struct mosaic_filter *f, struct mosaic_compilation *
 	c->selector = (void *)slice_dup(c->expression);
 	c->tags = &tag;
 	c->n_tags = 1;
+	c->bytes = seen.bytes;
 	return 0;
 }
 
@@ -232,6 +233,41 @@ static void another_type_is_served_by_its_filter_and_compiled_once(void **state)
 	assert_int_equal(seen.released, 1);
 }
 
+static void selectors_count_by_what_they_are_compiled_to(void **state)
+{
+	struct rig r;
+	struct mosaic_conn *c = open_with_stranger(&r);
+	(void)state;
+	seen.bytes = 100 << 20;
+	for (const char *e = "a\0b\0b\0b\0"; *e; e += 2) {
+		post_pull(c, "BODY", e, 0, "4");
+		assert_got(rig_answer(&r, c), "", 3);
+	}
+	assert_int_equal(seen.compiled, 2); /* the last one stays, however large */
+	assert_int_equal(seen.released, 1);
+	for (const char *e = "a\0b\0c\0"; *e; e += 2)
+		post_pull(c, "BODY", e, 3, "6");
+	rig_no_answer(&r, c);
+	post_pull(c, "BODY", "d", 0, "4");
+	assert_int_equal(rig_answer(&r, c).header.code, RES_SUBSCRIPTION_PARSE_FAILED);
+	rig_close(&r);
+}
+
+static void our_filters_say_how_large_a_selector_is(void **state)
+{
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	for (struct filter *f = r.filters; f < r.filters + ARRAY_LEN(r.filters); f++) {
+		struct mosaic_compilation c = { sizeof(c), .expression = slice_str("a = 1") };
+		struct mosaic_error err = ERR_INIT;
+		assert_int_equal(f->ops->compile(f->instance, &c, &err), 0);
+		assert_in_range(c.bytes, c.expression.len + 1, 4096);
+		f->ops->release(f->instance, c.selector);
+	}
+	rig_close(&r);
+}
+
 static void a_slow_filter_ends_its_pull_early(void **state)
 {
 	struct rig r;
@@ -274,6 +310,8 @@ int main(void)
 		cmocka_unit_test(records_are_read_together_in_whatever_pieces_the_store_lends),
 		cmocka_unit_test(a_disk_that_fails_skips_nothing_but_what_is_lost),
 		cmocka_unit_test(another_type_is_served_by_its_filter_and_compiled_once),
+		cmocka_unit_test(selectors_count_by_what_they_are_compiled_to),
+		cmocka_unit_test(our_filters_say_how_large_a_selector_is),
 		cmocka_unit_test(a_slow_filter_ends_its_pull_early),
 		cmocka_unit_test(unused_selectors_are_bounded_and_that_of_a_held_pull_stays),
 	};
