@@ -77,6 +77,18 @@ static void topics_changed(struct topics_watch *w)
 	polls_topics_changed(&CONTAINER_OF(w, struct pops, topics_watch)->polls);
 }
 
+/* A record is about messages that are older than itself. So those that retention took before they
+ * were replayed, as for a slave that has joined late, leave no gap: their messages went with
+ * them. */
+static void pass_deleted_records(struct pops *p)
+{
+	int64_t first = state_queue(p->journal.state)->min_offset;
+	if (p->ledger.next_record >= first)
+		return;
+	ledger_clear(&p->ledger);
+	p->ledger.next_record = first;
+}
+
 /* ---- leading ---- */
 
 /* The offsets that were saved, or copied from the master, are some seconds older than the log. */
@@ -104,6 +116,7 @@ static void start_leading(struct pops *p)
 	struct map_entry *e;
 	int64_t version = p->tables.offsets->version.counter;
 	journal_start(&p->journal);
+	pass_deleted_records(p);
 	if (p->ledger.has_gap ||
 	    p->ledger.next_record != state_queue(p->journal.state)->max_offset) {
 		LOG_WARN(p->tables.host, "pop_ledger_incomplete",
@@ -169,6 +182,7 @@ static void pops_replay(void *service, const struct message *m)
 	struct ledger_record record = { m->body, m->queue_offset, .at = (uint64_t)m->phys_offset };
 	record.stored_ns = ledger_then_ns(
 		now_of(p), clock_moment(log_clock(p->tables.log), record.at, m->store_ms));
+	pass_deleted_records(p);
 	ledger_apply(&p->ledger, &record, NULL, NULL);
 }
 

@@ -544,6 +544,29 @@ static void a_ledger_with_a_hole_repeats_and_loses_nothing(void **state)
 	pop_gives(x, PLAIN, "");
 }
 
+/* As at a slave that has joined late: there is no document, and the first records are gone. */
+static void one_whose_beginning_was_deleted_has_no_hole(void **state)
+{
+	static char filler[600000];
+	struct pop_rig *x = *state;
+	struct mosaic_req trim = { .done = rig_done, .data = &x->r };
+	send_to(x, 0, "o");
+	ack(x, 0, pop_gives(x, PLAIN, "o"));
+	memset(filler, 'x', sizeof(filler) - 1);
+	for (int i = 0; i < 2; i++)
+		rig_send(&x->r, x->c, "T", 1, "", filler);
+	send_to(x, 0, "abc");
+	ack(x, 2, pop_gives(x, PLAIN, "a b c"));
+	assert_true(x->r.store_ops->sync_queues(x->r.store, &trim) >= 0);
+	pass_ms(x, 10);
+	assert_true(commit_log_trim(log_bytes(x->r.log), 1 << 20, &trim) >= 0);
+	pass_ms(x, 10);
+	pop_rig_crash(x, MOSAIC_CRASH_PROCESS, 1);
+	pop_gives(x, PLAIN, "");
+	pass_ms(x, 10100);
+	pop_gives(x, PLAIN, "a c");
+}
+
 static void a_ledger_that_takes_many_turns_to_save_is_whole(void **state)
 {
 	struct pop_rig *x = *state;
@@ -749,6 +772,7 @@ int main(void)
 		CASE(a_filter_reads_through_cold_messages),
 		CASE(a_lease_ends_with_its_message),
 		CASE(a_ledger_with_a_hole_repeats_and_loses_nothing),
+		CASE(one_whose_beginning_was_deleted_has_no_hole),
 		CASE(a_ledger_that_takes_many_turns_to_save_is_whole),
 		CASE(the_ledger_is_no_topic),
 		CASE(at_a_limit_only_ready_messages_come),
