@@ -120,11 +120,17 @@ void topics_told(struct topics *t, uint64_t upto)
 	document_changed(t->document);
 }
 
+/* It was there before, so maxTopics has no say. */
 void topics_add_untold(struct topics *t, struct mosaic_slice name)
 {
-	map_put(&t->left, name, t);
-	if (topics_add(t, name, t->limits->default_queues, PERM_READ | PERM_WRITE, false))
-		LOG_WARN(t->host, "topic_found_again", "topic=%.*s", SLICE_ARG(name));
+	if (topics_find(t, name) || name.len == 0 || name.len > TOPIC_NAME_LOADED_MAX)
+		return;
+	struct topic *topic = topics_insert(t, name);
+	topic->read_queues = topic->write_queues = topic_bounded_queues(t->limits->default_queues);
+	topic->is_unsaved = true;
+	map_remove(&t->left, name);
+	LOG_WARN(t->host, "topic_found_again", "topic=%s", topic->name);
+	topics_publish(t, topic);
 }
 
 void topics_fit(struct topics *t)

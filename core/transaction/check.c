@@ -12,13 +12,17 @@
 #define PERIOD_BYTES (1u << 20)
 #define QUESTION_LEAST_BYTES (PERIOD_BYTES / 500)
 
+/* When it began is said by today's clock, however that was set since. */
 static struct half_life life_of(struct transactions *t, const struct window_turn *turn)
 {
 	int64_t n = (int64_t)(uintptr_t)map_get(&t->checks.counts, NUMBER_KEY(turn->id));
-	int64_t began_ms = half_number(turn->m, PROP_BEGAN_MS, INT64_MAX);
+	const struct message *m = turn->m;
+	struct clock *clock = log_clock(t->tables.log);
+	int64_t before_ms = num_max(m->store_ms - half_number(m, PROP_BEGAN_MS, m->store_ms), 0);
+	(void)clock_look(clock);
 	return (struct half_life){
-		.n_checks = n > 0 ? n : half_number(turn->m, PROP_CHECK_TIMES, 0),
-		.began_ms = began_ms < turn->m->store_ms ? began_ms : turn->m->store_ms,
+		.n_checks = n > 0 ? n : half_number(m, PROP_CHECK_TIMES, 0),
+		.began_ms = clock_moment(clock, (uint64_t)m->phys_offset, m->store_ms) - before_ms,
 		.resumes = -1,
 	};
 }
@@ -164,8 +168,9 @@ int check_act(void *transactions, struct window_turn *turn)
 		return half_end(t, turn->id, &copy);
 	}
 	int64_t now_ms = window_now_ms(t->window), immune_ms = immunity_ms(t, turn->m);
-	if (immune_ms > 0 && now_ms < life.began_ms + immune_ms) {
-		turn->due_ms = life.began_ms + immune_ms;
+	int64_t age_ms = (int64_t)host_wall_ms(t->tables.host) - life.began_ms;
+	if (immune_ms > 0 && age_ms < immune_ms) {
+		turn->due_ms = now_ms + immune_ms - age_ms;
 		return 0;
 	}
 	turn->due_ms = now_ms + (int64_t)t->options->check_interval_ms;
@@ -173,7 +178,7 @@ int check_act(void *transactions, struct window_turn *turn)
 		return give_up(t, turn, life);
 	struct peer *producer = pick_producer(t, turn->m, life.n_checks);
 	if (!producer)
-		return has_waited_enough(t, now_ms - life.began_ms) ? give_up(t, turn, life) : 0;
+		return has_waited_enough(t, age_ms) ? give_up(t, turn, life) : 0;
 	if (!budget_takes(t, turn->m))
 		return MOSAIC_E_AGAIN;
 	if (ask(t, producer, turn->m, ++life.n_checks))

@@ -55,6 +55,7 @@ int64_t window_now_ms(struct window *w)
 	if (is_ahead && w->ahead_since_ns == 0)
 		w->ahead_since_ns = now_ns;
 	if (!is_ahead || now_ns - w->ahead_since_ns >= DOUBT_NS) {
+		w->is_set_back |= w->leads && w->clock_offset_ms - offset_ms > STEP_MS;
 		w->clock_offset_ms = offset_ms;
 		w->ahead_since_ns = 0;
 	}

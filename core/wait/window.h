@@ -35,8 +35,8 @@ struct window_turn {
 	/* Its segment is to go, so it must be done now: as a rule by a copy in the same queue. */
 	bool must_carry;
 	/* Else it is due. In: since when. Out, if it stays open: when it is due again; that is kept
-	 * in memory only, so after a start, and when more than most_near are open, due() is asked
-	 * again. */
+	 * in memory only, so after a start, a step back of the clock, and when more than most_near
+	 * are open, due() is asked again. */
 	int64_t due_ms;
 };
 

@@ -44,6 +44,7 @@ struct window {
 
 	int64_t clock_offset_ms; /* of the believed time to the monotonic one */
 	uint64_t ahead_since_ns; /* the wall clock is far ahead of it; 0: it is not */
+	bool is_set_back;        /* since the last run */
 
 	bool leads;
 	struct agenda agenda;

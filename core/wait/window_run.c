@@ -207,6 +207,11 @@ void window_run(struct window *w)
 		return;
 	}
 	int64_t now_ms = window_now_ms(w);
+	if (w->is_set_back && w->leads) { /* what was put off for a while must not wait longer */
+		agenda_stop(&w->agenda);
+		agenda_start(&w->agenda);
+	}
+	w->is_set_back = false;
 	int turns = give_turns(w, now_ms);
 	if (!w->leads) { /* retention asks again */
 		rest(w);

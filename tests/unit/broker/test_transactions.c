@@ -158,6 +158,20 @@ static void without_a_producer_nothing_counts_but_the_age(void **state)
 	assert_queue(s, TOPIC_GIVEN_UP, 0, "a");
 }
 
+static void a_clock_that_is_set_neither_puts_off_questions_nor_gives_up_halves(void **state)
+{
+	struct shop *s = *state;
+	shop_send(s, "a", "");
+	shop_send(s, "b", "CHECK_IMMUNITY_TIME_IN_SECONDS\00120");
+	s->r.host.wall_offset_ms = -10 * MAX_AGE_MS;
+	assert_asked(s, 15000, "a:1");
+	assert_asked(s, 7000, "b:1");
+	fake_conn_close(s->producer);
+	s->r.host.wall_offset_ms = 10 * MAX_AGE_MS;
+	fake_host_advance_ms(&s->r.host, MAX_AGE_MS / 2);
+	assert_int_equal(shop_n_open(s), 2);
+}
+
 static void the_producers_of_a_group_take_turns(void **state)
 {
 	struct shop *s = *state;
@@ -345,6 +359,7 @@ static void a_promoted_slave_makes_the_topic_of_a_half(void **state)
 	struct shop *s = *state;
 	shop_demote(s);
 	apache_writes(s, TOPIC_HALVES, "a", "");
+	s->r.broker->config.tables.max_topics = 1; /* it is no new one */
 	shop_promote(s);
 	assert_int_equal(shop_end(s, (struct known_half){ "a", 0, 0 }, COMMIT), RES_SUCCESS);
 	assert_queue(s, "T", 1, "a");
@@ -550,6 +565,7 @@ int main(void)
 		CASE(what_can_be_no_half_is_refused),
 		CASE(producers_are_asked_in_time_and_the_half_is_given_up_and_resumed_once),
 		CASE(without_a_producer_nothing_counts_but_the_age),
+		CASE(a_clock_that_is_set_neither_puts_off_questions_nor_gives_up_halves),
 		CASE(the_producers_of_a_group_take_turns),
 		CASE(many_questions_are_spread_and_their_ends_share_op_records),
 		CASE(times_can_be_changed_while_the_broker_runs),
