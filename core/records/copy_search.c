@@ -21,7 +21,7 @@ static void search_paused(struct mosaic_req *req)
 	search_go_on(req->data);
 }
 
-/* A copy that goes to light queues gets its offsets there as one more property, the last. */
+/* A copy that goes to light queues names only those that get it, and its offsets there. */
 static uint32_t room_for_offsets(struct mosaic_slice props)
 {
 	struct mosaic_slice names = props_find(props, PROP_LIGHT_QUEUES);
@@ -31,13 +31,23 @@ static uint32_t room_for_offsets(struct mosaic_slice props)
 	return room;
 }
 
+/* The next pair that is not about light queues; empty: there is none. */
+static struct mosaic_slice next_own_pair(struct props_iter *it)
+{
+	struct mosaic_slice name, value;
+	while (props_next(it, &name, &value))
+		if (!slice_is(name, PROP_LIGHT_QUEUES) && !slice_is(name, PROP_LIGHT_OFFSETS))
+			return slice(name.ptr, name.len + 1 + value.len);
+	return slice_str("");
+}
+
 static bool are_props_of_copy(struct mosaic_slice found, struct mosaic_slice given)
 {
-	if (found.len <= given.len)
-		return slice_eq(found, given);
-	return slice_eq(slice(found.ptr, given.len), given) &&
-	       slice_has_prefix(slice(found.ptr + given.len, found.len - given.len),
-				PROP_LIGHT_OFFSETS "\1");
+	struct props_iter a = props_iter(found), b = props_iter(given);
+	for (struct mosaic_slice pair; slice_eq(pair = next_own_pair(&a), next_own_pair(&b));)
+		if (pair.len == 0)
+			return true;
+	return false;
 }
 
 /* The unit has the size and the tags of the message: 0 when its record is a copy. */
@@ -152,6 +162,7 @@ int copy_search(struct copy_search *s)
 	const struct mosaic_store_ops *ops = s->queue->log->ops;
 	s->size = record_len(s->m);
 	s->size_max = s->size + room_for_offsets(s->m->props);
+	s->size -= s->size_max > s->size ? (uint32_t)s->m->props.len : 0;
 	s->tags_code = tags.len ? message_tags_code(tags) : 0;
 	s->low = s->first = first_unit(s->queue);
 	s->high = end_of_units(s->queue);

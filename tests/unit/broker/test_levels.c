@@ -365,7 +365,8 @@ static void a_copy_in_light_queues_is_found_after_a_kill(void **state)
 {
 	static const char before[] = "{\"offsetTable\":{}}";
 	static const char props[] =
-		"DELAY\0011\2" PROP_LIGHT_OFFSETS "\0017\2" PROP_LIGHT_QUEUES "\1%LMQ%a,%LMQ%b";
+		"DELAY\0011\2" PROP_LIGHT_OFFSETS "\0017\2" PROP_LIGHT_QUEUES
+		"\1%LMQ%a,%LMQ%b,a long name that is none of a light queue";
 	char text[64];
 	(void)state;
 	struct world *w = calloc(1, sizeof(*w));
