@@ -37,16 +37,26 @@ static void put_own_log(struct question *q, struct call_writer *cw)
 	registration_identify(cw, rc->tables->self);
 	header_put_i64(&cw->w, "mosaicEpoch", rc->replica->loaded.epoch);
 	header_put_i64(&cw->w, "mosaicEnd", (int64_t)rc->replica->loaded.end);
+	header_put_i64(&cw->w, "mosaicTopics", rc->tables->topics->version.counter);
 	header_put_bool(&cw->w, "mosaicOpens", !rc->replica->is_open);
+}
+
+static void hear_master(struct roll_call *rc, const struct header *question)
+{
+	int64_t id, counter;
+	if (header_i64(question, "brokerId", &id) != 0 || id != BROKER_MASTER_ID)
+		return;
+	rc->master_ns = host_now_ns(rc->tables->host);
+	if (header_i64(question, "mosaicTopics", &counter) == 0 && counter != rc->topics_counter) {
+		rc->topics_counter = counter;
+		rc->has_new_topics(rc);
+	}
 }
 
 /* Locks go from the master to its slaves, and back to a master that opens. Those that a slave has
  * given go to the master until they come back from there. */
 static void put_progress(struct roll_call *rc, const struct header *question, struct json_writer *w)
 {
-	int64_t id;
-	if (header_i64(question, "brokerId", &id) == 0 && id == BROKER_MASTER_ID)
-		rc->master_ns = host_now_ns(rc->tables->host);
 	jw_key(w, "delayCursors");
 	levels_write_cursors(rc->levels, w);
 	forwarded_write(&rc->roster->timers, w);
@@ -101,6 +111,7 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	jw_put_i64(w, "logTerm", rc->roster->log_term);
 	jw_put_i64(w, "term", rc->roster->term);
 	jw_put_i64(w, "topicsCounter", rc->tables->topics->version.counter);
+	hear_master(rc, question);
 	put_progress(rc, question, w);
 }
 

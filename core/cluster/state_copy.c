@@ -10,6 +10,9 @@
 #include <stdlib.h>
 
 #define PERIOD_NS SECOND_NS
+#define LOG_WAIT_NS (20 * MS_NS)
+/* Between two rounds in a hurry, so that large tables take a small part of a master's time. */
+#define REST_NS_PER_BYTE 1000
 #define ANSWER_NS (3 * SECOND_NS)
 
 struct state_copy {
@@ -29,6 +32,7 @@ struct state_copy {
 	void (*done)(void *ctx); /* NULL: it goes on for ever */
 	void *ctx;               /* of both */
 	bool only_offsets;
+	bool is_hurried; /* the topics have changed since the last round began */
 	int64_t n_taken;
 	struct state_return back;
 	struct state_kept kept;
@@ -163,10 +167,21 @@ static void take_all(struct state_copy *s)
 
 static void ask_next(struct state_copy *s);
 
+static uint64_t rest_ns(const struct state_copy *s)
+{
+	uint64_t bytes = 0;
+	for (uint32_t i = 0; i < LAST; i++)
+		bytes += s->copies[i].text.len;
+	return bytes * REST_NS_PER_BYTE;
+}
+
 static void ask_later(struct state_copy *s)
 {
+	uint64_t ns = s->at > LAST ? LOG_WAIT_NS : PERIOD_NS;
+	if (s->is_hurried && rest_ns(s) < ns && s->at <= LAST)
+		ns = rest_ns(s);
 	if (s->is_running)
-		s->tables.host->timer_start(s->tables.host, &s->timer, PERIOD_NS);
+		s->tables.host->timer_start(s->tables.host, &s->timer, ns);
 }
 
 static void keep_state(struct state_copy *s)
@@ -325,6 +340,7 @@ static void ask_again(struct mosaic_timer *timer)
 		take_when_due(s);
 	} else {
 		s->at = 0;
+		s->is_hurried = false;
 		s->own_end = log_end(s->tables.log);
 		ask_next(s);
 	}
@@ -400,6 +416,13 @@ void state_copy_once(struct state_copy *s, const char *slave, bool only_offsets,
 	s->done = done;
 	s->ctx = ctx;
 	state_copy_from(s, slave);
+}
+
+void state_copy_hurry(struct state_copy *s)
+{
+	s->is_hurried = true;
+	if (s->timer.due_ns > host_now_ns(s->tables.host) + rest_ns(s) && s->at <= LAST)
+		ask_later(s);
 }
 
 int64_t state_copy_count(const struct state_copy *s)

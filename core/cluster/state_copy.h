@@ -26,6 +26,8 @@ void state_copy_from(struct state_copy *s, const char *master);
 /* Instead, for a master that has got its log back from this slave: asks until it has the tables. */
 void state_copy_once(struct state_copy *s, const char *slave, bool only_offsets,
 		     void (*done)(void *ctx), void *ctx);
+/* The master has other topics: the next round does not wait for its second. */
+void state_copy_hurry(struct state_copy *s);
 /* How often the tables were taken over. */
 int64_t state_copy_count(const struct state_copy *s);
 void state_copy_stop(struct state_copy *s);

@@ -9,6 +9,7 @@
 
 #define PLUGIN(n) ((n)->config.replication.plugin)
 #define ROLL_PERIOD_NS (900 * MS_NS) /* at every other beat */
+#define NEWS_NS (5 * MS_NS)          /* news that come so close together share a roll call */
 
 int replication_create(struct broker_service *n, const struct host_events *events,
 		       struct mosaic_error *err)
@@ -80,6 +81,8 @@ static void roll_called(struct roll_call *rc)
 		following_judge(n);
 	else if (r->part == PART_RESTORES || fence_beat(&r->fence))
 		leading_judge(n);
+	if (r->called_ns == 0 && r->replica.is_open) /* there were news while it ran */
+		r->roster.host->timer_start(r->roster.host, &r->beat, NEWS_NS);
 }
 
 static void beat(struct mosaic_timer *timer)
@@ -108,6 +111,23 @@ static void replicas_changed(void *ctx)
 		stand_in_end(r->stand_in); /* before the log grows */
 	r->called_ns = 0;
 	r->roster.host->timer_start(r->roster.host, &r->beat, 0);
+}
+
+/* A topic that its slaves do not know is lost with the master: the roll call tells them. */
+static void topics_changed(struct topics_watch *w)
+{
+	struct replication *r = CONTAINER_OF(w, struct replication, topics);
+	if (r->part != PART_LEADS || !r->replica.is_open || r->called_ns == 0)
+		return;
+	r->called_ns = 0;
+	r->roster.host->timer_start(r->roster.host, &r->beat, NEWS_NS);
+}
+
+static void master_has_new_topics(struct roll_call *rc)
+{
+	struct replication *r = CONTAINER_OF(rc, struct replication, roll_call);
+	if (r->part == PART_FOLLOWS)
+		state_copy_hurry(r->state_copy);
 }
 
 /* ---- start ---- */
@@ -232,6 +252,7 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 					   .timers = n->broker->timers,
 					   .replica = &r->replica,
 					   .done = roll_called,
+					   .has_new_topics = master_has_new_topics,
 					   .data = n };
 	roll_call_init(&r->roll_call);
 	r->fence = (struct fence){ .host = host, .woke = woke, .ctx = n };
@@ -265,6 +286,8 @@ void replication_join_broker(struct broker_service *n)
 	if (!r->plugin)
 		return;
 	roster_init(&r->roster, &n->broker->tables, settings_document(n->broker->settings));
+	r->topics.changed = topics_changed;
+	topics_watch(n->broker->tables.topics, &r->topics); /* as long as the table is there */
 	n->broker->control->roll_call = &r->roll_call;
 }
 

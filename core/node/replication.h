@@ -32,6 +32,7 @@ struct replication {
 	struct roll_call roll_call;
 	uint64_t called_ns;
 	struct mosaic_timer beat;
+	struct topics_watch topics;
 	struct fence fence;            /* of a master */
 	bool is_cut_off;               /* as the log says */
 	uint64_t leads_since_ns;

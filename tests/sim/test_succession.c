@@ -163,6 +163,18 @@ static void has_queues(struct world *w, enum who who, const char *text)
 	assert_true(answer_has(w, text));
 }
 
+static void a_slave_hears_of_a_changed_topic_at_once(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	for (int i = 0; i < 6; i++) {
+		set_queues(w, A, i % 2 ? "5" : "7");
+		pass_ms(w, 300);
+		has_queues(w, B, i % 2 ? "\"readQueueNums\":5" : "\"readQueueNums\":7");
+	}
+	world_destroy(w);
+}
+
 static void queues_of_the_last_moment_are_read_and_those_given_up_are_not(void **state)
 {
 	(void)state;
@@ -172,6 +184,8 @@ static void queues_of_the_last_moment_are_read_and_those_given_up_are_not(void *
 		send_to_queue(w, "8");
 		set_queues(w, A, "3");
 		pass_ms(w, 5000);
+		/* So the slave has the message before it has asked for the topics. */
+		sim_node_pause(w->members[B]->node, 500 * MS_NS);
 		set_queues(w, A, "6");
 		send_to_queue(w, "5");
 		crash(w, A, MOSAIC_CRASH_PROCESS);
@@ -490,6 +504,7 @@ int main(void)
 		cmocka_unit_test(a_nameserver_is_enough_to_hear_of_a_promotion),
 		cmocka_unit_test(a_slave_that_reaches_its_master_is_not_promoted),
 		cmocka_unit_test(a_new_master_takes_nothing_until_the_old_one_has_stopped),
+		cmocka_unit_test(a_slave_hears_of_a_changed_topic_at_once),
 		cmocka_unit_test(queues_of_the_last_moment_are_read_and_those_given_up_are_not),
 		cmocka_unit_test(a_promoted_slave_gets_what_another_one_has_more),
 		cmocka_unit_test(other_slaves_follow_after_idle_restarts_of_the_old_master),
