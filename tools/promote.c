@@ -11,12 +11,14 @@
 #include "admin.h"
 #include "command.h"
 #include "output.h"
+#include "progress.h"
 #include <getopt.h>
 #include <inttypes.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <time.h>
 
-#define TRIES 600 /* of 50 ms and a question */
+#define PATIENCE_NS UINT64_C(30000000000) /* for each step */
 #define READ_ONLY "4"
 
 static const char usage[] =
@@ -64,6 +66,11 @@ static bool is_slave(struct admin *a, const struct admin_broker *b, bool *known)
 	return yes;
 }
 
+static bool has_patience(uint64_t since_ns)
+{
+	return progress_now_ns() - since_ns < PATIENCE_NS;
+}
+
 static void wait_a_little(void)
 {
 	nanosleep(&(struct timespec){ .tv_nsec = 50 * 1000 * 1000 }, NULL);
@@ -92,7 +99,7 @@ static int set_id(struct admin *a, const struct admin_broker *b, int64_t id)
 	int64_t opened_ms = figure(a, b, "bootTimestamp");
 	snprintf(text, sizeof(text), "%" PRId64, id);
 	int rc = set(a, b, "brokerId", text);
-	for (int i = 0; rc == 0 && i < TRIES; i++) {
+	for (uint64_t since_ns = progress_now_ns(); rc == 0 && has_patience(since_ns);) {
 		bool is_anew = opened_ms >= 0 && figure(a, b, "bootTimestamp") > opened_ms;
 		if (is_slave(a, b, &is_known) == (id != 0) && is_known)
 			return 0;
@@ -185,7 +192,7 @@ static int await_tables(struct promote *p)
 {
 	struct admin *a = &p->admin;
 	int64_t before = figure(a, p->slave, "mosaicTableCopies");
-	for (int i = 0; i < TRIES; i++) {
+	for (uint64_t since_ns = progress_now_ns(); has_patience(since_ns);) {
 		if (figure(a, p->slave, "mosaicTableCopies") >= before + 2)
 			return 0;
 		wait_a_little();
@@ -198,7 +205,8 @@ static int await_tables(struct promote *p)
 static int await_rest(struct promote *p)
 {
 	struct admin *a = &p->admin;
-	for (int i = 0, n_level = 0; i < TRIES; i++) {
+	int n_level = 0;
+	for (uint64_t since_ns = progress_now_ns(); has_patience(since_ns);) {
 		int64_t end = log_end(a, p->master);
 		n_level = end >= 0 && log_end(a, p->slave) == end ? n_level + 1 : 0;
 		if (n_level == 2)
@@ -232,6 +240,9 @@ static int hand_over(struct promote *p)
 	char *permission = admin_setting(a, p->master->address, slice_str("brokerPermission"));
 	if (!permission)
 		return a->err.code;
+	signal(SIGINT, SIG_IGN); /* half done, the group would take no messages */
+	signal(SIGTERM, SIG_IGN);
+	signal(SIGHUP, SIG_IGN);
 	int rc = set(a, p->master, "brokerPermission", READ_ONLY);
 	if (rc == 0)
 		rc = await_rest(p);
@@ -243,6 +254,9 @@ static int hand_over(struct promote *p)
 		rc = set_id(a, p->slave, 0);
 	struct mosaic_error err = a->err;
 	int restored = set(a, p->master, "brokerPermission", permission);
+	if (restored != 0)
+		admin_say(a, "When it answers again: mosaic admin set %s brokerPermission=%s",
+			  p->master->address, permission);
 	free(permission);
 	if (rc != 0)
 		a->err = err;
@@ -252,7 +266,8 @@ static int hand_over(struct promote *p)
 /* So that no two masters take messages when the command has ended. */
 static void await_old_master(struct promote *p)
 {
-	for (int i = 0; i < TRIES && figure(&p->admin, p->slave, "mosaicAwaitsOldMaster") > 0; i++)
+	uint64_t since_ns = progress_now_ns();
+	while (has_patience(since_ns) && figure(&p->admin, p->slave, "mosaicAwaitsOldMaster") > 0)
 		wait_a_little();
 }
 

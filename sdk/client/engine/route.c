@@ -383,7 +383,8 @@ static const char *why_unserved(const struct route *r)
 	if (r->n_writes == 0 && r->lacks_master)
 		return "there is no master to take messages now, only slaves";
 	if (r->n_writes == 0 && r->n_reads > 0)
-		return "the topic is read-only (its permission, or its brokers')";
+		return "the topic is read-only (its permission, or its brokers'), or there is no "
+		       "master and slaves stand in";
 	return "no broker of the topic serves it now";
 }
 
