@@ -76,6 +76,19 @@ static void answer_new_group(struct control *c, const struct ticket *to, struct 
 	first_unit_read(&first->read.req);
 }
 
+/* A listening consumer that is told "no offset" asks for the end next, and would miss a first
+ * message that comes in between. Had that come a moment sooner or later, it would begin at 0. */
+static bool awaits_first_message(const struct control *c, struct mosaic_slice topic,
+				 struct mosaic_slice group, int32_t queue_id)
+{
+	const struct consumer_group *g = clients_consumers(c->tables.clients, group);
+	if (queue_id < 0 || !g || g->consume_type != CONSUME_PASSIVELY ||
+	    g->from_where != FROM_LAST_OFFSET || !consumer_group_subscription(g, topic))
+		return false;
+	const struct queue *q = log_queue_find(c->tables.log, topic, queue_id);
+	return !q || q->visible == 0;
+}
+
 /* The group's own: its consumer begins there. */
 static void tell_offset(struct control *c, const struct ticket *to, struct mosaic_slice topic,
 			int32_t queue_id, int64_t offset)
@@ -106,6 +119,8 @@ void offset_on_query(void *control, struct request *req)
 	else if (!header_bool(&req->header, "setZeroIfNotFound", true))
 		reply_remark(&req->ticket, RES_QUERY_NOT_FOUND,
 			     "Not found, do not set to zero, maybe this group boot first");
+	else if (awaits_first_message(c, topic, *group, queue_id))
+		reply_offset(&req->ticket, "offset", 0);
 	else
 		answer_new_group(c, &req->ticket, topic, queue_id);
 }

@@ -67,6 +67,12 @@ static int32_t apply_settings(struct control *c, struct mosaic_slice name, struc
 	int32_t code = check_settings(s, remark);
 	if (code != 0)
 		return code;
+	if (topic && topic->mapping && !s->mapping && s->read_queues < topic->read_queues) {
+		buf_printf(remark, "%s is a static topic, whose logical queues need its %d queues "
+				   "here: see mqadmin remappingStaticTopic",
+			   topic->name, topic->read_queues);
+		return RES_INVALID_PARAMETER;
+	}
 	if (slice_is(json_get_str(changes, "+message.type"), "MIXED")) {
 		buf_append_str(remark, "MIXED message type is not supported.");
 		return RES_INVALID_PARAMETER;

@@ -79,11 +79,13 @@ static void find_again(struct topics *t, const struct lack *lack)
 		const struct topic *topic = e->value;
 		if (topic->changed_at <= before)
 			continue;
-		n_topics++;
+		n_topics += !is_light_queue(e->key); /* these are not lost: see is_news() */
 		LOG_INFO(t->host, "topic_found_again",
 			 "topic=%s read_queues=%d write_queues=%d", topic->name,
 			 topic->read_queues, topic->write_queues);
 	}
+	if (t->n_changes != before || n_left > 0)
+		topics_publish(t, NULL);
 	if (n_topics + n_left == 0)
 		return;
 	LOG_WARN(t->host, "topics_found_again",
@@ -91,7 +93,6 @@ static void find_again(struct topics *t, const struct lack *lack)
 		 "that have messages; attributes, order, permissions and empty queues may be "
 		 "missing, deleted topics may be back\"",
 		 n_topics, n_left, lack->why);
-	topics_publish(t, NULL);
 }
 
 void topics_find_again(struct topics *t, bool is_lost)

@@ -75,6 +75,7 @@ static void a_mapping_may_only_grow(void **state)
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(wrong); i++)
 		assert_int_equal(map(&r, c, 6, wrong[i]).header.code, RES_SYSTEM_ERROR);
+	assert_int_equal(rig_set_topic(&r, c, "S", "1", "").header.code, RES_INVALID_PARAMETER);
 	assert_int_equal(map(&r, c, 4, HOSTED).header.code, RES_SYSTEM_ERROR);
 	assert_int_equal(rig_send(&r, c, "S", 4, "", "x").header.code, RES_NOT_LEADER_FOR_QUEUE);
 	assert_int_equal(map(&r, c, 6, HOSTED ",4:[" ITEM(2) "]").header.code, 0);

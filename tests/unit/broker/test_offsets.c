@@ -392,6 +392,28 @@ static void offsets_of_groups_are_compared_and_copied(void **state)
 	rig_close(&r);
 }
 
+static void a_listener_cannot_miss_the_first_message_of_a_queue(void **state)
+{
+	static const char beat[] =
+		"{clientID:'m',consumerDataSet:[{groupName:'G',consumeType:"
+		"'CONSUME_PASSIVELY',messageModel:'CLUSTERING',consumeFromWhere:"
+		"'CONSUME_FROM_LAST_OFFSET',subscriptionDataSet:[{topic:'T'}]}]}";
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	struct mosaic_conn *c = rig_dial(&r);
+	rig_set_topic(&r, c, "T", "1", "");
+	for (int listens = 0; listens < 2; listens++) {
+		fake_conn_request(c, REQ_QUERY_CONSUMER_OFFSET, NO_BODY, "topic", "T", "queueId",
+				  "0", "consumerGroup", "G", NULL);
+		struct fake_frame f = rig_wait(&r, c);
+		assert_int_equal(f.header.code, listens ? RES_SUCCESS : RES_QUERY_NOT_FOUND);
+		assert_true(slice_is(header_str(&f.header, "offset"), listens ? "0" : ""));
+		fake_conn_request(rig_dial(&r), REQ_HEART_BEAT, slice_str(beat), NULL);
+	}
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -410,6 +432,7 @@ int main(void)
 		cmocka_unit_test(deleting_by_topic_and_by_group),
 		cmocka_unit_test(no_group_stands_behind_a_queues_end),
 		cmocka_unit_test(offsets_of_groups_are_compared_and_copied),
+		cmocka_unit_test(a_listener_cannot_miss_the_first_message_of_a_queue),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -57,7 +57,8 @@ public class Grpc {
 		ClientConfiguration proxy = ClientConfiguration.newBuilder().setEndpoints(arguments[0])
 			.enableSsl(false).setRequestTimeout(Duration.ofSeconds(30)).build();
 		Map<String, Case> cases = Map.of("simple", Grpc::simple, "sql", Grpc::sql, "push", Grpc::push,
-			"fifo", Grpc::fifo, "delay", Grpc::delay, "transaction", Grpc::transaction);
+			"fifo", Grpc::fifo, "fifoPush", Grpc::fifoPush,
+			"delay", Grpc::delay, "transaction", Grpc::transaction);
 		ExecutorService threads = Executors.newCachedThreadPool();
 		Map<String, Future<?>> runs = new LinkedHashMap<>();
 		cases.forEach((name, body) -> runs.put(name, threads.submit(() -> {
@@ -111,13 +112,7 @@ public class Grpc {
 
 	/** A listener that fails is called as often as its group allows; then it is a dead letter. */
 	void push() throws Exception {
-		BlockingQueue<String> calls = new LinkedBlockingQueue<>();
-		SDK.newPushConsumerBuilder().setClientConfiguration(proxy).setConsumerGroup(name)
-			.setSubscriptionExpressions(Map.of(name, FilterExpression.SUB_ALL))
-			.setMessageListener(view -> {
-				calls.add(attempt(view));
-				return body(view).equals("good") ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
-			}).build();
+		BlockingQueue<String> calls = listen();
 		producer.send(message("good").build());
 		expect("good 1", calls.take());
 		producer.send(message("bad").build());
@@ -139,6 +134,18 @@ public class Grpc {
 		expect("ordered 2", attempt(again));
 		consumer.ack(again);
 		expect(List.of("paid", "sent"), consume(consumer, 2));
+	}
+
+	/** What a listener fails on holds up the others of its key until it is a dead letter. */
+	void fifoPush() throws Exception {
+		BlockingQueue<String> calls = listen();
+		for (String text : List.of("bad", "good")) {
+			producer.send(message(text).setMessageGroup("order-1").build());
+		}
+		for (String call : List.of("bad 1", "bad 2", "bad 3", "good 1")) {
+			expect(call, calls.take());
+		}
+		expect(List.of("bad"), consume(consumer("%DLQ%" + name, FilterExpression.SUB_ALL), 1));
 	}
 
 	void delay() throws Exception {
@@ -172,6 +179,18 @@ public class Grpc {
 		Transaction transaction = producer.beginTransaction();
 		producer.send(message(body).build(), transaction);
 		return transaction;
+	}
+
+	/** The calls of a listener that fails on all but "good". */
+	BlockingQueue<String> listen() throws Exception {
+		BlockingQueue<String> calls = new LinkedBlockingQueue<>();
+		SDK.newPushConsumerBuilder().setClientConfiguration(proxy).setConsumerGroup(name)
+			.setSubscriptionExpressions(Map.of(name, FilterExpression.SUB_ALL))
+			.setMessageListener(view -> {
+				calls.add(attempt(view));
+				return body(view).equals("good") ? ConsumeResult.SUCCESS : ConsumeResult.FAILURE;
+			}).build();
+		return calls;
 	}
 
 	SimpleConsumer consumer(String topic, FilterExpression filter) throws Exception {

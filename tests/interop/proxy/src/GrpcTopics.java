@@ -9,7 +9,8 @@ import org.apache.rocketmq.remoting.protocol.subscription.SubscriptionGroupConfi
 public class GrpcTopics {
 	static final int TIMEOUT_MS = 30_000;
 	static final Map<String, String> TYPES = Map.of("simple", "NORMAL", "sql", "NORMAL", "push", "NORMAL",
-		"%DLQ%push", "NORMAL", "fifo", "FIFO", "delay", "DELAY", "transaction", "TRANSACTION");
+		"%DLQ%push", "NORMAL", "fifo", "FIFO", "fifoPush", "FIFO", "%DLQ%fifoPush", "NORMAL",
+		"delay", "DELAY", "transaction", "TRANSACTION");
 
 	public static void main(String[] arguments) throws Exception {
 		DefaultMQProducer client = new DefaultMQProducer("grpc-topics");
@@ -31,8 +32,8 @@ public class GrpcTopics {
 	static SubscriptionGroupConfig group(String topic) {
 		SubscriptionGroupConfig group = new SubscriptionGroupConfig();
 		group.setGroupName(topic.replace('%', '_'));
-		group.setConsumeMessageOrderly(topic.equals("fifo"));
-		group.setRetryMaxTimes(topic.equals("push") ? 2 : 16);
+		group.setConsumeMessageOrderly(topic.startsWith("fifo"));
+		group.setRetryMaxTimes(topic.equals("push") || topic.equals("fifoPush") ? 2 : 16);
 		group.getGroupRetryPolicy().setCustomizedRetryPolicy(new CustomizedRetryPolicy(new long[] { 1000 }));
 		return group;
 	}
