@@ -4,9 +4,9 @@
 
 /* ---- the next piece that has messages, or else the last one ---- */
 
-static void find_messages(struct walk *w, void (*found)(struct walk *w));
+static void find_messages(struct piece_walk *w, void (*found)(struct piece_walk *w));
 
-static void max_told(struct walk *w, const struct header *answer, struct mosaic_slice body)
+static void max_told(struct piece_walk *w, const struct header *answer, struct mosaic_slice body)
 {
 	(void)body;
 	if (!walk_read_offset(w, answer, "offset", &w->max))
@@ -19,14 +19,14 @@ static void max_told(struct walk *w, const struct header *answer, struct mosaic_
 	find_messages(w, w->found);
 }
 
-static void min_told(struct walk *w, const struct header *answer, struct mosaic_slice body)
+static void min_told(struct piece_walk *w, const struct header *answer, struct mosaic_slice body)
 {
 	(void)body;
 	if (walk_read_offset(w, answer, "offset", &w->min))
 		walk_ask(w, REQ_GET_MAX_OFFSET, max_told);
 }
 
-static void find_messages(struct walk *w, void (*found)(struct walk *w))
+static void find_messages(struct piece_walk *w, void (*found)(struct piece_walk *w))
 {
 	w->found = found;
 	walk_ask(w, REQ_GET_MIN_OFFSET, min_told);
@@ -34,38 +34,38 @@ static void find_messages(struct walk *w, void (*found)(struct walk *w))
 
 /* ---- what is done there ---- */
 
-static void tell_min(struct walk *w)
+static void tell_min(struct piece_walk *w)
 {
 	walk_tell_offset(w, w->min);
 }
 
-void walk_min(struct walk *w)
+void walk_min(struct piece_walk *w)
 {
 	find_messages(w, tell_min);
 }
 
-static void tell_max(struct walk *w)
+static void tell_max(struct piece_walk *w)
 {
 	walk_tell_offset(w, w->max);
 }
 
-void walk_max(struct walk *w)
+void walk_max(struct piece_walk *w)
 {
 	walk_go_to(w, w->n_pieces - 1);
 	find_messages(w, tell_max);
 }
 
-static void ask_earliest(struct walk *w)
+static void ask_earliest(struct piece_walk *w)
 {
 	walk_ask(w, REQ_GET_EARLIEST_MSG_STORETIME, walk_pass_answer);
 }
 
-void walk_earliest(struct walk *w)
+void walk_earliest(struct piece_walk *w)
 {
 	find_messages(w, ask_earliest);
 }
 
-static void searched(struct walk *w, const struct header *answer, struct mosaic_slice body)
+static void searched(struct piece_walk *w, const struct header *answer, struct mosaic_slice body)
 {
 	(void)body;
 	if (!walk_read_offset(w, answer, "offset", &w->offset))
@@ -78,17 +78,17 @@ static void searched(struct walk *w, const struct header *answer, struct mosaic_
 	walk_search(w);
 }
 
-static void search_piece(struct walk *w)
+static void search_piece(struct piece_walk *w)
 {
 	walk_ask(w, REQ_SEARCH_OFFSET_BY_TIMESTAMP, searched);
 }
 
-void walk_search(struct walk *w)
+void walk_search(struct piece_walk *w)
 {
 	find_messages(w, search_piece);
 }
 
-static void forget_earlier(struct walk *w)
+static void forget_earlier(struct piece_walk *w)
 {
 	struct topics *topics = w->moved->config.tables->topics;
 	struct topic *topic = topics_find(topics, slice_str(w->topic));
@@ -100,7 +100,7 @@ static void forget_earlier(struct walk *w)
 	walk_end(w);
 }
 
-void walk_forget_empty(struct walk *w)
+void walk_forget_empty(struct piece_walk *w)
 {
 	find_messages(w, forget_earlier);
 }

@@ -7,7 +7,7 @@
 
 static const struct {
 	int32_t code;
-	void (*begin)(struct walk *w);
+	void (*begin)(struct piece_walk *w);
 } walks[] = {
 	{ REQ_PULL_MESSAGE, walk_pull },
 	{ REQ_LITE_PULL_MESSAGE, walk_pull },
@@ -19,7 +19,7 @@ static const struct {
 	{ REQ_GET_EARLIEST_MSG_STORETIME, walk_earliest },
 };
 
-static void refuse_stopping(struct walk *w)
+static void refuse_stopping(struct piece_walk *w)
 {
 	walk_fail(w, RES_SERVICE_NOT_AVAILABLE, "the broker is shutting down");
 }
@@ -32,7 +32,7 @@ static void serve(void *moved, const struct topic *topic, int32_t logical_queue,
 	while (i < ARRAY_LEN(walks) && walks[i].code != req->header.code)
 		i++;
 	ASSERT(i < ARRAY_LEN(walks));
-	struct walk *w = walk_create(m, topic, logical_queue, req);
+	struct piece_walk *w = walk_create(m, topic, logical_queue, req);
 	if (!w)
 		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
 			     "too many requests about moved queues are under way (maxHeldBytes)");
@@ -50,7 +50,7 @@ static void forget_empty_pieces(struct moved *m, const struct topic *topic)
 {
 	for (int32_t id = 0, n = mapping_total(topic); id < n; id++) {
 		bool has_earlier = json_array_size(mapping_pieces(topic, id)) > 1;
-		struct walk *w = has_earlier ? walk_create(m, topic, id, NULL) : NULL;
+		struct piece_walk *w = has_earlier ? walk_create(m, topic, id, NULL) : NULL;
 		if (w)
 			walk_forget_empty(w);
 	}
@@ -93,7 +93,7 @@ void moved_stop(struct moved *m)
 	m->is_running = false;
 	host->timer_stop(host, &m->round);
 	LIST_FOR_SAFE(it, &m->walks)
-		refuse_stopping(LIST_ENTRY(it, struct walk, link));
+		refuse_stopping(LIST_ENTRY(it, struct piece_walk, link));
 }
 
 void moved_destroy(struct moved *m)

@@ -10,7 +10,7 @@
 
 /* ---- 14 ---- */
 
-static void offset_told(struct walk *w, const struct header *answer, struct mosaic_slice body)
+static void offset_told(struct piece_walk *w, const struct header *answer, struct mosaic_slice body)
 {
 	bool has_one = answer->code != RES_QUERY_NOT_FOUND;
 	(void)body;
@@ -24,13 +24,13 @@ static void offset_told(struct walk *w, const struct header *answer, struct mosa
 	walk_find_group(w, w->found);
 }
 
-void walk_find_group(struct walk *w, void (*found)(struct walk *w))
+void walk_find_group(struct piece_walk *w, void (*found)(struct piece_walk *w))
 {
 	w->found = found;
 	walk_ask(w, REQ_QUERY_CONSUMER_OFFSET, offset_told);
 }
 
-static void tell_group(struct walk *w)
+static void tell_group(struct piece_walk *w)
 {
 	if (w->offset == NO_OFFSET)
 		walk_fail(w, RES_QUERY_NOT_FOUND, "the group has no offset");
@@ -38,7 +38,7 @@ static void tell_group(struct walk *w)
 		walk_tell_offset(w, w->offset);
 }
 
-void walk_query(struct walk *w)
+void walk_query(struct piece_walk *w)
 {
 	w->offset = NO_OFFSET;
 	walk_go_to(w, w->n_pieces - 1);
@@ -47,16 +47,16 @@ void walk_query(struct walk *w)
 
 /* ---- 15: from the last piece back to the one that the offset lies in ---- */
 
-static void commit_piece(struct walk *w);
+static void commit_piece(struct piece_walk *w);
 
-static void end_told(struct walk *w, const struct header *answer, struct mosaic_slice body)
+static void end_told(struct piece_walk *w, const struct header *answer, struct mosaic_slice body)
 {
 	(void)body;
 	if (walk_read_offset(w, answer, "offset", &w->offset))
 		commit_piece(w);
 }
 
-static void committed(struct walk *w, const struct header *answer, struct mosaic_slice body)
+static void committed(struct piece_walk *w, const struct header *answer, struct mosaic_slice body)
 {
 	bool is_between = w->offset == w->piece.logical;
 	if (answer->code != RES_SUCCESS || w->at == 0 || w->offset > w->piece.logical) {
@@ -70,7 +70,7 @@ static void committed(struct walk *w, const struct header *answer, struct mosaic
 		commit_piece(w);
 }
 
-static void commit_piece(struct walk *w)
+static void commit_piece(struct piece_walk *w)
 {
 	bool is_earlier = w->at > 0 && w->offset < w->piece.logical;
 	w->numbers[0].name = "commitOffset";
@@ -78,7 +78,7 @@ static void commit_piece(struct walk *w)
 	walk_ask(w, REQ_UPDATE_CONSUMER_OFFSET, committed);
 }
 
-void walk_commit(struct walk *w)
+void walk_commit(struct piece_walk *w)
 {
 	if (header_i64(&w->kept->req.header, "commitOffset", &w->offset) != 0) {
 		walk_fail(w, RES_INVALID_PARAMETER, "commitOffset is no number");

@@ -9,19 +9,19 @@
 
 #define HOLD_MAX_MS 30000 /* the piece does not hear when the client goes away */
 
-static int64_t asked(const struct walk *w, const char *field)
+static int64_t asked(const struct piece_walk *w, const char *field)
 {
 	int64_t value;
 	return header_i64(&w->kept->req.header, field, &value) == 0 ? value : 0;
 }
 
 /* Whether new messages come to the piece. */
-static bool is_growing(const struct walk *w)
+static bool is_growing(const struct piece_walk *w)
 {
 	return w->at + 1 == json_array_size(w->pieces);
 }
 
-static void tell(struct walk *w, int32_t code, int64_t next, struct mosaic_slice body)
+static void tell(struct piece_walk *w, int32_t code, int64_t next, struct mosaic_slice body)
 {
 	int64_t last_begins = piece_at(w->pieces, w->n_pieces - 1).logical;
 	struct reply r;
@@ -36,12 +36,12 @@ static void tell(struct walk *w, int32_t code, int64_t next, struct mosaic_slice
 	walk_end(w);
 }
 
-static void tell_reset(struct walk *w)
+static void tell_reset(struct piece_walk *w)
 {
 	tell(w, RES_PULL_OFFSET_MOVED, w->offset, slice(NULL, 0));
 }
 
-static void pulled(struct walk *w, const struct header *answer, struct mosaic_slice body)
+static void pulled(struct piece_walk *w, const struct header *answer, struct mosaic_slice body)
 {
 	int64_t next;
 	if (!walk_read_offset(w, answer, "nextBeginOffset", &next) ||
@@ -62,7 +62,7 @@ static void pulled(struct walk *w, const struct header *answer, struct mosaic_sl
 	}
 }
 
-void walk_pull(struct walk *w)
+void walk_pull(struct piece_walk *w)
 {
 	int64_t flags = asked(w, "sysFlag"), commit = asked(w, "commitOffset");
 	int64_t hold_ms = asked(w, "suspendTimeoutMillis");

@@ -6,20 +6,20 @@
 
 #define TIMEOUT_NS (3 * SECOND_NS) /* forwardTimeout of Apache's broker */
 
-static size_t weight(const struct walk *w)
+static size_t weight(const struct piece_walk *w)
 {
 	return sizeof(*w) + (w->kept ? w->kept->bytes : 0);
 }
 
 /* ---- the end ---- */
 
-static const struct ticket *client(const struct walk *w)
+static const struct ticket *client(const struct piece_walk *w)
 {
 	static const struct ticket nobody = { .oneway = true };
 	return w->kept ? &w->kept->req.ticket : &nobody;
 }
 
-void walk_end(struct walk *w)
+void walk_end(struct piece_walk *w)
 {
 	list_remove(&w->link);
 	w->moved->walk_bytes -= weight(w);
@@ -31,27 +31,27 @@ void walk_end(struct walk *w)
 	free(w);
 }
 
-void walk_fail(struct walk *w, int32_t code, const char *why)
+void walk_fail(struct piece_walk *w, int32_t code, const char *why)
 {
 	reply_remark(client(w), code, "logical queue %d of the static topic %s: %s",
 		     w->logical_queue, w->topic, why);
 	walk_end(w);
 }
 
-void walk_tell_offset(struct walk *w, int64_t offset)
+void walk_tell_offset(struct piece_walk *w, int64_t offset)
 {
 	reply_offset(client(w), "offset", offset);
 	walk_end(w);
 }
 
-void walk_pass_answer(struct walk *w, const struct header *answer, struct mosaic_slice body)
+void walk_pass_answer(struct piece_walk *w, const struct header *answer, struct mosaic_slice body)
 {
 	(void)body;
 	reply_as(client(w), answer);
 	walk_end(w);
 }
 
-static void fail_at_piece(struct walk *w, const char *what)
+static void fail_at_piece(struct piece_walk *w, const char *what)
 {
 	char why[256];
 	snprintf(why, sizeof(why), "a piece of it is on %.*s, %s", SLICE_ARG(w->piece.broker),
@@ -61,7 +61,7 @@ static void fail_at_piece(struct walk *w, const char *what)
 
 /* ---- asking a piece ---- */
 
-static void put_fields(const struct walk *w, struct header_writer *out)
+static void put_fields(const struct piece_walk *w, struct header_writer *out)
 {
 	enum { N_ALWAYS = 5 };
 	const char *ours[N_ALWAYS + WALK_NUMBERS + 1] = { "topic", "queueId", "bname", "lo",
@@ -86,13 +86,13 @@ static void put_for_neighbour(struct question *q, struct call_writer *cw)
 
 static void neighbours_known(struct visit *v)
 {
-	struct walk *w = v->question.data;
+	struct piece_walk *w = v->question.data;
 	visit_ask(w->moved->config.neighbours, v, w->piece.broker, TIMEOUT_NS);
 }
 
 static void neighbour_answered(struct question *q, enum question_outcome outcome)
 {
-	struct walk *w = q->data;
+	struct piece_walk *w = q->data;
 	if (outcome == QUESTION_ANSWERED)
 		w->answered(w, q->call.response, q->call.body);
 	else
@@ -101,14 +101,14 @@ static void neighbour_answered(struct question *q, enum question_outcome outcome
 
 static void own_answered(struct own_call *c, const struct header *answer, struct mosaic_slice body)
 {
-	struct walk *w = CONTAINER_OF(c, struct walk, own);
+	struct piece_walk *w = CONTAINER_OF(c, struct piece_walk, own);
 	if (answer)
 		w->answered(w, answer, body);
 	else
 		walk_fail(w, RES_SYSTEM_ERROR, "the request is too large to be passed on");
 }
 
-void walk_ask(struct walk *w, int32_t code, walk_step *answered)
+void walk_ask(struct piece_walk *w, int32_t code, walk_step *answered)
 {
 	size_t room = 2 * CALL_ROOM + HEADER_FIELD_ROOM(0, strlen(w->topic) + w->piece.broker.len) +
 		      (w->kept ? header_copy_room(&w->kept->req.header) : 0);
@@ -125,7 +125,7 @@ void walk_ask(struct walk *w, int32_t code, walk_step *answered)
 	visit_prepare(w->moved->config.neighbours, &w->visit);
 }
 
-bool walk_read_offset(struct walk *w, const struct header *answer, const char *field,
+bool walk_read_offset(struct piece_walk *w, const struct header *answer, const char *field,
 		      int64_t *offset)
 {
 	if (header_i64(answer, field, offset) == 0) {
@@ -141,22 +141,22 @@ bool walk_read_offset(struct walk *w, const struct header *answer, const char *f
 
 /* ---- the beginning ---- */
 
-void walk_go_to(struct walk *w, uint32_t at)
+void walk_go_to(struct piece_walk *w, uint32_t at)
 {
 	w->at = at;
 	w->piece = piece_at(w->pieces, at);
 }
 
-struct walk *walk_create(struct moved *m, const struct topic *topic, int32_t logical_queue,
-			 const struct request *req)
+struct piece_walk *walk_create(struct moved *m, const struct topic *topic, int32_t logical_queue,
+			       const struct request *req)
 {
 	if (m->walk_bytes >= m->config.limits->max_held_bytes)
 		return NULL;
 	struct kept_request *kept = req ? request_keep(req) : NULL;
 	if (req && !kept)
 		return NULL;
-	struct walk *w = mem_alloc(sizeof(*w));
-	*w = (struct walk){
+	struct piece_walk *w = mem_alloc(sizeof(*w));
+	*w = (struct piece_walk){
 		.moved = m,
 		.kept = kept,
 		.topic = mem_strdup(topic->name),

@@ -23,7 +23,7 @@ struct walk_number {
 	int64_t value;
 };
 
-struct walk {
+struct piece_walk {
 	struct list link;
 	struct moved *moved;
 	struct kept_request *kept; /* NULL: nobody has asked, and nobody is answered */
@@ -34,51 +34,52 @@ struct walk {
 	struct piece piece;    /* the one at `at` */
 
 	int64_t offset, min, max; /* logical: what it is about; the ends of the piece */
-	void (*found)(struct walk *w); /* goes on after a search over several pieces */
+	void (*found)(struct piece_walk *w); /* goes on after a search over several pieces */
 
 	struct walk_number numbers[WALK_NUMBERS]; /* of the question under way */
-	void (*answered)(struct walk *w, const struct header *answer, struct mosaic_slice body);
+	void (*answered)(struct piece_walk *w, const struct header *answer,
+			 struct mosaic_slice body);
 	struct visit visit;
 	struct own_call own;
 };
 
-typedef void walk_step(struct walk *w, const struct header *answer, struct mosaic_slice body);
+typedef void walk_step(struct piece_walk *w, const struct header *answer, struct mosaic_slice body);
 
 /* At the first piece. req may be NULL. NULL: too many are under way. */
-struct walk *walk_create(struct moved *m, const struct topic *topic, int32_t logical_queue,
-			 const struct request *req);
-void walk_go_to(struct walk *w, uint32_t at);
-static inline bool walk_is_at_last(const struct walk *w) { return w->at + 1 == w->n_pieces; }
+struct piece_walk *walk_create(struct moved *m, const struct topic *topic, int32_t logical_queue,
+			       const struct request *req);
+void walk_go_to(struct piece_walk *w, uint32_t at);
+static inline bool walk_is_at_last(const struct piece_walk *w) { return w->at + 1 == w->n_pieces; }
 /* Asks the piece, with the client's fields and w->numbers. Without an answer the walk ends. */
-void walk_ask(struct walk *w, int32_t code, walk_step *answered);
+void walk_ask(struct piece_walk *w, int32_t code, walk_step *answered);
 /* An offset in the piece's answer, as a logical one. False: it has none; the walk has ended with
  * the piece's refusal. */
-bool walk_read_offset(struct walk *w, const struct header *answer, const char *field,
+bool walk_read_offset(struct piece_walk *w, const struct header *answer, const char *field,
 		      int64_t *offset);
 
 /* Each of these ends the walk. */
-void walk_end(struct walk *w);
-void walk_fail(struct walk *w, int32_t code, const char *why);
-void walk_tell_offset(struct walk *w, int64_t offset);
+void walk_end(struct piece_walk *w);
+void walk_fail(struct piece_walk *w, int32_t code, const char *why);
+void walk_tell_offset(struct piece_walk *w, int64_t offset);
 walk_step walk_pass_answer;
 
 /* ---- ends.c ---- */
 
-void walk_min(struct walk *w);
-void walk_max(struct walk *w);
-void walk_earliest(struct walk *w);
-void walk_search(struct walk *w);
-void walk_forget_empty(struct walk *w);
+void walk_min(struct piece_walk *w);
+void walk_max(struct piece_walk *w);
+void walk_earliest(struct piece_walk *w);
+void walk_search(struct piece_walk *w);
+void walk_forget_empty(struct piece_walk *w);
 
 /* ---- offsets.c ---- */
 
-void walk_query(struct walk *w);
-void walk_commit(struct walk *w);
+void walk_query(struct piece_walk *w);
+void walk_commit(struct piece_walk *w);
 /* Sets w->offset to the group's, looking back from the present piece. It stays if there is none. */
-void walk_find_group(struct walk *w, void (*found)(struct walk *w));
+void walk_find_group(struct piece_walk *w, void (*found)(struct piece_walk *w));
 
 /* ---- pull.c ---- */
 
-void walk_pull(struct walk *w);
+void walk_pull(struct piece_walk *w);
 
 #endif
