@@ -4,6 +4,8 @@
  *   expire  the topic has a shorter time than the log: the queue's first offset moves
  *   hold    the oldest segment is to go: somebody may still want it
  *   follow  it has gone: the first offsets of the queues move behind it, and their files go
+ *
+ * A queue ends at `visible` here: what waits for slaves has no unit, and its segment stays.
  */
 #include "log/retention_priv.h"
 
@@ -152,8 +154,8 @@ static bool has_longer_time(const struct retention *r, const struct queue *q)
 static enum retention_result hold_for(struct retention *r, struct queue *q)
 {
 	bool by_time = has_longer_time(r, q);
-	bool by_group = r->config.keep_unconsumed && q->wish.consumed < q->max_offset;
-	if (q->min_offset >= q->max_offset || (!by_time && !by_group))
+	bool by_group = r->config.keep_unconsumed && q->wish.consumed < q->visible;
+	if (q->min_offset >= q->visible || (!by_time && !by_group))
 		return RETENTION_DONE;
 	struct queue_unit unit = { 0 };
 	int64_t at = q->wish.consumed > q->min_offset ? q->wish.consumed : q->min_offset;
@@ -200,10 +202,10 @@ enum retention_result retention_ask(struct retention *r)
 /* The first unit whose record is there: 0, MOSAIC_PENDING or an error. */
 static int find_first(struct retention *r, struct queue *q)
 {
-	if (q->min_offset >= q->max_offset)
+	if (q->min_offset >= q->visible)
 		return 0;
 	if (q->max_phys <= r->log->begin) {
-		queue_begins_at(q, q->max_offset);
+		queue_begins_at(q, q->visible);
 		return 0;
 	}
 	int rc = first_phys(r, q);
@@ -211,7 +213,7 @@ static int find_first(struct retention *r, struct queue *q)
 		return rc;
 	if (!r->has_bounds) {
 		r->low = q->min_offset;
-		r->high = q->max_offset;
+		r->high = q->visible;
 		r->has_bounds = true;
 	}
 	rc = queue_bound(&r->units, q, r->log->begin, &r->low, &r->high);

@@ -285,7 +285,7 @@ int queue_trim(struct queue *q, struct mosaic_req *req)
 {
 	const struct mosaic_store_ops *ops = q->log->ops;
 	struct mosaic_stream_info info;
-	int64_t keep = q->min_offset < q->max_offset ? q->min_offset : q->max_offset - 1;
+	int64_t keep = q->min_offset < q->visible ? q->min_offset : q->visible - 1;
 	ops->stream_info(q->stream, &info);
 	if (keep <= 0 || info.segment_bytes == 0 ||
 	    (uint64_t)keep * QUEUE_UNIT_BYTES / info.segment_bytes <=

@@ -86,6 +86,30 @@ static void what_is_old_goes_at_its_hour(void **state)
 	fixture_fini(&f);
 }
 
+/* It has its offset, and no unit yet. */
+static void a_message_that_waits_for_a_slave_is_not_passed(void **state)
+{
+	(void)state;
+	struct fixture f;
+	setup(&f);
+	f.repl_holds = true;
+	start(&f);
+	send_to(&f, "Idle", 1);
+	send_to(&f, "Busy", 100);
+	log_watermark(f.log, MOSAIC_VISIBLE, log_end(f.log));
+	send_to(&f, "Idle", 1);
+	send_to(&f, "New", 1);
+	send_to(&f, "Busy", 100);
+	fake_host_advance_ms(&f.h, 4 * DAY_MS);
+	assert_true(log_begin(f.log) > 0);
+	log_watermark(f.log, MOSAIC_VISIBLE, log_end(f.log));
+	assert_int_equal(fixture_queue(&f, "Idle", 0)->min_offset, 1);
+	assert_int_equal(fixture_queue(&f, "New", 0)->min_offset, 0);
+	assert_false(fake_host_logged(&f.h, "retention_failed"));
+	expect_queue(&f, "Busy");
+	fixture_fini(&f);
+}
+
 /* For seconds or minutes, while it runs or when it starts. */
 static void a_clock_that_is_ahead_deletes_nothing(void **state)
 {
@@ -632,6 +656,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(what_is_old_goes_at_its_hour),
+		cmocka_unit_test(a_message_that_waits_for_a_slave_is_not_passed),
 		cmocka_unit_test(a_clock_that_is_ahead_deletes_nothing),
 		cmocka_unit_test(messages_are_as_old_as_they_are),
 		cmocka_unit_test(no_restart_believes_a_clock_that_is_ahead),
