@@ -169,14 +169,16 @@ void deletions_write_begins(const struct deletions *d, struct json_writer *w)
 	jw_put_i64(w, APACHE_END, (int64_t)d->apache_end);
 }
 
-void deletions_take_guesses(struct deletions *d, const json_t *answer)
+void deletions_take_guesses(struct deletions *d, const json_t *answer, bool is_masters)
 {
-	json_t *guesses = json_object_get(answer, WAITING_FROM), *value;
-	const char *name;
-	json_object_foreach (guesses, name, value) {
-		struct deletion *entry = map_get(&d->topics, slice_str(name));
-		if (entry)
-			entry->waiting_from = read_upto(guesses, name, entry->log_end);
+	const json_t *guesses = json_object_get(answer, WAITING_FROM);
+	struct map_entry *e;
+	for (uint32_t pos = 0; guesses && (e = map_next(&d->topics, &pos));) {
+		struct deletion *entry = e->value;
+		json_t *said = json_object_getn(guesses, (const char *)e->key.ptr, e->key.len);
+		uint64_t from = (uint64_t)json_integer_value(said);
+		if (said || is_masters)
+			entry->waiting_from = from < entry->log_end ? from : entry->log_end;
 	}
 	d->apache_end = (uint64_t)num_max(json_get_i64(answer, APACHE_END, 0), 0);
 }

@@ -73,8 +73,9 @@ bool deletions_take_topics(struct deletions *d, const json_t *document);
 void deletions_write_begins(const struct deletions *d, struct json_writer *w);
 /* The object with these; NULL: the master is Apache's broker, or an older one. */
 const json_t *deletions_begins(const json_t *answer);
-/* When the begins are taken: which of them are guesses. */
-void deletions_take_guesses(struct deletions *d, const json_t *answer);
+/* When the begins are taken: which of them are guesses. is_masters: so is each that the answer does
+ * not name; its topic went here because the master lacks it, and the master has not deleted it. */
+void deletions_take_guesses(struct deletions *d, const json_t *answer, bool is_masters);
 
 /* The members of the document. */
 void deletions_write(const struct deletions *d, struct json_writer *w);

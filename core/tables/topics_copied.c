@@ -79,7 +79,7 @@ int topics_copy(struct topics *t, struct mosaic_slice answer, bool keeps_others,
 		if (!keeps_others)
 			delete_others(t, table, begins);
 		copy_begins(t, begins); /* a deletion counts from where the master's was */
-		deletions_take_guesses(&t->deleted->list, root);
+		deletions_take_guesses(&t->deleted->list, root, !keeps_others);
 		rc = keeps_others ? load_but_smaller(t, root, err)
 				  : topics_document.load(t, answer, err);
 		mappings_take(t, json_object_get(root, "topicQueueMappingDetailMap"));
