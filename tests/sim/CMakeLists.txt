@@ -83,11 +83,12 @@ if(MOSAIC_SANITIZE)
 	return()
 endif()
 
-# Label `seeds`: 21,000 runs of a master with its slaves, in parts that several cores can share.
+# Label `seeds`: 20,000 runs of a master with its slaves, in parts that several cores can share.
 mosaic_label(seeds sim)
-foreach(scenario pair-async pair-sync pair-promote pair-disks trio trio-promote)
-	foreach(first 1001 2751)
+foreach(scenario pair-async pair-sync pair-promote pair-disks pair-trimmed trio trio-promote
+		trio-async)
+	foreach(first 1001 2251)
 		mosaic_run(seeds_${scenario}_${first} seeds
-			COMMAND sim --scenario ${scenario} --seed ${first} --runs 1750)
+			COMMAND sim --scenario ${scenario} --seed ${first} --runs 1250)
 	endforeach()
 endforeach()

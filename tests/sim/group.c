@@ -92,8 +92,9 @@ bool group_is_whole(const struct cluster *c)
 static void check_bytes(struct cluster *c, const struct member *m)
 {
 	struct mosaic_stream *a = member_log(&c->brokers[0]), *b = member_log(m);
-	bool is_same = a->begin == b->begin && a->end == b->end;
-	for (uint64_t at = a->begin; is_same && at < a->end; at += a->segment_bytes) {
+	bool is_same = (a->begin == b->begin || c->config.keep_bytes > 0) && a->end == b->end;
+	uint64_t begin = a->begin > b->begin ? a->begin : b->begin;
+	for (uint64_t at = begin; is_same && at < a->end; at += a->segment_bytes) {
 		uint64_t len = a->end - at < a->segment_bytes ? a->end - at : a->segment_bytes;
 		is_same = !memcmp(stream_segment(a, at)->bytes, stream_segment(b, at)->bytes, len);
 	}
@@ -106,11 +107,12 @@ static void check_epochs(struct cluster *c, const struct member *m)
 {
 	const struct epochs *a = &serving(&c->brokers[0])->replication.replica.file.epochs;
 	const struct epochs *b = &serving(m)->replication.replica.file.epochs;
-	bool is_right = a->n == b->n && a->n > 0;
-	for (uint32_t i = 0; is_right && i < a->n; i++)
-		is_right = a->list[i].number == b->list[i].number &&
-			   a->list[i].start == b->list[i].start &&
-			   (i == 0 || a->list[i - 1].number < a->list[i].number);
+	uint32_t n = a->n < b->n ? a->n : b->n; /* old ones go with their segments */
+	const struct mosaic_epoch *x = a->list + a->n - n, *y = b->list + b->n - n;
+	bool is_right = (a->n == b->n || c->config.keep_bytes > 0) && n > 0;
+	for (uint32_t i = 0; is_right && i < n; i++)
+		is_right = x[i].number == y[i].number && x[i].start == y[i].start &&
+			   (i == 0 || x[i - 1].number < x[i].number);
 	if (!is_right)
 		sim_fail(&c->sim, "C8: the epochs of b0 and %s differ, or descend", m->node->name);
 }
@@ -121,8 +123,12 @@ void group_check_equal(struct cluster *c)
 		sim_fail(&c->sim, "the group has come apart although there are no faults");
 		return;
 	}
+	const char *rule = c->sim.only_rule;
+	if (!c->config.mutate) /* these two hold whatever may be lost */
+		c->sim.only_rule = NULL;
 	for (uint32_t i = 1; i < c->config.n_brokers; i++) {
 		check_bytes(c, &c->brokers[i]);
 		check_epochs(c, &c->brokers[i]);
 	}
+	c->sim.only_rule = rule;
 }

@@ -308,6 +308,10 @@ static void run_faults(struct cluster *c, const struct scenario *sc)
 static void run_group(struct cluster *c, const struct scenario *sc)
 {
 	await_group(c);
+	if (sc->warms_up) {
+		client_set_rate(&c->clients[0], 100 * MS_NS, 1);
+		cluster_run(c, 12 * SECOND_NS);
+	}
 	for (uint32_t i = 0; i < CLUSTER_CLIENTS; i++)
 		c->clients[i].strays = true;
 	run_faults(c, sc);
@@ -526,6 +530,12 @@ const struct scenario scenarios[] = {
 	{ .name = "pair-disks", .about = "a pair that loses one disk at a time",
 	  .n_brokers = 2, .copies = COPIES_RECEIVED, .faults = KEEPS_POWER | FAULT_DISK,
 	  .run = run_group },
+	{ .name = "pair-trimmed", .about = "a pair whose old segments go when they are consumed",
+	  .n_brokers = 2, .copies = COPIES_DURABLE, .keep_bytes = 128 * 1024, .warms_up = true,
+	  .faults = KEEPS_POWER | FAULT_POWER | FAULT_PROMOTE, .run = run_group },
+	{ .name = "trio-async", .about = "messages may be lost, but all logs are equal in the end",
+	  .n_brokers = 3, .copies = COPIES_ASYNC, .rule = "the group", .warms_up = true,
+	  .faults = KEEPS_POWER | FAULT_POWER | FAULT_PROMOTE, .run = run_group },
 	/* Mutants: the checkers must see what is wrong. */
 	GROUP_MUTANT("C1", mutant_acks_early, LOSES_MASTER),
 	GROUP_MUTANT("C2", mutant_sends_back, FAULT_PARTITION),

@@ -23,7 +23,8 @@ struct scenario {
 	uint32_t n_brokers; /* 0: drawn */
 	enum copies copies; /* they are a master and its slaves */
 	void (*mutate)(struct loaded_plugin *replication);
-	const char *rule; /* that a mutant must break; NULL: any */
+	const char *rule; /* the only one that counts; NULL: all do */
+	bool warms_up;    /* all disks have messages and offsets before the first fault */
 	bool flush_sync, lies, drifts;
 	bool is_greedy;      /* takes also what nobody has consumed */
 	uint64_t keep_bytes; /* of the log: what is older and consumed goes; 0: nothing */

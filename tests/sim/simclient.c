@@ -474,7 +474,7 @@ static void on_pull(struct op *op, enum op_result result)
 		if (next > p->offset && !c->config.is_trimmed)
 			sim_fail(c->node->sim, "broker %u queue %u begins at %" PRId64, p->broker,
 				 p->queue, next);
-		if (c->config.model->n_replicas > 0)
+		if (c->config.model->n_replicas > 0 && next <= p->offset)
 			sim_fail(c->node->sim, "C2: %s sends a consumer back", op->address);
 		model_trimmed(c->config.model, p->broker, p->queue, p->offset, next);
 		p->offset = next;
