@@ -23,7 +23,9 @@ static const char *holds_log(void *broker, uint64_t below, bool is_urgent)
 
 static void queue_dropped(void *broker, struct queue *queue)
 {
-	topics_forget_queue(OBJECT_OF(broker, broker, BROKER_MAGIC)->tables.topics, queue);
+	const struct tables *t = &OBJECT_OF(broker, broker, BROKER_MAGIC)->tables;
+	topics_forget_queue(t->topics, queue);
+	offsets_rewind(t->offsets, queue);
 }
 
 static struct settings *create_settings(struct broker *b)

@@ -44,6 +44,7 @@ struct state_copy {
 		uint32_t applied; /* checksum of the text that was taken over last */
 	} copies[6];
 	uint64_t own_end; /* before the first question: the answers know of all below */
+	uint32_t n_rewinds; /* then. With more, answers may be of queues that are gone */
 	uint64_t log_end; /* so far consumers saw the master's, after it had answered all of them */
 };
 
@@ -261,6 +262,9 @@ static void take_when_due(struct state_copy *s)
 {
 	if (s->is_left && s->is_left(s->ctx)) {
 		s->at = 0;
+	} else if (s->n_rewinds != s->tables.offsets->n_rewinds) {
+		s->at = 0;
+		s->is_hurried = true;
 	} else if (log_revealed(s->tables.log) >= s->log_end) {
 		take_one(s, TOPICS); /* offsets of deleted ones are not given back */
 		topics_told(s->tables.topics, s->own_end);
@@ -341,6 +345,7 @@ static void ask_again(struct mosaic_timer *timer)
 	} else {
 		s->at = 0;
 		s->is_hurried = false;
+		s->n_rewinds = s->tables.offsets->n_rewinds;
 		s->own_end = log_end(s->tables.log);
 		ask_next(s);
 	}

@@ -248,6 +248,20 @@ void offsets_delete_group(struct offsets *o, struct mosaic_slice group)
 	deleted_group_offsets(o->deleted, group);
 }
 
+void offsets_rewind(struct offsets *o, const struct queue *q)
+{
+	struct map_entry *e;
+	o->n_rewinds++;
+	for (uint32_t pos = 0; (e = map_next(&o->table, &pos));) {
+		struct offset_table *t = e->value;
+		if (!slice_has_prefix(e->key, q->topic) || t->key[q->topic_len] != '@' ||
+		    (uint32_t)q->queue_id >= t->n || t->offsets[q->queue_id] <= 0)
+			continue;
+		t->offsets[q->queue_id] = 0;
+		document_changed(o->document);
+	}
+}
+
 void offsets_keep(struct offsets *o, const json_t *table)
 {
 	struct map_entry *e;

@@ -40,6 +40,7 @@ struct offsets {
 	json_t *foreign; /* foreign_entries.h; NULL: none */
 	struct data_version version;
 	uint64_t opened_ns; /* earlier_life.h: when the broker opened */
+	uint32_t n_rewinds; /* offsets_rewind() */
 	uint32_t n_commits; /* the version is bumped each 500, consumerOffsetUpdateVersionStep */
 };
 
@@ -65,6 +66,8 @@ int64_t offsets_peek_reset(const struct offsets *o, struct mosaic_slice topic,
 /* The counter of its version from now on: what was saved or copied before has a lower one. */
 uint64_t offsets_new_version(struct offsets *o);
 void offsets_delete_group(struct offsets *o, struct mosaic_slice group);
+/* The log of a slave shows that this queue begins anew: so do its groups, or they would skip. */
+void offsets_rewind(struct offsets *o, const struct queue *q);
 /* Those that this offsetTable (43) does not have are forgotten, as if they had never been. */
 void offsets_keep(struct offsets *o, const json_t *table);
 /* Walks all pairs that have offsets, from *pos = 0 on; false behind the last. */
