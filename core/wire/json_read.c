@@ -8,13 +8,13 @@
 
 #define WHOLE_MAX 9007199254740992.0 /* 2^53: above, a double has gaps */
 
-struct reader {
+struct lenient {
 	const uint8_t *start, *at, *end;
 	struct buf text;      /* the keys of the open members, then the string that is read */
 	const char *expected; /* set by what fails: what should have stood at `at` */
 };
 
-static bool fail(struct reader *r, const char *expected)
+static bool fail(struct lenient *r, const char *expected)
 {
 	if (!r->expected)
 		r->expected = expected;
@@ -22,7 +22,7 @@ static bool fail(struct reader *r, const char *expected)
 }
 
 /* The next byte that is not blank, without taking it; 0 at the end. */
-static uint8_t peek(struct reader *r)
+static uint8_t peek(struct lenient *r)
 {
 	for (; r->at != r->end; r->at++) {
 		uint8_t c = *r->at;
@@ -32,13 +32,13 @@ static uint8_t peek(struct reader *r)
 	return 0;
 }
 
-static void put_char(struct reader *r, uint32_t point)
+static void put_char(struct lenient *r, uint32_t point)
 {
 	r->text.len += utf8_put(buf_room(&r->text, 4), point);
 }
 
 /* n hex digits, or -1. */
-static int32_t take_hex(struct reader *r, unsigned n)
+static int32_t take_hex(struct lenient *r, unsigned n)
 {
 	int32_t value = 0;
 	for (; n != 0; n--) {
@@ -56,7 +56,7 @@ static int32_t take_hex(struct reader *r, unsigned n)
 }
 
 /* Behind \u. Half of a surrogate pair is '?', as when Java writes it as UTF-8. */
-static bool take_unit(struct reader *r)
+static bool take_unit(struct lenient *r)
 {
 	int32_t point = take_hex(r, 4);
 	if (point < 0)
@@ -80,7 +80,7 @@ static bool take_unit(struct reader *r)
 }
 
 /* Behind a backslash. */
-static bool take_escape(struct reader *r)
+static bool take_escape(struct lenient *r)
 {
 	static const char letters[] = "bfFnrtv/'\"\\", means[] = "\b\f\f\n\r\t\v/'\"\\";
 	uint8_t c = r->at != r->end ? *r->at : 0;
@@ -108,7 +108,7 @@ static bool take_escape(struct reader *r)
 }
 
 /* A string in quotes of either kind, at its opening quote. */
-static bool take_string(struct reader *r)
+static bool take_string(struct lenient *r)
 {
 	uint8_t quote = *r->at++;
 	for (;;) {
@@ -129,7 +129,7 @@ static bool take_string(struct reader *r)
 }
 
 /* Characters of a name, a number or a word. */
-static struct mosaic_slice take_bare(struct reader *r)
+static struct mosaic_slice take_bare(struct lenient *r)
 {
 	const uint8_t *start = r->at;
 	for (; r->at != r->end; r->at++) {
@@ -141,10 +141,10 @@ static struct mosaic_slice take_bare(struct reader *r)
 	return slice(start, (size_t)(r->at - start));
 }
 
-static json_t *take_value(struct reader *r, unsigned depth);
+static json_t *take_value(struct lenient *r, unsigned depth);
 
 /* A key without quotes is its own text, also one that is an object or an array. */
-static bool take_unquoted_key(struct reader *r, uint8_t first, unsigned depth)
+static bool take_unquoted_key(struct lenient *r, uint8_t first, unsigned depth)
 {
 	const uint8_t *start = r->at;
 	if (first == '{' || first == '[') {
@@ -160,7 +160,7 @@ static bool take_unquoted_key(struct reader *r, uint8_t first, unsigned depth)
 	return true;
 }
 
-static bool take_member(struct reader *r, json_t *object, unsigned depth)
+static bool take_member(struct lenient *r, json_t *object, unsigned depth)
 {
 	size_t from = r->text.len;
 	uint8_t c = peek(r);
@@ -178,7 +178,7 @@ static bool take_member(struct reader *r, json_t *object, unsigned depth)
 }
 
 /* Members or elements, at the opening bracket; commas too many are left out. */
-static bool fill(struct reader *r, json_t *list, unsigned depth)
+static bool fill(struct lenient *r, json_t *list, unsigned depth)
 {
 	uint8_t close = *r->at++ == '{' ? '}' : ']';
 	bool has_comma = true;
@@ -218,7 +218,7 @@ static bool read_whole(struct mosaic_slice word, int64_t *whole)
 }
 
 /* What is rare is left to jansson: null, and fractions. */
-static json_t *take_word(struct reader *r)
+static json_t *take_word(struct lenient *r)
 {
 	struct mosaic_slice word = take_bare(r);
 	int64_t whole;
@@ -232,7 +232,7 @@ static json_t *take_word(struct reader *r)
 	return value;
 }
 
-static json_t *take_text(struct reader *r)
+static json_t *take_text(struct lenient *r)
 {
 	size_t from = r->text.len;
 	if (!take_string(r))
@@ -242,7 +242,7 @@ static json_t *take_text(struct reader *r)
 	return value;
 }
 
-static json_t *take_value(struct reader *r, unsigned depth)
+static json_t *take_value(struct lenient *r, unsigned depth)
 {
 	uint8_t c = peek(r);
 	if (c == '"' || c == '\'')
@@ -256,7 +256,7 @@ static json_t *take_value(struct reader *r, unsigned depth)
 	return NULL;
 }
 
-static json_t *take_document(struct reader *r)
+static json_t *take_document(struct lenient *r)
 {
 	json_t *root = take_value(r, 0);
 	if (!root)
@@ -269,7 +269,7 @@ static json_t *take_document(struct reader *r)
 	return NULL;
 }
 
-static int line_of(const struct reader *r)
+static int line_of(const struct lenient *r)
 {
 	int line = 1;
 	for (const uint8_t *p = r->start; p != r->at; p++)
@@ -282,7 +282,7 @@ json_t *json_read(struct mosaic_slice text, struct mosaic_error *err)
 	/* An editor's mark in a document that somebody has changed. */
 	if (slice_has_prefix(text, "\xef\xbb\xbf"))
 		text = slice(text.ptr + 3, text.len - 3);
-	struct reader r = { .start = text.ptr,
+	struct lenient r = { .start = text.ptr,
 			    .at = text.ptr,
 			    .end = text.len != 0 ? text.ptr + text.len : text.ptr };
 	(void)buf_room(&r.text, 1); /* an empty string needs an address too */

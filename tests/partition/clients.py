@@ -8,7 +8,7 @@ from lab import until
 PORT = 10911
 TOPIC, QUEUES = 'Orders', 2
 SEND, PULL, GET_CONFIG, GET_RUNTIME_INFO = 10, 11, 26, 28
-OK = 0
+OK, NOT_FOUND = 0, 19
 UNKNOWN = None, 10, 11, 12 # no answer, and those that say that the disk or a slave is late
 MAY_HOLD, HAS_SUBSCRIPTION = 2, 4
 
@@ -130,9 +130,14 @@ class Clients:
         until(f'{broker.name} shows offset {offset} of queue {queue}',
               lambda: consumer.pull(Connection(broker), 1) == OK)
 
-    def read_oldest(self, broker):
+    def read_around_damage(self, slave):
+        """Its oldest message is damaged: who wants that waits for the master, all others read."""
+        def pull_first(queue):
+            return Consumer(self.note, f'new-{len(self.history)}', queue).pull(Connection(slave), 1)
         for queue in range(QUEUES):
-            self.read_at(broker, queue, 0)
+            self.read_at(slave, queue, 1)
+        until(f'{slave.name} holds back one queue and no other',
+              lambda: {pull_first(queue) for queue in range(QUEUES)} == {OK, NOT_FOUND})
 
     def read_acknowledged(self, broker):
         last = next(e for e in reversed(self.history) if e.get('result') == 'ok')

@@ -223,7 +223,7 @@ def damage_slave(g):
         raise Failure('mosaic store verify does not see the damage')
     g.slave.start()
     g.await_health()
-    g.clients.read_oldest(g.slave)
+    g.clients.read_around_damage(g.slave)
     yield
     g.slave.stop()
     for part in 'commitlog', 'consumequeue':
