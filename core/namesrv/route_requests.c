@@ -28,6 +28,8 @@ static void write_group(struct json_writer *w, const struct broker_group *g, boo
 	jw_put_cstr(w, "brokerName", g->name);
 	jw_put_cstr(w, "cluster", g->cluster->name);
 	jw_put_bool(w, "enableActingMaster", g->enable_acting_master);
+	if (as_master && g->brokers[0]->run) /* else clients cannot tell it from a read-only one */
+		jw_put_bool(w, "mosaicStandsIn", true);
 	if (g->zone)
 		jw_put_cstr(w, "zoneName", g->zone);
 	jw_object_end(w);

@@ -488,18 +488,20 @@ static void a_static_topic_is_written_by_its_logical_queues(void **state)
 
 static void a_missing_master_is_told_from_a_missing_permission(void **state)
 {
+	static const char *const brokers[] = { "{0:'a'}", "{1:'a'}",
+					       "{0:'a'},mosaicStandsIn:true" };
 	(void)state;
-	for (int id = 0; id < 2; id++) {
+	for (size_t i = 0; i < ARRAY_LEN(brokers); i++) {
 		char body[256];
 		struct rig r;
 		struct outcome o;
-		snprintf(body, sizeof(body), "{brokerDatas:[{brokerAddrs:{%d:'a'},brokerName:'A'}],"
-			 "queueDatas:[{brokerName:'A',perm:4,readQueueNums:1}]}", id);
+		snprintf(body, sizeof(body), "{brokerDatas:[{brokerAddrs:%s,brokerName:'A'}],"
+			 "queueDatas:[{brokerName:'A',perm:4,readQueueNums:1}]}", brokers[i]);
 		rig_open(&r, NS_A);
 		rig_send(&r, "T", &o);
 		r.ns = rig_accept(&r, NS_A);
 		rig_route(&r, 0, body);
-		assert_non_null(strstr(o.result.text, id == 0 ? "read-only" : "no master"));
+		assert_non_null(strstr(o.result.text, i == 0 ? "read-only" : "no master"));
 		rig_close(&r);
 	}
 }

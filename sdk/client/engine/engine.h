@@ -96,6 +96,7 @@ struct known_broker {
 		const char *text;          /* the engine's */
 	} addresses[BROKER_ADDRESSES_MAX]; /* by id, as routes said last */
 	uint32_t n_addresses;
+	bool is_stand_in;  /* the one with id 0 is a slave whose master is gone */
 	char zone[64];     /* as it has registered it; "": none */
 	uint32_t n_asked;  /* messages under way to it */
 	uint64_t seen_ns;  /* in a route */

@@ -101,6 +101,7 @@ static bool read_broker(struct engine *e, json_t *data)
 	struct known_broker old = *b;
 	b->n_addresses = 0;
 	text_copy(b->zone, sizeof(b->zone), json_get_str(data, "zoneName"));
+	b->is_stand_in = json_get_bool(data, "mosaicStandsIn", false);
 	b->seen_ns = host_now_ns(e->host);
 	json_object_foreach(addresses, key, address)
 		if (json_is_string(address))
@@ -231,7 +232,7 @@ static void read_queues(struct route *r, json_t *root)
 		int64_t perm = json_get_i64(data, "perm", 0);
 		if (!b || b->n_addresses == 0)
 			continue;
-		r->lacks_master |= !broker_address(b, 0);
+		r->lacks_master |= !broker_address(b, 0) || b->is_stand_in;
 		if ((perm & PERM_WRITE) != 0 && broker_address(b, 0) && !is_ordered)
 			add_queues(r, &writes, &r->n_writes, b, json_get_i64(data, n_to_write, 0));
 		if ((perm & PERM_READ) != 0 && !r->asks_default)
@@ -383,8 +384,7 @@ static const char *why_unserved(const struct route *r)
 	if (r->n_writes == 0 && r->lacks_master)
 		return "there is no master to take messages now, only slaves";
 	if (r->n_writes == 0 && r->n_reads > 0)
-		return "the topic is read-only (its permission, or its brokers'), or there is no "
-		       "master and slaves stand in";
+		return "the topic is read-only (its permission, or its brokers')";
 	return "no broker of the topic serves it now";
 }
 
