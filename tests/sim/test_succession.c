@@ -464,6 +464,50 @@ static void a_tail_that_the_master_has_written_over_is_kept_aside(void **state)
 	world_destroy(w);
 }
 
+/* ---- rules that decide in moments too short for a scene ---- */
+
+static void a_longer_log_of_another_history_is_not_fetched(void **state)
+{
+	const struct candidate c = { .roster = &(struct roster){ 0 }, .address = "a", .end = 100 };
+	struct roll roll = { .others = { { .end = 200, .epoch = 1 } }, .n = 1 };
+	const struct standing *who;
+	(void)state;
+	assert_int_equal(succession_judge(&c, &roll, &who), VERDICT_LEAD);
+	roll.others[0].has_ours = true;
+	assert_int_equal(succession_judge(&c, &roll, &who), VERDICT_RESTORE);
+}
+
+static void a_master_is_not_replaced_by_a_term_of_its_own(void **state)
+{
+	const struct roster roster = { .term = 2, .log_term = 1, .leader = "a" };
+	(void)state;
+	assert_false(succession_is_replaced(&roster, "a"));
+	assert_true(succession_is_replaced(&roster, "b"));
+}
+
+static void a_slave_gives_up_nothing_that_a_master_may_still_want(void **state)
+{
+	static const struct {
+		int64_t term; /* of the master; the slave's is 2 */
+		bool is_in_ours;
+		uint32_t epoch; /* of the slave; the master was promoted after 5 */
+		enum replica_cuts cuts;
+	} rows[] = {
+		{ 1, false, 5, REPLICA_CUTS_NOTHING },    /* it has been replaced */
+		{ 2, true, 5, REPLICA_CUTS_NOTHING },     /* it has lost its tail */
+		{ 2, false, 5, REPLICA_CUTS_UNPROMISED }, /* and has written over it */
+		{ 3, true, 5, REPLICA_CUTS_ANYTHING },    /* the promotion gave that tail up */
+		{ 3, true, 6, REPLICA_CUTS_NOTHING },     /* the tail is the new master's own */
+	};
+	const struct roster roster = { .term = 2, .log_term = 2 };
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		const struct standing master = { .log_term = rows[i].term, .epoch_before = 5,
+						 .is_in_ours = rows[i].is_in_ours };
+		assert_int_equal(succession_cuts(&roster, rows[i].epoch, &master), rows[i].cuts);
+	}
+}
+
 /* ---- what operators see ---- */
 
 static void status_and_figures_say_who_copies(void **state)
@@ -520,6 +564,9 @@ int main(void)
 		cmocka_unit_test(a_slave_that_comes_late_gives_back_too),
 		cmocka_unit_test(a_master_that_has_begun_anew_does_not_empty_its_slave),
 		cmocka_unit_test(a_tail_that_the_master_has_written_over_is_kept_aside),
+		cmocka_unit_test(a_longer_log_of_another_history_is_not_fetched),
+		cmocka_unit_test(a_master_is_not_replaced_by_a_term_of_its_own),
+		cmocka_unit_test(a_slave_gives_up_nothing_that_a_master_may_still_want),
 		cmocka_unit_test(status_and_figures_say_who_copies),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
