@@ -66,14 +66,9 @@ struct index_keys index_keys_of(const struct message *m)
 		keys.keys = m->keys;
 		return keys;
 	}
-	struct props_iter it = props_iter(m->props);
-	struct mosaic_slice name, value;
-	while (props_next(&it, &name, &value)) {
-		if (name.len == 8 && memcmp(name.ptr, PROP_UNIQ_KEY, 8) == 0)
-			keys.uniq_key = value;
-		else if (name.len == 4 && memcmp(name.ptr, PROP_KEYS, 4) == 0)
-			keys.keys = value;
-	}
+	struct props_labels labels = props_labels(m->props);
+	keys.uniq_key = labels.uniq_key;
+	keys.keys = labels.keys;
 	return keys;
 }
 

@@ -89,6 +89,27 @@ struct mosaic_slice props_find(struct mosaic_slice props, const char *name)
 	return found;
 }
 
+static inline void take_label(struct mosaic_slice pair, const char *name,
+			      struct mosaic_slice *value)
+{
+	size_t len = strlen(name);
+	if (pair.len > len + 1 && pair.ptr[len] == NAME_END && memcmp(pair.ptr, name, len) == 0)
+		*value = slice(pair.ptr + len + 1, pair.len - len - 1);
+}
+
+struct props_labels props_labels(struct mosaic_slice props)
+{
+	struct props_labels found = { 0 };
+	for (size_t at = 0, len; at < props.len; at += len + 1) {
+		const uint8_t *pair = props.ptr + at, *end = memchr(pair, PAIR_END, props.len - at);
+		len = end ? (size_t)(end - pair) : props.len - at;
+		take_label(slice(pair, len), PROP_TAGS, &found.tags);
+		take_label(slice(pair, len), PROP_KEYS, &found.keys);
+		take_label(slice(pair, len), PROP_UNIQ_KEY, &found.uniq_key);
+	}
+	return found;
+}
+
 int props_edit_parse(struct props_edit *edit, struct mosaic_slice props)
 {
 	struct props_iter it = props_iter(props);

@@ -41,6 +41,11 @@ static inline struct props_iter props_iter(struct mosaic_slice props)
 bool props_next(struct props_iter *it, struct mosaic_slice *name, struct mosaic_slice *value);
 /* The value of a name (last one wins); ptr NULL when absent. */
 struct mosaic_slice props_find(struct mosaic_slice props, const char *name);
+/* What a message is found by, as props_find() has them, in one walk. */
+struct props_labels {
+	struct mosaic_slice tags, uniq_key, keys;
+};
+struct props_labels props_labels(struct mosaic_slice props);
 /* Makes `out` the pairs in their order, but for some. */
 void props_copy_without(struct mosaic_slice props, bool (*is_left_out)(struct mosaic_slice name),
 			struct buf *out);

@@ -48,6 +48,17 @@ static void the_last_of_equal_names_is_found(void **state)
 	assert_null(props_find(slice(NULL, 0), "K").ptr);
 }
 
+static void labels_are_found_as_single_names_are(void **state)
+{
+	struct props_labels l = props_labels(slice_str(
+		"TAGS\1a\2\2TAGS\1b\1\2TAGS\1\2KEYSx\1c\2x\1KEYS\1d\2KEYS\2UNIQ_KEY\1u"));
+	(void)state;
+	assert_true(slice_is(l.tags, "b\1") && slice_is(l.uniq_key, "u"));
+	assert_null(l.keys.ptr);
+	assert_true(slice_is(props_labels(slice_str("KEYS\1k\2")).keys, "k"));
+	assert_null(props_labels(slice(NULL, 0)).tags.ptr);
+}
+
 /* The buckets are those that the reference lists; UNIQ_KEY and CLUSTER share one. */
 static void written_in_the_order_of_a_java_hash_map(void **state)
 {
@@ -135,6 +146,7 @@ int main(void)
 		cmocka_unit_test(known_keys_carry_the_hash_of_their_name),
 		cmocka_unit_test(pairs_are_read_by_javas_rules),
 		cmocka_unit_test(the_last_of_equal_names_is_found),
+		cmocka_unit_test(labels_are_found_as_single_names_are),
 		cmocka_unit_test(written_in_the_order_of_a_java_hash_map),
 		cmocka_unit_test(a_replaced_pair_keeps_its_place_a_removed_one_loses_it),
 		cmocka_unit_test(the_table_doubles_beyond_96_pairs),
