@@ -43,7 +43,8 @@ struct lane {
 
 struct load {
 	const char *topic;
-	int n_lanes, in_flight, size, batch, seconds, delay, spread;
+	int n_lanes, in_flight, size, batch, delay, spread;
+	double seconds;
 	double rate; /* requests a second; 0: as fast as answers come */
 	uint8_t serialize;
 	bool has_transactions;
@@ -281,7 +282,6 @@ static bool parse(struct load *l, int argc, char **argv)
 			      : o == 'i' ? &l->in_flight
 			      : o == 's' ? &l->size
 			      : o == 'b' ? &l->batch
-			      : o == 'S' ? &l->seconds
 			      : o == 'd' ? &l->delay
 			      : o == 'D' ? &l->spread
 					 : NULL;
@@ -294,8 +294,10 @@ static bool parse(struct load *l, int argc, char **argv)
 			l->serialize = SERIALIZE_BINARY;
 		if (o == 'r')
 			l->rate = atof(optarg);
+		if (o == 'S')
+			l->seconds = atof(optarg);
 	}
-	return argc - optind == 2;
+	return argc - optind == 2 && l->seconds > 0;
 }
 
 int main(int argc, char **argv)
@@ -312,7 +314,7 @@ int main(int argc, char **argv)
 	l.lanes = open_lanes(&l, (uint16_t)atoi(argv[optind]), epoll);
 	make_body(&l);
 	l.begin_ns = now_ns();
-	l.end_ns = l.begin_ns + (uint64_t)l.seconds * SECOND;
+	l.end_ns = l.begin_ns + (uint64_t)(l.seconds * (double)SECOND);
 	run(&l, epoll);
 	show(&l);
 	return 0; /* what was refused is for the caller to judge: a busy broker does that */
