@@ -14,7 +14,7 @@ if(MOSAIC_FUZZ)
 endif()
 mosaic_run(bench_peer_broker unit COMMAND tests/bench/check-peer-broker $<TARGET_FILE:mosaic>)
 mosaic_run(bench_compare unit COMMAND tests/bench/check-compare $<TARGET_FILE:mosaic>
-	$<TARGET_FILE_DIR:bench_load>)
+	$<TARGET_FILE:bench_load> $<TARGET_FILE:bench_floor> $<TARGET_FILE:bench_relay>)
 mosaic_label(unit bench_pop bench_load bench_floor bench_relay)
 add_executable(bench_client_send bench_client_send.c)
 target_compile_options(bench_client_send PRIVATE -Wno-conversion)
