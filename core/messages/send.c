@@ -147,7 +147,6 @@ struct sends *sends_create(const struct tables *tables, const struct message_lim
 	s->balance = balance;
 	s->run = send_run;
 	s->special_keys = tables->limits->has_light_queues ? PROP_KEYS_ANY : 0;
-	sends_refuse_missing_types(s);
 	list_init(&s->parked);
 	list_init(&s->early);
 	return s;

@@ -20,7 +20,7 @@ struct sends {
 	const struct message_limits *limits;
 	struct holds *holds;
 	struct chooser *balance;
-	struct send_claim *claims, no_priority, no_lite;
+	struct send_claim *claims;
 	uint64_t special_keys; /* a message without any of these properties is plain */
 	/* Runs a parked request again. is_parked: it stays where it is while there is no room. */
 	void (*run)(struct sends *s, const struct request *req, bool is_parked);
@@ -94,8 +94,6 @@ const char *send_forbids(const struct send *s, const struct props_edit *edit, in
 
 /* False: answered with a refusal. */
 bool send_check_type(const struct send *s);
-/* Those of RocketMQ 5.4 and 5.5. Before all other claims, so that it is asked last. */
-void sends_refuse_missing_types(struct sends *s);
 
 /* ---- send_light.c ---- */
 

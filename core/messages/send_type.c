@@ -51,29 +51,3 @@ bool send_check_type(const struct send *s)
 			return false;
 	return true;
 }
-
-/* ---- types that this broker does not have ---- */
-
-/* A retry is of a message that is stored already. Beside a delay, a transaction (these have a real
- * topic by now) or a sharding key, the message is of that type in RocketMQ too. */
-static struct send_result refuse_type(void *ctx, struct message *m, struct props_edit *props)
-{
-	(void)ctx;
-	if (m->reconsume_times > 0 || props_edit_find(props, PROP_REAL_TOPIC).ptr)
-		return send_status(0);
-	if (props_edit_get(props, &prop_key_lite_topic).ptr)
-		return send_refused(RES_MESSAGE_ILLEGAL,
-				    "the message is illegal, this broker has no lite topics");
-	if (props_edit_find(props, PROP_SHARDING_KEY).ptr)
-		return send_status(0);
-	return send_refused(RES_MESSAGE_ILLEGAL,
-			    "the message is illegal, this broker has no priority messages");
-}
-
-void sends_refuse_missing_types(struct sends *s)
-{
-	s->no_priority = (struct send_claim){ &prop_key_priority, .take = refuse_type };
-	s->no_lite = (struct send_claim){ &prop_key_lite_topic, .take = refuse_type };
-	sends_claim(s, &s->no_priority);
-	sends_claim(s, &s->no_lite);
-}

@@ -12,10 +12,8 @@
 const struct prop_key prop_key_cluster = { "CLUSTER", 7, 0x5ec6c31cu };
 const struct prop_key prop_key_delay = { "DELAY", 5, 0x03dec2bdu };
 const struct prop_key prop_key_keys = { "KEYS", 4, 0x002325d7u };
-const struct prop_key prop_key_lite_topic = { "__LITE_TOPIC", 12, 0xe7ed3df3u };
 const struct prop_key prop_key_msg_region = { "MSG_REGION", 10, 0x8d050097u };
 const struct prop_key prop_key_pop_ck = { "POP_CK", 6, 0x8d023034u };
-const struct prop_key prop_key_priority = { "_SYS_MSG_PRIORITY_", 18, 0xe3acd4e0u };
 const struct prop_key prop_key_tags = { "TAGS", 4, 0x00272c3eu };
 const struct prop_key prop_key_timer_delay_ms = { "TIMER_DELAY_MS", 14, 0x366d5fb1u };
 const struct prop_key prop_key_timer_delay_sec = { "TIMER_DELAY_SEC", 15, 0x973f7184u };
@@ -29,10 +27,8 @@ const struct prop_key *const prop_keys[] = {
 	&prop_key_cluster,
 	&prop_key_delay,
 	&prop_key_keys,
-	&prop_key_lite_topic,
 	&prop_key_msg_region,
 	&prop_key_pop_ck,
-	&prop_key_priority,
 	&prop_key_tags,
 	&prop_key_timer_delay_ms,
 	&prop_key_timer_delay_sec,

@@ -105,7 +105,7 @@ static void members_that_subscribe_differently_are_named(void **state)
 	rig_close(&r);
 }
 
-static void priorities_and_lite_topics_are_refused(void **state)
+static void priority_and_lite_are_no_types_and_plain_properties(void **state)
 {
 	struct rig r;
 	(void)state;
@@ -113,12 +113,8 @@ static void priorities_and_lite_topics_are_refused(void **state)
 	struct mosaic_conn *c = rig_dial(&r);
 	assert_int_equal(rig_set_topic(&r, c, "T", "1", "+message.type=PRIORITY").header.code, 1);
 	assert_int_equal(rig_set_topic(&r, c, "T", "1", "+message.type=LITE").header.code, 1);
-	assert_int_equal(send(&r, "T", "_SYS_MSG_PRIORITY_\0013"), 13);
-	assert_int_equal(send(&r, "T", "__LITE_TOPIC\1a\2__SHARDINGKEY\1a"), 13);
-	assert_int_equal(r.log->stats.records, 0);
-	assert_int_equal(send(&r, "T", "_SYS_MSG_PRIORITY_\0013\2__SHARDINGKEY\1k"), 0);
-	assert_int_equal(send(&r, "T", "_SYS_MSG_PRIORITY_\0013\2DELAY\0011"), 0);
-	fake_host_advance_ms(&r.host, 2000);
+	assert_int_equal(send(&r, "T", "_SYS_MSG_PRIORITY_\0013"), 0);
+	assert_int_equal(send(&r, "T", "__LITE_TOPIC\1a"), 0);
 	assert_int_equal(log_queue_find(r.log, slice_str("T"), 0)->max_offset, 2);
 	rig_close(&r);
 }
@@ -131,7 +127,7 @@ int main(void)
 		cmocka_unit_test(nobody_sends_to_the_topics_that_the_broker_follows),
 		cmocka_unit_test(topics_of_groups_may_have_long_names_and_all_a_namespace),
 		cmocka_unit_test(members_that_subscribe_differently_are_named),
-		cmocka_unit_test(priorities_and_lite_topics_are_refused),
+		cmocka_unit_test(priority_and_lite_are_no_types_and_plain_properties),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
