@@ -161,13 +161,12 @@ struct by_offset {
 	int64_t offset;
 };
 
-/* Nothing can confirm such a record. It is shown, and no request acts on it. */
-static bool has_lost_its_queue(const struct record_read *record)
+/* Who was told that the slaves lack his message may look whether it is stored. */
+static bool has_no_unit(const struct record_read *record)
 {
 	const struct by_offset *o = record->data;
-	const struct topic *topic = topics_find(o->tables->topics, record->m.topic);
-	return (topic && topic->is_elsewhere) ||
-	       (uint64_t)o->offset < deleted_topic_begin(o->tables->deleted, record->m.topic);
+	return (uint64_t)o->offset >= log_revealed(o->tables->log) ||
+	       tables_lack_queue_of(o->tables, &record->m);
 }
 
 static void by_offset_read(struct record_read *record)
@@ -201,7 +200,7 @@ void query_on_offset(void *control, struct request *req)
 	o->offset = offset;
 	o->record.done = by_offset_read;
 	o->record.data = o;
-	o->record.needs_no_unit = has_lost_its_queue;
+	o->record.needs_no_unit = has_no_unit;
 	o->tables = &c->tables;
 	int rc = record_read_named(log_queues(c->tables.log), offset, &o->record);
 	if (rc == MOSAIC_PENDING)

@@ -135,6 +135,12 @@ struct direct {
 	struct record_read record;
 };
 
+static bool direct_has_no_unit(const struct record_read *record)
+{
+	const struct direct *d = record->data;
+	return tables_lack_queue_of(&d->control->tables, &record->m);
+}
+
 static void direct_read(struct record_read *record)
 {
 	struct direct *d = record->data;
@@ -177,6 +183,7 @@ void admin_on_consume_directly(void *control, struct request *req)
 	}
 	d->record.done = direct_read;
 	d->record.data = d;
+	d->record.needs_no_unit = direct_has_no_unit;
 	int rc = record_read_named(log_queues(c->tables.log), offset, &d->record);
 	if (rc == MOSAIC_PENDING)
 		return;

@@ -207,6 +207,13 @@ static void back_fetched(struct record_read *record)
 	burst_end(sends->tables.log, sends->holds);
 }
 
+/* If it only looks like a record, its copy is what a send to the retry topic could store too. */
+static bool back_has_no_unit(const struct record_read *record)
+{
+	const struct back *back = record->data;
+	return tables_lack_queue_of(&back->sends->tables, &record->m);
+}
+
 static void back_begin(struct sends *sends, const struct request *req, const struct back *fields)
 {
 	struct back *back = mem_alloc(sizeof(*back));
@@ -215,6 +222,7 @@ static void back_begin(struct sends *sends, const struct request *req, const str
 	back->req = req;
 	back->record.done = back_fetched;
 	back->record.data = back;
+	back->record.needs_no_unit = back_has_no_unit;
 	int rc = record_read_named(log_queues(sends->tables.log), back->offset, &back->record);
 	if (rc != MOSAIC_PENDING) {
 		back_end(back, rc);

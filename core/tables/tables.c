@@ -1,4 +1,5 @@
 #include "tables/tables.h"
+#include "tables/names.h"
 
 void tables_create(struct tables *t, struct filter_list filters)
 {
@@ -49,4 +50,13 @@ void tables_fit(struct tables *t)
 		document_changed(t->topics->document);
 	topics_fit(t->topics);
 	offsets_fit(t->offsets);
+}
+
+bool tables_lack_queue_of(const struct tables *t, const struct message *m)
+{
+	const struct topic *topic = topics_find(t->topics, m->topic);
+	if (!topic) /* not every broker has written down what it deleted */
+		return name_is_legal(m->topic) && !topic_name_is_forbidden(m->topic);
+	return topic->is_elsewhere ||
+	       (uint64_t)m->phys_offset < deleted_topic_begin(t->deleted, m->topic);
 }

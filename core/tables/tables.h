@@ -39,5 +39,8 @@ void tables_create(struct tables *t, struct filter_list filters);
 void tables_destroy(struct tables *t);
 /* The log and the documents are open: corrects what these say beyond the log's end. */
 void tables_fit(struct tables *t);
+/* Whether no unit can confirm this record (record_read_named) although consumers may have got it:
+ * its topic was deleted since, or has its queues in another form. */
+bool tables_lack_queue_of(const struct tables *t, const struct message *m);
 
 #endif

@@ -357,6 +357,49 @@ static void the_longest_name_of_a_group_has_dead_letters(void **state)
 	rig_close(&r);
 }
 
+static int32_t view_first(struct rig *r, struct mosaic_conn *c)
+{
+	fake_conn_request(c, REQ_VIEW_MESSAGE_BY_ID, NO_BODY, "offset", "0", NULL);
+	return rig_wait(r, c).header.code;
+}
+
+static void a_message_is_found_after_its_topic_was_deleted_or_made_again(void **state)
+{
+	struct rig r;
+	char text[64];
+	(void)state;
+	rig_open(&r, NULL);
+	struct mosaic_conn *c = rig_dial(&r);
+	rig_send(&r, c, "T", 0, "", "old");
+	fake_conn_request(c, REQ_DELETE_TOPIC_IN_BROKER, NO_BODY, "topic", "T", NULL);
+	assert_int_equal(rig_wait(&r, c).header.code, RES_SUCCESS);
+	for (int life = 0; life < 2; life++) {
+		assert_int_equal(view_first(&r, c), RES_SUCCESS);
+		assert_int_equal(give_back(&r, c, "0", "-1", "16").header.code, RES_SUCCESS);
+		fake_conn_request(c, REQ_CONSUME_MESSAGE_DIRECTLY, NO_BODY, "consumerGroup", "G",
+				  "clientId", "x", "msgId", "7F00000100002A9F0000000000000000",
+				  NULL);
+		assert_true(slice_has_prefix(rig_wait(&r, c).header.remark, "The Consumer <G>"));
+		assert_int_equal(rig_send(&r, c, "T", 0, "", "new").header.code, RES_SUCCESS);
+	}
+	struct fake_frame f = rig_pull(&r, c, "%DLQ%G", 0, 0, "*");
+	assert_string_equal(rig_bodies(&f, text, sizeof(text)), "old old");
+	rig_close(&r);
+}
+
+static void what_the_slaves_lack_is_shown_and_not_copied(void **state)
+{
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	struct mosaic_conn *c = rig_dial(&r);
+	reveal_start(&r.log->reveal, true);
+	rig_send(&r, c, "T", 0, "", "held");
+	assert_int_equal(view_first(&r, c), RES_SUCCESS);
+	assert_int_equal(give_back(&r, c, "0", "-1", "16").header.code, RES_SYSTEM_ERROR);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -373,6 +416,8 @@ int main(void)
 		cmocka_unit_test(a_group_without_retry_queues_gets_nothing_back),
 		cmocka_unit_test(a_retry_that_came_too_often_goes_to_the_dead),
 		cmocka_unit_test(a_retry_of_a_group_with_locks_goes_to_the_dead),
+		cmocka_unit_test(a_message_is_found_after_its_topic_was_deleted_or_made_again),
+		cmocka_unit_test(what_the_slaves_lack_is_shown_and_not_copied),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
