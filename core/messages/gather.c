@@ -12,6 +12,7 @@
  * again; what retention takes meanwhile is asked for again by the client; what is damaged is
  * skipped, but not at a slave: its master may have it whole.
  */
+#include "base/num.h"
 #include "messages/gather_priv.h"
 #include "records/damage.h"
 #include "wire/codes.h"
@@ -21,6 +22,8 @@
 #define SCAN_UNITS_MOST 4096 /* whatever a client asks for: some 20 us of the core thread */
 #define STEP_UNITS_MOST 1024
 #define FILTER_COLD_UNITS 16 /* behind the first cold record: each may need a try of its own */
+#define FILTER_WAITS 8       /* with each further one a filter is shown half as many */
+#define COUNT_WAITS (GATHER_WAITS_MAX - 5) /* the same for the 32 records of an answer */
 
 static void gather_status(struct gather *g, int32_t code, const char *remark, int64_t next)
 {
@@ -75,6 +78,15 @@ static int gather_walk(struct gather *g, struct mosaic_slice units)
 	return 0;
 }
 
+/* A store's cache may be too small for all that one try reads: what was fetched first is gone when
+ * the last has come. So tries that keep waiting want less and less, down to one. */
+static int64_t shrunk(int64_t n, uint32_t n_waits, uint32_t patience)
+{
+	for (; n_waits > patience && n > 1; n_waits--)
+		n /= 2;
+	return n;
+}
+
 /* Where the search ends: a pull stays within one file of the queue, as Apache's does. */
 static int64_t gather_limit(const struct gather_want *want)
 {
@@ -83,9 +95,9 @@ static int64_t gather_limit(const struct gather_want *want)
 	int64_t scan = want->max_count > SCAN_UNITS_LEAST ? want->max_count : SCAN_UNITS_LEAST;
 	if (scan > SCAN_UNITS_MOST || want->sub->reads_messages) /* a filter's cost ends it */
 		scan = SCAN_UNITS_MOST;
-	if (want->was_cold && want->sub->reads_messages) {
+	if (want->n_waits > 0 && want->sub->reads_messages) {
 		int64_t warm = want->cold_offset - want->offset;
-		scan = (warm > 0 ? warm : 0) + FILTER_COLD_UNITS;
+		scan = shrunk(num_max(warm, 0) + FILTER_COLD_UNITS, want->n_waits, FILTER_WAITS);
 	}
 	return want->offset + scan < file_end ? want->offset + scan : file_end;
 }
@@ -96,6 +108,7 @@ static int gather_collect(struct gather *g)
 	struct queue *queue = g->want.queue;
 	int64_t limit = gather_limit(&g->want);
 	int rc = 0;
+	g->count_most = (uint32_t)shrunk(GATHER_COUNT_MAX, g->want.n_waits, COUNT_WAITS);
 	g->cost = 0;
 	g->n_records = g->n_bytes = 0;
 	g->next = g->want.offset;

@@ -12,13 +12,15 @@
 #define GATHER_COUNT_MAX 32
 /* A run of bytes may be lent in several pieces. */
 #define GATHER_PIECES_MAX (GATHER_COUNT_MAX * 2)
+/* After so many waits a try needs one record alone. */
+#define GATHER_WAITS_MAX (GATHER_COUNT_MAX + 6)
 
 /* What is asked for; it stays as it is until gather_run has returned. */
 struct gather_want {
 	struct commit_log *log;
 	uint64_t memory_bytes; /* of the machine: how much of the log's end Apache takes for hot */
-	bool was_cold;         /* this try has waited for the store */
-	int64_t cold_offset;   /* then: `next` as it was when the first try began to wait, or 0 */
+	uint32_t n_waits;      /* for the store, by the tries before this one */
+	int64_t cold_offset;   /* `next` as it was when the first try began to wait, or 0 */
 	struct mosaic_slice topic;
 	int32_t queue_id;
 	struct queue *queue;
@@ -47,6 +49,7 @@ struct gather {
 	struct gather_record records[GATHER_COUNT_MAX];
 	uint64_t cost; /* of the filter, roughly in nanoseconds */
 	/* private */
+	uint32_t count_most;      /* of records, in this try */
 	struct mosaic_read units; /* of the consume queue */
 	struct queue *cold_queue; /* whose read pends; NULL: it is of the commit log */
 };

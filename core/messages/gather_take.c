@@ -27,7 +27,7 @@ bool gather_is_far_behind(const struct gather *g)
 /* Apache goes by the distance to the end of the log; a store that answers at once knows better. */
 static bool gather_is_hot(const struct gather *g, uint64_t phys)
 {
-	return !g->want.was_cold || is_near_end(g, phys);
+	return g->want.n_waits == 0 || is_near_end(g, phys);
 }
 
 /* MessageStore.isTheBatchFull of 5.3.3 */
@@ -37,7 +37,7 @@ bool gather_is_full(const struct gather *g, const struct queue_unit *unit)
 	uint32_t count = g->n_records;
 	if (count == 0)
 		return false;
-	if (count >= g->want.max_count || count >= GATHER_COUNT_MAX ||
+	if (count >= g->want.max_count || count >= g->count_most ||
 	    total > (uint64_t)g->want.max_bytes)
 		return true;
 	return gather_is_hot(g, unit->phys_offset) ? total > HOT_BYTES || count >= HOT_COUNT

@@ -20,7 +20,7 @@
 
 /* Each try warms at least one of the pieces of a pull: the units, then the records one by one. A
  * pull whose data keeps going cold again is told to come again. */
-#define COLD_TRIES (GATHER_COUNT_MAX + 8)
+#define COLD_TRIES (GATHER_WAITS_MAX + 2)
 
 /* A read pends: the request is kept until pull_warmed. */
 static void pull_wait_warm(const struct pull *p, struct pull_work *w)
@@ -129,7 +129,7 @@ static int pull_gather(const struct pull *p, struct gather *g)
 	g->want = (struct gather_want){
 		.log = log_bytes(p->pulls->tables.log),
 		.memory_bytes = p->pulls->limits->memory_bytes,
-		.was_cold = p->turn.tries > 0,
+		.n_waits = p->turn.tries,
 		.cold_offset = p->turn.cold_offset,
 		.topic = p->topic,
 		.queue_id = p->queue_id,

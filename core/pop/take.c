@@ -153,7 +153,7 @@ static int read_picks(struct take *t, const struct subscription *sub, int64_t *o
 	size_t len = p->records.len;
 	g->want = (struct gather_want){ .log = t->queue->log,
 					.memory_bytes = p->pops->limits->memory_bytes,
-					.was_cold = p->turn.tries > 0 && p->cost == 0,
+					.n_waits = p->cost == 0 ? p->turn.tries : 0,
 					.topic = queue_topic(t->queue),
 					.queue_id = t->queue->queue_id,
 					.queue = t->queue,

@@ -300,6 +300,36 @@ static void unused_selectors_are_bounded_and_that_of_a_held_pull_stays(void **st
 	rig_close(&r);
 }
 
+static int32_t read_with_cache_of_one(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
+				      struct mosaic_read *read)
+{
+	slow_disk.is_cold = stream == slow_disk.rig->log->bytes.stream;
+	if (slow_disk.is_cold && slow_disk.warm[0].offset != offset)
+		slow_disk.n_pended = 0;
+	return slow_read(stream, offset, len, read);
+}
+
+static void pulls_get_on_however_little_the_store_can_cache(void **state)
+{
+	static char other[10000];
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	struct mosaic_conn *c = rig_dial(&r);
+	memset(other, 'x', sizeof(other) - 1);
+	for (int i = 0; i < 4; i++) {
+		send_numbers(&r, i, i + 1);
+		assert_int_equal(rig_send(&r, c, "T", 1, "", other).header.code, RES_SUCCESS);
+	}
+	break_disk(&r, 0, 0, 0);
+	slow_disk.ops.read = read_with_cache_of_one;
+	assert_got(pull(&r, c, "n > 0", 0), "", 1);
+	assert_got(pull(&r, c, "n > 0", 1), "1", 2);
+	post_pull(c, "TAG", "*", 2, "4");
+	assert_got(rig_answer(&r, c), "2", 3);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -314,6 +344,7 @@ int main(void)
 		cmocka_unit_test(our_filters_say_how_large_a_selector_is),
 		cmocka_unit_test(a_slow_filter_ends_its_pull_early),
 		cmocka_unit_test(unused_selectors_are_bounded_and_that_of_a_held_pull_stays),
+		cmocka_unit_test(pulls_get_on_however_little_the_store_can_cache),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
