@@ -285,6 +285,11 @@ bool log_is_from_apache(const struct log *log)
 	return log->checkpoint.file.was_apaches;
 }
 
+bool log_was_ever_ours(const struct log *log)
+{
+	return log->checkpoint.file.is_ours;
+}
+
 bool log_is_broken(const struct log *log)
 {
 	return log->bytes.is_broken;

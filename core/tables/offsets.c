@@ -49,6 +49,7 @@ void offsets_destroy(struct offsets *o)
 	tables_free(&o->reset_table);
 	map_free(&o->no_topic);
 	json_decref(o->foreign);
+	json_decref(o->light_file);
 	free(o);
 }
 

@@ -38,6 +38,8 @@ struct offsets {
 	struct map reset_table; /* the same for pending server-side resets (222); not saved */
 	struct map no_topic; /* names that the table has, and no topic had at the start */
 	json_t *foreign; /* foreign_entries.h; NULL: none */
+	json_t *light_file;  /* as Apache's broker wrote it, until it is taken */
+	bool had_light_copy; /* that file was kept up to date when the table was last saved */
 	struct data_version version;
 	uint64_t opened_ns; /* earlier_life.h: when the broker opened */
 	uint32_t n_rewinds; /* offsets_rewind() */
@@ -86,5 +88,6 @@ extern const struct document_row light_offsets_document;
 /* The log is open, the documents are loaded: no group stands behind a queue's end, or it would skip
  * what comes there next. */
 void offsets_fit(struct offsets *o);
+void offsets_take_light_file(struct offsets *o); /* before that, when the log is open */
 
 #endif

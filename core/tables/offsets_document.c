@@ -8,6 +8,7 @@
 
 /* How many deletions this document knows of; Apache's broker ignores and forgets it. */
 #define DELETIONS_KNOWN "mosaicDeletions"
+#define HAS_LIGHT_COPY "mosaicLightCopy"
 
 /* {"group":["topic",...]}, derived: Apache keeps it beside the table. */
 static void write_group_topics(const struct offsets *o, struct json_writer *w)
@@ -82,6 +83,8 @@ static void offsets_save(void *table, struct buf *out)
 	jw_object(&w);
 	offsets_write_members(o, &w);
 	jw_put_i64(&w, DELETIONS_KNOWN, (int64_t)o->deleted->list.n);
+	if (o->light_document)
+		jw_put_bool(&w, HAS_LIGHT_COPY, true);
 	document_put_position(o->log, &w);
 	jw_object_end(&w);
 }
@@ -98,8 +101,7 @@ static uint64_t deletions_known(struct offsets *o, const json_t *document)
 	return known >= 0 ? (uint64_t)known : UINT64_MAX;
 }
 
-/* Whether topic or group were deleted after the document was written. */
-static bool is_deleted(const struct offsets *o, struct mosaic_slice key, uint64_t known)
+bool offsets_are_deleted(const struct offsets *o, struct mosaic_slice key, uint64_t known)
 {
 	const uint8_t *at = memchr(key.ptr, '@', key.len);
 	if (!at)
@@ -131,6 +133,14 @@ static int load_table(struct offsets *o, struct mosaic_slice key, json_t *queues
 	return 0;
 }
 
+int offsets_load_entry(struct offsets *o, const char *key, json_t *queues, struct mosaic_error *err)
+{
+	if (strlen(key) <= OFFSET_KEY_MAX)
+		return load_table(o, slice_str(key), queues, err);
+	foreign_add(&o->foreign, key, queues); /* of a topic that cannot be served */
+	return 0;
+}
+
 static int offsets_load(void *table, struct mosaic_slice text, struct mosaic_error *err)
 {
 	struct offsets *o = table;
@@ -141,14 +151,11 @@ static int offsets_load(void *table, struct mosaic_slice text, struct mosaic_err
 	if (!root)
 		return MOSAIC_E_CORRUPT;
 	data_version_read(&o->version, json_object_get(root, "dataVersion"));
+	o->had_light_copy = json_get_bool(root, HAS_LIGHT_COPY, false);
 	uint64_t known = deletions_known(o, root);
 	json_object_foreach(json_object_get(root, "offsetTable"), key, queues) {
-		if (is_deleted(o, slice_str(key), known))
-			continue;
-		if (strlen(key) > OFFSET_KEY_MAX) /* of a topic that cannot be served */
-			foreign_add(&o->foreign, key, queues);
-		else
-			rc = load_table(o, slice_str(key), queues, err);
+		if (!offsets_are_deleted(o, slice_str(key), known))
+			rc = offsets_load_entry(o, key, queues, err);
 		if (rc != 0)
 			break;
 	}

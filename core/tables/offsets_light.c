@@ -2,7 +2,11 @@
  * config/lmqConsumerOffset.json. With light queues Apache's broker keeps the offsets of all groups
  * there and not in consumerOffset.json; those of groups named %LMQ%... in a table of their own. It
  * is taken over when that broker has written it last, and kept up to date for the way back.
+ *
+ * Where the store was served without light queues since, the file is older than the table. Then it
+ * only adds what the table lacks.
  */
+#include "base/err.h"
 #include "tables/offsets_priv.h"
 #include "wire/light.h"
 
@@ -12,19 +16,46 @@
 static int light_load(void *table, struct mosaic_slice text, struct mosaic_error *err)
 {
 	struct offsets *o = table;
-	json_t *root = json_read(text, err), *offset;
+	json_t *root = json_read(text, err);
+	if (!root)
+		return MOSAIC_E_CORRUPT;
+	if (json_get_bool(root, IS_COPY, false))
+		json_decref(root);
+	else
+		o->light_file = root;
+	return 0;
+}
+
+static void take_entry(struct offsets *o, const char *key, json_t *queues)
+{
+	struct mosaic_error err = ERR_INIT;
+	bool is_newer = o->had_light_copy || !log_was_ever_ours(o->log);
+	if (!is_newer &&
+	    (map_get(&o->table, slice_str(key)) || offsets_are_deleted(o, slice_str(key), 0)))
+		return;
+	if (offsets_load_entry(o, key, queues, &err) != 0)
+		LOG_WARN(o->host, "offset_not_taken", "file=lmqConsumerOffset.json of=%s", key);
+}
+
+void offsets_take_light_file(struct offsets *o)
+{
 	const char *key;
-	int rc = root ? 0 : MOSAIC_E_CORRUPT;
-	if (root && !json_get_bool(root, IS_COPY, false)) {
-		rc = offsets_document.load(o, text, err);
-		json_object_foreach(json_object_get(root, LIGHT_TABLE), key, offset)
-			if (strchr(key, '@') && strlen(key) <= OFFSET_KEY_MAX)
-				offset_tables_set(&o->table, slice_str(key), 0,
-						  json_integer_value(offset));
-		offsets_changed(o);
+	json_t *value;
+	if (!o->light_file)
+		return;
+	json_t *all = json_object_get(o->light_file, "offsetTable");
+	all = json_is_object(all) ? json_incref(all) : json_object();
+	json_object_foreach(json_object_get(o->light_file, LIGHT_TABLE), key, value) {
+		if (!json_object_get(all, key))
+			json_object_set_new(all, key, json_object());
+		json_object_set(json_object_get(all, key), "0", value);
 	}
-	json_decref(root);
-	return rc;
+	json_object_foreach(all, key, value)
+		take_entry(o, key, value);
+	json_decref(all);
+	json_decref(o->light_file);
+	o->light_file = NULL;
+	offsets_changed(o);
 }
 
 static void light_save(void *table, struct buf *out)

@@ -14,5 +14,9 @@ bool offset_key_split(struct mosaic_slice key, struct mosaic_slice *topic,
 		      struct mosaic_slice *group);
 void offsets_write_members(const struct offsets *o, struct json_writer *w);
 void offsets_changed(struct offsets *o);
+/* Whether topic or group were deleted after a document that knows so many deletions was written. */
+bool offsets_are_deleted(const struct offsets *o, struct mosaic_slice key, uint64_t known);
+int offsets_load_entry(struct offsets *o, const char *key, json_t *queues,
+		       struct mosaic_error *err);
 
 #endif

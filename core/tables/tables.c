@@ -48,6 +48,7 @@ void tables_fit(struct tables *t)
 {
 	if (deleted_fit(t->deleted))
 		document_changed(t->topics->document);
+	offsets_take_light_file(t->offsets);
 	topics_fit(t->topics);
 	offsets_fit(t->offsets);
 }

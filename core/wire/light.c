@@ -11,7 +11,8 @@ bool light_name_is_legal(struct mosaic_slice name)
 		return false;
 	for (const uint8_t *at = name.ptr, *end = at + name.len; at < end;) {
 		uint32_t c = utf8_next(&at, end);
-		if (c < ' ' || c == UTF8_REPLACEMENT || (c < 128 && strchr("/\\@\",\x7f", (int)c)))
+		bool is_control = c < ' ' || (c >= 0x7f && c < 0xa0);
+		if (is_control || c == UTF8_REPLACEMENT || (c < 128 && strchr("/\\@\",", (int)c)))
 			return false;
 	}
 	return true;

@@ -120,6 +120,7 @@ static void light_queues_and_their_groups_need_not_be_made(void **state)
 	assert_int_equal(send(&r, c, TO "%LMQ%große Küche", "1"), 0);
 	has(&r, c, "%LMQ%große Küche", "1");
 	assert_int_equal(send(&r, c, TO "%LMQ%\xff", "x"), RES_MESSAGE_ILLEGAL);
+	assert_int_equal(send(&r, c, TO "%LMQ%\xc2\x9b", "x"), RES_MESSAGE_ILLEGAL);
 	r.broker->config.tables.auto_create_group = false;
 	fake_conn_request(c, REQ_UPDATE_CONSUMER_OFFSET, NO_BODY, "topic", "%LMQ%a", "queueId", "0",
 			  "consumerGroup", "%LMQ%g", "commitOffset", "0", NULL);
@@ -134,6 +135,12 @@ static void light_queues_and_their_groups_need_not_be_made(void **state)
 	rig_close(&r);
 }
 
+static void start_with_file(struct offsets *o, struct mosaic_slice text)
+{
+	assert_int_equal(light_offsets_document.load(o, text, NULL), 0);
+	offsets_take_light_file(o);
+}
+
 static void offsets_are_taken_from_apaches_file_and_not_from_our_copy(void **state)
 {
 	static const char file[] = "{lmqOffsetTable:{'T@%LMQ%g':3},offsetTable:{'T@G':{1:4}}}";
@@ -143,15 +150,41 @@ static void offsets_are_taken_from_apaches_file_and_not_from_our_copy(void **sta
 	(void)state;
 	open_light(&r);
 	struct offsets *o = r.broker->tables.offsets;
-	assert_int_equal(light_offsets_document.load(o, slice_str(file), NULL), 0);
+	offsets_commit(o, topic, slice_str("G"), 1, 9);
+	start_with_file(o, slice_str(file));
 	assert_int_equal(offsets_get(o, topic, slice_str("%LMQ%g"), 0), 3);
 	assert_int_equal(offsets_get(o, topic, slice_str("G"), 1), 4);
 	light_offsets_document.save(o, &copy);
 	assert_non_null(strstr(buf_cstr(&copy), "\"T@%LMQ%g\":3"));
 	offsets_commit(o, topic, slice_str("G"), 1, 5);
-	assert_int_equal(light_offsets_document.load(o, buf_slice(&copy), NULL), 0);
+	start_with_file(o, buf_slice(&copy));
 	assert_int_equal(offsets_get(o, topic, slice_str("G"), 1), 5);
 	buf_free(&copy);
+	rig_close(&r);
+}
+
+static void a_file_that_was_left_behind_sets_no_group_back(void **state)
+{
+	const struct mosaic_slice file = slice_str("{offsetTable:{'T@G':{0:2},'T@H':{0:3},"
+						   "'Gone@G':{0:4}}}");
+	const struct mosaic_slice topic = slice_str("T"), group = slice_str("G");
+	struct buf saved = BUF_INIT;
+	struct rig r;
+	(void)state;
+	open_light(&r);
+	struct offsets *o = r.broker->tables.offsets;
+	r.log->checkpoint.file.is_ours = true;
+	offsets_commit(o, topic, group, 0, 8);
+	deleted_topic(o->deleted, slice_str("Gone"));
+	start_with_file(o, file);
+	assert_int_equal(offsets_get(o, topic, group, 0), 8);
+	assert_int_equal(offsets_get(o, topic, slice_str("H"), 0), 3);
+	assert_int_equal(offsets_get(o, slice_str("Gone"), group, 0), -1);
+	offsets_document.save(o, &saved); /* with a copy, which only a later broker can replace */
+	assert_int_equal(offsets_document.load(o, buf_slice(&saved), NULL), 0);
+	start_with_file(o, file);
+	assert_int_equal(offsets_get(o, topic, group, 0), 2);
+	buf_free(&saved);
 	rig_close(&r);
 }
 
@@ -165,6 +198,7 @@ int main(void)
 		cmocka_unit_test(without_the_option_the_property_means_nothing),
 		cmocka_unit_test(light_queues_and_their_groups_need_not_be_made),
 		cmocka_unit_test(offsets_are_taken_from_apaches_file_and_not_from_our_copy),
+		cmocka_unit_test(a_file_that_was_left_behind_sets_no_group_back),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
