@@ -53,7 +53,7 @@ struct mosaic_kit {
 	struct mosaic_req *works;
 	uint64_t upto[WATERMARKS];
 	uint32_t n_failures;
-	uint64_t n_allocs, fail_alloc;
+	uint64_t n_allocs, fail_alloc, n_bytes;
 	int64_t n_blocks;
 };
 
@@ -201,6 +201,7 @@ static void *alloc(const struct mosaic_host *host, size_t size)
 	if (k->fail_alloc == 0 || --k->fail_alloc > 0)
 		head = malloc(sizeof(*head) + size + 1);
 	k->n_blocks += head != NULL;
+	k->n_bytes += head ? size : 0;
 	pthread_mutex_unlock(&k->mutex);
 	if (!head)
 		return NULL;
@@ -224,6 +225,7 @@ static void release(const struct mosaic_host *host, void *block)
 	}
 	pthread_mutex_lock(&k->mutex);
 	k->n_blocks--;
+	k->n_bytes -= head->size;
 	pthread_mutex_unlock(&k->mutex);
 	if (((uint8_t *)block)[head->size] != FILLING)
 		blame(k, "writes behind a block of host->alloc()");
@@ -500,6 +502,11 @@ void mosaic_kit_fail_alloc(struct mosaic_kit *k, uint64_t n)
 uint64_t mosaic_kit_allocs(const struct mosaic_kit *k)
 {
 	return k->n_allocs;
+}
+
+uint64_t mosaic_kit_bytes(const struct mosaic_kit *k)
+{
+	return k->n_bytes;
 }
 
 uint64_t mosaic_kit_watermark(struct mosaic_kit *k, uint32_t which)

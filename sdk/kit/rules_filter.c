@@ -220,6 +220,23 @@ static void a_refusal_leaves_nothing(const struct trial *t)
 	finish(&p);
 }
 
+static void a_selector_says_its_size(const struct trial *t)
+{
+	struct filter_trial p;
+	start(&p, t);
+	/* The first may make what all selectors share. */
+	struct mosaic_compilation first = compile_example(&p, p.example.ptr);
+	uint64_t before = mosaic_kit_bytes(p.kit);
+	struct mosaic_compilation c = compile_example(&p, p.example.ptr);
+	uint64_t after = mosaic_kit_bytes(p.kit);
+	if (c.bytes > 0 && before + c.bytes < after)
+		trial_broken("a selector says that it has %llu bytes, and holds %llu",
+			     (unsigned long long)c.bytes, (unsigned long long)(after - before));
+	p.ops->release(p.filter, c.selector);
+	p.ops->release(p.filter, first.selector);
+	finish(&p);
+}
+
 void matches_of_filter(const struct trial *t, uint32_t n)
 {
 	struct filter_trial p;
@@ -253,5 +270,8 @@ const struct rule filter_rules[] = {
 	{ "FIL-05", "an expression that is released or refused leaves no memory behind",
 	  "A client whose expression is refused sends it again and again.",
 	  a_refusal_leaves_nothing },
+	{ "FIL-06", "a selector holds no more memory than it says",
+	  "If compile() sets `bytes`. By these the host bounds what clients can make it keep.",
+	  a_selector_says_its_size },
 	{ NULL, NULL, NULL, NULL },
 };

@@ -492,5 +492,9 @@ const struct rule store_rules[] = {
 	  "open() takes a lock, and tells a second process why it cannot: two brokers in one log "
 	  "destroy it.",
 	  a_folder_has_one_user },
+	{ "STORE-18", "read_scattered() gives what read() gives",
+	  "If the store has it. The host asks for the records of more than 100 timers at once, and "
+	  "takes one that comes short or with other bytes for damaged.",
+	  scattered_reads_are_reads },
 	{ NULL, NULL, NULL, NULL },
 };

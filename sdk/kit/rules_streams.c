@@ -1,4 +1,4 @@
-/* STORE-10 to 17: what a store does with whole streams, and with its folder. */
+/* STORE-10 to 18: what a store does with whole streams, and with its folder. */
 #include "store.h"
 #include <string.h>
 #include <sys/wait.h>
@@ -242,5 +242,49 @@ void a_folder_has_one_user(const struct trial *t)
 	store_open(&s, t, 0);
 	if (write(go[1], "", 1) != 1 || waitpid(second, &status, 0) != second || status != 0)
 		trial_broken("a second process that opens the folder is not refused with a reason");
+	store_finish(&s);
+}
+
+static void compare_with_read(struct store *s, uint64_t offset, uint32_t len,
+			      const struct mosaic_read *got)
+{
+	struct mosaic_read plain;
+	if (store_read(s, s->log, offset, len, &plain) != 0 || got->offset != offset ||
+	    got->len != plain.len || memcmp(got->ptr, plain.ptr, plain.len) != 0)
+		trial_broken("the two differ about %u bytes at %llu", len,
+			     (unsigned long long)offset);
+	s->ops->unpin(s->log, &plain);
+}
+
+void scattered_reads_are_reads(const struct trial *t)
+{
+	enum { N = 130, STEP = 5003, LEN = 700 };
+	const char *what = "read_scattered()";
+	struct mosaic_read reads[N + 1] = { 0 }; /* the last one is at the end of the log */
+	uint32_t n_done[N + 1];
+	int32_t rc[N + 1];
+	struct store s;
+	if (!t->plugin->ops.store.read_scattered)
+		trial_skip("it has no read_scattered()");
+	store_open(&s, t, 0);
+	store_append(&s, s.log, N * STEP, 1);
+	if (store_lasts(t)) /* so that they may be cold */
+		store_reopen(&s, t);
+	for (uint64_t i = 0; i <= N; i++) {
+		trial_expect(&reads[i].req, &n_done[i]);
+		rc[i] = s.ops->read_scattered(s.log, i * STEP, LEN, &reads[i]);
+		trial_asked(what, rc[i], &n_done[i]);
+	}
+	for (uint64_t i = 0; i <= N; i++) {
+		if (rc[i] == MOSAIC_PENDING)
+			rc[i] = trial_wait(s.kit, what, &reads[i].req, &n_done[i]);
+		if (rc[i] != (i < N ? 0 : MOSAIC_E_NOTFOUND))
+			trial_broken("at %d of %d bytes it ends with %d", (int)i * STEP, N * STEP,
+				     rc[i]);
+	}
+	for (uint64_t i = 0; i < N; i++) {
+		compare_with_read(&s, i * STEP, LEN, &reads[i]);
+		s.ops->unpin(s.log, &reads[i]);
+	}
 	store_finish(&s);
 }

@@ -66,5 +66,6 @@ void close_ends_after_all_requests(const struct trial *t);
 void an_index_is_written_anywhere(const struct trial *t);
 void space_is_told(const struct trial *t);
 void a_folder_has_one_user(const struct trial *t);
+void scattered_reads_are_reads(const struct trial *t);
 
 #endif

@@ -12,6 +12,7 @@
  *   FIL-03 match() does not allocate.
  *   FIL-04 a selector keeps no pointer into the expression that it was compiled from.
  *   FIL-05 release() frees what compile() has allocated, and so does a compile() that fails.
+ *   FIL-06 a selector that says its `bytes` holds no more.
  *
  * Kind change log, newest first:
  *   1.1  mosaic_compilation.bytes

@@ -46,6 +46,8 @@ uint64_t mosaic_kit_draw(struct mosaic_kit *kit, uint64_t n);
 void mosaic_kit_fail_alloc(struct mosaic_kit *kit, uint64_t n);
 /* Calls of alloc() so far. */
 uint64_t mosaic_kit_allocs(const struct mosaic_kit *kit);
+/* Of all blocks that are not freed. */
+uint64_t mosaic_kit_bytes(const struct mosaic_kit *kit);
 /* The highest that was published (enum mosaic_watermark). */
 uint64_t mosaic_kit_watermark(struct mosaic_kit *kit, uint32_t which);
 /* How often the plugin has called fail(). */

@@ -1,7 +1,7 @@
 /*
  * @NAME@: an expression of the type PREFIX, such as "region:eu-", selects the messages whose
  * property `region` begins with "eu-". <mosaic/filter.h> says what each function must keep (FIL-01
- * to 05).
+ * to 06).
  */
 #include <mosaic/filter.h>
 #include <stdio.h>
@@ -51,6 +51,7 @@ static int32_t compile(struct mosaic_filter *f, struct mosaic_compilation *c,
 	s->prefix = s->name + name_len + 1;
 	s->prefix_len = c->expression.len - name_len - 1;
 	c->selector = s;
+	c->bytes = sizeof(*s) + c->expression.len;
 	return 0;
 }
 
