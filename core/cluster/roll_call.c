@@ -47,6 +47,8 @@ static void hear_master(struct roll_call *rc, const struct header *question)
 	if (header_i64(question, "brokerId", &id) != 0 || id != BROKER_MASTER_ID)
 		return;
 	rc->master_ns = host_now_ns(rc->tables->host);
+	if (header_bool(question, "mosaicOpens", false))
+		rc->master_opens(rc, header_str(question, "brokerAddr"));
 	if (header_i64(question, "mosaicTopics", &counter) == 0 && counter != rc->topics_counter) {
 		rc->topics_counter = counter;
 		rc->has_new_topics(rc);

@@ -28,6 +28,8 @@ struct roll_call {
 	const struct replica *replica;
 	void (*done)(struct roll_call *rc); /* `roll` is complete; never inside a call */
 	void (*has_new_topics)(struct roll_call *rc); /* says a master that asks this replica */
+	/* A broker that opens as a master is about to hear where this log ends. */
+	void (*master_opens)(struct roll_call *rc, struct mosaic_slice address);
 	void *data;
 
 	struct roll roll;

@@ -60,6 +60,18 @@ static bool is_left(void *ctx)
 	return log_replica_at(n->log, 0, &master) && !replica_copies(&master);
 }
 
+/* A connection to its earlier life may still bring bytes, where the master will write others. */
+void following_master_opens(struct roll_call *rc, struct mosaic_slice address)
+{
+	struct broker_service *n = OBJECT_OF(rc->data, broker_service, BROKER_SERVICE_MAGIC);
+	struct replication *r = &n->replication;
+	if (r->part != PART_FOLLOWS || !r->replica.is_open || !r->replica.master[0] || is_left(n) ||
+	    !slice_is(address, r->look.address))
+		return;
+	replica_follow(&r->replica, NULL);
+	replica_follow(&r->replica, r->ha_address);
+}
+
 void following_start(struct broker_service *n)
 {
 	struct replication *r = &n->replication;

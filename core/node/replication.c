@@ -253,6 +253,7 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 					   .replica = &r->replica,
 					   .done = roll_called,
 					   .has_new_topics = master_has_new_topics,
+					   .master_opens = following_master_opens,
 					   .data = n };
 	roll_call_init(&r->roll_call);
 	r->fence = (struct fence){ .host = host, .woke = woke, .ctx = n };

@@ -1,4 +1,5 @@
 /* Who is the master after promotions, power cuts and lost disks, and what becomes of messages. */
+#include "disk.h"
 #include "sim/scene.h"
 
 #define SETTLE_MS 15000
@@ -355,6 +356,27 @@ static void a_master_that_has_crashed_waits_for_the_slave_that_may_have_more(voi
 	world_destroy(w);
 }
 
+/* The slave has said what it has, and the master writes other messages behind that. */
+static void what_an_earlier_life_of_the_master_sent_is_not_taken_late(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	for (int i = 0; i < 10; i++) { /* a power cut does not take the message each time */
+		send_many(w, A, 5);
+		pass_ms(w, SETTLE_MS);
+		sim_node_pause(w->members[B]->node, 2 * SECOND_NS);
+		assert_int_equal(send_one(w, A, "WAIT\1false\2"), RES_SUCCESS);
+		pass_ms(w, 200);
+		crash(w, A, MOSAIC_CRASH_POWER);
+		sim_node_resume(w->members[B]->node); /* what has waited comes after the 2 s */
+		start(w, A);
+		uint64_t end = member_log(w->members[A])->end;
+		pass_ms(w, SETTLE_MS);
+		assert_int_equal(member_log(w->members[B])->end, end);
+	}
+	world_destroy(w);
+}
+
 /* As if the master had died before its slave's first roll call had ended. */
 static void a_slave_that_has_not_noted_the_new_term_gives_back_too(void **state)
 {
@@ -559,6 +581,7 @@ int main(void)
 		cmocka_unit_test(a_slave_that_was_killed_shows_what_was_acknowledged),
 		cmocka_unit_test(a_lost_tail_is_back_before_the_master_serves),
 		cmocka_unit_test(a_master_that_has_crashed_waits_for_the_slave_that_may_have_more),
+		cmocka_unit_test(what_an_earlier_life_of_the_master_sent_is_not_taken_late),
 		cmocka_unit_test(a_slave_that_has_not_noted_the_new_term_gives_back_too),
 		cmocka_unit_test(an_empty_disk_gets_log_and_tables_back),
 		cmocka_unit_test(a_slave_that_comes_late_gives_back_too),
