@@ -2,6 +2,7 @@
 #include <stdio.h>
 
 #define FORGET_NS (24 * 3600 * SECOND_NS)
+#define TERM_STEP_MS 5000
 
 /* ---- members ---- */
 
@@ -59,7 +60,7 @@ int64_t roster_free_id(const struct roster *r)
 
 void roster_hear(struct roster *r, int64_t term, const char *leader, uint32_t epoch)
 {
-	if (term > r->term && term < INT64_MAX) {
+	if (term > r->term && term < INT64_MAX - TERM_STEP_MS) {
 		r->term = term;
 		snprintf(r->leader, sizeof(r->leader), "%s", leader);
 		document_changed(r->document);
@@ -79,13 +80,14 @@ static void serve(struct roster *r, bool is_slave, int64_t log_term)
 }
 
 /* A term is named by its time: of two slaves that were promoted without hearing of each other, the
- * later one stays. */
+ * later one stays. If their clocks are behind the last term, chance keeps the two apart. */
 void roster_lead(struct roster *r, const char *address)
 {
 	int64_t now_ms = (int64_t)host_wall_ms(r->host);
 	if (r->was_slave) {
+		int64_t step = 1 + (int64_t)(r->host->random(r->host) % TERM_STEP_MS);
 		r->epoch_before = r->epoch;
-		roster_hear(r, now_ms > r->term ? now_ms : r->term + 1, address, 0);
+		roster_hear(r, now_ms > r->term ? now_ms : r->term + step, address, 0);
 	}
 	serve(r, false, r->term);
 }

@@ -259,6 +259,27 @@ static void a_slave_leaves_an_old_master_of_a_higher_epoch(void **state)
 	world_destroy(w);
 }
 
+static void of_two_that_are_promoted_with_late_clocks_one_gives_way(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	start(w, C);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	w->members[B]->node->wall_offset_ms = 3600000;
+	promote(w, B);
+	start(w, A);
+	pass_ms(w, SETTLE_MS);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
+	part(w, A, C);
+	promote(w, A);
+	promote(w, C);
+	simnet_heal(w->cluster.sim.net);
+	pass_ms(w, SETTLE_MS);
+	assert_int_equal(is_master(w, A) + is_master(w, C), 1);
+	world_destroy(w);
+}
+
 static void a_slave_whose_id_was_given_away_takes_another(void **state)
 {
 	struct world *w = world_create(SYNC);
@@ -575,6 +596,7 @@ int main(void)
 		cmocka_unit_test(a_promoted_slave_gets_what_another_one_has_more),
 		cmocka_unit_test(other_slaves_follow_after_idle_restarts_of_the_old_master),
 		cmocka_unit_test(a_slave_leaves_an_old_master_of_a_higher_epoch),
+		cmocka_unit_test(of_two_that_are_promoted_with_late_clocks_one_gives_way),
 		cmocka_unit_test(a_slave_whose_id_was_given_away_takes_another),
 		cmocka_unit_test(a_slave_with_another_id_or_disk_is_no_second_copy),
 		cmocka_unit_test(a_master_is_back_in_the_routes_soon_after_a_late_goodbye),
