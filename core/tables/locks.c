@@ -18,6 +18,8 @@ struct lock {
 	char *client_id;
 	uint64_t taken_ns;
 	bool is_copy; /* another replica has it too */
+	bool was_copy; /* ever: that replica may tell of it again */
+	bool is_released; /* at taken_ns. It is kept so that no older copy brings it back */
 };
 
 struct lock_group {
@@ -71,7 +73,7 @@ void locks_swap(struct locks *a, struct locks *b)
 
 static bool lock_has_expired(const struct locks *l, const struct lock *lock)
 {
-	return host_now_ns(l->host) - lock->taken_ns > LOCK_EXPIRY_MS * MS_NS;
+	return lock->is_released || host_now_ns(l->host) - lock->taken_ns > LOCK_EXPIRY_MS * MS_NS;
 }
 
 bool locks_group_has_any(const struct locks *l, struct mosaic_slice group)
@@ -167,6 +169,8 @@ static bool take_aged(struct locks *l, struct mosaic_slice group, const struct l
 	bool is_newer = !lock || age_ns < now - lock->taken_ns;
 	if (lock && !is_his && !lock_has_expired(l, lock) && !(is_copy && is_newer))
 		return false;
+	if (lock && lock->is_released && is_copy && !is_newer)
+		return false;
 	if (!lock)
 		lock = lock_add(l, group, key);
 	if (!lock)
@@ -176,6 +180,8 @@ static bool take_aged(struct locks *l, struct mosaic_slice group, const struct l
 		lock->client_id = slice_dup(client_id);
 	}
 	lock->is_copy = is_copy;
+	lock->was_copy |= is_copy;
+	lock->is_released = false;
 	if (!is_his || is_newer)
 		lock->taken_ns = now - age_ns;
 	return true;
@@ -194,8 +200,13 @@ void locks_release(struct locks *l, struct mosaic_slice group, const struct lock
 	struct mosaic_slice key = lock_key(queue, room);
 	struct lock_group *g = map_get(&l->groups, group);
 	struct lock *lock = g ? map_get(&g->queues, key) : NULL;
-	if (!lock || !slice_is(client_id, lock->client_id))
+	if (!lock || lock->is_released || !slice_is(client_id, lock->client_id))
 		return;
+	if (lock->was_copy) {
+		lock->is_released = true;
+		lock->taken_ns = host_now_ns(l->host);
+		return;
+	}
 	map_remove(&g->queues, key);
 	lock_free(lock);
 	l->n_locks--;

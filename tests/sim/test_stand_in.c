@@ -73,6 +73,21 @@ static void a_hand_over_keeps_the_locks_of_the_last_moment(void **state)
 	world_destroy(w);
 }
 
+static void a_lock_that_is_given_back_at_once_stays_free(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	assert_true(locks(w, B, "ann", 0));
+	pass_ms(w, 2000);
+	start(w, A);
+	ask_for_queue(w, A, REQ_UNLOCK_BATCH_MQ, "ann", 0);
+	pass_ms(w, 5000);
+	assert_true(locks(w, A, "bob", 0));
+	assert_false(locks(w, A, "ann", 0));
+	world_destroy(w);
+}
+
 static void a_master_that_was_only_cut_off_gets_the_locks_too(void **state)
 {
 	struct world *w = world_create(ASYNC);
@@ -361,6 +376,7 @@ int main(void)
 		cmocka_unit_test(locks_go_to_the_slave_and_back),
 		cmocka_unit_test(locks_outlive_a_promotion),
 		cmocka_unit_test(a_hand_over_keeps_the_locks_of_the_last_moment),
+		cmocka_unit_test(a_lock_that_is_given_back_at_once_stays_free),
 		cmocka_unit_test(a_master_that_was_only_cut_off_gets_the_locks_too),
 		cmocka_unit_test(routes_name_the_slave_for_a_master_that_fell_silent),
 		cmocka_unit_test(delayed_messages_go_through_another_master_once),
