@@ -26,7 +26,8 @@ static const char usage[] =
 	"The slave of BROKER that has most of its messages becomes the master, and the master\n"
 	"becomes a slave. Senders are refused for a moment and try again; no message is lost.\n"
 	"  --force               also when no master answers: what it had not sent to the slave\n"
-	"                        is lost, with repl-sync no acknowledged message\n"
+	"                        is lost, with repl-sync no acknowledged message. Also when the\n"
+	"                        slave has found damaged messages in its store\n"
 	"  --dry-run             only say which slave it is, what it has and what may be lost\n"
 	"  --namesrv HOST:PORT   NameServer (127.0.0.1:9876); several: HOST:PORT;HOST:PORT\n"
 	"Both keep their new places when they start again, until their files name other ids.\n"
@@ -161,6 +162,22 @@ static int choose(struct promote *p, const char *name)
 	return rc == 0 && p->master ? check_kind(a, p->master) : rc;
 }
 
+/* A master skips what is damaged, and does not ask its slaves for it. */
+static int check_damage(struct promote *p)
+{
+	struct admin *a = &p->admin;
+	if (figure(a, p->slave, "mosaicMessagesDamaged") <= 0) {
+		admin_say(a, "The master %s answers and can hand over: nothing is lost",
+			  p->master->address);
+		return 0;
+	}
+	admin_say(a, "May be lost: messages that are damaged at this slave");
+	if (p->is_forced || a->is_dry)
+		return 0;
+	return err_set(&a->err, MOSAIC_E_CORRUPT, "%s has damaged messages: start it with an empty "
+		       "store so that it copies anew, or say --force", p->slave->address);
+}
+
 /* What the operator must know before a master is given up. */
 static int check_loss(struct promote *p, const char *name)
 {
@@ -281,11 +298,7 @@ static int promote(struct promote *p, char *name)
 	if (rc != 0)
 		return rc;
 	admin_say(a, "%s has the log up to offset %" PRId64, p->slave->address, p->end);
-	if (p->master)
-		admin_say(a, "The master %s answers and can hand over: nothing is lost",
-			  p->master->address);
-	else
-		rc = check_loss(p, name);
+	rc = p->master ? check_damage(p) : check_loss(p, name);
 	if (rc != 0 || a->is_dry)
 		return rc;
 	rc = p->master ? hand_over(p) : set_id(a, p->slave, 0);

@@ -114,6 +114,15 @@ static void await_level(const struct pair *p)
 	}
 }
 
+static void await_tables(const struct child *slave)
+{
+	uint64_t until = now_ns() + 3 * WAIT_MS * UINT64_C(1000000);
+	while (log_number(slave, "mosaicTableCopies") == 0) {
+		assert_true(now_ns() < until);
+		usleep(20000);
+	}
+}
+
 static void await_offset(const struct child *c, int64_t offset)
 {
 	uint64_t until = now_ns() + 3 * WAIT_MS * UINT64_C(1000000);
@@ -403,6 +412,40 @@ static void promote_says_what_may_be_lost_before_it_is(void **state)
 	stop(&p);
 }
 
+static void damage_first_body(const struct child *c)
+{
+	char path[160];
+	child_path(c, "store/commitlog/00000000000000000000", path, sizeof(path));
+	FILE *f = fopen(path, "r+");
+	assert_non_null(f);
+	assert_int_equal(fseek(f, 400, SEEK_SET), 0);
+	assert_true(fputs("damaged", f) >= 0);
+	assert_int_equal(fclose(f), 0);
+}
+
+static void no_hand_over_to_a_slave_that_knows_of_damage(void **state)
+{
+	struct pair p;
+	struct client reader;
+	char text[2048];
+	(void)state;
+	start(&p, ASYNC);
+	load_send(&p.load, &p.master, 6000); /* a start reads the last segments alone */
+	await_level(&p);
+	child_stop(&p.slave);
+	damage_first_body(&p.slave);
+	child_start(&p.slave);
+	await_tables(&p.slave);
+	client_open(&reader, p.slave.broker[0]);
+	for (int queue = 0; queue < LOAD_QUEUES; queue++)
+		client_pull_all(&reader, p.load.topic, queue, NULL, NULL);
+	client_close(&reader);
+	assert_int_equal(promote(&p, text, sizeof(text), NULL), 1);
+	assert_true(strstr(text, "damaged") && !strstr(text, "nothing is lost"));
+	assert_int_equal(send_one(&p.master), 0);
+	stop(&p);
+}
+
 static void a_slave_that_was_away_too_long_begins_anew(void **state)
 {
 	struct pair p;
@@ -437,6 +480,7 @@ int main(void)
 		cmocka_unit_test(a_master_gets_its_lost_tail_back),
 		cmocka_unit_test(a_slave_goes_on_without_its_master_and_follows_it_again),
 		cmocka_unit_test(promote_says_what_may_be_lost_before_it_is),
+		cmocka_unit_test(no_hand_over_to_a_slave_that_knows_of_damage),
 		cmocka_unit_test(what_is_acknowledged_is_at_the_slave),
 		cmocka_unit_test(without_a_slave_it_goes_on_where_it_may),
 	};
