@@ -37,8 +37,11 @@ struct block *block_create(struct uring_log *log, uint64_t start, uint32_t capac
 	block->capacity = capacity;
 	block->refs = 1;
 	block->pool_slot = -1;
-	block->bytes = aligned_alloc(PAGE_BYTES, capacity);
-	if (block->bytes)
+	/* Not aligned_alloc: that of glibc 2.36 does not use a freed block for the next of its
+	 * size, and the heap grows to a multiple of the cache. */
+	block->heap = malloc((size_t)capacity + PAGE_BYTES);
+	block->bytes = (uint8_t *)(uintptr_t)page_up((uintptr_t)block->heap);
+	if (block->heap)
 		return block;
 	free(block);
 	return NULL;
@@ -67,7 +70,7 @@ void block_unref(struct block *block)
 	if (block->pool_slot >= 0)
 		block->log->free_slots[block->log->n_free++] = (uint32_t)block->pool_slot;
 	else
-		free(block->bytes);
+		free(block->heap);
 	free(block);
 }
 

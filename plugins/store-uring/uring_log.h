@@ -52,6 +52,7 @@ struct block {
 	struct block *older, *newer; /* in the tail by start, in the cache by use */
 	uint64_t start, upto;        /* [start, upto) is there */
 	uint8_t *bytes;
+	void *heap; /* that they lie in, unless they are of the pool */
 	uint32_t capacity;
 	uint32_t refs; /* the list it is in, reads, the run */
 	int pool_slot; /* -1: not of the pool */
