@@ -1,12 +1,12 @@
-# The program: floor 8.
-file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
+# The mosaic program: main.c and one directory per group of commands.
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
 # Bodies are read as the client reads them; the archive hides it.
 add_executable(mosaic ${sources} ${mosaic_SOURCE_DIR}/sdk/client/engine/codec.c)
 set_target_properties(mosaic PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${mosaic_BINARY_DIR})
-target_link_libraries(mosaic PRIVATE floor_node plugin_templates ${mosaic_BINARY_DIR}/sdk/client/libmosaic.a ltdl
+target_link_libraries(mosaic PRIVATE module_node plugin_templates ${mosaic_BINARY_DIR}/sdk/client/libmosaic.a ltdl
 	uv deflate jansson z lz4 zstd pthread)
 # Of the client the program sees what its headers say, as a user's would, and request.h.
-target_include_directories(mosaic PRIVATE ${mosaic_SOURCE_DIR}/sdk/client)
+target_include_directories(mosaic PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${mosaic_SOURCE_DIR}/sdk/client)
 add_dependencies(mosaic mosaic_client_archive)
 install(TARGETS mosaic DESTINATION bin)
 install(FILES completion/mosaic.bash DESTINATION share/bash-completion/completions RENAME mosaic)

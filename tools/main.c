@@ -1,7 +1,7 @@
 /* The table of commands. Each lives in a file of its own: mosaic run -> run.c, cmd_run(). */
 #include "base/compiler.h"
-#include "command.h"
-#include "output.h"
+#include "common/command.h"
+#include "common/output.h"
 #include "base/nearest.h"
 #include <fcntl.h>
 #include <stdio.h>

@@ -1,11 +1,11 @@
 #include "broker/broker.h"
 #include "base/mem.h"
 #include "broker/opening.h"
-#include "control/control.h"
+#include "handlers/control.h"
 #include "delay/levels.h"
 #include "messages/burst.h"
 #include "messages/pulls.h"
-#include "wait/states.h"
+#include "deferred/states.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 

@@ -1,24 +1,24 @@
 /*
  * The broker: state and rules of one RocketMQ broker (tier A of the protocol and the delay levels
- * that consumer retry needs). No sockets, no files, no clock: peers come from core/rpc, bytes go to
- * core/log, time comes from the host. All [core].
+ * that consumer retry needs). No sockets, no files, no clock: peers come from core/protocol/rpc,
+ * bytes go to core/storage/log, time comes from the host. All [core].
  *
  * This folder makes its parts and joins them; they know each other only downwards:
  *
- *   control    answers of operators and clients about all that is below
- *   moved      logical queues that lie in pieces on several brokers
+ *   handlers   answers of operators and clients about all that is below
+ *   static_topic logical queues that lie in pieces on several brokers
  *   reply      brings replies to those who sent a request
  *   cluster    tells NameServers, asks other brokers
  *   pop        messages that are taken and acknowledged one by one
  *   transaction  messages that wait for their producer's word
  *   timer      messages that wait until a time of their own
  *   delay      messages that wait as long as their level says
- *   wait       what those share that keep messages for later
+ *   deferred   what those share that keep messages for later
  *   messages   sends and pulls
- *   tables     topics, groups, offsets, clients, locks, and their documents
+ *   metadata   topics, groups, offsets, clients, locks, and their documents
  *
- * A request enters through broker_rows (requests.c): core/dispatch finds the code and calls the
- * handler with the part that answers.
+ * A request enters through broker_rows (requests.c): core/protocol/dispatch finds the code and
+ * calls the handler with the part that answers.
  */
 #ifndef BROKER_BROKER_H
 #define BROKER_BROKER_H
@@ -28,10 +28,10 @@
 #include "cluster/registrar.h"
 #include "dispatch/row.h"
 #include "messages/sends.h"
-#include "moved/moved.h"
+#include "static_topic/moved.h"
 #include "pop/pops.h"
 #include "reply/replies.h"
-#include "tables/tables.h"
+#include "metadata/tables.h"
 #include "transaction/transactions.h"
 #include "timer/timers.h"
 

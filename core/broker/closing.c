@@ -7,8 +7,8 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "broker/broker.h"
-#include "control/control.h"
-#include "wait/states.h"
+#include "handlers/control.h"
+#include "deferred/states.h"
 #include <stdlib.h>
 
 /* A close that has not ended tells what it waits for, and again. */

@@ -2,7 +2,7 @@
 #include "base/num.h"
 #include "broker/broker.h"
 #include "delay/levels.h"
-#include "tables/names.h"
+#include "metadata/names.h"
 
 #define RESERVE_TIME "reserve.time" /* TopicAttributes: hours, as the tiered store counts them */
 #define HOUR_MS INT64_C(3600000)

@@ -11,8 +11,8 @@
 #include "broker/broker.h"
 #include "broker/unfinished.h"
 #include "delay/levels.h"
-#include "tables/earlier_life.h"
-#include "wait/states.h"
+#include "metadata/earlier_life.h"
+#include "deferred/states.h"
 #include "wire/light.h"
 #include <stdlib.h>
 

@@ -1,13 +1,13 @@
 /*
  * Every request that a broker answers, once: who answers it, what it does, which header fields name
- * its topic and its group, and where it is refused. core/dispatch finds, counts and refuses
- * by this table.
+ * its topic and its group, and where it is refused. core/protocol/dispatch finds, counts and
+ * refuses by this table.
  *
  * A slave takes no messages and no changes of topics and groups. At the port less 2 everything is
  * answered but pulls, as by Apache's broker: a pull that is held there would keep others waiting.
  */
 #include "broker/broker.h"
-#include "control/requests.h"
+#include "handlers/requests.h"
 #include "messages/pulls.h"
 #include "messages/send_back.h"
 #include "wire/codes.h"

@@ -2,7 +2,7 @@
 #include "broker/broker.h"
 #include "delay/levels.h"
 #include "messages/pulls.h"
-#include "wait/states.h"
+#include "deferred/states.h"
 
 /* ---- what runs by itself ---- */
 

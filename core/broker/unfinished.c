@@ -1,7 +1,7 @@
 #include "broker/unfinished.h"
 #include "base/err.h"
-#include "tables/attributes.h"
-#include "tables/names.h"
+#include "metadata/attributes.h"
+#include "metadata/names.h"
 #include "wire/light.h"
 #include <stdio.h>
 #include <stdlib.h>

@@ -6,7 +6,7 @@
 #ifndef BROKER_UNFINISHED_H
 #define BROKER_UNFINISHED_H
 
-#include "tables/tables.h"
+#include "metadata/tables.h"
 
 #define UNFINISHED_UNCOUNTED (-1) /* nobody here reads RocksDB */
 

@@ -1,6 +1,6 @@
 #include "node/broker_life.h"
 
-#include "control/settings.h"
+#include "handlers/settings.h"
 #include <inttypes.h>
 #include <signal.h>
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "node/fence.h"
 #include "base/mem.h"
-#include "cluster/roll_call.h"
+#include "ha/roll_call.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 

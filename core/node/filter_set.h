@@ -4,7 +4,7 @@
 
 #include "node/hosts.h"
 #include "plugin/loaded.h"
-#include "tables/filters.h"
+#include "metadata/filters.h"
 
 /* Begins as zeros. */
 struct filter_set {

@@ -4,7 +4,7 @@
  * not come for it.
  */
 #include "base/mem.h"
-#include "control/settings.h"
+#include "handlers/settings.h"
 #include "node/replication_priv.h"
 #include <inttypes.h>
 #include <stdlib.h>

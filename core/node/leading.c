@@ -13,7 +13,7 @@
  *
  * Failure modes: a slave that goes away during a restore is waited for, until the master restarts.
  */
-#include "control/settings.h"
+#include "handlers/settings.h"
 #include "node/replication_priv.h"
 #include <inttypes.h>
 #include <stdio.h>

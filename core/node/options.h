@@ -1,6 +1,6 @@
 /*
- * What the file's sections of a broker and a NameServer set, beside what core/config reads itself:
- * the tables of the parts that use it, joined. [main]
+ * What the file's sections of a broker and a NameServer set, beside what core/runtime/config reads
+ * itself: the tables of the parts that use it, joined. [main]
  */
 #ifndef NODE_OPTIONS_H
 #define NODE_OPTIONS_H

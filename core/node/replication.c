@@ -1,7 +1,7 @@
-#include "control/control.h"
+#include "handlers/control.h"
 #include "node/replication_priv.h"
-#include "tables/deleted.h"
-#include "tables/offsets.h"
+#include "metadata/deleted.h"
+#include "metadata/offsets.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>

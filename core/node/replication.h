@@ -12,9 +12,9 @@
 #define NODE_REPLICATION_H
 
 #include "broker/broker.h"
-#include "cluster/state_copy.h"
-#include "cluster/master_look.h"
-#include "cluster/stand_in.h"
+#include "ha/state_copy.h"
+#include "ha/master_look.h"
+#include "ha/stand_in.h"
 #include "loop/host_events.h"
 #include "node/fence.h"
 

@@ -1,7 +1,7 @@
 #include "node/vip.h"
 #include "base/err.h"
 #include "base/own_address.h"
-#include "control/settings.h"
+#include "handlers/settings.h"
 #include "wire/codes.h"
 #include <arpa/inet.h>
 

@@ -7,7 +7,7 @@
  * hash. (AllocateMessageQueueConsistentHash hashes broker names, which a balance plugin never
  * sees.)
  */
-#include "../lb-common/balancer.h"
+#include "../common/balance/balancer.h"
 
 #define REPLACEMENT 0xFFFDu
 

@@ -3,7 +3,7 @@
  * members of a group in equal ranges. What RocketMQ's clients do when nothing else is asked of
  * them.
  */
-#include "../lb-common/balancer.h"
+#include "../common/balance/balancer.h"
 
 static uint32_t lb_pick(const struct mosaic_balance *b, struct mosaic_slice key, uint64_t sequence,
 			uint32_t n_queues)

@@ -1,6 +1,6 @@
 /*
  * The commit log of store-mmap: segments are mapped, and the writer writes into the last one. What
- * it shares with that of store-uring, cuts and waiting among it, is in store-common/log_stream.h.
+ * it shares with that of store-uring, cuts and waiting among it, is in common/store/log_stream.h.
  */
 #ifndef STORE_MMAP_MMAP_LOG_H
 #define STORE_MMAP_MMAP_LOG_H

@@ -3,7 +3,7 @@
  *
  * Happy path of a message: mlog_reserve, mlog_commit (mmap_log.c), cqueue_reserve, cqueue_commit
  * (queue.c), mlog_start_sync when the flush policy asks; three threads behind them, see store.h.
- * What it shares with store-uring, requests and life among it, is in plugins/store-common.
+ * What it shares with store-uring, requests and life among it, is in plugins/common/store.
  */
 #include "mmap_log.h"
 

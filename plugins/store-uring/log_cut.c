@@ -1,5 +1,5 @@
 /*
- * What a cut of the log's end (../store-common/log_cut.c) and a new beginning ask of memory:
+ * What a cut of the log's end (../common/store/log_cut.c) and a new beginning ask of memory:
  *   ulog_cut_memory  blocks and the cache forget the bytes at once
  *   ulog_end_moved   no write is under way any more: what was written counts up to the end at most
  *   ulog_cut_reopen  slow thread: the last segment gets its descriptor for O_DIRECT

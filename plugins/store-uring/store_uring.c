@@ -1,6 +1,6 @@
 /*
  * store-uring: the files of RocketMQ 5.3.3, the commit log written and read by io_uring around the
- * page cache, consume queues and documents as every store with files keeps them (store-common).
+ * page cache, consume queues and documents as every store with files keeps them (common/store).
  *
  * Happy path of a message: ulog_reserve, ulog_commit (log_tail.c), ulog_start_sync when the flush
  * policy asks (log_write.c); one ring behind them, whose completions come through the loop.

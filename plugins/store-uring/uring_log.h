@@ -1,7 +1,7 @@
 /*
  * The commit log of store-uring: blocks of memory that the core writes into, runs that carry them
  * to segment files around the page cache, and a cache of blocks that were read. What it shares with
- * that of store-mmap, cuts and waiting among it, is in store-common/log_stream.h.
+ * that of store-mmap, cuts and waiting among it, is in common/store/log_stream.h.
  *
  *   begin        tail_start      written     end
  *     | files, cache | blocks, files | blocks |

@@ -1,5 +1,5 @@
 /*
- * What the network brings goes to the core: as frames (../transport-common/frames.h), or as it is.
+ * What the network brings goes to the core: as frames (../common/transport/frames.h), or as it is.
  * After each call of the core the connection may have ended, or be held: then the rest waits.
  */
 #include "memory.h"

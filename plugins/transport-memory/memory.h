@@ -2,8 +2,8 @@
 #ifndef TRANSPORT_MEMORY_H
 #define TRANSPORT_MEMORY_H
 
-#include "../transport-common/frames.h"
-#include "../transport-common/link.h"
+#include "../common/transport/frames.h"
+#include "../common/transport/link.h"
 #include <mosaic/draft/network.h>
 
 struct memory_options {

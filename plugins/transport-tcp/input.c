@@ -1,5 +1,5 @@
 /*
- * What is read goes to the core: as frames (../transport-common/frames.h), or as it comes. After
+ * What is read goes to the core: as frames (../common/transport/frames.h), or as it comes. After
  * each call of the core the connection may have ended, or be held: then the rest waits.
  */
 #include "tcp.h"

@@ -2,8 +2,8 @@
 #ifndef TRANSPORT_TCP_H
 #define TRANSPORT_TCP_H
 
-#include "../transport-common/frames.h"
-#include "../transport-common/link.h"
+#include "../common/transport/frames.h"
+#include "../common/transport/link.h"
 #include <mosaic/transport.h>
 #include <netdb.h>
 #include <sys/socket.h>

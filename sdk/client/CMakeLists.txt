@@ -1,14 +1,14 @@
 # libmosaic: the C client. Floors 0-4, the TCP transport and the balance plugins are linked in, only
 # mosaic_* goes out. client_objects is the same for unit tests, which see everything.
-set(below floor_plugin floor_loop floor_dispatch floor_rpc floor_wire floor_base plugin_transport_tcp
+set(below module_plugin module_loop module_dispatch module_rpc module_wire module_base plugin_transport_tcp
 	plugin_lb_roundrobin plugin_lb_hash z lz4 zstd)
 
 # client_folder(NAME USES LOWER...)   a folder that sees its own headers and those of the folders it
-# uses, as the floors of core/ do.
+# uses, as the modules of core/ do.
 set(objects)
 function(client_folder name)
 	cmake_parse_arguments(F "" "" "USES" ${ARGN})
-	set(dir ${mosaic_BINARY_DIR}/floors/client-${name})
+	set(dir ${mosaic_BINARY_DIR}/modules/client-${name})
 	file(MAKE_DIRECTORY ${dir})
 	file(CREATE_LINK ${CMAKE_CURRENT_SOURCE_DIR}/${name} ${dir}/${name} SYMBOLIC)
 	file(GLOB sources CONFIGURE_DEPENDS ${name}/*.c)
@@ -16,7 +16,7 @@ function(client_folder name)
 	target_include_directories(client_${name} PUBLIC ${dir})
 	target_link_libraries(client_${name} PUBLIC ${below})
 	foreach(lower ${F_USES})
-		target_include_directories(client_${name} PUBLIC ${mosaic_BINARY_DIR}/floors/client-${lower})
+		target_include_directories(client_${name} PUBLIC ${mosaic_BINARY_DIR}/modules/client-${lower})
 	endforeach()
 	set(objects ${objects} $<TARGET_OBJECTS:client_${name}> PARENT_SCOPE)
 endfunction()
@@ -40,7 +40,7 @@ target_link_options(mosaic_client PRIVATE -Wl,--as-needed -Wl,-z,nodelete
 
 # libmosaic.a: one object in which only what the shared library exports is visible, so that no
 # name of ours meets one of the program's.
-set(parts floor_plugin floor_loop floor_dispatch floor_rpc floor_wire floor_base plugin_transport_tcp transport_common
+set(parts module_plugin module_loop module_dispatch module_rpc module_wire module_base plugin_transport_tcp transport_common
 	plugin_lb_roundrobin plugin_lb_hash)
 set(files)
 foreach(part ${parts})

@@ -13,7 +13,7 @@ foreach(source ${sources})
 		if(name MATCHES "nomem")
 			set(library client_objects)
 		endif()
-		mosaic_test(${name} ${source} client LIBS robust_support ${library} floor_wire)
+		mosaic_test(${name} ${source} client LIBS robust_support ${library} module_wire)
 		target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/robust
 			${CMAKE_SOURCE_DIR}/sdk/include)
 		add_dependencies(${name} mosaic_program)

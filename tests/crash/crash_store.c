@@ -10,7 +10,7 @@
  * repeats what the child did before it was killed, to the call; how far the threads of the store
  * had come with it is the machine's.
  */
-#include "kit/store_kit.h"
+#include "contract/store_kit.h"
 #include "support/cases.h"
 #include "support/scratch.h"
 

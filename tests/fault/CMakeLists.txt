@@ -3,7 +3,7 @@ add_library(fault_support STATIC disk.c calls.c fibers.c uring.c world.c chain.c
 target_include_directories(fault_support PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(fault_support PRIVATE -Wno-conversion)
 target_link_libraries(fault_support PUBLIC plugin_store_mmap plugin_store_uring plugin_flush_sync plugin_flush_async
-	floor_log floor_plugin floor_base test_support test_files)
+	module_log module_plugin module_base test_support test_files)
 mosaic_inside(fault_support PUBLIC log)
 foreach(call open openat close write pwrite pwritev ftruncate fallocate posix_fallocate fsync
 	fdatasync syncfs fstatfs msync posix_fadvise mmap munmap renameat linkat unlinkat mkdirat mkdir
@@ -16,7 +16,7 @@ endforeach()
 
 mosaic_test(fault_power test_power.c fault LIBS fault_support)
 mosaic_test(fault_errors test_errors.c fault LIBS fault_support)
-mosaic_test(fault_state test_state.c fault LIBS floor_broker fault_support)
+mosaic_test(fault_state test_state.c fault LIBS module_broker fault_support)
 
 # The real program.
 if(TARGET mosaic)
@@ -61,7 +61,7 @@ if(TARGET mosaic)
 		string(REGEX REPLACE "#define __NR_([a-z0-9_]+) ([0-9]+)" "{ \"\\1\", \\2 }," calls "${calls}")
 		string(REPLACE ";" "\n" calls "${calls}")
 		file(CONFIGURE OUTPUT system_calls.inc CONTENT "${calls}\n")
-		mosaic_test(fault_service test_service.c fault LIBS robust_support floor_base)
+		mosaic_test(fault_service test_service.c fault LIBS robust_support module_base)
 		target_sources(fault_service PRIVATE unit_filter.c)
 		target_include_directories(fault_service PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
 		add_dependencies(fault_service mosaic_program)

@@ -13,9 +13,9 @@
  *   - no group stands behind its queue's end, nor further than it ever was.
  */
 #include "broker/broker.h"
-#include "tables/documents.h"
-#include "tables/offsets.h"
-#include "tables/topics.h"
+#include "metadata/documents.h"
+#include "metadata/offsets.h"
+#include "metadata/topics.h"
 #include "chain.h"
 #include "calls.h"
 #include "fibers.h"

@@ -6,8 +6,8 @@
  * some hundred it is stopped and a new one started.
  */
 #include "unit/broker/rig.h"
-#include "tables/groups.h"
-#include "tables/offsets.h"
+#include "metadata/groups.h"
+#include "metadata/offsets.h"
 #include "delay/levels.h"
 #include "fuzz/fuzz.h"
 

@@ -7,7 +7,7 @@ function(lint_test name)
 	mosaic_run(lint_${name} lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/${name} ${ARGN})
 endfunction()
 
-lint_test(floors ${CMAKE_SOURCE_DIR})
+lint_test(layers ${CMAKE_SOURCE_DIR})
 lint_test(names ${CMAKE_SOURCE_DIR})
 lint_test(headers ${CMAKE_SOURCE_DIR})
 lint_test(manual ${CMAKE_SOURCE_DIR})

@@ -1,4 +1,6 @@
-/* What replicas decide (plugins/repl-common/rules.h), and how they write it down (wire.h). */
+/*
+ * What replicas decide (plugins/common/replication/rules.h), and how they write it down (wire.h).
+ */
 #include "rules.h"
 #include "wire.h"
 #include <setjmp.h>

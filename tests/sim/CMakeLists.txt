@@ -7,9 +7,9 @@ add_library(sim_store STATIC
 	${CMAKE_SOURCE_DIR}/plugins/store-memory/operations.c
 	${CMAKE_SOURCE_DIR}/plugins/store-memory/streams.c
 	${CMAKE_SOURCE_DIR}/plugins/store-memory/disk.c
-	${CMAKE_SOURCE_DIR}/plugins/store-names/names.c)
+	${CMAKE_SOURCE_DIR}/plugins/common/store-names/names.c)
 target_include_directories(sim_store PRIVATE ${CMAKE_SOURCE_DIR}/sdk/include
-	${CMAKE_SOURCE_DIR}/plugins/store-names)
+	${CMAKE_SOURCE_DIR}/plugins/common/store-names)
 target_compile_definitions(sim_store PRIVATE MOSAIC_PLUGIN_SYMBOL=mosaic_plugin_store_memory)
 foreach(name ${memory})
 	target_compile_definitions(sim_store PRIVATE ${name}=__real_${name})
@@ -20,7 +20,7 @@ add_library(sim_world STATIC simhost.c simnet.c
 	$<IF:$<BOOL:${MOSAIC_SANITIZE}>,simheap.c,simheap_regions.c>)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(sim_world PRIVATE -Wno-conversion)
-target_link_libraries(sim_world PUBLIC floor_node jansson)
+target_link_libraries(sim_world PUBLIC module_node jansson)
 mosaic_inside(sim_world PUBLIC node)
 foreach(name ${memory})
 	target_link_options(sim_world INTERFACE -Wl,--wrap=${name})
@@ -28,7 +28,7 @@ endforeach()
 
 add_library(sim_cluster STATIC cluster.c simclient.c model.c)
 target_include_directories(sim_cluster PUBLIC ${CMAKE_SOURCE_DIR}/plugins/store-memory
-	${CMAKE_SOURCE_DIR}/plugins/store-names)
+	${CMAKE_SOURCE_DIR}/plugins/common/store-names)
 target_compile_options(sim_cluster PRIVATE -Wno-conversion)
 target_link_libraries(sim_cluster PUBLIC sim_world sim_store plugin_transport_memory
 	plugin_flush_sync plugin_flush_async plugin_repl_async plugin_repl_sync)

@@ -1,7 +1,7 @@
 /*
- * A client of the simulated cluster, on core/rpc as the real ones: asks a random NameServer for
- * routes, sends numbered messages to random queues, follows every queue by long polls from the
- * committed offset, commits. Tells the model everything.
+ * A client of the simulated cluster, on core/protocol/rpc as the real ones: asks a random
+ * NameServer for routes, sends numbered messages to random queues, follows every queue by long
+ * polls from the committed offset, commits. Tells the model everything.
  */
 #ifndef SIM_SIMCLIENT_H
 #define SIM_SIMCLIENT_H

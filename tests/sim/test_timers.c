@@ -1,7 +1,7 @@
 /*
- * Timers, and core/wait below them, against a model that is fed with the log alone. From a seed:
- * sends, recalls, clock steps, stops, kills, power cuts, cold reads, records that are held back,
- * retention, and a slave that is promoted. TIMER_SEEDS=N runs more of them.
+ * Timers, and core/broker/deferred below them, against a model that is fed with the log alone. From
+ * a seed: sends, recalls, clock steps, stops, kills, power cuts, cold reads, records that are held
+ * back, retention, and a slave that is promoted. TIMER_SEEDS=N runs more of them.
  */
 #include "sim/simheap.h"
 #include "timer/timers_priv.h"

@@ -9,10 +9,10 @@ endforeach()
 add_library(test_files STATIC scratch.c shell.c bad_disk.c vectors.c)
 target_include_directories(test_files PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(test_files PRIVATE -Wno-conversion)
-target_link_libraries(test_files PUBLIC floor_base jansson cmocka)
+target_link_libraries(test_files PUBLIC module_base jansson cmocka)
 
 # Fakes that unit tests of several floors share: a host with a manual clock, a transport in memory.
 add_library(test_support STATIC fake_host.c fake_net.c)
 target_include_directories(test_support PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(test_support PRIVATE -Wno-conversion)
-target_link_libraries(test_support PUBLIC floor_rpc floor_wire floor_base)
+target_link_libraries(test_support PUBLIC module_rpc module_wire module_base)

@@ -19,8 +19,8 @@
 #include "base/err.h"
 #include "broker/broker.h"
 #include "log/log_priv.h" /* tests look inside */
-#include "tables/names.h"
-#include "tables/tables.h"
+#include "metadata/names.h"
+#include "metadata/tables.h"
 #include "rpc/listener.h"
 #include "support/fake_host.h"
 #include "support/fake_net.h"

@@ -1,8 +1,8 @@
 /* Requests of operators: 25 26 28 202 208 222 300 307 309 315 321 343. */
 #include "base/mem.h"
-#include "tables/offsets.h"
-#include "control/settings.h"
-#include "tables/stats.h"
+#include "metadata/offsets.h"
+#include "handlers/settings.h"
+#include "metadata/stats.h"
 #include "control_rig.h"
 #include "slow_disk.h"
 

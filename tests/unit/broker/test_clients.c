@@ -1,6 +1,6 @@
 /* Producers and consumers: 34 35 38 46 203 204 328 345, notices (40), expiry. */
-#include "tables/clients.h"
-#include "tables/groups.h"
+#include "metadata/clients.h"
+#include "metadata/groups.h"
 #include "control_rig.h"
 
 static struct fake_frame ask(struct rig *r, struct mosaic_conn *c, int32_t code, const char *field,

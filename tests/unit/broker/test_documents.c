@@ -1,7 +1,7 @@
 /* Saving and loading of the broker's documents. */
-#include "tables/documents.h"
-#include "tables/groups.h"
-#include "tables/offsets.h"
+#include "metadata/documents.h"
+#include "metadata/groups.h"
+#include "metadata/offsets.h"
 #include "control_rig.h"
 
 enum {

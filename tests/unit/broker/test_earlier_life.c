@@ -1,6 +1,6 @@
 /* Consumers that know offsets which their queue does not have yet, or not any more. */
-#include "tables/earlier_life.h"
-#include "tables/offsets.h"
+#include "metadata/earlier_life.h"
+#include "metadata/offsets.h"
 #include "control_rig.h"
 
 static int64_t next_of(struct rig *r, struct mosaic_conn *c, int64_t offset)

@@ -1,6 +1,6 @@
 /* Subscription groups: 200 201 207 225 352 353, subscriptionGroup.json. */
-#include "tables/groups.h"
-#include "tables/offsets.h"
+#include "metadata/groups.h"
+#include "metadata/offsets.h"
 #include "control_rig.h"
 
 #define DEFAULTS(name)                                                                            \

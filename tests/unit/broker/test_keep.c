@@ -1,5 +1,5 @@
 #include "broker/keep.h"
-#include "tables/offsets.h"
+#include "metadata/offsets.h"
 #include "control_rig.h"
 
 #define HOUR_MS INT64_C(3600000)

@@ -1,5 +1,5 @@
 /* A slave asks what its master is, and goes on asking one that speaks RocketMQ's protocol. */
-#include "cluster/master_look.h"
+#include "ha/master_look.h"
 #include "rig.h"
 
 #define MASTER "m:10911"

@@ -1,6 +1,6 @@
 /* Offsets of consumers and queues: 14 15 29 30 31 32 43, resets, consumerOffset.json. */
-#include "tables/documents.h"
-#include "tables/offsets.h"
+#include "metadata/documents.h"
+#include "metadata/offsets.h"
 #include "control_rig.h"
 #include "slow_disk.h"
 

@@ -1,8 +1,8 @@
 /*
- * Pop against the model of core/pop/README.md, which knows requests and answers and nothing of the
- * ledger. Random sends, pops, acks, changes and resets; between them stops, kills, power cuts,
- * changes of role, and a slave that takes over with a part of the log. When the log loses its end,
- * the model goes back to what it was when the log was that long. POP_SEEDS=N runs more.
+ * Pop against the model of core/broker/pop/README.md, which knows requests and answers and nothing
+ * of the ledger. Random sends, pops, acks, changes and resets; between them stops, kills, power
+ * cuts, changes of role, and a slave that takes over with a part of the log. When the log loses its
+ * end, the model goes back to what it was when the log was that long. POP_SEEDS=N runs more.
  */
 #include "log/copy.h"
 #include "pop_rig.h"

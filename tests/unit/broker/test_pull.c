@@ -1,6 +1,6 @@
 /* Pulling and long polls. */
-#include "tables/groups.h"
-#include "tables/offsets.h"
+#include "metadata/groups.h"
+#include "metadata/offsets.h"
 #include "messages/pulls.h"
 #include "control_rig.h"
 #include "slow_disk.h"

@@ -1,5 +1,5 @@
 /* Registration at NameServers: 103, 104, failures, changes. */
-#include "tables/topics.h"
+#include "metadata/topics.h"
 #include "base/hash.h"
 #include "control_rig.h"
 

@@ -1,8 +1,8 @@
 /* A slave's tables follow its master's, never ahead of its log; and what groups did at the slave
  * goes back. */
-#include "cluster/state_copy.h"
-#include "tables/groups.h"
-#include "tables/offsets.h"
+#include "ha/state_copy.h"
+#include "metadata/groups.h"
+#include "metadata/offsets.h"
 #include "rig.h"
 #include <inttypes.h>
 

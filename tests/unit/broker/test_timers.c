@@ -1,7 +1,7 @@
 /* Timer messages through their requests. Crashes, slaves and retention: tests/sim/test_timers.c. */
 #include "control_rig.h"
 #include "records/timer.h"
-#include "wait/states.h"
+#include "deferred/states.h"
 #include "wire/recall_handle.h"
 #include <mosaic/draft/disk.h>
 

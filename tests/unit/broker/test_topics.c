@@ -1,6 +1,6 @@
 /* The topic table and its requests: 17 18 21 215 305 351, topics.json. */
-#include "tables/groups.h"
-#include "tables/offsets.h"
+#include "metadata/groups.h"
+#include "metadata/offsets.h"
 #include "control_rig.h"
 
 static const struct topic *find(struct rig *r, const char *name)

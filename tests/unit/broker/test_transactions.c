@@ -2,7 +2,7 @@
 #include "base/hash.h"
 #include "slow_disk.h"
 #include "transaction_rig.h"
-#include "wait/states.h"
+#include "deferred/states.h"
 
 static int set_up(void **state)
 {

@@ -1,7 +1,7 @@
 /*
- * The invariants of core/transaction against a model, from a seed: sends, answers that are right,
- * repeated, contradictory or stale, producers that come and go, retention, kills, power cuts,
- * and slaves that take over with a part of the log.
+ * The invariants of core/broker/transaction against a model, from a seed: sends, answers that are
+ * right, repeated, contradictory or stale, producers that come and go, retention, kills, power
+ * cuts, and slaves that take over with a part of the log.
  *
  * The model reads each record once and allows only those that it expects. After a crash it is made
  * anew from the records that are left.
@@ -10,7 +10,7 @@
  */
 #include "records/record_read.h"
 #include "transaction_rig.h"
-#include "wait/states.h"
+#include "deferred/states.h"
 
 #define RUNS 30
 #define STEPS 600

@@ -29,7 +29,9 @@ static const struct mosaic_option fake_flush_options[] = {
 	  "Time" },
 };
 
-/* What a floor above brings: options beside those of core/config, and a section of its own. */
+/*
+ * What a floor above brings: options beside those of core/runtime/config, and a section of its own.
+ */
 struct fake_part {
 	uint32_t max_message;
 	uint8_t auto_create_topic;

@@ -11,7 +11,7 @@
 #include "base/err.h"
 #include "base/hash.h"
 #include "base/mem.h"
-#include "kit/loop_host.h"
+#include "contract/loop_host.h"
 #include "log/log_priv.h"
 #include "records/timer.h"
 #include "support/scratch.h"

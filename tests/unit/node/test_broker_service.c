@@ -1,6 +1,6 @@
 /* A broker put together, on a net and a store in memory: in which order it starts. */
 #include "base/err.h"
-#include "control/settings.h"
+#include "handlers/settings.h"
 #include "node/broker_service.h"
 #include "support/fake_host.h"
 #include "support/fake_net.h"

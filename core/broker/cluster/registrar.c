@@ -1,0 +1,269 @@
+/*
+ * When NameServers are told, each independently of the others:
+ *
+ *   register_now            a connection (dialer), unless there is one; then registration.c
+ *   registration_succeeded  next time in 30 s, or when something changes; a ping in between
+ *   registration_failed     next time soon
+ *
+ * Failure modes:
+ *   - it cannot be reached, breaks, does not answer: one line in the log, tries after 1, 2, 3, 3 ..
+ *     s, so that a NameServer that was away has its routes within seconds; a connection that broke
+ *     is made again at once, and everything is told anew, because a NameServer forgets a broker
+ *     whose connection is gone. Its machine may have gone without a word: pings find that out;
+ *   - it refuses (a code that is not 0): its remark is logged once, tries go on, rarer and rarer;
+ *   - another broker that lives has our name or our address: it was there first. This one gives way
+ *     and says so each time, until the other one has been away for minutes.
+ */
+#include "cluster/registrar_priv.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "wire/codes.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#define DIAL_WAIT_NS (5 * SECOND_NS)
+
+static void register_now(struct nameserver *ns);
+
+/* ---- life ---- */
+
+/* Requests of a NameServer on our connection go where requests of clients go. */
+static void nameserver_asks(void *ctx, struct request *req)
+{
+	const struct registrar *r = OBJECT_OF(ctx, registrar, REGISTRAR_MAGIC);
+	const struct peer_handler *h = r->config->peer_handler;
+	if (h)
+		h->request(h->ctx, req);
+	else
+		reply_unsupported(req);
+}
+
+static void nameserver_closed(void *ctx, struct peer *peer)
+{
+	struct registrar *r = OBJECT_OF(ctx, registrar, REGISTRAR_MAGIC);
+	for (uint32_t i = 0; i < r->n_servers; i++) {
+		struct nameserver *ns = &r->servers[i];
+		if (ns->peer != peer)
+			continue;
+		ns->peer = NULL;
+		ns->told = 0;
+		if (ns->state != NS_IDLE || r->is_stopping)
+			continue;
+		if (ns->is_up)
+			LOG_WARN(r->tables.host, "nameserver_lost", "address=%s", ns->address);
+		ns->is_up = false;
+		ns->has_failed = true;
+		r->tables.host->timer_start(r->tables.host, &ns->timer, 0);
+		registrar_check_told(r);
+	}
+}
+
+/* The HA service listens one port above, RocketMQ's haListenPort. */
+char *registrar_ha_address(const char *address, uint32_t ha_port)
+{
+	const char *colon = strrchr(address, ':');
+	struct buf out = BUF_INIT;
+	int32_t port = 0;
+	if (!colon || num_parse_i32(slice_str(colon + 1), &port) != 0)
+		return mem_strdup(address);
+	buf_append(&out, address, (size_t)(colon - address) + 1);
+	buf_append_i64(&out, ha_port > 0 ? (int64_t)ha_port : port + 1);
+	char *text = mem_strdup(buf_cstr(&out));
+	buf_free(&out);
+	return text;
+}
+
+static void timer_fired(struct mosaic_timer *timer)
+{
+	struct nameserver *ns = timer->data;
+	ns->is_due = true;
+	register_now(ns);
+}
+
+static void topics_changed(struct topics_watch *w)
+{
+	struct registrar *r = CONTAINER_OF(w, struct registrar, watch);
+	if (r->is_started && !r->is_stopping)
+		r->tables.host->timer_start(r->tables.host, &r->changed, 0);
+}
+
+/* ---- how a registration ended ---- */
+
+static void tell_failure(const struct nameserver *ns, enum ns_failure kind, const char *why)
+{
+	const struct tables *t = &ns->registrar->tables;
+	char quoted[500];
+	host_log_quote(quoted, sizeof(quoted), why);
+	if (kind == NS_RIVAL)
+		LOG_ERROR(t->host, "gives_way",
+			  "broker=%s id=%lld address=%s nameserver=%s why=%s text=\"clients do not "
+			  "find this broker. If the other one was promoted in its place, make this "
+			  "one its slave; if it is another broker, give it a name and an address "
+			  "of its own\"", t->self->name,
+			  (long long)t->self->broker_id, t->self->address, ns->address, quoted);
+	else if (ns->is_up || !ns->has_failed)
+		LOG_WARN(t->host, "nameserver_not_registered", "address=%s why=%s", ns->address,
+			 quoted);
+}
+
+static void registration_failed(struct nameserver *ns, enum ns_failure kind, const char *why)
+{
+	static const uint32_t retry_max_ms[] = { [NS_AWAY] = 3000,
+						 [NS_REFUSED] = 30000,
+						 [NS_RIVAL] = 10000 };
+	struct registrar *r = ns->registrar;
+	ns->state = NS_IDLE;
+	ns->told = 0;
+	if (r->is_stopping)
+		return;
+	tell_failure(ns, kind, why);
+	ns->is_up = false;
+	ns->has_failed = true;
+	ns->retry_ms = ns->retry_ms == 0 ? 1000 : ns->retry_ms * 2;
+	if (ns->retry_ms > retry_max_ms[kind])
+		ns->retry_ms = retry_max_ms[kind];
+	r->tables.host->timer_start(r->tables.host, &ns->timer, ns->retry_ms * MS_NS);
+	registrar_check_told(r);
+}
+
+static void registration_succeeded(struct nameserver *ns)
+{
+	struct registrar *r = ns->registrar;
+	ns->state = NS_IDLE;
+	ns->told = ns->known = ns->telling;
+	ns->retry_ms = 0;
+	if (!ns->is_up)
+		LOG_INFO(r->tables.host, "nameserver_registered", "address=%s topics=%u",
+			 ns->address, map_count(&r->tables.topics->table));
+	ns->is_up = true;
+	ns->has_failed = false;
+	r->had_place = true;
+	if (r->is_stopping)
+		return;
+	bool lacks_master = r->tables.self->is_slave && !ns->has_master;
+	uint64_t period_ms = lacks_master ? LOOK_FOR_MASTER_MS : REGISTER_PERIOD_MS;
+	r->tables.host->timer_start(r->tables.host, &ns->timer,
+				    ns->is_due ? 0 : period_ms * MS_NS);
+	nameserver_ping_later(ns);
+	registrar_check_told(r);
+	if (ns->told != r->tables.topics->n_changes)
+		topics_changed(&r->watch);
+}
+
+static void nameserver_dialed(struct dial_wait *wait, struct peer *peer, const char *why)
+{
+	struct nameserver *ns = wait->data;
+	if (!peer) {
+		registration_failed(ns, NS_AWAY, why);
+		return;
+	}
+	if (ns->peer != peer)
+		ns->told = 0;
+	ns->peer = peer;
+	registration_begin(ns);
+}
+
+static void register_now(struct nameserver *ns)
+{
+	struct registrar *r = ns->registrar;
+	if (ns->state != NS_IDLE || r->is_stopping)
+		return;
+	r->tables.host->timer_stop(r->tables.host, &ns->timer);
+	ns->state = NS_DIALING;
+	ns->wait.done = nameserver_dialed;
+	ns->wait.data = ns;
+	dialer_get(&r->dialer, ns->address, DIAL_WAIT_NS, &ns->wait);
+}
+
+/* ---- life of the whole ---- */
+
+static void changed_fired(struct mosaic_timer *timer)
+{
+	struct registrar *r = OBJECT_OF(timer->data, registrar, REGISTRAR_MAGIC);
+	for (uint32_t i = 0; i < r->n_servers; i++)
+		if (r->servers[i].is_up && r->servers[i].state == NS_IDLE)
+			register_now(&r->servers[i]);
+}
+
+struct registrar *registrar_create(const struct tables *tables,
+				   const struct registrar_config *config)
+{
+	struct registrar *r = mem_alloc(sizeof(*r));
+	const struct mosaic_host *host = tables->host;
+	r->magic = REGISTRAR_MAGIC;
+	r->tables = *tables;
+	r->config = config;
+	r->created_ms = (int64_t)host_wall_ms(host);
+	r->succeeded = registration_succeeded;
+	r->failed = registration_failed;
+	r->watch.changed = topics_changed;
+	topics_watch(tables->topics, &r->watch);
+	r->handler = (struct peer_handler){ .ctx = r,
+					    .request = nameserver_asks,
+					    .closed = nameserver_closed };
+	r->changed.fire = changed_fired;
+	r->changed.data = r;
+	snprintf(r->run, sizeof(r->run), "%" PRIx64, host->random(host));
+	list_init(&r->told_waits);
+	r->n_servers = config->n_namesrv;
+	r->servers = mem_alloc((r->n_servers + 1) * sizeof(r->servers[0]));
+	for (uint32_t i = 0; i < r->n_servers; i++) {
+		struct nameserver *ns = &r->servers[i];
+		ns->registrar = r;
+		ns->timer.fire = timer_fired;
+		ns->timer.data = ns;
+		ns->ping_timer.fire = nameserver_ping;
+		ns->ping_timer.data = ns;
+	}
+	dialer_init(&r->dialer, host, config->transport_ops, config->transport, &r->handler);
+	return r;
+}
+
+void registrar_destroy(struct registrar *r)
+{
+	r->magic = 0;
+	topics_unwatch(&r->watch);
+	dialer_free(&r->dialer);
+	free(r->servers);
+	free(r->ha_address);
+	free(r);
+}
+
+void registrar_start(struct registrar *r)
+{
+	r->is_started = true;
+	/* These have their ports by now. */
+	r->ha_address = registrar_ha_address(r->tables.self->address, r->config->ha_port);
+	for (uint32_t i = 0; i < r->n_servers; i++) {
+		/* Not before: the own NameServer's port 0 has its number since it listens. */
+		r->servers[i].address = r->config->namesrv[i];
+		register_now(&r->servers[i]);
+	}
+}
+
+void registrar_look_for_master(struct registrar *r)
+{
+	const struct mosaic_host *host = r->tables.host;
+	for (uint32_t i = 0; i < r->n_servers; i++) {
+		struct nameserver *ns = &r->servers[i];
+		bool is_waiting = ns->is_up && ns->state == NS_IDLE && ns->has_master;
+		ns->has_master = false;
+		if (is_waiting && !r->is_stopping)
+			host->timer_start(host, &ns->timer, LOOK_FOR_MASTER_MS * MS_NS);
+	}
+}
+
+struct peer *registrar_peer(const struct registrar *r)
+{
+	for (uint32_t i = 0; i < r->n_servers; i++)
+		if (r->servers[i].is_up && r->servers[i].peer && peer_is_open(r->servers[i].peer))
+			return r->servers[i].peer;
+	return NULL;
+}
+
+const struct registrar_config *registrar_config_of(const struct registrar *r)
+{
+	return r->config;
+}

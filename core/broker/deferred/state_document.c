@@ -1,0 +1,166 @@
+/*
+ * A state's document, big-endian:
+ *
+ *   4 CRC-32 of the rest | 4 format | 8 position in the log | 8 next offset of its queue | the owner's
+ */
+#include "base/err.h"
+#include "base/hash.h"
+#include "deferred/state_priv.h"
+#include <stdio.h>
+
+#define FORMAT 1
+#define HEAD_BYTES 24
+#define SUM_AT_ONCE (1u << 20)
+
+/* ---- loading ---- */
+
+/* NULL, or why it is of no use. */
+static const char *take_document(struct state *s, const uint8_t *p, size_t len)
+{
+	if (len < HEAD_BYTES || get_be32(p) != hash_crc32(p + 4, len - 4))
+		return "it is damaged";
+	uint64_t at = get_be64(p + 8), next = get_be64(p + 16);
+	if (at > log_end(s->log) || next > (uint64_t)s->queue->max_offset)
+		return "it knows more than the log";
+	if (get_be32(p + 4) != FORMAT ||
+	    s->ops->load(s->owner, slice(p + HEAD_BYTES, len - HEAD_BYTES)) != 0) {
+		s->ops->clear(s->owner);
+		return "it is of another version";
+	}
+	s->at = s->saved_at = at;
+	s->next = s->saved_next = (int64_t)next;
+	s->has_document = true;
+	return NULL;
+}
+
+static void load_file(struct state *s, const char *name);
+
+static void file_loaded(struct mosaic_req *req)
+{
+	struct state *s = req->data;
+	if (req->status != 0) {
+		s->then(s, req->status == MOSAIC_E_NOTFOUND ? 0 : req->status);
+		return;
+	}
+	const char *why = take_document(s, s->doc.content, s->doc.len);
+	log_doc_release(s->log, &s->doc);
+	if (why) {
+		s->is_void = true;
+		LOG_WARN(s->host, "state_not_loaded",
+			 "name=%s text=\"%s: more of the log is read in its place\"", s->doc.name,
+			 why);
+	}
+	if (why && s->doc.name != s->backup)
+		load_file(s, s->backup);
+	else
+		s->then(s, 0);
+}
+
+static void load_file(struct state *s, const char *name)
+{
+	s->doc = (struct mosaic_doc){ .req = { .done = file_loaded, .data = s }, .name = name };
+	int rc = log_doc_load(s->log, &s->doc);
+	if (rc < 0) {
+		s->doc.req.status = rc;
+		file_loaded(&s->doc.req);
+	}
+}
+
+void state_load(struct state *s, void (*then)(struct state *s, int status))
+{
+	s->then = then;
+	snprintf(s->backup, sizeof(s->backup), "%s.bak", s->ops->document);
+	load_file(s, s->ops->document);
+}
+
+/* ---- saving ---- */
+
+static void save_ended(struct state *s, int status)
+{
+	if (status != 0 && !s->has_failed)
+		LOG_ERROR(s->host, "document_not_saved", "name=%s error=%s", s->ops->document,
+			  status_name(status));
+	s->has_failed = status != 0;
+	s->is_changed |= s->has_failed;
+	s->is_void &= s->has_failed;
+	s->is_saving = false;
+	buf_free(&s->content);
+	s->then(s, status);
+}
+
+/* A disk that is too full for the document gets no emptier by keeping segments for it. */
+static void file_saved(struct mosaic_req *req)
+{
+	struct state *s = req->data;
+	if (req->status == 0 || req->status == MOSAIC_E_NOSPACE)
+		s->saved_unneeded = s->saving_unneeded;
+	save_ended(s, req->status);
+}
+
+static void position_is_durable(struct mosaic_req *req)
+{
+	struct state *s = req->data;
+	s->doc = (struct mosaic_doc){ .req = { .done = file_saved, .data = s },
+				      .name = s->ops->document,
+				      .content = s->content.data,
+				      .len = s->content.len,
+				      .flags = s->is_void ? 0 : MOSAIC_DOC_BACKUP };
+	int rc = req->status != 0 ? req->status : log_doc_save(s->log, &s->doc);
+	if (rc < 0)
+		save_ended(s, rc);
+}
+
+static void begin_content(struct state *s)
+{
+	uint8_t head[HEAD_BYTES] = { 0 };
+	put_be32(head + 4, FORMAT);
+	put_be64(head + 8, s->saved_at);
+	put_be64(head + 16, (uint64_t)s->saved_next);
+	buf_append(&s->content, head, sizeof(head));
+	s->ops->save(s->owner, &s->content);
+	s->n_summed = 4;
+	s->crc = 0;
+}
+
+/* False: it is complete. */
+static bool continue_content(struct state *s)
+{
+	if (s->ops->save_more && s->ops->save_more(s->owner))
+		return true;
+	size_t left = s->content.len - s->n_summed, n = left < SUM_AT_ONCE ? left : SUM_AT_ONCE;
+	s->crc = hash_crc32_on(s->crc, s->content.data + s->n_summed, n);
+	s->n_summed += n;
+	put_be32(s->content.data, s->crc);
+	return n < left;
+}
+
+static void save_slice(struct mosaic_timer *slice)
+{
+	struct state *s = slice->data;
+	if (continue_content(s)) {
+		s->host->timer_start(s->host, slice, 0);
+		return;
+	}
+	/* To the end, not the position: a store wants its syncs in ascending order. */
+	s->sync = (struct mosaic_sync){ .req = { .done = position_is_durable, .data = s },
+					.upto = log_end(s->log) };
+	int rc = commit_log_sync(log_bytes(s->log), &s->sync);
+	if (rc == MOSAIC_PENDING)
+		return;
+	s->sync.req.status = rc;
+	position_is_durable(&s->sync.req);
+}
+
+void state_save(struct state *s, void (*then)(struct state *s, int status))
+{
+	ASSERT(!s->is_saving);
+	s->then = then;
+	s->is_saving = true;
+	s->saved_at = state_position(s);
+	s->saved_next = state_next(s);
+	s->saving_unneeded = s->unneeded;
+	begin_content(s);
+	s->is_changed = false;
+	s->slice = (struct mosaic_timer){ .fire = save_slice, .data = s };
+	save_slice(&s->slice);
+}

@@ -1,0 +1,29 @@
+/* All states (state.h) of one broker, as the broker sees them. All [core]. */
+#ifndef DEFERRED_STATES_H
+#define DEFERRED_STATES_H
+
+#include "deferred/state.h"
+
+struct states *states_create(const struct mosaic_host *host, struct log *log);
+void states_destroy(struct states *all);
+/* Whether a state has its queue in this topic. */
+bool states_have_topic(const struct states *all, struct mosaic_slice topic);
+/*
+ * The log is open and has not grown: loads and replays. A copy replays later, beside its service.
+ * done() may run inside; after an error `err` says why.
+ */
+void states_open(struct states *all, bool is_copy, struct mosaic_req *req,
+		 struct mosaic_error *err);
+/* The broker serves: they follow the log until they are told to lead. */
+void states_start(struct states *all);
+void states_lead(struct states *all, bool leads);
+/* More of a copied log is revealed. */
+void states_follow(struct states *all);
+/* The topic of a state that still needs the log below this offset, and is now working on not
+ * needing it; NULL: it may go. is_urgent: the disk is nearly full. */
+const char *states_hold(struct states *all, uint64_t below, bool is_urgent);
+/* None leads. Saves what has changed; a failure costs the next start time and nothing else. done()
+ * may run inside. */
+void states_close(struct states *all, struct mosaic_req *req);
+
+#endif

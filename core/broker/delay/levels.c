@@ -1,0 +1,159 @@
+/*
+ * Delay levels: each level follows its queue of SCHEDULE_TOPIC_XXXX (wait/follower.h). Messages of
+ * one level become due in order of their arrival, so it waits for one message only.
+ *
+ * This file: where the levels begin; level.c: what happens to a message; levels_document.c.
+ *
+ * Cursors are saved each 5 s (delayOffset.json), and never newer than the log. What was delivered
+ * since is found after a kill: the first messages of each level are looked for in their real topic,
+ * until some are not there. When the file is newer than the log all the same (a power cut, and an
+ * older broker's file), the level begins with what was due a while before the log's end.
+ */
+#include "delay/levels.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "delay/levels_priv.h"
+#include "metadata/names.h"
+#include <stdlib.h>
+
+/* A file that is newer than the log is not by more. */
+#define NEWER_MS (600 * 1000)
+#define RETRY_NS SECOND_NS
+
+/* ---- life ---- */
+
+/* A message with a level goes to the schedule topic; where it was bound for goes with it. */
+static struct send_result levels_take(void *ctx, struct message *m, struct props_edit *props)
+{
+	struct levels *s = ctx;
+	int32_t level = sends_delay_level(props);
+	if (level == 0 || slice_is(m->topic, TOPIC_SCHEDULE))
+		return send_status(0);
+	uint32_t n = num_format_i64(s->queue_text, m->queue_id);
+	int rc = props_edit_put(props, slice_str(PROP_REAL_TOPIC), m->topic);
+	if (rc == 0)
+		rc = props_edit_put(props, slice_str(PROP_REAL_QUEUE_ID), slice(s->queue_text, n));
+	m->topic = slice_str(TOPIC_SCHEDULE);
+	m->queue_id = level - 1;
+	return send_status(rc);
+}
+
+struct levels *levels_create(const struct tables *tables, struct sends *sends,
+			     struct holds *holds)
+{
+	struct levels *s = mem_alloc(sizeof(*s));
+	s->tables = *tables;
+	s->sends = sends;
+	s->claim = (struct send_claim){ .key = &prop_key_delay, .take = levels_take, .ctx = s };
+	sends_claim(sends, &s->claim);
+	s->document = documents_add(tables->documents, &levels_document, s, NULL);
+	s->position = DOCUMENT_NO_POSITION;
+	s->watch = (struct mosaic_timer){ .fire = delay_watch_clock, .data = s };
+	for (uint32_t i = 0; i < DELAY_LEVELS; i++)
+		delay_level_init(&s->levels[i], s, holds);
+	return s;
+}
+
+void levels_fit(struct levels *s)
+{
+	struct log *log = s->tables.log;
+	bool is_newer = s->position != DOCUMENT_NO_POSITION && s->position > log_end(log);
+	s->saved_end = s->copies_upto = log_end(log);
+	int64_t end_ms = clock_order(log_clock(log), log_begin(log), log_last_store_ms(log));
+	if (s->end_ms == 0 || end_ms < s->end_ms)
+		s->end_ms = end_ms;
+	for (int32_t i = 0; i < DELAY_LEVELS; i++) {
+		struct level *l = &s->levels[i];
+		struct follower *f = &l->f;
+		f->queue = log_queue(log, slice_str(TOPIC_SCHEDULE), i);
+		if (f->cursor > f->queue->visible || (is_newer && f->cursor > 0)) {
+			l->is_ahead = true;
+			document_changed(s->document);
+		}
+		if (f->cursor > f->queue->visible)
+			f->cursor = f->queue->visible;
+		l->saved = l->saved_before = f->cursor;
+		l->unsure_below = f->queue->visible;
+	}
+	if (is_newer || s->position == DOCUMENT_NO_POSITION)
+		s->copies_from = 0;
+}
+
+static void level_found(struct mosaic_req *req)
+{
+	struct level *l = req->data;
+	struct follower *f = &l->f;
+	const struct mosaic_host *host = f->host;
+	l->is_searching = false;
+	if (l->all->stopped)
+		return;
+	if (req->status != 0) {
+		host->timer_start(host, &l->again, RETRY_NS);
+		return;
+	}
+	LOG_WARN(host, "delay_level_set_back",
+		 "level=%d from=%lld to=%lld text=\"delayOffset.json is newer than the log\"",
+		 f->queue->queue_id + 1, (long long)f->cursor, (long long)l->search.offset);
+	f->cursor = l->search.offset < f->cursor ? l->search.offset : f->cursor;
+	l->is_ahead = false;
+	f->moved(f);
+	follower_start(f);
+}
+
+/* The first message that was due, or nearly, when the log ended. */
+static void level_find(struct mosaic_timer *timer)
+{
+	struct level *l = timer->data;
+	if (l->is_searching) /* since before it was stopped */
+		return;
+	l->is_searching = true;
+	int64_t delay_ms = delay_level_ms(l->f.queue->queue_id + 1);
+	l->search = (struct queue_search){
+		.req = { .done = level_found, .data = l },
+		.timestamp_ms = l->all->end_ms - delay_ms - NEWER_MS,
+	};
+	int rc = queue_search(l->f.queue, &l->search);
+	if (rc == MOSAIC_PENDING)
+		return;
+	l->search.req.status = rc;
+	level_found(&l->search.req);
+}
+
+void levels_start(struct levels *s)
+{
+	s->stopped = false;
+	for (int32_t i = 0; i < DELAY_LEVELS; i++) {
+		struct level *l = &s->levels[i];
+		l->again = (struct mosaic_timer){ .fire = level_find, .data = l };
+		if (l->is_ahead)
+			level_find(&l->again);
+		else
+			follower_start(&l->f);
+	}
+}
+
+void levels_stop(struct levels *s)
+{
+	const struct mosaic_host *host = s->tables.host;
+	s->stopped = true;
+	host->timer_stop(host, &s->watch);
+	for (uint32_t i = 0; i < DELAY_LEVELS; i++) {
+		const struct follower *f = &s->levels[i].f;
+		host->timer_stop(host, &s->levels[i].again);
+		follower_stop(&s->levels[i].f);
+		if (f->queue && f->cursor < f->queue->visible) /* the next start need not look */
+			document_changed(s->document);
+	}
+}
+
+struct document *levels_saved_in(const struct levels *s)
+{
+	return s->document;
+}
+
+void levels_destroy(struct levels *s)
+{
+	for (uint32_t i = 0; i < DELAY_LEVELS; i++)
+		buf_free(&s->levels[i].props);
+	free(s);
+}

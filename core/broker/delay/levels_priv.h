@@ -1,0 +1,53 @@
+/* What levels.c (where they begin), levels_document.c and level.c (one message) share. */
+#ifndef DELAY_LEVELS_PRIV_H
+#define DELAY_LEVELS_PRIV_H
+
+#include "delay/levels.h"
+#include "records/copy_search.h"
+#include "deferred/follower.h"
+
+struct level {
+	struct follower f;
+	struct levels *all;
+	bool is_ahead;               /* where it begins is still to be found */
+	bool is_searching;           /* for that */
+	int64_t unsure_below;        /* before the start messages were perhaps delivered below */
+	int64_t forwarded;           /* so far this slave has delivered through other masters */
+	int64_t saved, saved_before; /* cursors in the last two files */
+	struct queue_search search;  /* for the first message */
+	struct mosaic_timer again;
+	struct copy_search copies;
+	int32_t n_queues;   /* that its topic ever had */
+	int32_t n_looked;   /* queues in which a copy of this message is not */
+	bool has_lost;      /* it may have been there */
+	uint32_t n_missing; /* messages in a row of which there was no copy */
+	struct message copy;
+	struct buf props; /* of the copy, when it cannot keep all */
+};
+
+struct levels {
+	struct tables tables;
+	struct sends *sends;
+	struct document *document;
+	struct send_claim claim;
+	uint8_t queue_text[20]; /* of the message that is being stored */
+	bool stopped;
+	levels_forward_fn *forward; /* NULL: copies are appended here */
+	void *forward_ctx;
+	uint64_t position;    /* of the log, for which the loaded cursors hold */
+	/* What was delivered before the start, and the cursors do not count, lies here. */
+	uint64_t copies_from, copies_upto;
+	int64_t end_ms;       /* when the log ended that the document is newer than; 0: not known */
+	uint64_t saved_end;   /* the log's end when the cursors were saved last */
+	struct mosaic_timer watch; /* looks at the clock each second while messages wait */
+	uint64_t waits_until_ns;
+	struct level levels[DELAY_LEVELS];
+};
+
+void delay_level_init(struct level *l, struct levels *s, struct holds *holds);
+/* Whether the next message was perhaps delivered before the start, or which one it is not known. */
+bool delay_level_is_unsure(const struct level *l);
+/* Looks at the clock, and again each second while messages wait. */
+void delay_watch_clock(struct mosaic_timer *timer);
+
+#endif

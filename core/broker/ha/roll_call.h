@@ -1,0 +1,58 @@
+/*
+ * A replica asks who else is in its group, and how they stand. All are asked at once:
+ *
+ *   each NameServer   901: the members; 322: the term of the master, if that is another broker
+ *   each member       907, those of the roster and those that NameServers name
+ *
+ * These are RocketMQ's own requests, so that its NameServers and brokers answer too. Ours add a
+ * member "mosaic" to 907 when they are asked for it. What is heard of terms goes into the roster.
+ * Locks of queues and the cursors of delay levels and timers travel with it (stand_in.h).
+ *
+ * Failure modes: who does not answer in ROLL_ANSWER_NS is silent in this roll. All [core].
+ */
+#ifndef HA_ROLL_CALL_H
+#define HA_ROLL_CALL_H
+
+#include "cluster/registrar.h"
+#include "ha/succession.h"
+#include "delay/levels.h"
+
+#define ROLL_ANSWER_NS (2 * SECOND_NS)
+
+struct roll_call {
+	const struct tables *tables;
+	const struct registrar_config *config;
+	struct roster *roster;
+	struct levels *levels;
+	struct timers *timers;
+	const struct replica *replica;
+	void (*done)(struct roll_call *rc); /* `roll` is complete; never inside a call */
+	void (*has_new_topics)(struct roll_call *rc); /* says a master that asks this replica */
+	/* A broker that opens as a master is about to hear where this log ends. */
+	void (*master_opens)(struct roll_call *rc, struct mosaic_slice address);
+	void *data;
+
+	struct roll roll;
+	bool is_running;
+	uint64_t master_ns; /* when another broker last answered or asked as the master */
+	struct dialer dialer;
+	struct question members[ROSTER_MOST]; /* private from here */
+	struct roll_namesrv *servers;
+	int64_t topics_counter; /* that the master named last */
+	uint32_t n_open;
+	struct mosaic_timer end;
+};
+
+/* The members above `roll` are set. */
+void roll_call_init(struct roll_call *rc);
+/* One that is under way is given up. */
+void roll_call_begin(struct roll_call *rc);
+void roll_call_stop(struct roll_call *rc);
+void roll_call_fini(struct roll_call *rc); /* after the transport was closed */
+
+/* Counts, and is kept and passed on, if it is news about this log. */
+void roll_call_hear_timers(struct roll_call *rc, struct forwarded f);
+/* The other side: what this replica says of itself, as members of an open object. */
+void roll_call_answer(struct roll_call *rc, const struct header *question, struct json_writer *w);
+
+#endif

@@ -1,0 +1,158 @@
+#include "ha/roster.h"
+#include <stdio.h>
+
+#define FORGET_NS (24 * 3600 * SECOND_NS)
+#define TERM_STEP_MS 5000
+
+/* ---- members ---- */
+
+static struct roster_member *place_for(struct roster *r, const char *address)
+{
+	struct roster_member *oldest = r->members;
+	for (struct roster_member *m = r->members; m < r->members + r->n; m++) {
+		if (strcmp(m->address, address) == 0)
+			return m;
+		if (m->named_ns < oldest->named_ns)
+			oldest = m;
+	}
+	struct roster_member *m = r->n < ROSTER_MOST ? &r->members[r->n++] : oldest;
+	snprintf(m->address, sizeof(m->address), "%s", address);
+	m->id = -1;
+	return m;
+}
+
+void roster_add(struct roster *r, const char *address, int64_t id)
+{
+	struct roster_member *m = place_for(r, address);
+	m->named_ns = host_now_ns(r->host);
+	if (m->id != id)
+		document_changed(r->document);
+	m->id = id;
+}
+
+void roster_expire(struct roster *r)
+{
+	for (uint32_t i = r->n; i-- > 0;) {
+		if (host_now_ns(r->host) - r->members[i].named_ns < FORGET_NS)
+			continue;
+		r->members[i] = r->members[--r->n];
+		document_changed(r->document);
+	}
+}
+
+static bool has_id(const struct roster *r, int64_t id)
+{
+	for (uint32_t i = 0; i < r->n; i++)
+		if (r->members[i].id == id && strcmp(r->members[i].address, r->leader) != 0)
+			return true;
+	return false;
+}
+
+int64_t roster_free_id(const struct roster *r)
+{
+	int64_t id = 1;
+	while (has_id(r, id))
+		id++;
+	return id;
+}
+
+/* ---- terms ---- */
+
+void roster_hear(struct roster *r, int64_t term, const char *leader, uint32_t epoch)
+{
+	if (term > r->term && term < INT64_MAX - TERM_STEP_MS) {
+		r->term = term;
+		snprintf(r->leader, sizeof(r->leader), "%s", leader);
+		document_changed(r->document);
+	}
+	if (epoch > r->epoch) {
+		r->epoch = epoch;
+		document_changed(r->document);
+	}
+}
+
+static void serve(struct roster *r, bool is_slave, int64_t log_term)
+{
+	if (r->was_slave != is_slave || r->log_term != log_term)
+		document_changed(r->document);
+	r->was_slave = is_slave;
+	r->log_term = log_term;
+}
+
+/* A term is named by its time: of two slaves that were promoted without hearing of each other, the
+ * later one stays. If their clocks are behind the last term, chance keeps the two apart. */
+void roster_lead(struct roster *r, const char *address)
+{
+	int64_t now_ms = (int64_t)host_wall_ms(r->host);
+	if (r->was_slave) {
+		int64_t step = 1 + (int64_t)(r->host->random(r->host) % TERM_STEP_MS);
+		r->epoch_before = r->epoch;
+		roster_hear(r, now_ms > r->term ? now_ms : r->term + step, address, 0);
+	}
+	serve(r, false, r->term);
+}
+
+void roster_follow(struct roster *r, int64_t log_term)
+{
+	serve(r, true, log_term);
+	roster_set_may_lack(r, false);
+}
+
+void roster_set_may_lack(struct roster *r, bool may_lack)
+{
+	if (r->may_lack != may_lack)
+		document_changed(r->document);
+	r->may_lack = may_lack;
+}
+
+/* ---- the document ---- */
+
+static void roster_save(void *table, struct buf *out)
+{
+	const struct roster *r = table;
+	struct json_writer w;
+	jw_init_pretty(&w, out);
+	jw_object(&w);
+	jw_put_i64(&w, "epoch", r->epoch);
+	jw_put_i64(&w, "epochBefore", r->epoch_before);
+	jw_put_cstr(&w, "leader", r->leader);
+	jw_put_i64(&w, "logTerm", r->log_term);
+	jw_put_bool(&w, "mayLack", r->may_lack);
+	jw_key(&w, "members");
+	jw_object(&w);
+	for (uint32_t i = 0; i < r->n; i++)
+		jw_put_i64(&w, r->members[i].address, r->members[i].id);
+	jw_object_end(&w);
+	jw_put_i64(&w, "term", r->term);
+	forwarded_write(&r->timers, &w);
+	jw_put_bool(&w, "wasSlave", r->was_slave);
+	jw_object_end(&w);
+}
+
+static int roster_load(void *table, struct mosaic_slice text, struct mosaic_error *err)
+{
+	struct roster *r = table;
+	json_t *root = json_read(text, err), *id;
+	const char *address;
+	if (!root)
+		return MOSAIC_E_CORRUPT;
+	const char *leader = json_string_value(json_object_get(root, "leader"));
+	roster_hear(r, json_get_i64(root, "term", 0), leader ? leader : "",
+		    (uint32_t)json_get_i64(root, "epoch", 0));
+	serve(r, json_get_bool(root, "wasSlave", false), json_get_i64(root, "logTerm", 0));
+	r->epoch_before = (uint32_t)json_get_i64(root, "epochBefore", 0);
+	r->may_lack = json_get_bool(root, "mayLack", false);
+	r->timers = forwarded_read(root);
+	json_object_foreach (json_object_get(root, "members"), address, id)
+		roster_add(r, address, json_integer_value(id));
+	json_decref(root);
+	return 0;
+}
+
+void roster_init(struct roster *r, const struct tables *tables, struct document *before)
+{
+	static const struct document_row row = { DOCUMENT_NAMES("config/mosaicRoster.json"),
+						 .load = roster_load, .save = roster_save };
+	*r = (struct roster){ .host = tables->host };
+	r->document = documents_add(tables->documents, &row, r, before);
+}

@@ -1,0 +1,54 @@
+/*
+ * What a replica remembers of its group, in config/mosaicRoster.json: who else belongs to it, and
+ * who was promoted last.
+ *
+ * A term is the time from one promotion to the next, however often its master restarts; before the
+ * first promotion it is 0. Epochs cannot tell who was promoted: an old master takes a higher one
+ * at each start too. All [core].
+ */
+#ifndef HA_ROSTER_H
+#define HA_ROSTER_H
+
+#include "timer/timers.h"
+
+#define ROSTER_MOST 32   /* other replicas; who was not heard of for longest makes room */
+#define ROSTER_ADDRESS 264
+
+struct roster_member {
+	char address[ROSTER_ADDRESS]; /* where clients dial it */
+	int64_t id;
+	uint64_t named_ns; /* when a NameServer last named it, or this broker opened */
+};
+
+struct roster {
+	const struct mosaic_host *host;
+	struct document *document;
+	int64_t term;                /* the newest that was heard of */
+	char leader[ROSTER_ADDRESS]; /* its master */
+	int64_t log_term; /* in which this log was last the master's, or a copy of it */
+	uint32_t epoch;   /* the highest that was heard of */
+	uint32_t epoch_before; /* the same, when this broker was promoted */
+	bool was_slave;   /* when it served last: to open as a master is a promotion */
+	bool may_lack;    /* a master has crashed, and too few slaves were asked since */
+	struct forwarded timers; /* what a slave has delivered for its master */
+	struct roster_member members[ROSTER_MOST];
+	uint32_t n;
+};
+
+/* before: the document that has the broker's id. */
+void roster_init(struct roster *r, const struct tables *tables, struct document *before);
+/* A NameServer names this replica. */
+void roster_add(struct roster *r, const char *address, int64_t id);
+/* Forgets whom no NameServer has named for a day. */
+void roster_expire(struct roster *r);
+/* What is newer than the known counts. */
+void roster_hear(struct roster *r, int64_t term, const char *leader, uint32_t epoch);
+/* This broker serves as the master; after a promotion in a new term. */
+void roster_lead(struct roster *r, const char *address);
+/* It serves as a slave, whose log is of this term. */
+void roster_follow(struct roster *r, int64_t log_term);
+void roster_set_may_lack(struct roster *r, bool may_lack);
+/* The lowest id of a slave that no other member has. */
+int64_t roster_free_id(const struct roster *r);
+
+#endif

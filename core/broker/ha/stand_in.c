@@ -1,0 +1,246 @@
+#include "ha/stand_in.h"
+#include "base/mem.h"
+#include "metadata/names.h"
+#include "wire/codes.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#define GONE_NS (5 * SECOND_NS) /* longer than a restart or a hand-over */
+/* A slave that lost touch earlier does not know what the master has delivered since. RocketMQ's
+ * NameServers need two minutes to give up a silent broker. */
+#define STALE_NS (180 * SECOND_NS)
+#define ANSWER_NS (10 * SECOND_NS)
+#define RETRY_NS SECOND_NS
+#define TIMERS 0 /* among the levels, which count from 1 */
+
+/* The message of one level, or the timer, that is on its way. */
+struct delivery {
+	struct stand_in *all;
+	const struct message *m; /* NULL: none */
+	struct question question;
+	struct mosaic_timer next;
+	struct buf topic, props;
+	char address[ROSTER_ADDRESS]; /* of a master that has `topic`; "": to be looked for */
+	int32_t n_queues;
+	uint32_t n_failed; /* chooses the next NameServer and master */
+	bool is_failing;
+};
+
+struct stand_in {
+	struct roll_call *rc;
+	const struct mosaic_host *host;
+	uint64_t level_ns; /* when it last had all that the master had; 0: never */
+	bool is_on;
+	struct delivery deliveries[1 + DELAY_LEVELS];
+	struct forwarded with_timer; /* how far timers are when theirs has arrived */
+};
+
+static bool is_master_gone(const struct stand_in *s)
+{
+	return host_now_ns(s->host) - s->rc->master_ns >= GONE_NS;
+}
+
+/* ---- one message ---- */
+
+static void delivery_end(struct delivery *d, int status)
+{
+	struct stand_in *s = d->all;
+	int32_t level = (int32_t)(d - s->deliveries);
+	d->m = NULL;
+	d->is_failing = false;
+	if (level != TIMERS) {
+		levels_forwarded(s->rc->levels, level, status);
+	} else if (status == 0) {
+		roll_call_hear_timers(s->rc, s->with_timer);
+		timers_forward_next(s->rc->timers);
+	}
+}
+
+static void delivery_failed(struct delivery *d, const char *why)
+{
+	const struct mosaic_host *host = d->all->host;
+	if (!d->is_failing)
+		LOG_WARN(host, "delayed_messages_wait", "level=%d topic=%.*s why=\"%s\"",
+			 (int)(d - d->all->deliveries), SLICE_ARG(d->m->topic), why);
+	d->is_failing = true;
+	d->address[0] = 0;
+	d->n_failed++;
+	host->timer_start(host, &d->next, RETRY_NS);
+}
+
+static void put_message(struct question *q, struct call_writer *cw)
+{
+	const struct delivery *d = q->data;
+	const struct message *m = d->m;
+	header_put_str(&cw->w, "a", "CLIENT_INNER_PRODUCER");
+	header_put(&cw->w, "b", m->topic);
+	header_put_str(&cw->w, "c", "TBW102");
+	header_put_i64(&cw->w, "d", d->n_queues);
+	header_put_i64(&cw->w, "e", m->queue_id % d->n_queues);
+	header_put_i64(&cw->w, "f", m->sys_flag & ~SYS_TRANSACTION_MASK);
+	header_put_i64(&cw->w, "g", m->born_ms);
+	header_put_i64(&cw->w, "h", m->flag);
+	header_put(&cw->w, "i", buf_slice(&d->props));
+	header_put_i64(&cw->w, "j", m->reconsume_times);
+	header_put_i64(&cw->w, "l", INT32_MAX); /* that it is no dead letter was decided before */
+}
+
+static void sent(struct question *q, enum question_outcome outcome)
+{
+	if (outcome == QUESTION_ANSWERED && q->call.response->code == RES_SUCCESS)
+		delivery_end(q->data, 0);
+	else
+		delivery_failed(q->data, "the other master does not acknowledge it");
+}
+
+/* Takes it as the target if it is a master of this cluster that may be written to. */
+static bool try_broker(struct delivery *d, const json_t *route, const json_t *broker)
+{
+	const struct identity *self = d->all->rc->tables->self;
+	struct mosaic_slice name = json_get_str(broker, "brokerName");
+	struct mosaic_slice address = json_get_str(json_object_get(broker, "brokerAddrs"), "0");
+	const json_t *queues;
+	size_t i;
+	if (address.len == 0 || slice_is(name, self->name) ||
+	    !slice_is(json_get_str(broker, "cluster"), self->cluster))
+		return false;
+	json_array_foreach (json_object_get(route, "queueDatas"), i, queues) {
+		d->n_queues = (int32_t)json_get_i64(queues, "writeQueueNums", 0);
+		if (d->n_queues <= 0 || !(json_get_i64(queues, "perm", 0) & PERM_WRITE) ||
+		    !slice_eq(json_get_str(queues, "brokerName"), name))
+			continue;
+		snprintf(d->address, sizeof(d->address), "%.*s", SLICE_ARG(address));
+		return true;
+	}
+	return false;
+}
+
+static void routed(struct question *q, enum question_outcome outcome)
+{
+	struct delivery *d = q->data;
+	json_t *route = question_json(q, outcome);
+	const json_t *brokers = json_object_get(route, "brokerDatas");
+	size_t n = json_array_size(brokers), i = 0;
+	while (i < n && !try_broker(d, route, json_array_get(brokers, (i + d->n_failed) % n)))
+		i++;
+	json_decref(route);
+	if (i < n)
+		d->all->host->timer_start(d->all->host, &d->next, 0);
+	else
+		delivery_failed(d, "no other master is known to have the topic");
+}
+
+static void put_topic(struct question *q, struct call_writer *cw)
+{
+	header_put(&cw->w, "topic", ((struct delivery *)q->data)->m->topic);
+}
+
+static void go_on(struct mosaic_timer *timer)
+{
+	struct delivery *d = timer->data;
+	const struct registrar_config *c = d->all->rc->config;
+	struct question *q = &d->question;
+	if (!is_master_gone(d->all)) { /* it has just taken the cursors */
+		stand_in_end(d->all);
+		return;
+	}
+	if (d->address[0])
+		*q = (struct question){ .address = d->address, .code = REQ_SEND_MESSAGE_V2,
+					.body = d->m->body, .put_fields = put_message,
+					.done = sent };
+	else
+		*q = (struct question){ .address = c->namesrv[d->n_failed % c->n_namesrv],
+					.code = REQ_GET_ROUTEINFO_BY_TOPIC,
+					.put_fields = put_topic, .done = routed };
+	q->dialer = &d->all->rc->dialer;
+	q->room = 2 * CALL_ROOM + (uint32_t)HEADER_FIELD_ROOM(2, d->topic.len + d->props.len);
+	q->data = d;
+	question_ask(q, ANSWER_NS);
+}
+
+/* With these the other master would keep it back once more, or answer before it is safe. */
+static bool is_left_out(struct mosaic_slice name)
+{
+	return slice_is(name, PROP_DELAY) || slice_is(name, PROP_REAL_TOPIC) ||
+	       slice_is(name, PROP_REAL_QUEUE_ID) || slice_is(name, PROP_TRAN_MSG) ||
+	       slice_is(name, PROP_WAIT) || slice_has_prefix(name, "TIMER_");
+}
+
+static void forward(void *ctx, int32_t level, const struct message *m)
+{
+	struct stand_in *s = ctx;
+	struct delivery *d = &s->deliveries[level];
+	if (!slice_eq(buf_slice(&d->topic), m->topic))
+		d->address[0] = 0;
+	buf_clear(&d->topic);
+	buf_append_slice(&d->topic, m->topic);
+	props_copy_without(m->props, is_left_out, &d->props);
+	d->m = m;
+	s->host->timer_start(s->host, &d->next, 0);
+}
+
+static void forward_timer(void *ctx, const struct message *m, int64_t slot_ms)
+{
+	struct stand_in *s = ctx;
+	const struct log *log = s->rc->tables->log;
+	s->with_timer = (struct forwarded){ .slot_ms = slot_ms,
+					    .offset = (uint64_t)m->phys_offset,
+					    .begin = log_begin(log),
+					    .end = log_revealed(log),
+					    .epoch = replica_tip(s->rc->replica).epoch };
+	forward(s, TIMERS, m);
+}
+
+/* ---- life ---- */
+
+struct stand_in *stand_in_create(struct roll_call *roll_call)
+{
+	struct stand_in *s = mem_alloc(sizeof(*s));
+	s->rc = roll_call;
+	s->host = roll_call->tables->host;
+	for (struct delivery *d = s->deliveries; d <= s->deliveries + DELAY_LEVELS; d++)
+		*d = (struct delivery){ .all = s, .next = { .fire = go_on, .data = d } };
+	return s;
+}
+
+void stand_in_judge(struct stand_in *s, bool is_level)
+{
+	const struct roll *roll = &s->rc->roll;
+	uint64_t now = host_now_ns(s->host);
+	if (is_level || s->is_on)
+		s->level_ns = now;
+	if (is_level || roll->has_lower_id || !is_master_gone(s)) {
+		stand_in_end(s);
+	} else if (!s->is_on && roll->has_namesrv && s->level_ns && now - s->level_ns < STALE_NS) {
+		LOG_INFO(s->host, "slave_stands_in",
+			 "text=\"the master is gone: delayed messages go to other masters\"");
+		s->is_on = true;
+		levels_forward(s->rc->levels, forward, s);
+		timers_forward(s->rc->timers, forward_timer, s);
+	}
+}
+
+void stand_in_end(struct stand_in *s)
+{
+	if (!s->is_on)
+		return;
+	s->is_on = false;
+	levels_stop(s->rc->levels);
+	timers_forward(s->rc->timers, NULL, NULL);
+	for (struct delivery *d = s->deliveries; d <= s->deliveries + DELAY_LEVELS; d++) {
+		s->host->timer_stop(s->host, &d->next);
+		question_cancel(&d->question);
+		d->address[0] = 0;
+		if (d->m)
+			delivery_end(d, MOSAIC_E_CANCELED);
+	}
+}
+
+void stand_in_destroy(struct stand_in *s)
+{
+	for (uint32_t i = 0; i <= DELAY_LEVELS; i++) {
+		buf_free(&s->deliveries[i].topic);
+		buf_free(&s->deliveries[i].props);
+	}
+	free(s);
+}

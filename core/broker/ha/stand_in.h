@@ -1,0 +1,26 @@
+/*
+ * A slave stands in for a master that is gone. It appends nothing, so a delayed message that is due
+ * goes to another master of the cluster that has its topic:
+ *
+ *   the level has one -> 105: the route of its topic -> 310 -> the level's cursor moves on
+ *
+ * Timers are one more level, with a cursor of their own kind (struct forwarded).
+ * The master takes these cursors at its roll calls, the first one before it delivers anything.
+ *
+ * Failure modes: while no other master takes a message its level waits, and that is logged once; a
+ * message whose answer is lost is sent again. All [core].
+ */
+#ifndef HA_STAND_IN_H
+#define HA_STAND_IN_H
+
+#include "ha/roll_call.h"
+
+struct stand_in;
+
+struct stand_in *stand_in_create(struct roll_call *roll_call);
+/* After each roll call: begins or ends. is_level: log and tables are the master's. */
+void stand_in_judge(struct stand_in *s, bool is_level);
+void stand_in_end(struct stand_in *s);
+void stand_in_destroy(struct stand_in *s); /* after it has ended */
+
+#endif

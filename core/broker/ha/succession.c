@@ -1,0 +1,120 @@
+#include "ha/succession.h"
+
+/* A newer term with the own address is the own one: the disk has forgotten it. */
+bool succession_is_replaced(const struct roster *roster, const char *address)
+{
+	return !roster->was_slave && roster->term > roster->log_term &&
+	       strcmp(roster->leader, address) != 0;
+}
+
+static const struct standing *find_master(const struct roll *roll)
+{
+	for (uint32_t i = 0; i < roll->n; i++)
+		if (roll->others[i].is_master)
+			return &roll->others[i];
+	return NULL;
+}
+
+/* What a log of an older term has more was given up by the promotion. A slave may have copied
+ * in the new term before it has saved that: its epoch shows it. */
+static const struct standing *find_longest(const struct candidate *c, const struct roll *roll)
+{
+	const struct standing *best = NULL;
+	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++) {
+		bool is_given_up = s->log_term < c->roster->log_term &&
+				   (c->roster->was_slave || s->epoch <= c->roster->epoch_before);
+		if (!s->has_ours || s->end <= c->end || s->epoch == 0 || s->epoch == c->epoch ||
+		    is_given_up)
+			continue;
+		if (!best || s->log_term > best->log_term ||
+		    (s->log_term == best->log_term && s->end > best->end))
+			best = s;
+	}
+	return best;
+}
+
+/* Anybody who answers would know of a promotion; a replica that is down is no master. */
+static bool is_cut_off(const struct roll *roll)
+{
+	bool is_one_silent = false;
+	for (uint32_t i = 0; i < roll->n; i++) {
+		if (roll->others[i].outcome == QUESTION_ANSWERED)
+			return false;
+		is_one_silent |= roll->others[i].outcome == QUESTION_SILENT;
+	}
+	return is_one_silent && !roll->has_namesrv;
+}
+
+enum verdict succession_judge(const struct candidate *c, const struct roll *roll,
+			      const struct standing **who)
+{
+	*who = find_master(roll);
+	if (succession_is_replaced(c->roster, c->address))
+		return VERDICT_REPLACED;
+	/* One of an older term gives way by itself; in the same term NameServers decide. */
+	if (*who)
+		return c->roster->was_slave ? VERDICT_TAKEN : VERDICT_LEAD;
+	*who = c->has_acked ? NULL : find_longest(c, roll);
+	if (*who)
+		return VERDICT_RESTORE;
+	return is_cut_off(roll) ? VERDICT_PAUSE : VERDICT_LEAD;
+}
+
+const struct standing *roll_find(const struct roll *roll, const char *address)
+{
+	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
+		if (s->outcome == QUESTION_ANSWERED && strcmp(s->address, address) == 0)
+			return s;
+	return NULL;
+}
+
+/* Whoever has the id of a slave by now has replaced it. */
+static bool has_answered(const struct roster *roster, const struct roll *roll, int64_t id)
+{
+	for (uint32_t i = 0; i < roster->n; i++)
+		if (roster->members[i].id == id && roll_find(roll, roster->members[i].address))
+			return true;
+	return false;
+}
+
+bool succession_has_quorum(const struct roster *roster, const struct roll *roll, uint32_t acks)
+{
+	uint32_t n_heard = 0, n_missing = 0;
+	for (uint32_t i = 0; i < roster->n; i++) {
+		if (has_answered(roster, roll, roster->members[i].id))
+			n_heard++;
+		else if (roster->members[i].id != BROKER_MASTER_ID)
+			n_missing++;
+	}
+	return n_heard > 0 && n_missing < acks;
+}
+
+bool succession_is_master_silent(const struct roster *roster, const struct roll *roll)
+{
+	for (const struct roster_member *m = roster->members; m < roster->members + roster->n; m++)
+		for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
+			if (m->id == BROKER_MASTER_ID && s->outcome == QUESTION_SILENT &&
+			    strcmp(s->address, m->address) == 0)
+				return true;
+	return false;
+}
+
+bool succession_is_id_taken(const struct roll *roll, int64_t id)
+{
+	for (uint32_t i = 0; i < roll->n && roll->is_id_named && !roll->is_named; i++)
+		if (roll->others[i].id == id)
+			return true;
+	return false;
+}
+
+enum replica_cuts succession_cuts(const struct roster *roster, uint32_t epoch,
+				  const struct standing *master)
+{
+	if (master->log_term < roster->term)
+		return REPLICA_CUTS_NOTHING; /* it has been replaced, and will find out */
+	bool comes_for_it = master->is_in_ours && epoch > master->epoch_before;
+	if (master->log_term > roster->log_term && !comes_for_it)
+		return REPLICA_CUTS_ANYTHING; /* an operator has decided so */
+	/* As long as it has written nothing else it comes for what it has lost. */
+	return master->is_in_ours ? REPLICA_CUTS_NOTHING : REPLICA_CUTS_UNPROMISED;
+}

@@ -1,0 +1,70 @@
+/*
+ * Who may be the master of a group, and when a slave may give up messages: pure functions of what
+ * the replicas have said of themselves (roll_call.h). No state, no time, no input or output.
+ */
+#ifndef HA_SUCCESSION_H
+#define HA_SUCCESSION_H
+
+#include "cluster/question.h"
+#include "ha/roster.h"
+#include "log/replica_port.h"
+
+/* Another replica at a roll call. Of a broker of RocketMQ only is_master is known. */
+struct standing {
+	char address[ROSTER_ADDRESS];
+	enum question_outcome outcome; /* not ANSWERED: all that follows is 0 */
+	bool is_master;
+	int64_t id;
+	int64_t log_term;
+	uint64_t end;   /* of its whole records */
+	uint32_t epoch; /* of the last of them; 0: none */
+	bool has_ours;  /* its log begins with all that ours had when it was opened */
+	bool is_in_ours; /* ours begins with all of its log */
+	uint32_t epoch_before; /* of a master: as in its roster */
+	uint32_t ha_port;
+	int64_t topics_counter; /* of its table's version */
+};
+
+struct roll {
+	struct standing others[ROSTER_MOST];
+	uint32_t n;
+	bool has_namesrv;  /* one has answered */
+	bool is_named;     /* and names this broker */
+	bool is_id_named;  /* or another one with its id */
+	bool has_lower_id; /* and names a broker before this one: for the first slave, a master */
+};
+
+/* A broker that has the master's id. */
+struct candidate {
+	const struct roster *roster;
+	const char *address;
+	uint64_t end;   /* a slave with no more than this has nothing to give back */
+	uint32_t epoch; /* that it writes; 0: none yet */
+	bool has_acked; /* messages, since it was opened: its log cannot go back any more */
+};
+
+enum verdict {
+	VERDICT_LEAD,
+	VERDICT_PAUSE,    /* it is cut off, and another one may have been promoted */
+	VERDICT_RESTORE,  /* `who` has messages that this log has lost */
+	VERDICT_REPLACED, /* another one was promoted */
+	VERDICT_TAKEN     /* it was to be promoted, and `who` is still the master */
+};
+
+enum verdict succession_judge(const struct candidate *c, const struct roll *roll,
+			      const struct standing **who);
+bool succession_is_replaced(const struct roster *roster, const char *address);
+/* Whether each message that `acks` slaves have acknowledged is at one that has answered. */
+bool succession_has_quorum(const struct roster *roster, const struct roll *roll, uint32_t acks);
+/* Whether one that was last known as the master may be at work behind a broken network. */
+bool succession_is_master_silent(const struct roster *roster, const struct roll *roll);
+/* Whether a slave is registered nowhere because another replica has its id. */
+bool succession_is_id_taken(const struct roll *roll, int64_t id);
+/* The one with this address; NULL: it has not answered. */
+const struct standing *roll_find(const struct roll *roll, const char *address);
+
+/* What a slave that has messages which its master has not may set aside. epoch: of its last. */
+enum replica_cuts succession_cuts(const struct roster *roster, uint32_t epoch,
+				  const struct standing *master);
+
+#endif

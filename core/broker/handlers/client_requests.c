@@ -1,0 +1,243 @@
+/* Requests of clients about themselves: 35 38 46, and of operators: 203 204 328 345. */
+#include "base/err.h"
+#include "base/mem.h"
+#include "handlers/control.h"
+#include "handlers/requests.h"
+#include "rpc/request_json.h"
+#include "metadata/agreement.h"
+#include "wire/codes.h"
+#include <stdio.h>
+
+#define CHECK_BODY_MOST (128 * 1024)
+
+/* ---- 35 UNREGISTER_CLIENT ---- */
+
+void client_on_unregister(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct mosaic_slice producers = header_str(&req->header, "producerGroup");
+	struct mosaic_slice consumers = header_str(&req->header, "consumerGroup");
+	if (!header_find(&req->header, "clientID")) {
+		reply_missing(&req->ticket, "clientID");
+		return;
+	}
+	if (producers.len > 0)
+		clients_remove_producer(c->tables.clients, req->ticket.peer, producers);
+	if (consumers.len > 0) {
+		clients_remove_consumer(c->tables.clients, req->ticket.peer, consumers);
+		holds_left(c->holds, req->ticket.peer, consumers);
+	}
+	reply_code(&req->ticket, RES_SUCCESS);
+}
+
+/* ---- 38 GET_CONSUMER_LIST_BY_GROUP ---- */
+
+/* Each id once: a client that has reconnected may still have its old connection here. */
+static void write_ids(const struct consumer_group *g, struct json_writer *w)
+{
+	struct map seen = MAP_INIT;
+	LIST_FOR(it, &g->members)
+	{
+		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
+		struct mosaic_slice id = slice_str(m->client_id);
+		if (id.len == 0 || map_put(&seen, id, w))
+			continue;
+		jw_str(w, id);
+	}
+	map_free(&seen);
+}
+
+void client_on_consumer_list(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct mosaic_slice *group = header_find(&req->header, "consumerGroup");
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	if (!group) {
+		reply_missing(&req->ticket, "consumerGroup");
+		return;
+	}
+	const struct consumer_group *g = clients_consumers(c->tables.clients, *group);
+	if (!g) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "no consumer for this group, %.*s",
+			     SLICE_ARG(*group));
+		return;
+	}
+	jw_init(&w, &body);
+	jw_object(&w);
+	jw_key(&w, "consumerIdList");
+	jw_array(&w);
+	write_ids(g, &w);
+	jw_array_end(&w);
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+/* ---- 46 CHECK_CLIENT_CONFIG ---- */
+
+void client_on_check_config(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	json_t *body = req->body.len > 0 ? request_json(req, CHECK_BODY_MOST) : NULL;
+	const json_t *data = json_object_get(body, "subscriptionData");
+	struct subscription sub;
+	if (!body && req->body.len > 0)
+		return;
+	subscription_init(&sub, c->tables.filters, json_get_str(data, "topic"),
+			  json_get_str(data, "subString"), json_get_str(data, "expressionType"), 0);
+	if (subscription_is_usable(&sub))
+		reply_code(&req->ticket, RES_SUCCESS);
+	else
+		subscription_refuse(&sub, &req->ticket, RES_SUBSCRIPTION_PARSE_FAILED);
+	subscription_fini(&sub);
+	json_decref(body);
+}
+
+/* ---- 203, 204, 328, 345 ---- */
+
+static void write_connection(const struct client_member *m, bool differ, struct json_writer *w)
+{
+	jw_object(w);
+	jw_put_cstr(w, "clientAddr", m->peer->address.text);
+	jw_put_cstr(w, "clientId", m->client_id);
+	jw_put_cstr(w, "language", language_name(m->language));
+	jw_put_cstr(w, "mosaicSubscription", differ ? m->wishes : NULL);
+	jw_put_i64(w, "version", m->version);
+	jw_object_end(w);
+}
+
+/* differ: they do not subscribe to the same, so each says what it does. */
+static void write_connections(const struct list *members, bool differ, struct json_writer *w)
+{
+	jw_key(w, "connectionSet");
+	jw_array(w);
+	LIST_FOR(it, members)
+		write_connection(LIST_ENTRY(it, struct client_member, in_group), differ, w);
+	jw_array_end(w);
+}
+
+void client_on_consumer_conns(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct mosaic_slice *group = header_find(&req->header, "consumerGroup");
+	const struct consumer_group *g =
+		group ? clients_consumers(c->tables.clients, *group) : NULL;
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	struct map_entry *e;
+	if (!group) {
+		reply_missing(&req->ticket, "consumerGroup");
+		return;
+	}
+	if (!g) {
+		reply_remark(&req->ticket, RES_CONSUMER_NOT_ONLINE,
+			     "the consumer group[%.*s] not online", SLICE_ARG(*group));
+		return;
+	}
+	jw_init(&w, &body);
+	jw_object(&w);
+	write_connections(&g->members, !agreement_holds(g), &w);
+	jw_put_cstr(&w, "consumeFromWhere", consume_from_wheres[g->from_where]);
+	jw_put_cstr(&w, "consumeType", consume_types[g->consume_type]);
+	jw_put_cstr(&w, "messageModel", consume_models[g->model]);
+	jw_key(&w, "subscriptionTable");
+	jw_object(&w);
+	for (uint32_t pos = 0; (e = map_next(&g->subscriptions, &pos));) {
+		jw_key_slice(&w, e->key);
+		subscription_write(e->value, &w);
+	}
+	jw_object_end(&w);
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+void client_on_producer_conns(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct mosaic_slice *group = header_find(&req->header, "producerGroup");
+	const struct producer_group *g =
+		group ? clients_producers(c->tables.clients, *group) : NULL;
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	if (!group) {
+		reply_missing(&req->ticket, "producerGroup");
+		return;
+	}
+	if (!g) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "the producer group[%.*s] not exist",
+			     SLICE_ARG(*group));
+		return;
+	}
+	jw_init(&w, &body);
+	jw_object(&w);
+	write_connections(&g->members, false, &w);
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+static void write_producer(const struct client_member *m, struct json_writer *w)
+{
+	char address[sizeof(m->peer->address.text) + 1];
+	snprintf(address, sizeof(address), "/%s", m->peer->address.text);
+	jw_object(w);
+	jw_put_cstr(w, "clientId", m->client_id);
+	jw_put_cstr(w, "language", language_name(m->language));
+	jw_put_i64(w, "lastUpdateTimestamp", m->last_heartbeat_ms);
+	jw_put_cstr(w, "remoteIP", address);
+	jw_put_i64(w, "version", m->version);
+	jw_object_end(w);
+}
+
+void client_on_all_producers(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	struct map_entry *e;
+	jw_init(&w, &body);
+	jw_object(&w);
+	jw_key(&w, "data");
+	jw_object(&w);
+	for (uint32_t pos = 0; (e = map_next(&c->tables.clients->producers, &pos));) {
+		const struct producer_group *g = e->value;
+		jw_key_slice(&w, e->key);
+		jw_array(&w);
+		LIST_FOR(it, &g->members)
+			write_producer(LIST_ENTRY(it, struct client_member, in_group), &w);
+		jw_array_end(&w);
+	}
+	jw_object_end(&w);
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+void client_on_subscription(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct mosaic_slice *group = header_find(&req->header, "group");
+	const struct mosaic_slice *topic = header_find(&req->header, "topic");
+	const struct consumer_group *g =
+		group ? clients_consumers(c->tables.clients, *group) : NULL;
+	const struct subscription *sub = g && topic ? consumer_group_subscription(g, *topic) : NULL;
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	if (!group || !topic) {
+		reply_missing(&req->ticket, group ? "topic" : "group");
+		return;
+	}
+	jw_init(&w, &body);
+	jw_object(&w);
+	jw_put_str(&w, "group", *group);
+	if (sub) {
+		jw_key(&w, "subscriptionData");
+		subscription_write(sub, &w);
+	}
+	jw_put_str(&w, "topic", *topic);
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}

@@ -1,0 +1,130 @@
+/* The broker's settings as RocketMQ's tools see them: 25, 26, 2003. */
+#include "base/err.h"
+#include "base/mem.h"
+#include "handlers/control.h"
+#include "handlers/requests.h"
+#include "wire/codes.h"
+#include "wire/property_lines.h"
+#include <stdlib.h>
+
+#define LINES_MAX 10000
+#define NAMES_SHOWN_MAX 1000 /* bytes of names without an effect in an answer */
+
+/* ---- 26 ---- */
+
+void admin_on_get_config(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct buf body = BUF_INIT, text = BUF_INIT;
+	struct json_writer w;
+	struct reply r;
+	settings_print(c->settings, &body);
+	jw_init(&w, &text);
+	data_version_write(settings_version(c->settings), &w);
+	if (reply_begin(&r, &req->ticket, RES_SUCCESS, REPLY_ROOM, (uint32_t)body.len)) {
+		header_put(&r.w, "version", buf_slice(&text));
+		reply_end_copy(&r, buf_slice(&body));
+	}
+	buf_free(&body);
+	buf_free(&text);
+}
+
+/* ---- 25 ---- */
+
+static bool has_forbidden(struct mosaic_slice text)
+{
+	static const char *const names[] = { "configBlackList", "brokerConfigPath",
+					     "rocketmqHome" };
+	struct mosaic_slice name, value;
+
+	while (property_lines_next(&text, &name, &value))
+		for (size_t i = 0; i < ARRAY_LEN(names); i++)
+			if (slice_is(name, names[i]))
+				return true;
+	return false;
+}
+
+/* Waits until the change is on disk. */
+struct config_answer {
+	struct control *control;
+	struct ticket ticket;
+	struct mosaic_req save;
+	struct buf without_effect;
+};
+
+static void config_saved(struct mosaic_req *req)
+{
+	struct config_answer *a = req->data;
+	size_t len = a->without_effect.len;
+	if (req->status != 0)
+		reply_remark(&a->ticket, RES_SYSTEM_ERROR,
+			     "the change is in effect, but it is not on disk: %s",
+			     status_text(req->status));
+	else if (len == 0)
+		reply_code(&a->ticket, RES_SUCCESS);
+	else /* Apache's tools send what only some brokers know, to all of them */
+		reply_remark(&a->ticket, RES_SUCCESS, "without effect here: %.*s%s",
+			     (int)(len < NAMES_SHOWN_MAX ? len : NAMES_SHOWN_MAX),
+			     buf_cstr(&a->without_effect), len < NAMES_SHOWN_MAX ? "" : " ...");
+	ticket_drop(&a->ticket);
+	if (req->status == 0)
+		settings_take_id(a->control->settings);
+	buf_free(&a->without_effect);
+	free(a);
+}
+
+/* Takes the list of names over from the change. */
+static void config_answer(struct control *c, const struct request *req,
+			  struct settings_change *change)
+{
+	struct config_answer *a = mem_alloc(sizeof(*a));
+	char quoted[300];
+	a->control = c;
+	a->ticket = ticket_keep(&req->ticket);
+	a->without_effect = change->without_effect;
+	change->without_effect = (struct buf)BUF_INIT;
+	if (a->without_effect.len > 0)
+		LOG_INFO(c->tables.host, "settings_without_effect", "names=%s",
+			 host_log_quote(quoted, sizeof(quoted), buf_cstr(&a->without_effect)));
+	a->save = (struct mosaic_req){ .done = config_saved, .data = a };
+	document_saved(settings_document(c->settings), &a->save);
+}
+
+void admin_on_update_config(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct mosaic_slice text = req->body, name, value;
+	struct settings_change change;
+	uint32_t n = 0;
+	if (has_forbidden(text)) {
+		reply_remark(&req->ticket, RES_NO_PERMISSION,
+			     "Can not update config in black list.");
+		return;
+	}
+	settings_begin(c->settings, &change);
+	while (n++ < LINES_MAX && property_lines_next(&text, &name, &value)) {
+		if (settings_set(&change, name, value) == 0)
+			continue;
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "nothing was changed: the value \"%.*s\" does not fit %.*s",
+			     SLICE_ARG(value), SLICE_ARG(name));
+		settings_end(&change);
+		return;
+	}
+	if (change.n_taken > 0)
+		settings_apply(c->settings, &change);
+	for (text = req->body; --n > 0 && property_lines_next(&text, &name, &value);)
+		settings_note_foreign(c->settings, name, value);
+	config_answer(c, req, &change);
+	settings_end(&change);
+}
+
+/* ---- 2003 ---- */
+
+/* Cold reads have one rate for all groups, the store's. An answer without a body is the protocol's
+ * way to say that there is no table of groups. */
+void admin_on_cold_reads(void *control, struct request *req)
+{
+	(void)control;
+	reply_code(&req->ticket, RES_SUCCESS);
+}

@@ -1,0 +1,41 @@
+/*
+ * What the answers of this folder are made from: all that a broker has and does, seen from above.
+ * Handlers get it as their `control`. All [core].
+ */
+#ifndef HANDLERS_CONTROL_H
+#define HANDLERS_CONTROL_H
+
+#include "base/object.h"
+#include "cluster/registrar.h"
+#include "ha/roll_call.h"
+#include "handlers/settings.h"
+#include "delay/levels.h"
+#include "messages/sends.h"
+#include "pop/pops.h"
+#include "metadata/tables.h"
+
+#define CONTROL_MAGIC OBJECT_WORD('c', 't', 'r', 'l')
+
+struct control {
+	uint32_t magic;
+	struct tables tables;
+	const struct message_limits *limits;
+	struct sends *sends;
+	struct holds *holds;
+	struct levels *levels;
+	struct pops *pops;
+	struct timers *timers;
+	struct registrar *registrar;
+	struct transactions *transactions;
+	struct settings *settings;
+	struct roll_call *roll_call; /* NULL: the broker has no replication */
+	int64_t boot_ms;
+	bool is_closing;
+	/* Rows of "name" and value for GET_BROKER_RUNTIME_INFO that only the node knows (loop
+	 * latency, memory). May be NULL. */
+	void (*runtime_info)(void *ctx, void (*put)(void *to, const char *name, int64_t value),
+			     void *to);
+	void *runtime_info_ctx;
+};
+
+#endif

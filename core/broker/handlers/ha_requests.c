@@ -1,0 +1,135 @@
+/*
+ * How a broker stands among its replicas, in RocketMQ's forms: 907 (`mqadmin haStatus`, and the
+ * roll call), 1007 (`mqadmin getBrokerEpoch`), 906 and 908 (of enableSlaveActingMaster).
+ */
+#include "handlers/control.h"
+#include "handlers/requests.h"
+#include "wire/codes.h"
+#include <stdlib.h>
+
+/* Rates are not measured: mosaicReplicaBytesSent and ...Received of 28 count the bytes. */
+static void put_master(const struct control *c, struct json_writer *w, bool is_slave)
+{
+	const struct mosaic_host *host = c->tables.host;
+	struct mosaic_replica master;
+	bool is_known = is_slave && log_replica_at(c->tables.log, 0, &master) && master.address[0];
+	uint64_t heard_ms =
+		is_known ? host_wall_ms(host) - (host_now_ns(host) - master.level_ns) / MS_NS : 0;
+	jw_key(w, "haClientRuntimeInfo");
+	jw_object(w);
+	jw_put_i64(w, "lastReadTimestamp", (int64_t)heard_ms);
+	jw_put_i64(w, "lastWriteTimestamp", (int64_t)heard_ms); /* each read is acknowledged */
+	jw_put_cstr(w, "masterAddr", is_known ? master.address : NULL);
+	jw_put_i64(w, "masterFlushOffset", 0);
+	jw_put_i64(w, "maxOffset", is_slave ? (int64_t)log_end(c->tables.log) : 0);
+	jw_put_i64(w, "transferredByteInSecond", 0);
+	jw_object_end(w);
+}
+
+static void put_slaves(const struct log *log, struct json_writer *w, bool is_master)
+{
+	struct mosaic_replica slave;
+	jw_key(w, "haConnectionInfo");
+	jw_array(w);
+	for (uint32_t i = 0; is_master && log_replica_at(log, i, &slave); i++) {
+		if (!replica_copies(&slave))
+			continue;
+		jw_object(w);
+		jw_put_cstr(w, "addr", slave.address);
+		jw_put_i64(w, "diff", (int64_t)(log_end(log) - slave.received));
+		jw_put_bool(w, "inSync", slave.state == MOSAIC_REPLICA_LEVEL);
+		jw_put_i64(w, "slaveAckOffset", (int64_t)slave.received);
+		jw_put_i64(w, "transferFromWhere", (int64_t)slave.received);
+		jw_put_i64(w, "transferredByteInSecond", 0);
+		jw_object_end(w);
+	}
+	jw_array_end(w);
+	jw_put_i64(w, "inSyncSlaveNums", log_replication(log).counted);
+}
+
+void ha_on_status(void *control, struct request *req)
+{
+	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	bool is_master = c->tables.self->broker_id == BROKER_MASTER_ID;
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	jw_init(&w, &body);
+	jw_object(&w);
+	put_master(c, &w, !is_master);
+	put_slaves(c->tables.log, &w, is_master);
+	jw_put_bool(&w, "master", is_master);
+	jw_put_i64(&w, "masterCommitLogMaxOffset", is_master ? (int64_t)log_end(c->tables.log) : 0);
+	if (c->roll_call && header_find(&req->header, "mosaicEpoch")) {
+		jw_key(&w, "mosaic");
+		jw_object(&w);
+		roll_call_answer(c->roll_call, &req->header, &w);
+		jw_object_end(&w);
+	}
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+void ha_on_epochs(void *control, struct request *req)
+{
+	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	if (!c->roll_call) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "this request only for controllerMode or a broker with replication");
+		return;
+	}
+	const struct epochs *e = &c->roll_call->replica->file.epochs;
+	jw_init(&w, &body);
+	jw_object(&w);
+	jw_put_i64(&w, "brokerId", c->tables.self->broker_id);
+	jw_put_cstr(&w, "brokerName", c->tables.self->name);
+	jw_put_cstr(&w, "clusterName", c->tables.self->cluster);
+	jw_key(&w, "epochList");
+	jw_array(&w);
+	for (uint32_t i = 0; i < e->n; i++) {
+		int64_t end = i + 1 < e->n ? (int64_t)e->list[i + 1].start : INT64_MAX;
+		jw_object(&w);
+		jw_put_i64(&w, "endOffset", end);
+		jw_put_i64(&w, "epoch", e->list[i].number);
+		jw_put_i64(&w, "startOffset", (int64_t)e->list[i].start);
+		jw_object_end(&w);
+	}
+	jw_array_end(&w);
+	jw_put_i64(&w, "maxOffset", (int64_t)log_end(c->tables.log));
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+/* With an address it is no question but news, which our slaves take from NameServers alone. */
+void ha_on_exchange(void *control, struct request *req)
+{
+	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct identity *self = c->tables.self;
+	struct reply r;
+	if (!c->roll_call || self->is_slave || header_str(&req->header, "masterHaAddress").len) {
+		reply_unsupported(req);
+		return;
+	}
+	if (!reply_begin(&r, &req->ticket, RES_SUCCESS, REPLY_ROOM, 0))
+		return;
+	char *ha_address = registrar_ha_address(self->address, c->roll_call->replica->listen_port);
+	header_put_str(&r.w, "masterAddress", self->address);
+	header_put_i64(&r.w, "masterFlushOffset", (int64_t)c->roll_call->replica->loaded.end);
+	header_put_str(&r.w, "masterHaAddress", ha_address);
+	reply_end(&r);
+	free(ha_address);
+}
+
+/* Apache's slaves remember how far their master had flushed, and its masters ignore this. */
+void ha_on_reset_flushed(void *control, struct request *req)
+{
+	if (OBJECT_OF(control, control, CONTROL_MAGIC)->tables.self->broker_id == BROKER_MASTER_ID)
+		reply_code(&req->ticket, RES_SUCCESS);
+	else
+		reply_remark(&req->ticket, RES_REQUEST_CODE_NOT_SUPPORTED,
+			     "this slave keeps no flush offset of its master: replicas find where "
+			     "their logs agree by their epochs");
+}

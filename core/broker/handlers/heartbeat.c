@@ -1,0 +1,296 @@
+/*
+ * HEART_BEAT 34: a client says in which groups it is and what they subscribe to.
+ *
+ *   client_on_heartbeat -> take_consumer: group, retry topic, member, subscriptions
+ *                       -> clients_add_producer
+ *
+ * Failure modes: what passes a bound is left out, the rest is taken, and the answer names the first
+ * group that it happened to.
+ */
+#include "base/err.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "handlers/control.h"
+#include "handlers/requests.h"
+#include "messages/hold.h"
+#include "rpc/request_json.h"
+#include "metadata/agreement.h"
+#include "metadata/names.h"
+#include "wire/codes.h"
+#include <stdio.h>
+
+#define TOPIC_SUBSCRIBED_MAX 255
+#define EXPRESSION_MAX 65536
+#define BODY_MOST (1024 * 1024) /* some 5000 subscriptions */
+
+const char *const consume_types[N_CONSUME_TYPES] = { "CONSUME_ACTIVELY", "CONSUME_PASSIVELY",
+						     "CONSUME_POP" };
+const char *const consume_models[N_CONSUME_MODELS] = { "BROADCASTING", "CLUSTERING" };
+const char *const consume_from_wheres[N_CONSUME_FROM_WHERES] = {
+	"CONSUME_FROM_LAST_OFFSET", "CONSUME_FROM_LAST_OFFSET_AND_FROM_MIN_WHEN_BOOT_FIRST",
+	"CONSUME_FROM_MIN_OFFSET",  "CONSUME_FROM_MAX_OFFSET",
+	"CONSUME_FROM_FIRST_OFFSET", "CONSUME_FROM_TIMESTAMP",
+};
+
+/* Java clients write the name of an enum, others its ordinal. */
+static int32_t enum_of(const json_t *object, const char *member, const char *const *names,
+		       int32_t n_names, int32_t fallback)
+{
+	const json_t *value = json_object_get(object, member);
+	if (json_is_string(value)) {
+		for (int32_t i = 0; i < n_names; i++)
+			if (strcmp(json_string_value(value), names[i]) == 0)
+				return i;
+	}
+	int64_t ordinal = json_get_i64(object, member, -1);
+	return ordinal >= 0 && ordinal < n_names ? (int32_t)ordinal : fallback;
+}
+
+/* The expression of a SubscriptionData without subString: its tags joined. */
+static void join_tags(const json_t *tags, struct buf *out)
+{
+	size_t i;
+	json_t *tag;
+	json_array_foreach(tags, i, tag) {
+		if (!json_is_string(tag))
+			continue;
+		if (out->len > 0)
+			buf_append_str(out, "||");
+		buf_append(out, json_string_value(tag), json_string_length(tag));
+	}
+}
+
+/* What a heartbeat says of itself as a whole. */
+struct heartbeat {
+	struct control *control;
+	struct client_info client;
+	int32_t fingerprint;
+	bool without_sub;
+	bool is_sub_change; /* out: the client must send its subscriptions */
+	/* out: the first thing that was not taken, and why; empty: all was. The rest is taken. */
+	char refusal[400];
+};
+
+static void refuse_part(struct heartbeat *h, struct mosaic_slice group, struct mosaic_slice topic,
+		   const char *why)
+{
+	if (h->refusal[0] == 0)
+		snprintf(h->refusal, sizeof(h->refusal), "group [%.*s]%s%.*s%s: %s",
+			 SLICE_ARG(slice(group.ptr, group.len < 64 ? group.len : 64)),
+			 topic.len > 0 ? " topic [" : "",
+			 SLICE_ARG(slice(topic.ptr, topic.len < 64 ? topic.len : 64)),
+			 topic.len > 0 ? "]" : "", why);
+}
+
+/* The rule that keeps a group from subscribing to a topic; NULL: none. */
+static const char *sub_refusal(const struct consumer_group *g, struct mosaic_slice topic,
+			       struct mosaic_slice expression)
+{
+	if (topic.len > TOPIC_SUBSCRIBED_MAX)
+		return "the topic's name is longer than " TEXT_OF(TOPIC_SUBSCRIBED_MAX) " bytes";
+	if (expression.len > EXPRESSION_MAX)
+		return "subString is longer than " TEXT_OF(EXPRESSION_MAX) " bytes";
+	if (map_count(&g->subscriptions) >= CLIENT_SUBSCRIPTIONS_MAX &&
+	    !consumer_group_subscription(g, topic))
+		return "a group subscribes to " TEXT_OF(CLIENT_SUBSCRIPTIONS_MAX)
+		       " topics at most";
+	return NULL;
+}
+
+/* NULL: it is none, or refused. Codes come from the expression, whatever codeSet says: some clients
+ * send none, others hash differently. */
+static struct subscription *read_subscription(struct heartbeat *h, const struct consumer_group *g,
+					      const json_t *data)
+{
+	struct mosaic_slice topic = json_get_str(data, "topic");
+	struct mosaic_slice expression = json_get_str(data, "subString");
+	struct mosaic_slice type = json_get_str(data, "expressionType");
+	int64_t version = json_get_i64(data, "subVersion", 0);
+	const char *why = sub_refusal(g, topic, expression);
+	struct buf joined = BUF_INIT;
+	struct subscription *sub;
+	if (topic.len == 0)
+		return NULL;
+	if (why) {
+		refuse_part(h, slice(g->name, g->name_len), topic, why);
+		return NULL;
+	}
+	if (!expression.ptr) {
+		join_tags(json_object_get(data, "tagsSet"), &joined);
+		expression = buf_slice(&joined);
+	}
+	sub = mem_alloc(sizeof(*sub));
+	subscription_init(sub, h->control->tables.filters, topic, expression, type, version);
+	buf_free(&joined);
+	return sub;
+}
+
+/* Takes over the subscriptions of one heartbeat. True when the set of topics has changed. */
+static bool update_subscriptions(struct heartbeat *h, struct client_member *m, const json_t *set)
+{
+	struct consumer_group *g = m->consumer;
+	struct map keep = MAP_INIT;
+	struct wishes wishes = { 0 };
+	uint64_t subscribed = 0;
+	bool changed = false;
+	size_t i;
+	json_t *data;
+	json_array_foreach(set, i, data) {
+		struct subscription *sub = read_subscription(h, g, data);
+		if (!sub)
+			continue;
+		topics_add_light(h->control->tables.topics, slice_str(sub->topic)); /* its route */
+		map_put(&keep, slice_str(sub->topic), g);
+		subscribed += hash_bytes(sub->topic, strlen(sub->topic)) ^ (uint64_t)sub->version;
+		wishes_add(&wishes, sub);
+		if (consumer_group_subscribe(g, sub))
+			changed = true;
+	}
+	if (consumer_group_keep(g, &keep))
+		changed = true;
+	map_free(&keep);
+	agreement_take(m, &wishes);
+	if (subscribed != m->subscribed)
+		holds_resubscribed(h->control->holds, m->peer, slice(g->name, g->name_len));
+	m->subscribed = subscribed;
+	return changed;
+}
+
+static bool subscribes_ordered_topic(const struct control *c, const json_t *set)
+{
+	size_t i;
+	json_t *data;
+	json_array_foreach(set, i, data) {
+		struct mosaic_slice name = json_get_str(data, "topic");
+		const struct topic *topic =
+			name.len > 0 ? topics_find(c->tables.topics, name) : NULL;
+		if (topic && topic->order)
+			return true;
+	}
+	return false;
+}
+
+static void ensure_retry_topic(const struct heartbeat *h, const struct group *group,
+			       const json_t *data)
+{
+	struct topics *topics = h->control->tables.topics;
+	bool is_unit = json_get_bool(data, "unitMode", false);
+	struct topic *retry =
+		topics_add_of_group(topics, RETRY_PREFIX, slice(group->name, group->name_len),
+				    group->retry_queues, is_unit ? TOPIC_SYS_UNIT_SUB : 0);
+	/* Without subscriptions nothing is known. (Apache's flag goes off then, and on again.) */
+	if (retry && !h->without_sub)
+		topics_set_order(topics, retry,
+				 subscribes_ordered_topic(h->control,
+							  json_object_get(data,
+									  "subscriptionDataSet")));
+}
+
+/* There is no such group, and none was made. When that is not for a client to do, this is no
+ * refusal, as with Apache's broker: its pulls are told. */
+static void refuse_unknown(struct heartbeat *h, struct mosaic_slice name)
+{
+	const struct control *c = h->control;
+	if (!c->tables.limits->auto_create_group)
+		return;
+	refuse_part(h, name, slice_str(""),
+	       map_count(&c->tables.groups->table) >= c->tables.limits->max_groups
+		       ? "the broker has as many groups as maxGroups allows"
+		       : "its name is none: 1 to 255 characters of ^[%|a-zA-Z0-9_-]+$");
+}
+
+static void take_consumer(struct heartbeat *h, const json_t *data)
+{
+	struct clients *c = h->control->tables.clients;
+	struct mosaic_slice name = json_get_str(data, "groupName");
+	const json_t *set = json_object_get(data, "subscriptionDataSet");
+	const struct group *group =
+		name.len > 0 ? groups_find_or_add(h->control->tables.groups, name) : NULL;
+	bool is_new;
+	const char *why;
+	if (!group) {
+		refuse_unknown(h, name);
+		return;
+	}
+	ensure_retry_topic(h, group, data);
+	struct client_member *m = clients_add_consumer(c, &h->client, name, &is_new, &why);
+	if (!m) {
+		refuse_part(h, name, slice_str(""), why);
+		return;
+	}
+	struct consumer_group *g = m->consumer;
+	bool changed = is_new;
+	g->consume_type = enum_of(data, "consumeType", consume_types, N_CONSUME_TYPES, 1);
+	g->model = enum_of(data, "messageModel", consume_models, N_CONSUME_MODELS,
+			   MODEL_CLUSTERING);
+	g->from_where = enum_of(data, "consumeFromWhere", consume_from_wheres,
+				N_CONSUME_FROM_WHERES, 0);
+	g->notify_enabled = group->notify_ids_changed;
+	if (h->fingerprint != 0 && g->fingerprint != 0 && g->fingerprint != h->fingerprint)
+		h->is_sub_change = true;
+	g->fingerprint = h->fingerprint;
+	if (!h->without_sub && update_subscriptions(h, m, set))
+		changed = true;
+	/* After a reconnect the group may be new here while the client thinks it is known. */
+	if (h->without_sub && map_count(&g->subscriptions) == 0)
+		h->is_sub_change = true;
+	if (changed)
+		clients_group_changed(c, g);
+}
+
+static void take_heartbeat(struct heartbeat *h, const json_t *body)
+{
+	size_t i;
+	json_t *data;
+	json_array_foreach(json_object_get(body, "consumerDataSet"), i, data)
+		take_consumer(h, data);
+	json_array_foreach(json_object_get(body, "producerDataSet"), i, data) {
+		struct mosaic_slice name = json_get_str(data, "groupName");
+		const char *why = name.len == 0 ? NULL
+						: clients_add_producer(h->control->tables.clients,
+								       &h->client, name);
+		if (why)
+			refuse_part(h, name, slice_str(""), why);
+	}
+}
+
+void client_on_heartbeat(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	json_t *body = request_json(req, BODY_MOST);
+	struct heartbeat h = { .control = c };
+	struct reply r;
+	if (!body)
+		return;
+	h.client = (struct client_info){
+		.peer = req->ticket.peer,
+		.client_id = json_get_str(body, "clientID"),
+		.version = req->header.version,
+		.language = req->header.language,
+	};
+	if (h.client.client_id.len == 0) {
+		reply_missing(&req->ticket, "clientID");
+		json_decref(body);
+		return;
+	}
+	h.fingerprint = (int32_t)json_get_i64(body, "heartbeatFingerprint", 0);
+	h.without_sub = h.fingerprint != 0 && json_get_bool(body, "withoutSub", false);
+	h.is_sub_change = h.fingerprint == 0;
+	if (peer_is_open(req->ticket.peer))
+		take_heartbeat(&h, body);
+	json_decref(body);
+	if (h.refusal[0] != 0) {
+		char why[sizeof(h.refusal) + 100];
+		peer_warn(req->ticket.peer, "client_refused", "peer=%s reason=%s",
+			  req->ticket.peer->address.text,
+			  host_log_quote(why, sizeof(why), h.refusal));
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "not all of the heartbeat is taken: %s", h.refusal);
+		return;
+	}
+	if (!reply_begin(&r, &req->ticket, RES_SUCCESS, REPLY_ROOM, 0))
+		return;
+	header_put_bool(&r.w, "IS_SUPPORT_HEART_BEAT_V2", true);
+	header_put_bool(&r.w, "IS_SUB_CHANGE", h.is_sub_change);
+	reply_end(&r);
+}

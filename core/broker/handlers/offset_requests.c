@@ -1,0 +1,206 @@
+/* Requests about offsets of consumers: 14 15 43; and of delay levels: 45. */
+#include "base/err.h"
+#include "base/mem.h"
+#include "handlers/control.h"
+#include "handlers/queue_fields.h"
+#include "handlers/requests.h"
+#include "metadata/earlier_life.h"
+#include "wire/codes.h"
+#include "wire/light.h"
+#include <stdlib.h>
+
+#define MEMORY_PERCENT 40 /* accessMessageInMemoryMaxRatio */
+
+/* ---- 14 QUERY_CONSUMER_OFFSET ---- */
+
+/* A new group, and whether it begins with message 0 depends on where that is in the log. */
+struct first_unit {
+	struct mosaic_read read;
+	struct control *control;
+	struct queue *queue;
+	struct ticket ticket;
+};
+
+static void reply_no_offset(const struct ticket *to)
+{
+	reply_remark(to, RES_QUERY_NOT_FOUND,
+		     "Not found, V3_0_6_SNAPSHOT maybe this group consumer boot first");
+}
+
+/* Message 0 of the queue is still in memory: it is at most 40 % of the machine's memory behind the
+ * end of the log. Then a new group starts with it, whatever it would like. */
+static bool is_in_memory(const struct control *c, const struct queue_unit *first)
+{
+	uint64_t behind = log_end(c->tables.log) - first->phys_offset;
+	return behind <= c->limits->memory_bytes / 100 * MEMORY_PERCENT;
+}
+
+static void first_unit_read(struct mosaic_req *req)
+{
+	struct first_unit *first = req->data;
+	struct queue_unit unit = { 0 };
+	if (req->status == 0) {
+		queue_unit_decode(first->read.ptr, &unit);
+		queue_unpin(first->queue, &first->read);
+	}
+	if (req->status != 0 && req->status != MOSAIC_E_NOTFOUND)
+		reply_remark(&first->ticket, RES_SYSTEM_ERROR, "the queue cannot be read: %s",
+			     status_text(req->status));
+	else if (req->status == 0 && is_in_memory(first->control, &unit))
+		reply_offset(&first->ticket, "offset", 0);
+	else
+		reply_no_offset(&first->ticket);
+	ticket_drop(&first->ticket);
+	free(first);
+}
+
+static void answer_new_group(struct control *c, const struct ticket *to, struct mosaic_slice topic,
+			     int32_t queue_id)
+{
+	struct queue *q = queue_id < 0 ? NULL : log_queue_find(c->tables.log, topic, queue_id);
+	struct first_unit *first;
+	if (!q || q->min_offset > 0 || q->visible <= 0) {
+		reply_no_offset(to);
+		return;
+	}
+	first = mem_alloc(sizeof(*first));
+	first->control = c;
+	first->queue = q;
+	first->ticket = ticket_keep(to);
+	first->read.req.done = first_unit_read;
+	first->read.req.data = first;
+	int rc = queue_read(q, 0, 1, &first->read);
+	if (rc == MOSAIC_PENDING)
+		return;
+	first->read.req.status = rc;
+	first_unit_read(&first->read.req);
+}
+
+/* A listening consumer that is told "no offset" asks for the end next, and would miss a first
+ * message that comes in between. Had that come a moment sooner or later, it would begin at 0. */
+static bool awaits_first_message(const struct control *c, struct mosaic_slice topic,
+				 struct mosaic_slice group, int32_t queue_id)
+{
+	const struct consumer_group *g = clients_consumers(c->tables.clients, group);
+	if (queue_id < 0 || !g || g->consume_type != CONSUME_PASSIVELY ||
+	    g->from_where != FROM_LAST_OFFSET || !consumer_group_subscription(g, topic))
+		return false;
+	const struct queue *q = log_queue_find(c->tables.log, topic, queue_id);
+	return !q || q->visible == 0;
+}
+
+/* The group's own: its consumer begins there. */
+static void tell_offset(struct control *c, const struct ticket *to, struct mosaic_slice topic,
+			int32_t queue_id, int64_t offset)
+{
+	struct queue *q = log_queue_find(c->tables.log, topic, queue_id);
+	if (q)
+		earlier_life_tell(&c->tables, q, offset);
+	reply_offset(to, "offset", offset);
+}
+
+void offset_on_query(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct mosaic_slice *group = header_find(&req->header, "consumerGroup");
+	struct mosaic_slice topic;
+	int32_t queue_id;
+	if (!group) {
+		reply_missing(&req->ticket, "consumerGroup");
+		return;
+	}
+	if (!read_queue(c->tables.topics, req, &topic, &queue_id))
+		return;
+	int64_t offset = offsets_peek_reset(c->tables.offsets, topic, *group, queue_id);
+	if (offset < 0)
+		offset = offsets_get(c->tables.offsets, topic, *group, queue_id);
+	if (offset >= 0)
+		tell_offset(c, &req->ticket, topic, queue_id, offset);
+	else if (!header_bool(&req->header, "setZeroIfNotFound", true))
+		reply_remark(&req->ticket, RES_QUERY_NOT_FOUND,
+			     "Not found, do not set to zero, maybe this group boot first");
+	else if (awaits_first_message(c, topic, *group, queue_id))
+		reply_offset(&req->ticket, "offset", 0);
+	else
+		answer_new_group(c, &req->ticket, topic, queue_id);
+}
+
+/* ---- 15 UPDATE_CONSUMER_OFFSET ---- */
+
+/* Also a queue that the topic had before it got fewer. Apache's broker takes any number; here a
+ * table is as long as its highest queue id, and a request must not cost half a megabyte. */
+static bool has_queue(const struct control *c, struct mosaic_slice name, int32_t queue_id)
+{
+	const struct topic *topic = topics_find(c->tables.topics, name);
+	return queue_id >= 0 && (queue_id < topic_queue_count(topic) ||
+				 log_queue_find(c->tables.log, name, queue_id));
+}
+
+/* A queue that is not there yet is as empty as one that is. */
+static bool commit_of_earlier_life(struct control *c, struct mosaic_slice topic,
+				   struct mosaic_slice group, int32_t queue_id, int64_t offset)
+{
+	struct topic *of = topics_find(c->tables.topics, topic);
+	struct queue *q = topic_queue(c->tables.log, of, queue_id);
+	return q && earlier_life_commit(&c->tables, of, q, group, offset);
+}
+
+void offset_on_update(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct header *h = &req->header;
+	const struct mosaic_slice *group = header_find(h, "consumerGroup");
+	const struct mosaic_slice *topic = header_find(h, "topic");
+	int32_t queue_id;
+	int64_t offset;
+	if (!group || !topic)
+		reply_missing(&req->ticket, group ? "topic" : "consumerGroup");
+	else if (!(is_light_queue(*group) ? groups_find_or_add(c->tables.groups, *group)
+					  : groups_find(c->tables.groups, *group)))
+		reply_remark(&req->ticket, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
+			     "Group %.*s not exist!", SLICE_ARG(*group));
+	else if (!topics_find_to_read(c->tables.topics, *topic))
+		reply_remark(&req->ticket, RES_TOPIC_NOT_EXIST, "Topic %.*s not exist!",
+			     SLICE_ARG(*topic));
+	else if (header_i32(h, "queueId", &queue_id) != 0)
+		reply_remark(&req->ticket, RES_INVALID_PARAMETER, "QueueId is null, topic is %.*s",
+			     SLICE_ARG(*topic));
+	else if (!mapping_resolve(c->tables.topics, topics_find(c->tables.topics, *topic), req,
+				  &queue_id))
+		return;
+	else if (!has_queue(c, *topic, queue_id))
+		reply_remark(&req->ticket, RES_INVALID_PARAMETER,
+			     "queueId[%d] is illegal, topic is %.*s", queue_id, SLICE_ARG(*topic));
+	else if (header_i64(h, "commitOffset", &offset) != 0)
+		reply_remark(&req->ticket, RES_INVALID_PARAMETER, "Offset is null, topic is %.*s",
+			     SLICE_ARG(*topic));
+	else if (offsets_peek_reset(c->tables.offsets, *topic, *group, queue_id) >= 0)
+		reply_remark(&req->ticket, RES_SUCCESS, "Offset has been previously reset");
+	else if (commit_of_earlier_life(c, *topic, *group, queue_id, offset))
+		reply_remark(&req->ticket, RES_SUCCESS,
+			     "Offset is not kept: the queue was longer when it was told");
+	else {
+		offsets_commit(c->tables.offsets, *topic, *group, queue_id, offset);
+		reply_code(&req->ticket, RES_SUCCESS);
+	}
+}
+
+void offset_on_get_all(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	jw_init(&w, &body);
+	offsets_write(c->tables.offsets, &w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+void offset_on_get_delays(void *control, struct request *req)
+{
+	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct buf body = BUF_INIT;
+	levels_write(c->levels, &body);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}

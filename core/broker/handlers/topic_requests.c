@@ -1,0 +1,331 @@
+/* Requests about topics: 17 18 21 215 305 351 513. */
+#include "base/err.h"
+#include "base/mem.h"
+#include "handlers/answer_when_saved.h"
+#include "handlers/control.h"
+#include "handlers/requests.h"
+#include "rpc/request_json.h"
+#include "metadata/attributes.h"
+#include "metadata/names.h"
+#include "metadata/system_topics.h"
+#include "wire/codes.h"
+#include <stdlib.h>
+
+#define LIST_MAX 10000 /* topics in one request */
+#define LIST_MOST (1024 * 1024) /* bytes of a list, some 5000 topics */
+
+/* Why a topic may not be changed: a code and a remark, or 0. */
+static int32_t name_refusal(const struct control *c, struct mosaic_slice name, struct buf *remark)
+{
+	const char *malformed = topic_name_check(name);
+	if (malformed) {
+		buf_append_str(remark, malformed);
+		return RES_INVALID_PARAMETER;
+	}
+	if (topic_name_is_system(c->tables.self, name)) {
+		buf_printf(remark, "The topic[%.*s] is conflict with system topic.",
+			   SLICE_ARG(name));
+		return RES_INVALID_PARAMETER;
+	}
+	return 0;
+}
+
+/* The attributes of `topic` (NULL: a new one) after `changes`; NULL and *err. */
+static char *altered_attributes(const struct topic *topic, const json_t *changes,
+				struct mosaic_error *err)
+{
+	json_t *now = topic ? json_loads(topic->attributes, JSON_ALLOW_NUL, NULL) : NULL;
+	char *text = NULL;
+	if (!json_is_object(now)) {
+		json_decref(now);
+		now = json_object();
+	}
+	if (attributes_alter(topic_attributes, !topic, now, changes, err) == 0) {
+		if (!topic || !topic->is_elsewhere)
+			(void)attributes_forget_batch(now);
+		text = json_dumps(now, JSON_COMPACT | JSON_SORT_KEYS);
+	}
+	json_decref(now);
+	return text;
+}
+
+static int32_t check_settings(const struct topic_settings *s, struct buf *remark)
+{
+	if (s->read_queues >= 0 && s->read_queues <= TOPIC_QUEUES_MAX && s->write_queues >= 0 &&
+	    s->write_queues <= TOPIC_QUEUES_MAX)
+		return 0;
+	buf_printf(remark, "numbers of queues must be 0 to %d", TOPIC_QUEUES_MAX);
+	return RES_INVALID_PARAMETER;
+}
+
+/* Checks and applies one config. 0, or a code and a remark. */
+static int32_t apply_settings(struct control *c, struct mosaic_slice name, struct topic_settings *s,
+		     const json_t *changes, struct buf *remark)
+{
+	const struct topic *topic = topics_find(c->tables.topics, name);
+	struct mosaic_error err = ERR_INIT;
+	int32_t code = check_settings(s, remark);
+	if (code != 0)
+		return code;
+	if (topic && topic->mapping && !s->mapping && s->read_queues < topic->read_queues) {
+		buf_printf(remark, "%s is a static topic, whose logical queues need its %d queues "
+				   "here: see mqadmin remappingStaticTopic",
+			   topic->name, topic->read_queues);
+		return RES_INVALID_PARAMETER;
+	}
+	if (slice_is(json_get_str(changes, "+message.type"), "MIXED")) {
+		buf_append_str(remark, "MIXED message type is not supported.");
+		return RES_INVALID_PARAMETER;
+	}
+	char *attributes = altered_attributes(topic, changes, &err);
+	if (!attributes) {
+		buf_append_str(remark, err.text);
+		return RES_SYSTEM_ERROR;
+	}
+	s->attributes = attributes;
+	if (!topics_set(c->tables.topics, name, s)) {
+		buf_printf(remark, "more topics than maxTopics (%u)", c->tables.limits->max_topics);
+		code = RES_SYSTEM_ERROR;
+	}
+	free(attributes);
+	return code;
+}
+
+/* ---- 17, 513 ---- */
+
+static bool read_settings(const struct request *req, struct topic_settings *s)
+{
+	static const char *const needed[] = { "topic", "topicFilterType" };
+	const struct header *h = &req->header;
+	const char *missing = NULL;
+
+	for (size_t i = 0; i < ARRAY_LEN(needed) && !missing; i++)
+		if (!header_find(h, needed[i]))
+			missing = needed[i];
+	if (!missing && header_i32(h, "readQueueNums", &s->read_queues) != 0)
+		missing = "readQueueNums";
+	if (!missing && header_i32(h, "writeQueueNums", &s->write_queues) != 0)
+		missing = "writeQueueNums";
+	if (!missing && header_i32(h, "perm", &s->perm) != 0)
+		missing = "perm";
+	if (!missing && !slice_is(header_str(h, "topicFilterType"), "SINGLE_TAG") &&
+	    !slice_is(header_str(h, "topicFilterType"), "MULTI_TAG"))
+		missing = "topicFilterType";
+	if (missing) {
+		reply_missing(&req->ticket, missing);
+		return false;
+	}
+	if (header_i32(h, "topicSysFlag", &s->sys_flag) != 0)
+		s->sys_flag = 0;
+	s->order = header_bool(h, "order", false);
+	s->multi_tags = slice_is(header_str(h, "topicFilterType"), "MULTI_TAG");
+	return true;
+}
+
+/* mapping: of a static topic, or NULL. */
+static void update(struct control *c, const struct request *req, json_t *mapping)
+{
+	const struct topics *topics = c->tables.topics;
+	struct mosaic_slice name = header_str(&req->header, "topic");
+	struct topic_settings s = { .mapping = mapping };
+	struct mosaic_error err = ERR_INIT;
+	struct buf remark = BUF_INIT;
+	json_t *changes = NULL;
+	if (!read_settings(req, &s))
+		return;
+	int32_t code = name_refusal(c, name, &remark);
+	if (code == 0) {
+		if (!mapping ||
+		    mapping_check(topics, topics_find(topics, name), mapping, s.read_queues,
+				  header_bool(&req->header, "force", false), &err) == 0)
+			changes = attributes_parse(header_str(&req->header, "attributes"), &err);
+		if (changes) {
+			code = apply_settings(c, name, &s, changes, &remark);
+		} else {
+			code = RES_SYSTEM_ERROR;
+			buf_append_str(&remark, err.text);
+		}
+	}
+	if (code == 0)
+		answer_when_saved(c, req, mapping ? topics->mappings_document : topics->document);
+	else
+		reply_remark(&req->ticket, code, "%s", buf_cstr(&remark));
+	json_decref(changes);
+	buf_free(&remark);
+}
+
+void topic_on_update(void *control, struct request *req)
+{
+	update(OBJECT_OF(control, control, CONTROL_MAGIC), req, NULL);
+}
+
+void topic_on_update_static(void *control, struct request *req)
+{
+	json_t *mapping = request_json(req, LIST_MOST);
+	if (mapping)
+		update(OBJECT_OF(control, control, CONTROL_MAGIC), req, mapping);
+	json_decref(mapping);
+}
+
+/* ---- 18 ---- */
+
+static int32_t apply_json(struct control *c, const json_t *config, struct buf *remark)
+{
+	struct mosaic_slice name = json_get_str(config, "topicName");
+	const json_t *changes = json_object_get(config, "attributes");
+	struct topic_settings s = {
+		.read_queues = (int32_t)json_get_i64(config, "readQueueNums", 16),
+		.write_queues = (int32_t)json_get_i64(config, "writeQueueNums", 16),
+		.perm = (int32_t)json_get_i64(config, "perm", PERM_READ | PERM_WRITE),
+		.sys_flag = (int32_t)json_get_i64(config, "topicSysFlag", 0),
+		.order = json_get_bool(config, "order", false),
+		.multi_tags = slice_is(json_get_str(config, "topicFilterType"), "MULTI_TAG"),
+	};
+	return apply_settings(c, name, &s, changes, remark);
+}
+
+void topic_on_update_list(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	json_t *body = request_json(req, LIST_MOST);
+	json_t *list = json_object_get(body, "topicConfigList"), *config;
+	struct buf remark = BUF_INIT;
+	int32_t code = 0;
+	size_t i;
+	if (!body)
+		return;
+	if (!json_is_array(list) || json_array_size(list) > LIST_MAX) {
+		code = RES_SYSTEM_ERROR;
+		buf_printf(&remark, "the body needs a topicConfigList of at most %d topics",
+			   LIST_MAX);
+	}
+	/* All names are checked before the first topic is made. */
+	json_array_foreach(list, i, config) {
+		if (code != 0)
+			break;
+		code = name_refusal(c, json_get_str(config, "topicName"), &remark);
+	}
+	json_array_foreach(list, i, config) {
+		if (code != 0)
+			break;
+		code = apply_json(c, config, &remark);
+	}
+	if (code == 0)
+		answer_when_saved(c, req, c->tables.topics->document);
+	else
+		reply_remark(&req->ticket, code, "%s", buf_cstr(&remark));
+	json_decref(body);
+	buf_free(&remark);
+}
+
+/* ---- 21, 305, 351 ---- */
+
+void topic_on_get_all(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	struct map_entry *e;
+	jw_init(&w, &body);
+	jw_object(&w);
+	jw_key(&w, "dataVersion");
+	data_version_write(&c->tables.topics->version, &w);
+	jw_key(&w, "mappingDataVersion");
+	data_version_write(&c->tables.topics->version, &w); /* they change with the topics */
+	deletions_write_begins(&c->tables.deleted->list, &w);
+	jw_key(&w, "topicConfigTable");
+	jw_object(&w);
+	for (uint32_t pos = 0; (e = map_next(&c->tables.topics->table, &pos));) {
+		jw_key_slice(&w, e->key);
+		topic_write(e->value, -1, &w);
+	}
+	jw_object_end(&w);
+	jw_key(&w, "topicQueueMappingDetailMap");
+	mappings_write(c->tables.topics, &w);
+	jw_key(&w, "topicQueueMappingInfoMap");
+	jw_raw(&w, slice_str("{}"));
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+void topic_on_system_list(void *control, struct request *req)
+{
+	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct system_topic *s;
+	struct buf body = BUF_INIT, name = BUF_INIT;
+	struct json_writer w;
+	jw_init(&w, &body);
+	jw_object(&w);
+	jw_key(&w, "topicList");
+	jw_array(&w);
+	for (uint32_t i = 0; (s = system_topic_at(i)); i++) {
+		system_topic_name(s, c->tables.self, &name);
+		jw_str(&w, buf_slice(&name));
+	}
+	buf_free(&name);
+	jw_array_end(&w);
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+void topic_on_get(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct mosaic_slice *name = header_find(&req->header, "topic");
+	const struct topic *topic = name ? topics_find(c->tables.topics, *name) : NULL;
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	if (!name) {
+		reply_missing(&req->ticket, "topic");
+		return;
+	}
+	if (!topic) {
+		reply_remark(&req->ticket, RES_TOPIC_NOT_EXIST,
+			     "No topic in this broker. topic: %.*s", SLICE_ARG(*name));
+		return;
+	}
+	jw_init(&w, &body);
+	jw_object(&w);
+	topic_write_members(topic, -1, &w);
+	if (header_bool(&req->header, "lo", false))
+		jw_put_json(&w, "mappingDetail", topic->mapping);
+	jw_object_end(&w);
+	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	buf_free(&body);
+}
+
+/* ---- 215 ---- */
+
+/* Apache's broker would find its files without a topic, and not start. */
+static bool is_elsewhere(const struct control *c, struct mosaic_slice name, struct buf *remark)
+{
+	const struct topic *topic = topics_find(c->tables.topics, name);
+	if (!topic || !topic->is_elsewhere)
+		return false;
+	buf_printf(remark, "topic[%s] has batch queues of Apache's broker: delete it there",
+		   topic->name);
+	return true;
+}
+
+void topic_on_delete(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	const struct mosaic_slice *name = header_find(&req->header, "topic");
+	struct buf remark = BUF_INIT;
+	int32_t code = !name || name->len == 0 ? RES_INVALID_PARAMETER : 0;
+	if (code != 0)
+		buf_append_str(&remark, "The specified topic is blank.");
+	else if (topic_name_is_system(c->tables.self, *name))
+		code = name_refusal(c, *name, &remark);
+	else if (is_elsewhere(c, *name, &remark))
+		code = RES_NO_PERMISSION;
+	if (code == 0) {
+		topics_delete(c->tables.topics, *name);
+		answer_when_saved(c, req, c->tables.topics->document);
+	} else {
+		reply_remark(&req->ticket, code, "%s", buf_cstr(&remark));
+	}
+	buf_free(&remark);
+}

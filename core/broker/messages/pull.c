@@ -1,0 +1,253 @@
+/*
+ * One pull, read top to bottom:
+ *
+ *   pull_on_message   once for each request: what it carries is taken (pull_commit)
+ *   pull_open         (pull_check.c)  fields of the header; group, topic, queue, subscription
+ *   pull_run          the messages and their bytes (gather.c)
+ *   pull_answer       (pull_answer.c) header, then the lent bytes
+ *
+ * Failure modes: a refused check answers with RocketMQ's code and remark; cold data keeps the
+ * request and runs it again when the store has fetched it (pull_warmed); nothing there holds the
+ * pull (hold.c), which runs again as well. So pull_open and pull_run change nothing that a second
+ * run would miss or do twice.
+ */
+#include "base/err.h"
+#include "base/mem.h"
+#include "messages/pull_priv.h"
+#include "metadata/earlier_life.h"
+#include "wire/codes.h"
+#include <stdlib.h>
+
+/* Each try warms at least one of the pieces of a pull: the units, then the records one by one. A
+ * pull whose data keeps going cold again is told to come again. */
+#define COLD_TRIES (GATHER_WAITS_MAX + 2)
+
+/* A read pends: the request is kept until pull_warmed. */
+static void pull_wait_warm(const struct pull *p, struct pull_work *w)
+{
+	w->turn = p->turn;
+	if (w->turn.tries++ == 0)
+		w->turn.cold_offset = w->gather.next;
+	w->began_ns = host_now_ns(p->pulls->tables.host);
+	w->kept = request_keep(p->req);
+	ASSERT(w->kept); /* a pull is small: a header and a topic name */
+}
+
+/* Nothing there, and the client wants to wait. */
+static bool pull_wants_hold(const struct pull *p, int32_t code)
+{
+	return code == RES_PULL_NOT_FOUND && !p->turn.was_held && (p->sys_flag & PULL_SUSPEND) &&
+	       p->suspend_ms > 0 && !p->pulls->is_stopping;
+}
+
+static void pull_held_again(void *pulls, const struct request *req, bool asks_again);
+
+static void pull_look_warmed(struct gather *g, int32_t status)
+{
+	(void)status; /* the pull has been woken, and reads for itself */
+	pull_work_give_back(CONTAINER_OF(g, struct pull_work, gather));
+}
+
+/* Looks at what has come while a pull is held. In doubt there is news. */
+static bool pull_has_news(void *ctx, struct queue *queue, struct selector *selector,
+			  int64_t *offset)
+{
+	struct pulls *pulls = OBJECT_OF(ctx, pulls, PULLS_MAGIC);
+	struct pull_work *w = pull_work_take(pulls);
+	struct gather *g = &w->gather;
+	struct subscription sub = { 0 };
+	subscription_select_by(&sub, selector);
+	g->want = (struct gather_want){ .log = log_bytes(pulls->tables.log),
+					.topic = queue_topic(queue),
+					.queue_id = queue->queue_id,
+					.queue = queue,
+					.sub = &sub,
+					.offset = *offset,
+					.max_count = 1 };
+	g->warmed = pull_look_warmed;
+	if (gather_run(g) == MOSAIC_PENDING)
+		return true;
+	bool has_news = g->n_records > 0 || g->next < queue->visible;
+	*offset = g->next;
+	pull_work_give_back(w);
+	return has_news;
+}
+
+/* "Nothing new" would bring the client back at once, again and again; after a code that says no
+ * RocketMQ's clients wait for seconds. */
+static void pull_hold(const struct pull *p)
+{
+	struct hold hold = { .queue = p->queue,
+			     .offset = p->offset,
+			     .sub = p->sub,
+			     .timeout_ms = p->suspend_ms,
+			     .run = pull_held_again,
+			     .has_news = pull_has_news,
+			     .ctx = p->pulls };
+	if (!holds_add(p->pulls->holds, p->req, &hold))
+		reply_remark(&p->req->ticket, RES_SYSTEM_BUSY,
+			     "no new message, and the broker holds no more pulls (maxHeldBytes, "
+			     "maxHeldPulls): ask again in some seconds");
+}
+
+/* ---- running ---- */
+
+static void pull_warmed(struct gather *g, int32_t status);
+
+/* The offset that the client carries along. One that an operator has reset stays: this very pull
+ * is told of it. */
+static void pull_commit(const struct pull *p)
+{
+	struct offsets *o = p->pulls->tables.offsets;
+	if ((p->sys_flag & PULL_COMMIT_OFFSET) &&
+	    offsets_peek_reset(o, p->topic, p->group, p->queue_id) < 0 &&
+	    !earlier_life_commit(&p->pulls->tables, p->topic_config, p->queue, p->group,
+				 p->commit_offset))
+		offsets_commit(o, p->topic, p->group, p->queue_id, p->commit_offset);
+}
+
+/* Whether the client knows an offset that the queue has lost. It is told where to begin again. */
+static bool pull_is_of_earlier_life(const struct pull *p, struct gather *g)
+{
+	int64_t begin = earlier_life_begin(&p->pulls->tables, p->topic_config, p->queue, p->group,
+					   p->offset);
+	if (LIKELY(begin < 0))
+		return false;
+	peer_warn(p->req->ticket.peer, "offset_of_earlier_life",
+		  "topic=%s queue=%d group=%.*s offset=%lld end=%lld begins_at=%lld text=\"the "
+		  "queue was longer before: an older store, a power cut or a topic made again\"",
+		  p->topic_config->name, p->queue_id, SLICE_ARG(p->group), (long long)p->offset,
+		  (long long)p->queue->max_offset, (long long)begin);
+	gather_nothing(g, RES_PULL_OFFSET_MOVED, "OFFSET_OVERFLOW_BADLY", begin);
+	return true;
+}
+
+static int pull_gather(const struct pull *p, struct gather *g)
+{
+	int64_t reset =
+		offsets_take_reset(p->pulls->tables.offsets, p->topic, p->group, p->queue_id);
+	g->want = (struct gather_want){
+		.log = log_bytes(p->pulls->tables.log),
+		.memory_bytes = p->pulls->limits->memory_bytes,
+		.n_waits = p->turn.tries,
+		.cold_offset = p->turn.cold_offset,
+		.topic = p->topic,
+		.queue_id = p->queue_id,
+		.queue = p->queue,
+		.sub = p->sub,
+		.offset = p->offset,
+		.max_count = p->max_count,
+		.max_bytes = p->max_bytes,
+	};
+	g->warmed = pull_warmed;
+	if (reset >= 0)
+		gather_nothing(g, RES_PULL_OFFSET_MOVED, "OFFSET_RESET", reset);
+	else if (pull_is_of_earlier_life(p, g))
+		return 0;
+	else if (identity_may_lack(p->pulls->tables.self) && p->offset > p->queue->max_offset)
+		/* Another replica may have it. */
+		gather_nothing(g, RES_PULL_NOT_FOUND, "OFFSET_OVERFLOW_BADLY", p->offset);
+	else if (p->turn.asks_again)
+		gather_stay(g);
+	else
+		return gather_run(g);
+	return 0;
+}
+
+static void pull_run(const struct pull *p)
+{
+	struct pull_work *w = pull_work_take(p->pulls);
+	int rc = pull_gather(p, &w->gather);
+	if (rc == MOSAIC_PENDING) {
+		pull_wait_warm(p, w);
+		return;
+	}
+	if (rc != 0) {
+		pull_work_give_back(w);
+		reply_remark(&p->req->ticket, RES_SYSTEM_ERROR,
+			     "the store cannot read the message: %s", status_text(rc));
+		return;
+	}
+	offsets_pulled(p->pulls->tables.offsets, p->topic, p->group, p->queue_id, w->gather.next);
+	if (!pull_wants_hold(p, w->gather.code)) {
+		pull_answer(p, w);
+		return;
+	}
+	pull_work_give_back(w);
+	pull_hold(p);
+}
+
+static void pull_again(struct pulls *pulls, const struct request *req, struct pull_turn turn)
+{
+	struct pull p = { .pulls = pulls, .req = req, .turn = turn };
+	if (pull_open(&p))
+		pull_run(&p);
+	pull_end(&p);
+}
+
+/* The store has fetched what was cold: the pull runs again from its start. */
+static void pull_warmed(struct gather *g, int32_t status)
+{
+	struct pull_work *w = CONTAINER_OF(g, struct pull_work, gather);
+	struct pulls *pulls = w->pulls;
+	struct kept_request *kept = w->kept;
+	struct pull_turn turn = w->turn;
+	stats_got_waited(pulls->tables.stats, w->began_ns);
+	w->kept = NULL;
+	pull_work_give_back(w);
+	if (turn.tries > COLD_TRIES)
+		reply_remark(&kept->req.ticket, RES_SYSTEM_BUSY,
+			     "the data goes cold faster than it can be read, try again");
+	else if (status == 0)
+		pull_again(pulls, &kept->req, turn);
+	else
+		reply_remark(&kept->req.ticket, RES_SYSTEM_ERROR,
+			     "the store cannot read the message: %s", status_text(status));
+	kept_request_free(kept);
+}
+
+static void pull_held_again(void *pulls, const struct request *req, bool asks_again)
+{
+	pull_again(pulls, req, (struct pull_turn){ .was_held = true, .asks_again = asks_again });
+}
+
+void pull_on_message(void *pulls, struct request *req)
+{
+	struct pull p = { .pulls = OBJECT_OF(pulls, pulls, PULLS_MAGIC), .req = req };
+	if (pull_open(&p)) {
+		pull_commit(&p);
+		pull_run(&p);
+	}
+	pull_end(&p);
+}
+
+/* ---- life ---- */
+
+struct pulls *pulls_create(const struct tables *tables, const struct message_limits *limits,
+			   struct holds *holds)
+{
+	struct pulls *pulls = mem_alloc(sizeof(*pulls));
+	pulls->magic = PULLS_MAGIC;
+	pulls->tables = *tables;
+	pulls->limits = limits;
+	pulls->holds = holds;
+	return pulls;
+}
+
+void pulls_stop(struct pulls *pulls)
+{
+	pulls->is_stopping = true;
+}
+
+void pulls_destroy(struct pulls *pulls)
+{
+	if (!pulls)
+		return;
+	pulls->magic = 0;
+	while (pulls->free_works) {
+		struct pull_work *w = pulls->free_works;
+		pulls->free_works = w->next_free;
+		free(w);
+	}
+	free(pulls);
+}

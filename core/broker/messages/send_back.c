@@ -1,0 +1,292 @@
+/*
+ * CONSUMER_SEND_MSG_BACK 36: a consumer could not process a message. A copy goes to the group's
+ * retry topic by way of a delay level, or to its dead-letter topic after the last attempt
+ * (AbstractSendMessageProcessor.consumerSendMsgBack of 5.3.3).
+ *
+ *   back_on_message   fields, group, retry topic, the record at the offset that the client names
+ *   back_run          checks again, then the copy, with one more attempt on its count
+ *
+ * Failure modes: the record may be cold (the request is kept and runs when it is there), gone, or
+ * no record at all. A topic that is made for the copy is on disk before the copy is. Properties
+ * that leave no room for those of a retry are no reason to refuse: see back_store().
+ */
+#include "messages/send_back.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "messages/burst.h"
+#include "messages/remarks.h"
+#include "messages/retry_policy.h"
+#include "messages/send_priv.h"
+#include "records/record_read.h"
+#include "metadata/names.h"
+#include "wire/codes.h"
+#include <stdlib.h>
+
+struct back {
+	struct record_read record;
+	struct sends *sends;
+	const struct request *req;
+	struct kept_request *kept; /* while the record is fetched */
+	struct mosaic_slice group;
+	int64_t offset;
+	int32_t delay_level, max_reconsume;
+	bool is_dead; /* it goes to the dead-letter topic */
+};
+
+/* Which properties the copy has. */
+enum back_form {
+	BACK_FULL,      /* the record's and those of a retry */
+	BACK_LEAN,      /* without what brokers add for information only */
+	BACK_UNCHANGED, /* the record's, which always fit; no retry is possible with these */
+};
+
+/* Texts of the copy's properties. */
+struct back_room {
+	uint8_t id[MESSAGE_ID_MAX], level[20];
+};
+
+/* It is made even for a message that goes to the dead. */
+static struct topic *back_retry_topic(struct sends *sends, const struct group *group,
+				      const struct request *req)
+{
+	bool is_unit = num_parse_bool(header_str(&req->header, "unitMode"));
+	return topics_add_of_group(sends->tables.topics, RETRY_PREFIX,
+				   slice(group->name, group->name_len), group->retry_queues,
+				   is_unit ? TOPIC_SYS_UNIT_SUB : 0);
+}
+
+static bool has_room_for_retries(struct mosaic_slice group)
+{
+	return strlen(RETRY_PREFIX) + group.len <= TOPIC_NAME_LOADED_MAX;
+}
+
+/* The longest names of groups are cut, so that every group can have dead letters. */
+static struct topic *back_dead_topic(const struct back *back)
+{
+	size_t most = TOPIC_NAME_LOADED_MAX - strlen(DLQ_PREFIX);
+	size_t len = back->group.len < most ? back->group.len : most;
+	return topics_add_of_group(back->sends->tables.topics, DLQ_PREFIX,
+				   slice(back->group.ptr, len), 1, 0);
+}
+
+/* Topic and queue of the copy. NULL: too many topics. */
+static struct topic *back_route(struct back *back, const struct group *group, struct message *m)
+{
+	struct sends *sends = back->sends;
+	m->queue_id = 0;
+	if (back->is_dead)
+		return back_dead_topic(back);
+	/* An operator may have set it to 0 while the record was fetched. */
+	int32_t queues = group->retry_queues > 0 ? group->retry_queues : 1;
+	struct topic *retry = back_retry_topic(sends, group, back->req);
+	if (retry)
+		m->queue_id = sends_pick_queue(sends, retry, m->props, queues);
+	return retry;
+}
+
+/* The record's properties and those of a copy. */
+static int back_props(const struct back *back, const struct group *group, const struct message *m,
+		      struct props_edit *props, struct back_room *room)
+{
+	int32_t level = back->is_dead           ? 0
+			: back->delay_level > 0 ? back->delay_level
+						: retry_policy_level(group, m->reconsume_times);
+	uint32_t id_len = message_offset_id(room->id, &m->store_host, m->phys_offset);
+	uint32_t level_len = num_format_i64(room->level, level);
+	int rc = props_edit_parse(props, m->props);
+	/* It has been delivered: its time is over, or did not count, as inside a batch. */
+	props_edit_drop(props, &prop_key_timer_delay_sec);
+	props_edit_drop(props, &prop_key_timer_delay_ms);
+	props_edit_drop(props, &prop_key_timer_deliver_ms);
+	if (rc == 0 && !props_edit_find(props, PROP_RETRY_TOPIC).ptr)
+		rc = props_edit_put(props, slice_str(PROP_RETRY_TOPIC), m->topic);
+	if (rc == 0 && !props_edit_find(props, PROP_ORIGIN_MESSAGE_ID).ptr)
+		rc = props_edit_put(props, slice_str(PROP_ORIGIN_MESSAGE_ID),
+				    slice(room->id, id_len));
+	if (rc == 0)
+		rc = props_edit_put(props, slice_str(PROP_DELAY), slice(room->level, level_len));
+	return rc != 0 ? rc : props_edit_put(props, slice_str(PROP_WAIT), slice_str("false"));
+}
+
+static void make_lean(struct props_edit *props)
+{
+	static const char *const spare[] = { PROP_MSG_REGION, PROP_TRACE_ON, PROP_CLUSTER,
+					     PROP_ORIGIN_MESSAGE_ID, PROP_WAIT };
+	for (size_t i = 0; i < ARRAY_LEN(spare); i++)
+		props_edit_remove(props, spare[i]);
+}
+
+static int back_copy(struct back *back, const struct group *group, enum back_form form)
+{
+	struct props_edit *props = sends_edit(back->sends);
+	struct message m = back->record.m;
+	struct back_room room;
+	uint64_t end;
+	back->is_dead = form == BACK_UNCHANGED || back->delay_level < 0 ||
+			m.reconsume_times >= back->max_reconsume;
+	int rc = form == BACK_UNCHANGED ? 0 : back_props(back, group, &m, props, &room);
+	if (rc != 0)
+		return rc;
+	if (form == BACK_LEAN)
+		make_lean(props);
+	struct topic *to = back_route(back, group, &m);
+	if (!to)
+		return MOSAIC_E_NOTFOUND;
+	if (sends_await_topic(back->sends, to, back->req, back_on_message, back->sends))
+		return MOSAIC_PENDING;
+	m.topic = slice(to->name, to->name_len);
+	m.prepared_offset = 0; /* the copy is the outcome of no timer or half */
+	/* The count is its producer's. With none, a committed message would be a half again. */
+	m.reconsume_times = (int32_t)num_min(num_max(m.reconsume_times, 0) + 1, INT32_MAX);
+	return form == BACK_UNCHANGED ? sends_append(back->sends, &m, &end)
+				      : sends_store(back->sends, &m, props, &end).status;
+}
+
+/* In the first form that fits. MOSAIC_PENDING: the topic is new, the request runs again when it is
+ * saved. */
+static int back_store(struct back *back, const struct group *group, const struct message *m)
+{
+	int rc = MOSAIC_E_LIMIT;
+	for (enum back_form f = BACK_FULL; rc == MOSAIC_E_LIMIT && f <= BACK_UNCHANGED; f++)
+		rc = back_copy(back, group, f);
+	struct mosaic_slice origin = props_find(m->props, PROP_RETRY_TOPIC);
+	if (rc == 0)
+		stats_sent_back(back->sends->tables.stats, origin.ptr ? origin : m->topic,
+				back->group);
+	return rc;
+}
+
+/* The record is there. The answer does not wait at the gate: the original is still stored, and the
+ * consumer gives back again what was not answered. */
+static void back_run(struct back *back)
+{
+	const struct ticket *to = &back->req->ticket;
+	const struct group *group = groups_find(back->sends->tables.groups, back->group);
+	if (!group) {
+		reply_remark(to, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
+			     "subscription group not exist, %.*s " FAQ_SUFFIX,
+			     SLICE_ARG(back->group));
+		return;
+	}
+	int rc = back_store(back, group, &back->record.m);
+	if (rc == 0)
+		reply_code(to, RES_SUCCESS);
+	else if (rc != MOSAIC_PENDING)
+		sends_answer_failed(back->sends, to, send_status(rc));
+}
+
+/* A copy of any other would show what still waits, or was rolled back, recalled or withdrawn. */
+static bool is_for_consumers(const struct message *m)
+{
+	return record_has_unit(m->sys_flag) &&
+	       (!topic_name_is_forbidden(m->topic) || slice_is(m->topic, TOPIC_GIVEN_UP));
+}
+
+static void back_end(struct back *back, int status)
+{
+	if (status == 0 && is_for_consumers(&back->record.m))
+		back_run(back);
+	else
+		reply_remark(&back->req->ticket, RES_SYSTEM_ERROR,
+			     "look message by offset failed, %lld", (long long)back->offset);
+	if (status == 0)
+		record_unpin(&back->record);
+	if (back->kept)
+		kept_request_free(back->kept);
+	free(back);
+}
+
+static void back_fetched(struct record_read *record)
+{
+	struct back *back = record->data;
+	struct sends *sends = back->sends;
+	back->req = &back->kept->req;
+	back->group = header_str(&back->req->header, "group");
+	back_end(back, record->status);
+	burst_end(sends->tables.log, sends->holds);
+}
+
+/* If it only looks like a record, its copy is what a send to the retry topic could store too. */
+static bool back_has_no_unit(const struct record_read *record)
+{
+	const struct back *back = record->data;
+	return tables_lack_queue_of(&back->sends->tables, &record->m);
+}
+
+static void back_begin(struct sends *sends, const struct request *req, const struct back *fields)
+{
+	struct back *back = mem_alloc(sizeof(*back));
+	*back = *fields;
+	back->sends = sends;
+	back->req = req;
+	back->record.done = back_fetched;
+	back->record.data = back;
+	back->record.needs_no_unit = back_has_no_unit;
+	int rc = record_read_named(log_queues(sends->tables.log), back->offset, &back->record);
+	if (rc != MOSAIC_PENDING) {
+		back_end(back, rc);
+		return;
+	}
+	back->kept = request_keep(req);
+	ASSERT(back->kept); /* a header without a body */
+}
+
+/* The group's retry topic is there and may be written. False: it was answered. */
+static bool back_may_retry(struct sends *sends, const struct group *group,
+			   const struct request *req)
+{
+	struct topic *retry = back_retry_topic(sends, group, req);
+	if (!retry && !has_room_for_retries(slice(group->name, group->name_len))) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "topic[%s%s] cannot be made: a group that has messages again needs a "
+			     "name of at most %zu characters", RETRY_PREFIX, group->name,
+			     TOPIC_NAME_LOADED_MAX - strlen(RETRY_PREFIX));
+		return false;
+	}
+	if (!retry) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "topic[%s%s] not exist: the broker has maxTopics (%u) topics",
+			     RETRY_PREFIX, group->name, sends->tables.limits->max_topics);
+		return false;
+	}
+	if (!(retry->perm & PERM_WRITE)) {
+		reply_remark(&req->ticket, RES_NO_PERMISSION,
+			     "the topic[%s] sending message is forbidden", retry->name);
+		return false;
+	}
+	return true;
+}
+
+void back_on_message(void *ctx, struct request *req)
+{
+	struct sends *sends = OBJECT_OF(ctx, sends, SENDS_MAGIC);
+	const struct header *h = &req->header;
+	struct back fields = { .group = header_str(h, "group") };
+	const char *missing = !fields.group.ptr                                       ? "group"
+			      : header_i64(h, "offset", &fields.offset) != 0          ? "offset"
+			      : header_i32(h, "delayLevel", &fields.delay_level) != 0 ? "delayLevel"
+										      : NULL;
+	if (missing) {
+		reply_missing(&req->ticket, missing);
+		return;
+	}
+	const struct group *group = groups_find_or_add(sends->tables.groups, fields.group);
+	if (!group) {
+		reply_remark(&req->ticket, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
+			     "subscription group not exist, %.*s " FAQ_SUFFIX,
+			     SLICE_ARG(fields.group));
+	} else if (!(sends->tables.limits->permission & PERM_WRITE)) {
+		reply_remark(&req->ticket, RES_NO_PERMISSION,
+			     "the broker[%s] sending message is forbidden",
+			     sends->tables.self->address);
+	} else if (group->retry_queues <= 0) {
+		reply_code(&req->ticket, RES_SUCCESS); /* the group wants no retries: dropped */
+	} else if ((fields.delay_level < 0 && !has_room_for_retries(fields.group)) ||
+		   back_may_retry(sends, group, req)) {
+		fields.max_reconsume = group->retry_max_times;
+		if (h->version >= VERSION_V3_4_9)
+			(void)header_i32(h, "maxReconsumeTimes", &fields.max_reconsume);
+		back_begin(sends, req, &fields);
+	}
+}

@@ -1,0 +1,53 @@
+/*
+ * Whether a message is of the type that its topic is for (the attribute message.type). In RocketMQ
+ * only the proxy asks that; here the broker does with checkMessageType.
+ */
+#include "base/num.h"
+#include "messages/send_priv.h"
+#include "metadata/attributes.h"
+#include "wire/codes.h"
+#include <stdio.h>
+
+/* The first that fits (TopicMessageType of 5.3.3). */
+static const char *type_of(struct mosaic_slice props)
+{
+	struct mosaic_slice name, value;
+	bool is_delayed = false, has_key = false;
+	int32_t level;
+	for (struct props_iter it = props_iter(props); props_next(&it, &name, &value);) {
+		if (slice_is(name, PROP_TRAN_MSG) && num_parse_bool(value))
+			return "TRANSACTION";
+		if (slice_is(name, PROP_DELAY))
+			is_delayed |= num_parse_i32(value, &level) == 0 && level > 0;
+		is_delayed |= slice_is(name, prop_key_timer_delay_sec.text) ||
+			      slice_is(name, prop_key_timer_delay_ms.text) ||
+			      slice_is(name, prop_key_timer_deliver_ms.text);
+		has_key |= slice_is(name, PROP_SHARDING_KEY);
+	}
+	return is_delayed ? "DELAY" : has_key ? "FIFO" : "NORMAL";
+}
+
+static bool is_of_type(const struct send *s, struct mosaic_slice props, struct mosaic_slice wanted)
+{
+	const char *type = type_of(props);
+	if (slice_is(wanted, type))
+		return true;
+	SEND_REFUSE(&s->req->ticket, RES_MESSAGE_ILLEGAL,
+		    "the message is illegal, it is of the type %s and topic[%s] takes %.*s "
+		    "(message.type)", type, s->to->name, SLICE_ARG(wanted));
+	return false;
+}
+
+bool send_check_type(const struct send *s)
+{
+	const uint8_t *at = s->req->body.ptr, *end = at + s->req->body.len;
+	struct mosaic_slice wanted = attributes_message_type(s->to->attributes);
+	if (wanted.len == 0)
+		return true;
+	if (!s->batch || strcmp(type_of(s->props), "NORMAL") != 0) /* that holds for each in it */
+		return is_of_type(s, s->props, wanted);
+	for (struct batch_item item; batch_next(&at, end, &item) == 1;)
+		if (!is_of_type(s, item.props, wanted))
+			return false;
+	return true;
+}

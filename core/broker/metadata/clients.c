@@ -1,0 +1,307 @@
+/*
+ * Who is connected, and in which groups.
+ *
+ *   heartbeat       -> clients_add_consumer / _producer: a member, on the group's and the peer's
+ *   list member new, gone, other topics
+ *                   -> clients_group_changed: the group is on the notify list
+ *   end of the turn -> notify_members: 40 to every member, once however many changes there were
+ *   peer closed, 35, 120 s of silence -> member_remove
+ *
+ * Invariants: a member is on exactly one group's list and one peer's list; a group without members
+ * does not exist.
+ */
+#include "base/mem.h"
+#include "metadata/clients_priv.h"
+#include <stdlib.h>
+
+#define GROUP_NAME_CONNECTED_MAX 255
+
+/* peer->groups: what a connection is a member of. */
+struct client_peer {
+	struct list members;
+	uint32_t n_members;
+};
+
+struct clients *clients_create(const struct mosaic_host *host)
+{
+	struct clients *c = mem_alloc(sizeof(*c));
+	c->host = host;
+	c->max_members = CLIENT_MEMBERS_MAX;
+	c->scan.fire = clients_expire;
+	c->scan.data = c;
+	c->notify.fire = clients_notify;
+	c->notify.data = c;
+	list_init(&c->notify_list);
+	return c;
+}
+
+static void producer_id_add(struct clients *c, struct client_member *m)
+{
+	struct list *members = map_get(&c->producer_ids, slice_str(m->client_id));
+	if (!members) {
+		members = mem_alloc(sizeof(*members));
+		list_init(members);
+		map_put(&c->producer_ids, slice_str(m->client_id), members);
+	}
+	list_add_tail(members, &m->of_id);
+}
+
+static void producer_id_remove(struct clients *c, struct client_member *m)
+{
+	list_remove(&m->of_id);
+	if (list_empty(map_get(&c->producer_ids, slice_str(m->client_id))))
+		free(map_remove(&c->producer_ids, slice_str(m->client_id)));
+}
+
+static void member_remove(struct clients *c, struct client_member *m)
+{
+	struct client_peer *on = m->peer->groups;
+	struct consumer_group *consumers = m->consumer;
+	struct producer_group *producers = m->producer;
+	if (producers)
+		producer_id_remove(c, m);
+	list_remove(&m->in_group);
+	list_remove(&m->on_peer);
+	on->n_members--;
+	c->n_members--;
+	free(m->wishes);
+	free(m->client_id);
+	free(m);
+	if (consumers && --consumers->n_members == 0) {
+		map_remove(&c->consumers, slice(consumers->name, consumers->name_len));
+		consumer_group_free(consumers);
+	} else if (consumers) {
+		clients_group_changed(c, consumers);
+	}
+	if (producers && --producers->n_members == 0) {
+		map_remove(&c->producers, slice(producers->name, producers->name_len));
+		free(producers->name);
+		free(producers);
+	}
+}
+
+void clients_peer_closed(struct clients *c, struct peer *peer)
+{
+	struct client_peer *on = peer->groups;
+	if (!on)
+		return;
+	while (!list_empty(&on->members))
+		member_remove(c, LIST_ENTRY(on->members.next, struct client_member, on_peer));
+	free(on);
+	peer->groups = NULL;
+}
+
+/* Removes what is left when the broker goes before its connections do. */
+static void remove_all(struct clients *c, const struct map *groups, bool are_consumers)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(groups, &pos)); pos = 0) {
+		struct list *members = are_consumers
+					       ? &((struct consumer_group *)e->value)->members
+					       : &((struct producer_group *)e->value)->members;
+		clients_peer_closed(
+			c, LIST_ENTRY(members->next, struct client_member, in_group)->peer);
+	}
+}
+
+void clients_destroy(struct clients *c)
+{
+	remove_all(c, &c->consumers, true);
+	remove_all(c, &c->producers, false);
+	clients_stop(c);
+	map_free(&c->consumers);
+	map_free(&c->producers);
+	map_free(&c->producer_ids);
+	free(c);
+}
+
+void clients_start(struct clients *c)
+{
+	c->host->timer_start(c->host, &c->scan, CLIENT_SCAN_MS * MS_NS);
+}
+
+void clients_stop(struct clients *c)
+{
+	c->host->timer_stop(c->host, &c->scan);
+	c->host->timer_stop(c->host, &c->notify);
+}
+
+struct consumer_group *clients_consumers(const struct clients *c, struct mosaic_slice group)
+{
+	return map_get(&c->consumers, group);
+}
+
+struct producer_group *clients_producers(const struct clients *c, struct mosaic_slice group)
+{
+	return map_get(&c->producers, group);
+}
+
+struct peer *clients_producer_peer(const struct clients *c, struct mosaic_slice client_id)
+{
+	struct list *members = map_get(&c->producer_ids, client_id);
+	for (struct list *it = members ? members->prev : NULL; it != members; it = it->prev) {
+		struct peer *peer = LIST_ENTRY(it, struct client_member, of_id)->peer;
+		if (peer_is_open(peer))
+			return peer;
+	}
+	return NULL;
+}
+
+/* ---- members ---- */
+
+static struct client_peer *client_peer_of(struct peer *peer)
+{
+	struct client_peer *on = peer->groups;
+	if (on)
+		return on;
+	on = mem_alloc(sizeof(*on));
+	list_init(&on->members);
+	peer->groups = on;
+	return on;
+}
+
+/* The peer's member of one of two groups; the other is NULL. The shorter list is walked: a
+ * connection may be in thousands of groups, and a group may have thousands of members. */
+static struct client_member *find_on_peer(const struct peer *peer,
+					  const struct consumer_group *consumers,
+					  const struct producer_group *producers)
+{
+	struct client_peer *on = peer->groups;
+	if (!on || (!consumers && !producers))
+		return NULL;
+	if ((consumers ? consumers->n_members : producers->n_members) < on->n_members) {
+		const struct list *members = consumers ? &consumers->members : &producers->members;
+		LIST_FOR(it, members)
+			if (LIST_ENTRY(it, struct client_member, in_group)->peer == peer)
+				return LIST_ENTRY(it, struct client_member, in_group);
+		return NULL;
+	}
+	LIST_FOR(it, &on->members)
+	{
+		struct client_member *m = LIST_ENTRY(it, struct client_member, on_peer);
+		if (m->consumer == consumers && m->producer == producers)
+			return m;
+	}
+	return NULL;
+}
+
+/* The rule that keeps a client out of a group; NULL: none. */
+static const char *member_refusal(const struct clients *c, const struct client_info *client,
+			   struct mosaic_slice group)
+{
+	const struct client_peer *on = client->peer->groups;
+	if (group.len == 0)
+		return "the group has no name";
+	if (group.len > GROUP_NAME_CONNECTED_MAX)
+		return "the name is longer than " TEXT_OF(GROUP_NAME_CONNECTED_MAX) " bytes";
+	if (client->client_id.len > CLIENT_ID_MAX)
+		return "clientID is longer than " TEXT_OF(CLIENT_ID_MAX) " bytes";
+	if (on && on->n_members >= CLIENT_GROUPS_MAX)
+		return "a connection is in " TEXT_OF(CLIENT_GROUPS_MAX) " groups at most";
+	if (c->n_members >= c->max_members)
+		return "the broker has as many clients as it can have";
+	return NULL;
+}
+
+static void member_refresh(struct clients *c, struct client_member *m,
+			   const struct client_info *client)
+{
+	if (!m->client_id || !slice_is(client->client_id, m->client_id)) {
+		free(m->client_id);
+		m->client_id = slice_dup(client->client_id);
+	}
+	m->version = client->version;
+	m->language = client->language;
+	m->last_heartbeat_ms = (int64_t)host_wall_ms(c->host);
+	m->heard_ns = host_now_ns(c->host);
+}
+
+static struct client_member *member_add(struct clients *c, const struct client_info *client,
+				 struct list *in_group)
+{
+	struct client_peer *on = client_peer_of(client->peer);
+	struct client_member *m = mem_alloc(sizeof(*m));
+	m->peer = client->peer;
+	list_add_tail(in_group, &m->in_group);
+	list_add_tail(&on->members, &m->on_peer);
+	on->n_members++;
+	c->n_members++;
+	return m;
+}
+
+struct client_member *clients_add_consumer(struct clients *c, const struct client_info *client,
+				    struct mosaic_slice group, bool *is_new, const char **why)
+{
+	struct consumer_group *g = clients_consumers(c, group);
+	struct client_member *m = find_on_peer(client->peer, g, NULL);
+	*is_new = !m;
+	*why = m ? NULL : member_refusal(c, client, group);
+	if (*why)
+		return NULL;
+	if (!g) {
+		g = mem_alloc(sizeof(*g));
+		g->name = slice_dup(group);
+		g->name_len = (uint32_t)group.len;
+		g->notify_enabled = true;
+		list_init(&g->members);
+		list_init(&g->notify_link);
+		map_put(&c->consumers, group, g);
+	}
+	if (!m) {
+		m = member_add(c, client, &g->members);
+		m->consumer = g;
+		g->n_members++;
+	}
+	member_refresh(c, m, client);
+	return m;
+}
+
+const char *clients_add_producer(struct clients *c, const struct client_info *client,
+				 struct mosaic_slice group)
+{
+	struct producer_group *g = clients_producers(c, group);
+	struct client_member *m = find_on_peer(client->peer, NULL, g);
+	const char *why = m ? NULL : member_refusal(c, client, group);
+	if (why)
+		return why;
+	if (!g) {
+		g = mem_alloc(sizeof(*g));
+		g->name = slice_dup(group);
+		g->name_len = (uint32_t)group.len;
+		list_init(&g->members);
+		map_put(&c->producers, group, g);
+	}
+	if (!m) {
+		m = member_add(c, client, &g->members);
+		m->producer = g;
+		g->n_members++;
+	} else {
+		producer_id_remove(c, m);
+	}
+	member_refresh(c, m, client);
+	producer_id_add(c, m);
+	return NULL;
+}
+
+void clients_remove_consumer(struct clients *c, struct peer *peer, struct mosaic_slice group)
+{
+	struct client_member *m = find_on_peer(peer, clients_consumers(c, group), NULL);
+	if (m)
+		member_remove(c, m);
+}
+
+void clients_remove_producer(struct clients *c, struct peer *peer, struct mosaic_slice group)
+{
+	struct client_member *m = find_on_peer(peer, NULL, clients_producers(c, group));
+	if (m)
+		member_remove(c, m);
+}
+
+void clients_group_changed(struct clients *c, struct consumer_group *g)
+{
+	if (g->model == MODEL_BROADCASTING || !g->notify_enabled)
+		return;
+	if (list_empty(&g->notify_link))
+		list_add_tail(&c->notify_list, &g->notify_link);
+	c->host->timer_start(c->host, &c->notify, 0);
+}

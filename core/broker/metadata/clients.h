@@ -1,0 +1,124 @@
+/*
+ * Producers and consumers that are connected (ProducerManager, ConsumerManager): who is in which
+ * group on which peer, what each group subscribes to. A client disappears when its peer closes,
+ * when it says so (35), or 120 s after its last heartbeat. All [core].
+ */
+#ifndef METADATA_CLIENTS_H
+#define METADATA_CLIENTS_H
+
+#include "base/list.h"
+#include "base/map.h"
+#include "rpc/peer.h"
+#include "metadata/subscription.h"
+
+#define CLIENT_EXPIRY_MS 120000
+#define CLIENT_SCAN_MS 10000
+#define CLIENT_GROUPS_MAX 4096         /* on one connection, of both roles */
+#define CLIENT_SUBSCRIPTIONS_MAX 10000 /* topics of one group */
+#define CLIENT_ID_MAX 1024
+#define CLIENT_MEMBERS_MAX 1000000     /* of all groups together */
+
+/* As heartbeats and tools write them; members of struct consumer_group are their indices. */
+#define N_CONSUME_TYPES 3
+#define N_CONSUME_MODELS 2
+#define N_CONSUME_FROM_WHERES 6
+#define FROM_LAST_OFFSET 0 /* the first of them */
+extern const char *const consume_types[N_CONSUME_TYPES];
+extern const char *const consume_models[N_CONSUME_MODELS];
+extern const char *const consume_from_wheres[N_CONSUME_FROM_WHERES];
+
+#define CONSUME_PASSIVELY 1 /* consume_type of clients that listen */
+enum message_model { MODEL_BROADCASTING = 0, MODEL_CLUSTERING = 1 };
+
+/* One client in one group. */
+struct client_member {
+	struct list in_group; /* consumer_group.members or producer_group.members */
+	struct list on_peer;  /* the peer's list (peer->groups points at struct client_peer) */
+	struct list of_id;    /* a producer: in its list of clients.producer_ids */
+	struct peer *peer;    /* borrowed: the member dies with the peer */
+	char *client_id;
+	int32_t version;
+	uint8_t language;
+	int64_t last_heartbeat_ms; /* wall clock, for tools */
+	uint64_t heard_ns;         /* the same, for the expiry */
+	uint64_t subscribed;       /* topics and versions that it named last, as one number */
+	char *wishes;              /* topics and expressions, for people (agreement.h), or NULL */
+	uint64_t wishes_sum;       /* the same as one number */
+	struct consumer_group *consumer; /* one of the two is NULL */
+	struct producer_group *producer;
+};
+
+struct consumer_group {
+	char *name;
+	uint32_t name_len;
+	struct list members;
+	uint32_t n_members;
+	struct map subscriptions; /* topic -> struct subscription */
+	int32_t consume_type;     /* 0 CONSUME_ACTIVELY, 1 CONSUME_PASSIVELY, 2 CONSUME_POP */
+	int32_t model;            /* enum message_model */
+	int32_t from_where;       /* ordinal of ConsumeFromWhere */
+	int32_t fingerprint;      /* of the last heartbeat (heartbeat V2), 0: none */
+	bool notify_enabled;      /* notifyConsumerIdsChangedEnable of the group */
+	struct list notify_link;  /* clients.notify_list: its members are told in this turn */
+	int64_t changed_ms;
+};
+
+struct producer_group {
+	char *name;
+	uint32_t name_len;
+	struct list members;
+	uint32_t n_members;
+};
+
+struct clients {
+	const struct mosaic_host *host;
+	struct map consumers; /* group -> struct consumer_group */
+	struct map producers; /* group -> struct producer_group */
+	struct map producer_ids; /* client id -> struct list of members, the last heard last */
+	struct mosaic_timer scan;
+	struct list notify_list;    /* consumer_group.notify_link */
+	struct mosaic_timer notify; /* 0: the members are told when this turn of the loop is over */
+	uint32_t n_members, max_members;
+};
+
+/* What a client says of itself in a heartbeat. Borrowed. */
+struct client_info {
+	struct peer *peer;
+	struct mosaic_slice client_id;
+	int32_t version;
+	uint8_t language;
+};
+
+struct clients *clients_create(const struct mosaic_host *host);
+void clients_destroy(struct clients *c);
+void clients_start(struct clients *c); /* the scan timer */
+void clients_stop(struct clients *c);
+struct consumer_group *clients_consumers(const struct clients *c, struct mosaic_slice group);
+struct producer_group *clients_producers(const struct clients *c, struct mosaic_slice group);
+/* The open connection on which a producer with this client id was heard last, or NULL. */
+struct peer *clients_producer_peer(const struct clients *c, struct mosaic_slice client_id);
+/* NULL when the group does not subscribe to the topic. */
+const struct subscription *consumer_group_subscription(const struct consumer_group *g,
+						       struct mosaic_slice topic);
+/*
+ * The client is in this group of consumers now (its heartbeat). NULL: *why names the rule that
+ * keeps it out. The caller sets type, model and subscriptions of member->consumer and calls
+ * clients_group_changed() when the set of members (*is_new) or of topics has changed.
+ */
+struct client_member *clients_add_consumer(struct clients *c, const struct client_info *client,
+				    struct mosaic_slice group, bool *is_new, const char **why);
+/* NULL, or the rule that keeps it out. */
+const char *clients_add_producer(struct clients *c, const struct client_info *client,
+				 struct mosaic_slice group);
+/* Members are told (40) to share the queues anew, unless the group is broadcasting or wants no
+ * notice. */
+void clients_group_changed(struct clients *c, struct consumer_group *g);
+/* Replaces an older subscription to the topic. True when the topic is new to the group. */
+bool consumer_group_subscribe(struct consumer_group *g, struct subscription *sub);
+/* Removes subscriptions whose topic is not in `keep`. True when there were any. */
+bool consumer_group_keep(struct consumer_group *g, const struct map *keep);
+void clients_remove_consumer(struct clients *c, struct peer *peer, struct mosaic_slice group);
+void clients_remove_producer(struct clients *c, struct peer *peer, struct mosaic_slice group);
+void clients_peer_closed(struct clients *c, struct peer *peer);
+
+#endif

@@ -1,0 +1,13 @@
+/* What clients.c (members), consumer_group.c (subscriptions) and client_timers.c share. */
+#ifndef METADATA_CLIENTS_PRIV_H
+#define METADATA_CLIENTS_PRIV_H
+
+#include "metadata/clients.h"
+
+void consumer_group_free(struct consumer_group *g);
+/* clients.notify: members of groups that have changed are told. */
+void clients_notify(struct mosaic_timer *timer);
+/* clients.scan: connections of silent members are closed. */
+void clients_expire(struct mosaic_timer *timer);
+
+#endif

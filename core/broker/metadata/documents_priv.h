@@ -1,0 +1,47 @@
+/* What documents.c (saving) and documents_load.c share. */
+#ifndef METADATA_DOCUMENTS_PRIV_H
+#define METADATA_DOCUMENTS_PRIV_H
+
+#include "metadata/documents.h"
+
+#define DOCUMENTS_MOST 16
+
+struct document {
+	struct documents *all;
+	const struct document_row *row;
+	void *table;
+	struct document *before;
+	uint64_t changes; /* how often it was changed */
+	uint64_t saving;  /* the number of changes that the save under way covers */
+	uint64_t on_disk; /* the number of changes that the file covers */
+	bool is_saving, has_failed;
+	bool is_damaged; /* the file, or it is missing: only its backup is worth keeping */
+	struct buf content;
+	struct mosaic_sync sync; /* of the log, up to its end when the content was written */
+	struct mosaic_req before_is_saved;
+	struct mosaic_doc doc;
+	struct mosaic_req *waits;      /* told when the save under way, or else the next, ends */
+	struct mosaic_req *waits_next; /* came after the save under way had begun: the one after */
+	struct mosaic_req flush;
+	struct mosaic_timer soon;
+};
+
+struct documents {
+	const struct mosaic_host *host;
+	struct log *log;
+	struct document *list[DOCUMENTS_MOST];
+	uint32_t n;
+	struct mosaic_timer tick;
+	bool is_started;
+
+	struct documents_load_req *load;
+	struct mosaic_doc load_doc;
+	uint32_t load_at;
+	bool is_backup; /* the document itself is damaged */
+
+	struct mosaic_req *flush;
+	uint32_t flush_left;
+	int32_t flush_status;
+};
+
+#endif

@@ -1,0 +1,197 @@
+/*
+ * Subscription groups: found by every heartbeat and pull, created there when that is allowed, set
+ * by an operator (200).
+ */
+#include "metadata/groups.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "metadata/attributes.h"
+#include "metadata/groups_priv.h"
+#include "metadata/names.h"
+#include "wire/light.h"
+#include <stdlib.h>
+
+#define SYSTEM_GROUP_PREFIX "CID_RMQ_SYS_"
+
+struct groups *groups_create(const struct mosaic_host *host, const struct table_limits *limits)
+{
+	struct groups *g = mem_alloc(sizeof(*g));
+	g->host = host;
+	g->limits = limits;
+	g->version.timestamp = (int64_t)host_wall_ms(host);
+	return g;
+}
+
+static void group_free(struct group *group)
+{
+	free(group->name);
+	free(group->extra);
+	free(group);
+}
+
+void groups_destroy(struct groups *g)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&g->table, &pos));)
+		group_free(e->value);
+	map_free(&g->table);
+	map_free(&g->forbidden);
+	json_decref(g->foreign);
+	free(g);
+}
+
+struct group *groups_find(const struct groups *g, struct mosaic_slice name)
+{
+	return map_get(&g->table, name);
+}
+
+/* SubscriptionGroupConfig's defaults. */
+struct group *groups_insert(struct groups *g, struct mosaic_slice name)
+{
+	struct group *group = mem_alloc(sizeof(*group));
+	group->name = slice_dup(name);
+	group->name_len = (uint32_t)name.len;
+	group->consume_enable = true;
+	group->consume_from_min_enable = true;
+	group->consume_broadcast_enable = true;
+	group->notify_ids_changed = true;
+	group->retry_queues = 1;
+	group->retry_max_times = 16;
+	group->which_broker_when_slow = 1;
+	group->consume_timeout_minutes = 15;
+	map_put(&g->table, name, group);
+	return group;
+}
+
+static void publish_groups(struct groups *g)
+{
+	data_version_bump(&g->version, g->host);
+	document_changed(g->document);
+}
+
+struct group *groups_find_or_add(struct groups *g, struct mosaic_slice name)
+{
+	struct group *group = groups_find(g, name);
+	if (LIKELY(group))
+		return group;
+	if (!g->limits->auto_create_group && !slice_has_prefix(name, SYSTEM_GROUP_PREFIX) &&
+	    !(g->limits->has_light_queues && is_light_queue(name)))
+		return NULL;
+	if (name.len > GROUP_NAME_MAX || !name_is_legal(name) ||
+	    map_count(&g->table) >= g->limits->max_groups)
+		return NULL;
+	group = groups_insert(g, name);
+	LOG_INFO(g->host, "group_created", "group=%s", group->name);
+	publish_groups(g);
+	return group;
+}
+
+void groups_add_system(struct groups *g)
+{
+	static const char *const names[] = {
+		"TOOLS_CONSUMER",     "FILTERSRV_CONSUMER", "SELF_TEST_C_GROUP",
+		"CID_ONS-HTTP-PROXY", "CID_ONSAPI_PULL",    "CID_ONSAPI_PERMISSION",
+		"CID_ONSAPI_OWNER",   "CID_RMQ_SYS_TRANS",
+	};
+	bool added = false;
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++) {
+		if (groups_find(g, slice_str(names[i])))
+			continue;
+		groups_insert(g, slice_str(names[i]));
+		added = true;
+	}
+	/* As in Apache's broker these do not bump the version. */
+	if (added)
+		document_changed(g->document);
+}
+
+/* ---- changes by an operator ---- */
+
+/* The attributes a group has now, as a new object. */
+static json_t *attributes_of(const struct group *group)
+{
+	json_t *extra = group ? group_extra(group) : NULL;
+	json_t *attributes = json_deep_copy(json_object_get(extra, "attributes"));
+	json_decref(extra);
+	return json_is_object(attributes) ? attributes : json_object();
+}
+
+int groups_set(struct groups *g, const json_t *config, struct group **out, struct mosaic_error *err)
+{
+	struct mosaic_slice name = json_get_str(config, "groupName");
+	struct group *group = name.ptr ? groups_find(g, name) : NULL;
+	if (!json_is_object(config) || name.len == 0 || name.len > GROUP_NAME_LOADED_MAX ||
+	    !name_is_legal(name))
+		return err_set(err, MOSAIC_E_INVAL,
+			       "the group name must have 1 to %d characters of "
+			       "^[%%|a-zA-Z0-9_-]+$", GROUP_NAME_LOADED_MAX);
+	if (!group && map_count(&g->table) >= g->limits->max_groups)
+		return err_set(err, MOSAIC_E_LIMIT, "more groups than maxGroups (%u)",
+			       g->limits->max_groups);
+	json_t *attributes = attributes_of(group);
+	int rc = attributes_alter(group_attributes, !group, attributes,
+				  json_object_get(config, "attributes"), err);
+	if (rc == 0) {
+		if (!group)
+			group = groups_insert(g, name);
+		group_take_config(group, config, attributes);
+		LOG_INFO(g->host, "group_set", "group=%s", group->name);
+		publish_groups(g);
+		*out = group;
+	}
+	json_decref(attributes);
+	return rc;
+}
+
+bool groups_delete(struct groups *g, struct mosaic_slice name)
+{
+	struct group *group = map_remove(&g->table, name);
+	if (!group)
+		return false;
+	LOG_INFO(g->host, "group_deleted", "group=%s", group->name);
+	group_free(group);
+	publish_groups(g);
+	return true;
+}
+
+/* ---- forbidden topics ---- */
+
+struct mosaic_slice group_forbidden_key(uint8_t at[FORBIDDEN_KEY_MAX], struct mosaic_slice group,
+					struct mosaic_slice topic)
+{
+	size_t len = group.len + 1 + topic.len;
+	if (len > FORBIDDEN_KEY_MAX)
+		return slice(at, 0);
+	memcpy(at, group.ptr, group.len);
+	at[group.len] = '@';
+	memcpy(at + group.len + 1, topic.ptr, topic.len);
+	return slice(at, len);
+}
+
+bool groups_is_forbidden(const struct groups *g, struct mosaic_slice group,
+			 struct mosaic_slice topic)
+{
+	uint8_t room[FORBIDDEN_KEY_MAX];
+	if (LIKELY(map_count(&g->forbidden) == 0) || group.len == 0 || topic.len == 0)
+		return false;
+	struct mosaic_slice key = group_forbidden_key(room, group, topic);
+	return ((uintptr_t)map_get(&g->forbidden, key) & GROUP_FORBID_READ) != 0;
+}
+
+void groups_set_forbidden(struct groups *g, struct mosaic_slice group, struct mosaic_slice topic,
+			  bool forbidden)
+{
+	uint8_t room[FORBIDDEN_KEY_MAX];
+	struct mosaic_slice key = group_forbidden_key(room, group, topic);
+	uintptr_t bits = (uintptr_t)map_get(&g->forbidden, key);
+	uintptr_t wanted =
+		forbidden ? bits | GROUP_FORBID_READ : bits & ~(uintptr_t)GROUP_FORBID_READ;
+	if (key.len == 0 || wanted == bits)
+		return;
+	if (wanted)
+		map_put(&g->forbidden, key, (void *)wanted);
+	else
+		map_remove(&g->forbidden, key);
+	publish_groups(g);
+}

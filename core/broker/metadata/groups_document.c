@@ -1,0 +1,116 @@
+/* config/subscriptionGroup.json. */
+#include "base/err.h"
+#include "metadata/foreign_entries.h"
+#include "metadata/groups_priv.h"
+#include <stdlib.h>
+
+/* {"group":{"topic":bits}}: entries of one group are written together. */
+static void write_forbidden(const struct groups *g, struct json_writer *w)
+{
+	struct map_entry **all = map_sorted(&g->forbidden);
+	struct mosaic_slice open = slice(NULL, 0);
+	jw_object(w);
+	for (uint32_t i = 0; i < map_count(&g->forbidden); i++) {
+		struct mosaic_slice key = all[i]->key;
+		const uint8_t *at = memchr(key.ptr, '@', key.len);
+		struct mosaic_slice group = slice(key.ptr, (size_t)(at - key.ptr));
+		if (!open.ptr || !slice_eq(open, group)) {
+			if (open.ptr)
+				jw_object_end(w);
+			jw_key_slice(w, group);
+			jw_object(w);
+			open = group;
+		}
+		jw_key_slice(w, slice(at + 1, key.len - group.len - 1));
+		jw_i64(w, (int64_t)(uintptr_t)all[i]->value);
+	}
+	if (open.ptr)
+		jw_object_end(w);
+	jw_object_end(w);
+	free(all);
+}
+
+void groups_write(const struct groups *g, struct json_writer *w)
+{
+	struct map_entry *e;
+	jw_object(w);
+	jw_key(w, "dataVersion");
+	data_version_write(&g->version, w);
+	jw_key(w, "forbiddenTable");
+	write_forbidden(g, w);
+	jw_key(w, "subscriptionGroupTable");
+	jw_object(w);
+	for (uint32_t pos = 0; (e = map_next(&g->table, &pos));) {
+		jw_key_slice(w, e->key);
+		group_write(e->value, w);
+	}
+	foreign_write(g->foreign, w);
+	jw_object_end(w);
+	jw_object_end(w);
+}
+
+static void groups_save(void *table, struct buf *out)
+{
+	struct json_writer w;
+	jw_init_pretty(&w, out);
+	groups_write(table, &w);
+}
+
+static int load_group(struct groups *g, struct mosaic_slice name, const json_t *config,
+		      struct mosaic_error *err)
+{
+	struct group *group = groups_find(g, name);
+	if (!json_is_object(config) || name.len == 0)
+		return err_set(err, MOSAIC_E_CORRUPT,
+			       "subscriptionGroupTable: the entry \"%.*s\" is no group",
+			       SLICE_ARG(name));
+	if (!group) /* whatever maxGroups is by now */
+		group = groups_insert(g, name);
+	group_take_config(group, config, NULL);
+	return 0;
+}
+
+static void load_forbidden(struct groups *g, const json_t *table)
+{
+	const char *group, *topic;
+	json_t *topics, *bits;
+	json_object_foreach((json_t *)(uintptr_t)table, group, topics) {
+		json_object_foreach(topics, topic, bits) {
+			uint8_t room[FORBIDDEN_KEY_MAX];
+			struct mosaic_slice key = group_forbidden_key(room, slice_str(group),
+								slice_str(topic));
+			uintptr_t value = (uintptr_t)(json_integer_value(bits) & 0x7fffffff);
+			if (key.len > 0 && value != 0)
+				map_put(&g->forbidden, key, (void *)value);
+		}
+	}
+}
+
+static int groups_load(void *table, struct mosaic_slice text, struct mosaic_error *err)
+{
+	struct groups *g = table;
+	json_t *root = json_read(text, err);
+	const char *name;
+	json_t *config;
+	int rc = 0;
+	if (!root)
+		return MOSAIC_E_CORRUPT;
+	data_version_read(&g->version, json_object_get(root, "dataVersion"));
+	json_object_foreach(json_object_get(root, "subscriptionGroupTable"), name, config) {
+		if (strlen(name) > GROUP_NAME_LOADED_MAX) /* nobody can subscribe with it */
+			foreign_add(&g->foreign, name, config);
+		else
+			rc = load_group(g, slice_str(name), config, err);
+		if (rc != 0)
+			break;
+	}
+	load_forbidden(g, json_object_get(root, "forbiddenTable"));
+	json_decref(root);
+	return rc;
+}
+
+const struct document_row groups_document = {
+	DOCUMENT_NAMES("config/subscriptionGroup.json"),
+	.load = groups_load,
+	.save = groups_save,
+};

@@ -1,0 +1,18 @@
+/* What can be configured of the tables. [core] */
+#ifndef METADATA_LIMITS_H
+#define METADATA_LIMITS_H
+
+#include "base/value.h"
+
+struct table_limits {
+	uint32_t max_topics, max_groups;
+	bool auto_create_topic, auto_create_group;
+	bool has_trace_topic; /* from its start */
+	bool has_light_queues;
+	int32_t default_queues;
+	int32_t permission; /* of the whole broker: PERM_READ + PERM_WRITE */
+};
+
+extern const struct option_table table_option_table;
+
+#endif

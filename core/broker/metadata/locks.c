@@ -1,0 +1,270 @@
+/*
+ * Queue locks of orderly consumers. A lock is taken when it is free, expired or the client's own,
+ * and lives 60 s from the last time it was asked for. They are lost at a restart, as in Apache's
+ * broker, unless a slave has them.
+ */
+#include "metadata/locks.h"
+#include "base/bytes.h"
+#include "base/map.h"
+#include "base/mem.h"
+#include <stdlib.h>
+
+#define LOCKS_MAX 1000000 /* of all groups together */
+#define PURGE_NS (10 * SECOND_NS) /* between two looks at all of them */
+#define WRITTEN_MOST (2u << 20) /* bytes, each second: some 15,000 locks */
+#define KEY_MAX (2 * LOCK_NAME_MAX + 16)
+
+struct lock {
+	char *client_id;
+	uint64_t taken_ns;
+	bool is_copy; /* another replica has it too */
+	bool was_copy; /* ever: that replica may tell of it again */
+	bool is_released; /* at taken_ns. It is kept so that no older copy brings it back */
+};
+
+struct lock_group {
+	struct map queues; /* topic \0 broker \0 queue id -> struct lock */
+};
+
+struct locks {
+	const struct mosaic_host *host;
+	struct map groups; /* group -> struct lock_group */
+	uint32_t n_locks;
+	uint64_t purged_ns;
+};
+
+struct locks *locks_create(const struct mosaic_host *host)
+{
+	struct locks *l = mem_alloc(sizeof(*l));
+	l->host = host;
+	return l;
+}
+
+static void lock_free(struct lock *lock)
+{
+	free(lock->client_id);
+	free(lock);
+}
+
+static void lock_group_free(struct lock_group *g)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&g->queues, &pos));)
+		lock_free(e->value);
+	map_free(&g->queues);
+	free(g);
+}
+
+void locks_destroy(struct locks *l)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&l->groups, &pos));)
+		lock_group_free(e->value);
+	map_free(&l->groups);
+	free(l);
+}
+
+void locks_swap(struct locks *a, struct locks *b)
+{
+	struct locks was = *a;
+	*a = *b;
+	*b = was;
+}
+
+static bool lock_has_expired(const struct locks *l, const struct lock *lock)
+{
+	return lock->is_released || host_now_ns(l->host) - lock->taken_ns > LOCK_EXPIRY_MS * MS_NS;
+}
+
+bool locks_group_has_any(const struct locks *l, struct mosaic_slice group)
+{
+	const struct lock_group *g = map_get(&l->groups, group);
+	struct map_entry *e;
+	if (!g)
+		return false;
+	for (uint32_t pos = 0; (e = map_next(&g->queues, &pos));)
+		if (!lock_has_expired(l, e->value))
+			return true;
+	return false;
+}
+
+static void group_remove_if_empty(struct locks *l, struct mosaic_slice name)
+{
+	struct lock_group *g = map_get(&l->groups, name);
+	if (g && map_count(&g->queues) == 0) {
+		map_remove(&l->groups, name);
+		lock_group_free(g);
+	}
+}
+
+static void purge(struct locks *l, bool also_copies)
+{
+	struct map_entry *group, *e;
+	for (uint32_t pos = 0; (group = map_next(&l->groups, &pos));) {
+		struct lock_group *g = group->value;
+		for (uint32_t at = 0; (e = map_next(&g->queues, &at));) {
+			struct lock *lock = e->value;
+			if (!lock_has_expired(l, lock) && !(also_copies && lock->is_copy))
+				continue;
+			map_remove(&g->queues, e->key);
+			lock_free(lock);
+			l->n_locks--;
+		}
+		group_remove_if_empty(l, group->key);
+	}
+}
+
+/* Expired locks of all groups go when the bound is reached. */
+static void purge_expired(struct locks *l)
+{
+	uint64_t now = host_now_ns(l->host);
+	if (l->purged_ns > 0 && now - l->purged_ns < PURGE_NS)
+		return;
+	l->purged_ns = now;
+	purge(l, false);
+}
+
+/* ---- one queue ---- */
+
+static struct mosaic_slice lock_key(const struct lock_queue *queue, uint8_t room[KEY_MAX])
+{
+	uint8_t *at = room;
+	memcpy(at, queue->topic.ptr, queue->topic.len);
+	at += queue->topic.len;
+	*at++ = 0;
+	if (queue->broker.len > 0)
+		memcpy(at, queue->broker.ptr, queue->broker.len);
+	at += queue->broker.len;
+	*at++ = 0;
+	put_be32(at, (uint32_t)queue->queue_id);
+	return slice(room, (size_t)(at - room) + 4);
+}
+
+static struct lock *lock_add(struct locks *l, struct mosaic_slice group, struct mosaic_slice key)
+{
+	if (l->n_locks >= LOCKS_MAX)
+		purge_expired(l);
+	if (l->n_locks >= LOCKS_MAX)
+		return NULL;
+	struct lock_group *g = map_get(&l->groups, group);
+	if (!g) {
+		g = mem_alloc(sizeof(*g));
+		map_put(&l->groups, group, g);
+	}
+	struct lock *lock = mem_alloc(sizeof(*lock));
+	map_put(&g->queues, key, lock);
+	l->n_locks++;
+	return lock;
+}
+
+static bool take_aged(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		      struct mosaic_slice client_id, uint64_t age_ns, bool is_copy)
+{
+	uint8_t room[KEY_MAX];
+	struct mosaic_slice key = lock_key(queue, room);
+	const struct lock_group *g = map_get(&l->groups, group);
+	struct lock *lock = g ? map_get(&g->queues, key) : NULL;
+	bool is_his = lock && slice_is(client_id, lock->client_id);
+	uint64_t now = host_now_ns(l->host);
+	bool is_newer = !lock || age_ns < now - lock->taken_ns;
+	if (lock && !is_his && !lock_has_expired(l, lock) && !(is_copy && is_newer))
+		return false;
+	if (lock && lock->is_released && is_copy && !is_newer)
+		return false;
+	if (!lock)
+		lock = lock_add(l, group, key);
+	if (!lock)
+		return false;
+	if (!is_his) {
+		free(lock->client_id);
+		lock->client_id = slice_dup(client_id);
+	}
+	lock->is_copy = is_copy;
+	lock->was_copy |= is_copy;
+	lock->is_released = false;
+	if (!is_his || is_newer)
+		lock->taken_ns = now - age_ns;
+	return true;
+}
+
+bool locks_take(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		struct mosaic_slice client_id)
+{
+	return take_aged(l, group, queue, client_id, 0, false);
+}
+
+void locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		   struct mosaic_slice client_id)
+{
+	uint8_t room[KEY_MAX];
+	struct mosaic_slice key = lock_key(queue, room);
+	struct lock_group *g = map_get(&l->groups, group);
+	struct lock *lock = g ? map_get(&g->queues, key) : NULL;
+	if (!lock || lock->is_released || !slice_is(client_id, lock->client_id))
+		return;
+	if (lock->was_copy) {
+		lock->is_released = true;
+		lock->taken_ns = host_now_ns(l->host);
+		return;
+	}
+	map_remove(&g->queues, key);
+	lock_free(lock);
+	l->n_locks--;
+	group_remove_if_empty(l, group);
+}
+
+/* ---- between replicas ---- */
+
+static void write_lock(const struct locks *l, struct mosaic_slice group, const struct map_entry *e,
+		       struct json_writer *w)
+{
+	const struct lock *lock = e->value;
+	const char *topic = (const char *)e->key.ptr;
+	jw_object(w);
+	jw_put_i64(w, "ageMs", (int64_t)((host_now_ns(l->host) - lock->taken_ns) / MS_NS));
+	jw_put_cstr(w, "broker", topic + strlen(topic) + 1);
+	jw_put_cstr(w, "client", lock->client_id);
+	jw_put_str(w, "group", group);
+	jw_put_i64(w, "queue", get_be32(e->key.ptr + e->key.len - 4));
+	jw_put_cstr(w, "topic", topic);
+	jw_object_end(w);
+}
+
+void locks_forget_copies(struct locks *l)
+{
+	purge(l, true);
+}
+
+void locks_write(const struct locks *l, bool also_copies, struct json_writer *w)
+{
+	struct map_entry *group, *e;
+	jw_array(w);
+	for (uint32_t pos = 0; (group = map_next(&l->groups, &pos));) {
+		const struct lock_group *g = group->value;
+		for (uint32_t at = 0; (e = map_next(&g->queues, &at));) {
+			const struct lock *lock = e->value;
+			if (w->out->len < WRITTEN_MOST && !lock_has_expired(l, lock) &&
+			    (also_copies || !lock->is_copy))
+				write_lock(l, group->key, e, w);
+		}
+	}
+	jw_array_end(w);
+}
+
+void locks_read(struct locks *l, const json_t *array)
+{
+	const json_t *entry;
+	size_t i;
+	json_array_foreach (array, i, entry) {
+		struct mosaic_slice group = json_get_str(entry, "group");
+		struct mosaic_slice client = json_get_str(entry, "client");
+		uint64_t age_ms = (uint64_t)json_get_i64(entry, "ageMs", -1);
+		struct lock_queue queue = { json_get_str(entry, "topic"),
+					    json_get_str(entry, "broker"),
+					    (int32_t)json_get_i64(entry, "queue", 0) };
+		if (group.len > 0 && client.len > 0 && age_ms <= LOCK_EXPIRY_MS &&
+		    queue.topic.len > 0 && queue.topic.len <= LOCK_NAME_MAX &&
+		    queue.broker.len <= LOCK_NAME_MAX)
+			(void)take_aged(l, group, &queue, client, age_ms * MS_NS, true);
+	}
+}

@@ -1,0 +1,38 @@
+/* Queue locks of orderly consumers (RebalanceLockManager): (group, queue) -> client id, 60 s. All
+ * [core]. */
+#ifndef METADATA_LOCKS_H
+#define METADATA_LOCKS_H
+
+#include "base/host.h"
+#include "base/slice.h"
+#include "wire/json.h"
+
+#define LOCK_EXPIRY_MS 60000
+#define LOCK_NAME_MAX 255 /* of topic, broker and group */
+
+struct locks;
+
+struct lock_queue {
+	struct mosaic_slice topic, broker;
+	int32_t queue_id;
+};
+
+struct locks *locks_create(const struct mosaic_host *host);
+void locks_destroy(struct locks *l);
+void locks_swap(struct locks *a, struct locks *b);
+/* True when any queue of the group is locked and the lock has not expired. */
+bool locks_group_has_any(const struct locks *l, struct mosaic_slice group);
+/* The queue is the client's now: it was free, or his. Names are not empty and not too long. */
+bool locks_take(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		struct mosaic_slice client_id);
+/* Nothing happens when it is another client's. */
+void locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		   struct mosaic_slice client_id);
+
+/* For another replica: an array of those that hold, with their ages; 2 MiB at most. */
+void locks_write(const struct locks *l, bool also_copies, struct json_writer *w);
+/* Takes them over as copies. Of two clients the one who has asked later has the queue. */
+void locks_read(struct locks *l, const json_t *array);
+void locks_forget_copies(struct locks *l);
+
+#endif

@@ -1,0 +1,31 @@
+/*
+ * Which groups pop a topic when the broker shares out its queues, and which pull
+ * (MessageRequestModeManager). All [core].
+ */
+#ifndef METADATA_MODES_H
+#define METADATA_MODES_H
+
+#include "metadata/topics.h"
+
+struct mode {
+	bool pops;
+	/* A member pops its own queues and those of so many others; 0 or less: all. */
+	int32_t n_shared;
+};
+
+struct modes {
+	json_t *topics; /* topic -> group -> SetMessageRequestModeRequestBody */
+	struct topics_watch watch;
+	struct document *document;
+};
+
+struct modes *modes_create(struct topics *topics, struct documents *documents);
+void modes_destroy(struct modes *m);
+struct mode modes_get(const struct modes *m, struct mosaic_slice topic, struct mosaic_slice group,
+		      bool pops_by_default);
+void modes_set(struct modes *m, const char *topic, const char *group, struct mode mode);
+void modes_delete_group(struct modes *m, struct mosaic_slice group);
+/* config/messageRequestMode.json, and the answer to 402. Loading replaces all. */
+extern const struct document_row modes_document;
+
+#endif

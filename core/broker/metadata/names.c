@@ -1,0 +1,51 @@
+#include "metadata/names.h"
+#include "base/compiler.h"
+
+bool topic_name_is_forbidden(struct mosaic_slice name)
+{
+	static const char *const names[] = {
+		TOPIC_SCHEDULE,		      "RMQ_SYS_TRANS_HALF_TOPIC",
+		"RMQ_SYS_TRANS_OP_HALF_TOPIC", "TRANS_CHECK_MAX_TIME_TOPIC",
+		"SELF_TEST_TOPIC",	      "OFFSET_MOVED_EVENT",
+		"rmq_sys_wheel_timer",
+		TOPIC_POP_LEDGER,
+	};
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (slice_is(name, names[i]))
+			return true;
+	return slice_has_prefix(name, "rmq_sys_REVIVE_LOG_") ||
+	       slice_has_prefix(name, "rmq_sys_mosaic_");
+}
+
+bool name_is_legal(struct mosaic_slice name)
+{
+	for (size_t i = 0; i < name.len; i++) {
+		uint8_t c = name.ptr[i];
+		if (!((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+		      c == '%' || c == '|' || c == '_' || c == '-'))
+			return false;
+	}
+	return name.len > 0;
+}
+
+/* These may be longer since RocketMQ 5.4. */
+static bool is_of_group(struct mosaic_slice topic)
+{
+	return slice_has_prefix(topic, RETRY_PREFIX) || slice_has_prefix(topic, DLQ_PREFIX);
+}
+
+const char *topic_name_check(struct mosaic_slice name)
+{
+	bool blank = true;
+	for (size_t i = 0; i < name.len && blank; i++)
+		blank = name.ptr[i] <= ' ';
+	if (blank)
+		return "The specified topic is blank.";
+	if (!name_is_legal(name))
+		return "The specified topic contains illegal characters, allowing only "
+		       "^[%|a-zA-Z0-9_-]+$";
+	if (name.len > TOPIC_NAME_MAX && (name.len > TOPIC_NAME_LOADED_MAX || !is_of_group(name)))
+		return "The specified topic is longer than topic max length.";
+	return NULL;
+}

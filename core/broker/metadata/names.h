@@ -1,0 +1,28 @@
+/* Names of topics and groups: which are legal, and those that mean something. [core] */
+#ifndef METADATA_NAMES_H
+#define METADATA_NAMES_H
+
+#include "base/slice.h"
+
+#define TOPIC_NAME_MAX 127
+#define TOPIC_NAME_LOADED_MAX 255 /* of groups, and in Apache's own files: a folder's name */
+
+#define RETRY_PREFIX "%RETRY%"
+#define DLQ_PREFIX "%DLQ%"
+#define TOPIC_SCHEDULE "SCHEDULE_TOPIC_XXXX"
+#define TOPIC_POP_LEDGER "rmq_sys_mosaic_pop" /* has a queue, and is in no table of topics */
+#define TOPIC_DEFAULT "TBW102"
+#define TOPIC_TRACE "RMQ_SYS_TRACE_TOPIC"
+#define TOPIC_HALVES "RMQ_SYS_TRANS_HALF_TOPIC"
+#define TOPIC_HALF_OPS "RMQ_SYS_TRANS_OP_HALF_TOPIC"
+#define TOPIC_GIVEN_UP "TRANS_CHECK_MAX_TIME_TOPIC"
+#define GROUP_TRANSACTIONS "CID_RMQ_SYS_TRANS"
+
+/* Legal characters of topics and groups: ^[%|a-zA-Z0-9_-]+$ */
+bool name_is_legal(struct mosaic_slice name);
+/* Producers may not send to these (SCHEDULE_TOPIC_XXXX ...): the broker acts on what is there. */
+bool topic_name_is_forbidden(struct mosaic_slice name);
+/* NULL when the name is well-formed, else RocketMQ's remark (code 29). */
+const char *topic_name_check(struct mosaic_slice name);
+
+#endif

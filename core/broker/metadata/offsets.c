@@ -1,0 +1,326 @@
+/*
+ * Consumer offsets. The key "topic@group" is built on the stack; a commit to a pair that has been
+ * seen before touches the hash map once and allocates nothing.
+ */
+#include "base/mem.h"
+#include "base/num.h"
+#include "metadata/offsets_priv.h"
+#include <stdlib.h>
+
+#define VERSION_STEP 500
+
+struct offset_key {
+	uint8_t bytes[OFFSET_KEY_MAX];
+	struct mosaic_slice text; /* len 0: too long for a real pair */
+};
+
+static void make_key(struct offset_key *key, struct mosaic_slice topic, struct mosaic_slice group)
+{
+	size_t len = topic.len + 1 + group.len;
+	key->text = slice(key->bytes, 0);
+	if (len > OFFSET_KEY_MAX || topic.len == 0 || group.len == 0)
+		return;
+	memcpy(key->bytes, topic.ptr, topic.len);
+	key->bytes[topic.len] = '@';
+	memcpy(key->bytes + topic.len + 1, group.ptr, group.len);
+	key->text.len = len;
+}
+
+static void table_free(struct offset_table *t)
+{
+	free(t->key);
+	free(t->offsets);
+	free(t);
+}
+
+static void tables_free(struct map *tables)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(tables, &pos));)
+		table_free(e->value);
+	map_free(tables);
+}
+
+void offsets_destroy(struct offsets *o)
+{
+	topics_unwatch(&o->watch);
+	tables_free(&o->table);
+	tables_free(&o->pull_table);
+	tables_free(&o->reset_table);
+	map_free(&o->no_topic);
+	json_decref(o->foreign);
+	json_decref(o->light_file);
+	free(o);
+}
+
+/* ---- one table ---- */
+
+static int64_t offset_of(const struct map *tables, struct mosaic_slice topic,
+			 struct mosaic_slice group, int32_t queue_id)
+{
+	struct offset_key key;
+	if (map_count(tables) == 0)
+		return -1;
+	make_key(&key, topic, group);
+	const struct offset_table *t = map_get(tables, key.text);
+	return t && queue_id >= 0 && (uint32_t)queue_id < t->n ? t->offsets[queue_id] : -1;
+}
+
+bool offset_tables_set(struct map *tables, struct mosaic_slice key, int32_t queue_id,
+		       int64_t offset)
+{
+	struct offset_table *t = map_get(tables, key);
+	if (key.len == 0 || queue_id < 0 || queue_id >= OFFSET_QUEUES_MAX)
+		return false;
+	if (UNLIKELY(!t)) {
+		if (map_count(tables) >= OFFSET_TABLES_MAX)
+			return false;
+		t = mem_alloc(sizeof(*t));
+		t->key = slice_dup(key);
+		map_put(tables, key, t);
+	}
+	if (UNLIKELY((uint32_t)queue_id >= t->n)) {
+		uint32_t n = (uint32_t)queue_id + 1;
+		t->offsets = mem_resize(t->offsets, n * sizeof(t->offsets[0]));
+		for (uint32_t i = t->n; i < n; i++)
+			t->offsets[i] = -1;
+		t->n = n;
+	}
+	t->offsets[queue_id] = offset;
+	return true;
+}
+
+static bool set_offset(struct map *tables, struct mosaic_slice topic, struct mosaic_slice group,
+		int32_t queue_id, int64_t offset)
+{
+	struct offset_key key;
+	make_key(&key, topic, group);
+	return offset_tables_set(tables, key.text, queue_id, offset);
+}
+
+bool offset_key_split(struct mosaic_slice key, struct mosaic_slice *topic,
+		      struct mosaic_slice *group)
+{
+	const uint8_t *at = memchr(key.ptr, '@', key.len);
+	if (!at)
+		return false;
+	*topic = slice(key.ptr, (size_t)(at - key.ptr));
+	*group = slice(at + 1, key.len - topic->len - 1);
+	return !memchr(group->ptr, '@', group->len);
+}
+
+/* ---- what handlers use ---- */
+
+int64_t offsets_get(const struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		    int32_t queue_id)
+{
+	return offset_of(&o->table, topic, group, queue_id);
+}
+
+void offsets_changed(struct offsets *o)
+{
+	document_changed(o->document);
+	if (o->light_document)
+		document_changed(o->light_document);
+	if (++o->n_commits % VERSION_STEP == 0)
+		data_version_bump(&o->version, o->host);
+}
+
+uint64_t offsets_new_version(struct offsets *o)
+{
+	data_version_bump(&o->version, o->host);
+	return (uint64_t)o->version.counter;
+}
+
+void offsets_commit(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		    int32_t queue_id, int64_t offset)
+{
+	if (o->watched_by)
+		o->watched_by->moving(o->watched_by, topic, group, queue_id, offset, false);
+	if (set_offset(&o->table, topic, group, queue_id, offset))
+		offsets_changed(o);
+}
+
+void offsets_pulled(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		    int32_t queue_id, int64_t next)
+{
+	set_offset(&o->pull_table, topic, group, queue_id, next);
+}
+
+int64_t offsets_get_pulled(const struct offsets *o, struct mosaic_slice topic,
+			   struct mosaic_slice group, int32_t queue_id)
+{
+	return offset_of(&o->pull_table, topic, group, queue_id);
+}
+
+void offsets_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		   int32_t queue_id, int64_t offset)
+{
+	if (o->watched_by)
+		o->watched_by->moving(o->watched_by, topic, group, queue_id, offset, true);
+	/* The stored offset too, for consumers that are not there now. */
+	offsets_commit(o, topic, group, queue_id, offset);
+	set_offset(&o->reset_table, topic, group, queue_id, offset);
+}
+
+int64_t offsets_peek_reset(const struct offsets *o, struct mosaic_slice topic,
+			   struct mosaic_slice group, int32_t queue_id)
+{
+	return offset_of(&o->reset_table, topic, group, queue_id);
+}
+
+int64_t offsets_take_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+			   int32_t queue_id)
+{
+	int64_t offset = offset_of(&o->reset_table, topic, group, queue_id);
+	struct offset_key key;
+	if (offset < 0)
+		return -1;
+	make_key(&key, topic, group);
+	struct offset_table *t = map_get(&o->reset_table, key.text);
+	t->offsets[queue_id] = -1;
+	for (uint32_t i = 0; i < t->n; i++)
+		if (t->offsets[i] >= 0)
+			return offset;
+	table_free(map_remove(&o->reset_table, key.text));
+	return offset;
+}
+
+/* ---- deleting and listing ---- */
+
+/* Of "topic@group" or "topic@group@broadcast". */
+static struct mosaic_slice group_of(struct mosaic_slice key)
+{
+	const uint8_t *at = memchr(key.ptr, '@', key.len);
+	struct mosaic_slice rest = slice(at + 1, key.len - (size_t)(at + 1 - key.ptr));
+	at = memchr(rest.ptr, '@', rest.len);
+	return at ? slice(rest.ptr, (size_t)(at - rest.ptr)) : rest;
+}
+
+static bool is_of(struct mosaic_slice key, struct mosaic_slice name, bool by_group)
+{
+	const uint8_t *at = memchr(key.ptr, '@', key.len);
+	if (!at)
+		return false;
+	if (!by_group)
+		return slice_eq(slice(key.ptr, (size_t)(at - key.ptr)), name);
+	return slice_eq(group_of(key), name);
+}
+
+static bool delete_from(struct map *tables, struct mosaic_slice name, bool by_group)
+{
+	struct map_entry *e;
+	bool any = false;
+	for (uint32_t pos = 0; (e = map_next(tables, &pos));) {
+		if (!is_of(e->key, name, by_group))
+			continue;
+		table_free(map_remove(tables, e->key));
+		any = true;
+	}
+	return any;
+}
+
+static void delete_all(struct offsets *o, struct mosaic_slice name, bool by_group)
+{
+	if (o->watched_by)
+		o->watched_by->going(o->watched_by, name, by_group);
+	delete_from(&o->pull_table, name, by_group);
+	delete_from(&o->reset_table, name, by_group);
+	if (delete_from(&o->table, name, by_group))
+		offsets_changed(o);
+}
+
+static void topic_deleted(struct topics_watch *w, struct mosaic_slice topic)
+{
+	delete_all(CONTAINER_OF(w, struct offsets, watch), topic, false);
+}
+
+/* Another broker may have deleted a topic of this name, and kept its offsets. */
+static void topic_made(struct topics_watch *w, struct mosaic_slice topic)
+{
+	struct offsets *o = CONTAINER_OF(w, struct offsets, watch);
+	if (map_remove(&o->no_topic, topic))
+		delete_all(o, topic, false);
+}
+
+void offsets_delete_group(struct offsets *o, struct mosaic_slice group)
+{
+	delete_all(o, group, true);
+	deleted_group_offsets(o->deleted, group);
+}
+
+void offsets_rewind(struct offsets *o, const struct queue *q)
+{
+	struct map_entry *e;
+	o->n_rewinds++;
+	for (uint32_t pos = 0; (e = map_next(&o->table, &pos));) {
+		struct offset_table *t = e->value;
+		if (!slice_has_prefix(e->key, q->topic) || t->key[q->topic_len] != '@' ||
+		    (uint32_t)q->queue_id >= t->n || t->offsets[q->queue_id] <= 0)
+			continue;
+		t->offsets[q->queue_id] = 0;
+		document_changed(o->document);
+	}
+}
+
+void offsets_keep(struct offsets *o, const json_t *table)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&o->table, &pos));) {
+		struct offset_table *t = e->value;
+		const json_t *queues = json_object_get(table, t->key);
+		for (uint32_t i = 0; queues && i < t->n; i++) {
+			char id[12];
+			id[num_format_i64((uint8_t *)id, i)] = 0;
+			if (!json_object_get(queues, id))
+				t->offsets[i] = -1;
+		}
+		if (!queues) {
+			/* The file has them until it is saved, which may be some seconds. */
+			deleted_group_offsets(o->deleted, group_of(e->key));
+			(void)map_remove(&o->table, e->key);
+			table_free(t);
+		}
+	}
+}
+
+bool offsets_next(const struct offsets *o, uint32_t *pos, struct mosaic_slice *topic,
+		  struct mosaic_slice *group)
+{
+	for (struct map_entry *e; (e = map_next(&o->table, pos));)
+		if (offset_key_split(e->key, topic, group))
+			return true;
+	return false;
+}
+
+void offsets_each_topic(const struct offsets *o, struct mosaic_slice group,
+			void (*each)(void *ctx, struct mosaic_slice topic), void *ctx)
+{
+	struct mosaic_slice topic, of;
+	for (uint32_t pos = 0; offsets_next(o, &pos, &topic, &of);)
+		if (slice_eq(of, group))
+			each(ctx, topic);
+}
+
+void offsets_each_group(const struct offsets *o, struct mosaic_slice topic,
+			void (*each)(void *ctx, struct mosaic_slice group), void *ctx)
+{
+	struct mosaic_slice of, group;
+	for (uint32_t pos = 0; offsets_next(o, &pos, &of, &group);)
+		if (slice_eq(of, topic))
+			each(ctx, group);
+}
+
+struct offsets *offsets_create(const struct mosaic_host *host, struct log *log,
+			       struct deleted *deleted, struct topics *topics)
+{
+	struct offsets *o = mem_alloc(sizeof(*o));
+	o->host = host;
+	o->log = log;
+	o->deleted = deleted;
+	o->topics = topics;
+	o->version.timestamp = (int64_t)host_wall_ms(host);
+	o->watch = (struct topics_watch){ .made = topic_made, .deleted = topic_deleted };
+	topics_watch(topics, &o->watch);
+	return o;
+}

@@ -1,0 +1,93 @@
+/*
+ * Consumer offsets (ConsumerOffsetManager): (topic, group, queue) -> next offset to consume. All
+ * [core].
+ */
+#ifndef METADATA_OFFSETS_H
+#define METADATA_OFFSETS_H
+
+#include "metadata/topics.h"
+
+#define OFFSET_TABLES_MAX 2000000 /* topic@group pairs with offsets */
+#define OFFSET_QUEUES_MAX 65536   /* queue ids of one pair are below */
+
+struct offset_table { /* one topic@group */
+	char *key;        /* "topic@group" */
+	uint32_t n;       /* length of offsets */
+	int64_t *offsets; /* by queue id; -1: none */
+};
+
+/* Who knows more of a group's progress than its offsets. */
+struct offsets_watch {
+	/* One is about to be committed, or to be reset by an operator. */
+	void (*moving)(struct offsets_watch *w, struct mosaic_slice topic,
+		       struct mosaic_slice group, int32_t queue_id, int64_t offset, bool is_reset);
+	/* All of a topic, or of a group, are about to be deleted. */
+	void (*going)(struct offsets_watch *w, struct mosaic_slice name, bool is_group);
+};
+
+struct offsets {
+	const struct mosaic_host *host;
+	struct log *log;
+	struct deleted *deleted;
+	const struct topics *topics;
+	struct topics_watch watch;
+	struct offsets_watch *watched_by; /* may be NULL */
+	struct document *document, *light_document; /* that: NULL without light queues */
+	struct map table;       /* "topic@group" -> struct offset_table */
+	struct map pull_table;  /* the same for the offsets that pulls have reached; not saved */
+	struct map reset_table; /* the same for pending server-side resets (222); not saved */
+	struct map no_topic; /* names that the table has, and no topic had at the start */
+	json_t *foreign; /* foreign_entries.h; NULL: none */
+	json_t *light_file;  /* as Apache's broker wrote it, until it is taken */
+	bool had_light_copy; /* that file was kept up to date when the table was last saved */
+	struct data_version version;
+	uint64_t opened_ns; /* earlier_life.h: when the broker opened */
+	uint32_t n_rewinds; /* offsets_rewind() */
+	uint32_t n_commits; /* the version is bumped each 500, consumerOffsetUpdateVersionStep */
+};
+
+struct offsets *offsets_create(const struct mosaic_host *host, struct log *log,
+			       struct deleted *deleted, struct topics *topics);
+void offsets_destroy(struct offsets *o);
+/* -1 when there is none. */
+int64_t offsets_get(const struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		    int32_t queue_id);
+void offsets_commit(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		    int32_t queue_id, int64_t offset);
+void offsets_pulled(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		    int32_t queue_id, int64_t next);
+int64_t offsets_get_pulled(const struct offsets *o, struct mosaic_slice topic,
+			   struct mosaic_slice group, int32_t queue_id);
+/* A pending reset: taken (and erased) by the next pull; offsets_peek_reset only looks. -1: none. */
+void offsets_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		   int32_t queue_id, int64_t offset);
+int64_t offsets_take_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+			   int32_t queue_id);
+int64_t offsets_peek_reset(const struct offsets *o, struct mosaic_slice topic,
+			   struct mosaic_slice group, int32_t queue_id);
+/* The counter of its version from now on: what was saved or copied before has a lower one. */
+uint64_t offsets_new_version(struct offsets *o);
+void offsets_delete_group(struct offsets *o, struct mosaic_slice group);
+/* The log of a slave shows that this queue begins anew: so do its groups, or they would skip. */
+void offsets_rewind(struct offsets *o, const struct queue *q);
+/* Those that this offsetTable (43) does not have are forgotten, as if they had never been. */
+void offsets_keep(struct offsets *o, const json_t *table);
+/* Walks all pairs that have offsets, from *pos = 0 on; false behind the last. */
+bool offsets_next(const struct offsets *o, uint32_t *pos, struct mosaic_slice *topic,
+		  struct mosaic_slice *group);
+/* All topics a group has offsets of: calls each() for every one. */
+void offsets_each_topic(const struct offsets *o, struct mosaic_slice group,
+			void (*each)(void *ctx, struct mosaic_slice topic), void *ctx);
+/* All groups that have offsets of a topic. */
+void offsets_each_group(const struct offsets *o, struct mosaic_slice topic,
+			void (*each)(void *ctx, struct mosaic_slice group), void *ctx);
+/* The document as one value: the answer to 43 and the file. */
+void offsets_write(const struct offsets *o, struct json_writer *w);
+extern const struct document_row offsets_document; /* config/consumerOffset.json */
+extern const struct document_row light_offsets_document;
+/* The log is open, the documents are loaded: no group stands behind a queue's end, or it would skip
+ * what comes there next. */
+void offsets_fit(struct offsets *o);
+void offsets_take_light_file(struct offsets *o); /* before that, when the log is open */
+
+#endif

@@ -1,0 +1,228 @@
+/* config/consumerOffset.json, and how it is fitted to the log. */
+#include "base/err.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "metadata/foreign_entries.h"
+#include "metadata/offsets_priv.h"
+#include <stdlib.h>
+
+/* How many deletions this document knows of; Apache's broker ignores and forgets it. */
+#define DELETIONS_KNOWN "mosaicDeletions"
+#define HAS_LIGHT_COPY "mosaicLightCopy"
+
+/* {"group":["topic",...]}, derived: Apache keeps it beside the table. */
+static void write_group_topics(const struct offsets *o, struct json_writer *w)
+{
+	struct map groups = MAP_INIT; /* group -> struct buf of topics as JSON */
+	struct mosaic_slice topic, group;
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&o->table, &pos));) {
+		struct json_writer list;
+		if (!offset_key_split(e->key, &topic, &group))
+			continue;
+		struct buf *topics = map_get(&groups, group);
+		if (!topics) {
+			topics = mem_alloc(sizeof(*topics));
+			map_put(&groups, group, topics);
+		}
+		buf_append_byte(topics, topics->len > 0 ? ',' : '[');
+		jw_init(&list, topics);
+		jw_str(&list, topic);
+	}
+	jw_object(w);
+	for (uint32_t pos = 0; (e = map_next(&groups, &pos));) {
+		struct buf *topics = e->value;
+		buf_append_byte(topics, ']');
+		jw_key_slice(w, e->key);
+		jw_raw(w, buf_slice(topics));
+		buf_free(topics);
+		free(topics);
+	}
+	jw_object_end(w);
+	map_free(&groups);
+}
+
+void offsets_write_members(const struct offsets *o, struct json_writer *w)
+{
+	struct map_entry *e;
+	jw_key(w, "dataVersion");
+	data_version_write(&o->version, w);
+	jw_key(w, "groupTopicMap");
+	write_group_topics(o, w);
+	jw_key(w, "offsetTable");
+	jw_object(w);
+	for (uint32_t pos = 0; (e = map_next(&o->table, &pos));) {
+		const struct offset_table *t = e->value;
+		jw_key_slice(w, e->key);
+		jw_object(w);
+		for (uint32_t i = 0; i < t->n; i++) {
+			if (t->offsets[i] < 0)
+				continue;
+			jw_key_int(w, i);
+			jw_i64(w, t->offsets[i]);
+		}
+		jw_object_end(w);
+	}
+	foreign_write(o->foreign, w);
+	jw_object_end(w);
+}
+
+void offsets_write(const struct offsets *o, struct json_writer *w)
+{
+	jw_object(w);
+	offsets_write_members(o, w);
+	jw_object_end(w);
+}
+
+static void offsets_save(void *table, struct buf *out)
+{
+	const struct offsets *o = table;
+	struct json_writer w;
+	deleted_offsets_saving(o->deleted);
+	jw_init_pretty(&w, out);
+	jw_object(&w);
+	offsets_write_members(o, &w);
+	jw_put_i64(&w, DELETIONS_KNOWN, (int64_t)o->deleted->list.n);
+	if (o->light_document)
+		jw_put_bool(&w, HAS_LIGHT_COPY, true);
+	document_put_position(o->log, &w);
+	jw_object_end(&w);
+}
+
+/* How many deletions the document knows of. One of Apache's broker does not say, and is newer than
+ * all of them: it is written anew before there are more. */
+static uint64_t deletions_known(struct offsets *o, const json_t *document)
+{
+	int64_t known = json_get_i64(document, DELETIONS_KNOWN, -1);
+	if (known >= 0)
+		deletions_count(&o->deleted->list, (uint64_t)known);
+	else
+		document_changed(o->document);
+	return known >= 0 ? (uint64_t)known : UINT64_MAX;
+}
+
+bool offsets_are_deleted(const struct offsets *o, struct mosaic_slice key, uint64_t known)
+{
+	const uint8_t *at = memchr(key.ptr, '@', key.len);
+	if (!at)
+		return false;
+	struct mosaic_slice topic = slice(key.ptr, (size_t)(at - key.ptr));
+	struct mosaic_slice group = slice(at + 1, key.len - topic.len - 1);
+	at = memchr(group.ptr, '@', group.len); /* topic@group@broadcast */
+	group.len = at ? (size_t)(at - group.ptr) : group.len;
+	return deletions_hit_offsets(&o->deleted->list, topic, group, known);
+}
+
+static int load_table(struct offsets *o, struct mosaic_slice key, json_t *queues,
+		      struct mosaic_error *err)
+{
+	const char *id;
+	json_t *offset;
+	if (!json_is_object(queues) || !memchr(key.ptr, '@', key.len))
+		return err_set(err, MOSAIC_E_CORRUPT,
+			       "offsetTable: the entry \"%.*s\" is no topic@group with offsets",
+			       SLICE_ARG(key));
+	json_object_foreach(queues, id, offset) {
+		int32_t queue_id;
+		if (num_parse_i32(slice_str(id), &queue_id) != 0 || !json_is_integer(offset) ||
+		    !offset_tables_set(&o->table, key, queue_id, json_integer_value(offset)))
+			return err_set(err, MOSAIC_E_CORRUPT,
+				       "offsetTable: %.*s: \"%s\" is no queue with an offset",
+				       SLICE_ARG(key), id);
+	}
+	return 0;
+}
+
+int offsets_load_entry(struct offsets *o, const char *key, json_t *queues, struct mosaic_error *err)
+{
+	if (strlen(key) <= OFFSET_KEY_MAX)
+		return load_table(o, slice_str(key), queues, err);
+	foreign_add(&o->foreign, key, queues); /* of a topic that cannot be served */
+	return 0;
+}
+
+static int offsets_load(void *table, struct mosaic_slice text, struct mosaic_error *err)
+{
+	struct offsets *o = table;
+	json_t *root = json_read(text, err);
+	const char *key;
+	json_t *queues;
+	int rc = 0;
+	if (!root)
+		return MOSAIC_E_CORRUPT;
+	data_version_read(&o->version, json_object_get(root, "dataVersion"));
+	o->had_light_copy = json_get_bool(root, HAS_LIGHT_COPY, false);
+	uint64_t known = deletions_known(o, root);
+	json_object_foreach(json_object_get(root, "offsetTable"), key, queues) {
+		if (!offsets_are_deleted(o, slice_str(key), known))
+			rc = offsets_load_entry(o, key, queues, err);
+		if (rc != 0)
+			break;
+	}
+	json_decref(root);
+	return rc;
+}
+
+static void offsets_saved(void *table)
+{
+	deleted_offsets_saved(((struct offsets *)table)->deleted);
+}
+
+const struct document_row offsets_document = {
+	DOCUMENT_NAMES("config/consumerOffset.json"),
+	.follows_log = true,
+	.is_lazy = true,
+	.load = offsets_load,
+	.save = offsets_save,
+	.saved = offsets_saved,
+};
+
+/* ---- after a start ---- */
+
+struct misfits {
+	uint32_t n;
+	int64_t most; /* messages that would have been skipped */
+	const char *key;
+	uint32_t queue_id;
+};
+
+/* Offsets of one topic@group that lie beyond their queues' ends. */
+static void fit_table(struct offsets *o, struct mosaic_slice topic, struct offset_table *t,
+		      struct misfits *found)
+{
+	for (uint32_t i = 0; i < t->n; i++) {
+		const struct queue *q = log_queue_find(o->log, topic, (int32_t)i);
+		int64_t end = q ? q->max_offset : 0; /* what is hidden now may have been read */
+		if (t->offsets[i] <= end)
+			continue;
+		found->n++;
+		if (t->offsets[i] - end > found->most) {
+			found->most = t->offsets[i] - end;
+			found->key = t->key;
+			found->queue_id = i;
+		}
+		t->offsets[i] = end;
+	}
+}
+
+void offsets_fit(struct offsets *o)
+{
+	struct misfits found = { 0 };
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&o->table, &pos));) {
+		const uint8_t *at = memchr(e->key.ptr, '@', e->key.len);
+		struct mosaic_slice topic = slice(e->key.ptr, (size_t)(at - e->key.ptr));
+		/* Who knows what the offsets of others mean. */
+		if (topics_find(o->topics, topic))
+			fit_table(o, topic, e->value, &found);
+		else
+			map_put(&o->no_topic, topic, o);
+	}
+	if (found.n == 0)
+		return;
+	LOG_WARN(o->host, "offsets_beyond_the_log",
+		 "offsets=%u most=%lld of=%s queue=%u text=\"groups had consumed messages that the "
+		 "log does not have: it lost its end, or is an older copy. They go on at the ends "
+		 "of their queues\"", found.n, (long long)found.most, found.key, found.queue_id);
+	offsets_changed(o);
+}

@@ -1,0 +1,56 @@
+/* What a consumer wants of a topic (SubscriptionData of 5.3.3). All [core]. */
+#ifndef METADATA_SUBSCRIPTION_H
+#define METADATA_SUBSCRIPTION_H
+
+#include "base/compiler.h"
+#include "base/slice.h"
+#include "records/queue.h"
+#include "rpc/request.h"
+#include "metadata/filters.h"
+#include "wire/json.h"
+
+struct subscription {
+	char *topic;      /* NUL-terminated, owned */
+	char *expression; /* "*" for everything, owned */
+	char *type;       /* "TAG", "SQL92" ..., owned */
+	int64_t version;
+	/* Not 0: it matches nothing. MOSAIC_E_UNSUPPORTED: no filter serves its type;
+	 * MOSAIC_E_INVAL: the filter has refused it, and said why. */
+	int status;
+	char *why;                 /* owned */
+	struct selector *selector; /* a reference; NULL for "*" */
+	bool reads_messages;       /* the selector is asked about what the tag lets through */
+	bool all;                  /* every tag passes */
+	uint32_t n_codes;          /* else one of these Java hash codes */
+	const int32_t *codes;
+};
+
+/* An empty type is TAG, and of that type "" or "*" is everything. See sub->status. */
+void subscription_init(struct subscription *sub, struct filters *filters, struct mosaic_slice topic,
+		       struct mosaic_slice expression, struct mosaic_slice type, int64_t version);
+/* Sets the members that say what matches, which is all that a gather needs. Takes no reference. */
+void subscription_select_by(struct subscription *sub, struct selector *selector);
+/* The one that a request carries itself. False: it was refused and answered, and *sub is empty. */
+bool subscription_of_request(struct subscription *sub, struct filters *filters,
+			     const struct ticket *ticket, struct mosaic_slice topic,
+			     struct mosaic_slice expression, struct mosaic_slice type);
+/* Answers why one with a status cannot be used; `code` is for a refused expression. */
+void subscription_refuse(const struct subscription *sub, const struct ticket *ticket, int32_t code);
+/* Whether one of a heartbeat may be consumed with. Tags that are none may, and match nothing. */
+bool subscription_is_usable(const struct subscription *sub);
+void subscription_fini(struct subscription *sub);
+/* A SubscriptionData as RocketMQ writes it. */
+void subscription_write(const struct subscription *sub, struct json_writer *w);
+/* Whether the tag lets a message through. An extended unit has no code to compare: it goes to the
+ * client, which compares the text as it does with every message. */
+static inline bool subscription_matches(const struct subscription *sub, int64_t tags_code)
+{
+	if (sub->all || (tags_code <= QUEUE_EXT_ADDRESS_MAX && sub->n_codes > 0))
+		return true;
+	for (uint32_t i = 0; i < sub->n_codes; i++)
+		if (sub->codes[i] == tags_code)
+			return true;
+	return false;
+}
+
+#endif

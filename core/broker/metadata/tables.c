@@ -1,0 +1,63 @@
+#include "metadata/tables.h"
+#include "metadata/names.h"
+
+void tables_create(struct tables *t, struct filter_list filters)
+{
+	t->documents = documents_create(t->host, t->log);
+	t->deleted = deleted_create(t->host, t->log, t->documents);
+	t->groups = groups_create(t->host, t->limits);
+	t->topics = topics_create(&(struct topics){ .host = t->host,
+						    .log = t->log,
+						    .self = t->self,
+						    .limits = t->limits,
+						    .groups = t->groups,
+						    .deleted = t->deleted });
+	t->offsets = offsets_create(t->host, t->log, t->deleted, t->topics);
+	t->filters = filters_create(filters);
+	t->clients = clients_create(t->host);
+	t->locks = locks_create(t->host);
+	t->stats = stats_create(t->host, t->log, t->topics);
+	/* Of what was deleted the deletions know first; they are loaded first, too. */
+	struct document *deletions = t->deleted->document;
+	t->topics->document = documents_add(t->documents, &topics_document, t->topics, deletions);
+	t->groups->document = documents_add(t->documents, &groups_document, t->groups, deletions);
+	t->offsets->document = documents_add(t->documents, &offsets_document, t->offsets, NULL);
+	if (t->limits->has_light_queues)
+		t->offsets->light_document = documents_add(t->documents, &light_offsets_document,
+							   t->offsets, t->offsets->document);
+	t->topics->mappings_document =
+		documents_add(t->documents, &mappings_document, t->topics, t->topics->document);
+	t->modes = modes_create(t->topics, t->documents);
+}
+
+void tables_destroy(struct tables *t)
+{
+	stats_destroy(t->stats);
+	locks_destroy(t->locks);
+	clients_destroy(t->clients);
+	modes_destroy(t->modes);
+	filters_destroy(t->filters);
+	offsets_destroy(t->offsets);
+	topics_destroy(t->topics);
+	groups_destroy(t->groups);
+	deleted_destroy(t->deleted);
+	documents_destroy(t->documents);
+}
+
+void tables_fit(struct tables *t)
+{
+	if (deleted_fit(t->deleted))
+		document_changed(t->topics->document);
+	offsets_take_light_file(t->offsets);
+	topics_fit(t->topics);
+	offsets_fit(t->offsets);
+}
+
+bool tables_lack_queue_of(const struct tables *t, const struct message *m)
+{
+	const struct topic *topic = topics_find(t->topics, m->topic);
+	if (!topic) /* not every broker has written down what it deleted */
+		return name_is_legal(m->topic) && !topic_name_is_forbidden(m->topic);
+	return topic->is_elsewhere ||
+	       (uint64_t)m->phys_offset < deleted_topic_begin(t->deleted, m->topic);
+}

@@ -1,0 +1,46 @@
+/*
+ * What a broker remembers: the tables, made and joined. Each of them is given what it needs and
+ * knows no other struct than that; who works with several has a copy of this one, as its pointers
+ * stay while the broker lives. All [core].
+ */
+#ifndef METADATA_TABLES_H
+#define METADATA_TABLES_H
+
+#include "metadata/clients.h"
+#include "metadata/deleted.h"
+#include "metadata/documents.h"
+#include "metadata/groups.h"
+#include "metadata/locks.h"
+#include "metadata/mappings.h"
+#include "metadata/modes.h"
+#include "metadata/offsets.h"
+#include "metadata/stats.h"
+#include "metadata/topics.h"
+
+struct tables {
+	const struct mosaic_host *host;
+	struct log *log;
+	const struct identity *self;
+	const struct table_limits *limits;
+	struct documents *documents;
+	struct deleted *deleted;
+	struct groups *groups;
+	struct topics *topics;
+	struct offsets *offsets;
+	struct modes *modes;
+	struct filters *filters;
+	struct clients *clients;
+	struct locks *locks;
+	struct broker_stats *stats;
+};
+
+/* host, log, self and limits are set. */
+void tables_create(struct tables *t, struct filter_list filters);
+void tables_destroy(struct tables *t);
+/* The log and the documents are open: corrects what these say beyond the log's end. */
+void tables_fit(struct tables *t);
+/* Whether no unit can confirm this record (record_read_named) although consumers may have got it:
+ * its topic was deleted since, or has its queues in another form. */
+bool tables_lack_queue_of(const struct tables *t, const struct message *m);
+
+#endif

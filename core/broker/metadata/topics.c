@@ -1,0 +1,306 @@
+/*
+ * The topic table. A change goes the same way everywhere: change the table, publish (version, what
+ * NameServers are told, the document).
+ */
+#include "metadata/topics.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "metadata/mappings.h"
+#include "metadata/names.h"
+#include "metadata/system_topics.h"
+#include "metadata/topics_priv.h"
+#include "wire/light.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#define EMPTY_ATTRIBUTES "{}"
+
+struct topics *topics_create(const struct topics *parts)
+{
+	struct topics *t = mem_alloc(sizeof(*t));
+	*t = *parts;
+	list_init(&t->watches);
+	t->told_upto = DOCUMENT_NO_POSITION;
+	t->version.timestamp = (int64_t)host_wall_ms(t->host);
+	return t;
+}
+
+static void topic_free(struct topic *topic)
+{
+	free(topic->name);
+	free(topic->attributes);
+	json_decref(topic->mapping);
+	free(topic->queues);
+	free(topic->lives);
+	free(topic);
+}
+
+void topics_destroy(struct topics *t)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&t->table, &pos));)
+		topic_free(e->value);
+	map_free(&t->table);
+	map_free(&t->left);
+	json_decref(t->foreign);
+	free(t);
+}
+
+struct topic *topics_find(const struct topics *t, struct mosaic_slice name)
+{
+	return map_get(&t->table, name);
+}
+
+bool topics_was_deleted(const struct topics *t, struct mosaic_slice name, uint64_t since)
+{
+	bool is_there = topics_find(t, name) || map_get(&t->left, name);
+	return since < deletions_waiting_from(&t->deleted->list, name, is_there);
+}
+
+/* Room for the queues of the present config; pointers that are known stay. */
+static void grow_queues(struct topic *topic)
+{
+	uint32_t n = (uint32_t)topic_queue_count(topic);
+	if (n <= topic->n_queues)
+		return;
+	topic->queues = mem_resize(topic->queues, n * sizeof(struct queue *));
+	memset(topic->queues + topic->n_queues, 0,
+	       (n - topic->n_queues) * sizeof(struct queue *));
+	topic->n_queues = n;
+}
+
+struct queue *topic_queue(struct log *log, struct topic *topic, int32_t queue_id)
+{
+	ASSERT(queue_id >= 0);
+	if (UNLIKELY((uint32_t)queue_id >= topic->n_queues))
+		grow_queues(topic);
+	if (UNLIKELY((uint32_t)queue_id >= topic->n_queues))
+		return NULL;
+	if (UNLIKELY(!topic->queues[queue_id]) && !topic->is_elsewhere)
+		topic->queues[queue_id] =
+			log_queue(log, slice(topic->name, topic->name_len), queue_id);
+	return topic->queues[queue_id];
+}
+
+/* ---- changes ---- */
+
+int32_t topic_bounded_queues(int32_t n)
+{
+	return n < 0 ? 0 : n > TOPIC_QUEUES_MAX ? TOPIC_QUEUES_MAX : n;
+}
+
+/* What the log and older documents have of this name is of a topic that was deleted, whether that
+ * is known or not. But one that has queues was not: topics.json is an older one. */
+static void begin_anew(struct topics *t, struct topic *topic)
+{
+	struct deletions *deletions = &t->deleted->list;
+	struct mosaic_slice name = slice(topic->name, topic->name_len);
+	if (!map_remove(&t->left, name)) {
+		topic->is_first_life = deletions_topic_begin(deletions, name) == 0;
+		deletions_guess(deletions, name, log_end(t->log));
+		LIST_FOR(it, &t->watches)
+		{
+			struct topics_watch *w = LIST_ENTRY(it, struct topics_watch, link);
+			if (w->made)
+				w->made(w, name);
+		}
+	}
+	topic->is_unsaved = true;
+}
+
+struct topic *topics_insert(struct topics *t, struct mosaic_slice name)
+{
+	struct topic *topic = mem_alloc(sizeof(*topic));
+	topic->name = slice_dup(name);
+	topic->name_len = (uint32_t)name.len;
+	topic->perm = PERM_READ | PERM_WRITE;
+	topic->is_system = topic_name_is_system(t->self, name);
+	topic->attributes = mem_strdup(EMPTY_ATTRIBUTES);
+	topic->changed_at = ++t->n_changes;
+	map_put(&t->table, name, topic);
+	return topic;
+}
+
+void topics_publish(struct topics *t, struct topic *topic)
+{
+	if (topic)
+		topic->changed_at = ++t->n_changes;
+	data_version_bump(&t->version, t->host);
+	document_changed(t->document);
+	LIST_FOR(it, &t->watches)
+	{
+		struct topics_watch *w = LIST_ENTRY(it, struct topics_watch, link);
+		if (w->changed)
+			w->changed(w);
+	}
+}
+
+struct topic *topics_add(struct topics *t, struct mosaic_slice name, int32_t queues, int32_t perm,
+			 bool order)
+{
+	struct topic *topic = topics_find(t, name);
+	if (topic)
+		return topic;
+	if (map_count(&t->table) >= t->limits->max_topics || name.len == 0 ||
+	    name.len > TOPIC_NAME_LOADED_MAX)
+		return NULL;
+	topic = topics_insert(t, name);
+	topic->read_queues = topic->write_queues = topic_bounded_queues(queues);
+	topic->perm = perm;
+	topic->order = order;
+	begin_anew(t, topic);
+	LOG_INFO(t->host, "topic_created", "topic=%s queues=%d perm=%d", topic->name,
+		 topic->read_queues, perm);
+	topics_publish(t, topic);
+	return topic;
+}
+
+struct topic *topics_add_on_send(struct topics *t, struct mosaic_slice name,
+				 struct mosaic_slice default_topic, int32_t queues)
+{
+	const struct topic *model = topics_find(t, default_topic);
+	bool is_tbw = slice_is(default_topic, TOPIC_DEFAULT);
+	if (!model || !(model->perm & PERM_INHERIT))
+		return NULL;
+	if (is_tbw && !t->limits->auto_create_topic)
+		return NULL; /* switched off at run time */
+	if (queues > model->write_queues)
+		queues = model->write_queues;
+	struct topic *topic = topics_add(t, name, queues, model->perm & ~PERM_INHERIT, false);
+	if (topic)
+		topic->multi_tags = model->multi_tags;
+	return topic;
+}
+
+struct topic *topics_add_of_group(struct topics *t, const char *prefix, struct mosaic_slice group,
+				  int32_t queues, int32_t sys_flag)
+{
+	char name[TOPIC_NAME_LOADED_MAX + 1];
+	int n = snprintf(name, sizeof(name), "%s%.*s", prefix, SLICE_ARG(group));
+	if (n < 0 || (size_t)n >= sizeof(name))
+		return NULL;
+	struct topic *topic = topics_find(t, slice(name, (size_t)n));
+	if (topic)
+		return topic;
+	topic = topics_add(t, slice(name, (size_t)n), queues, PERM_READ | PERM_WRITE, false);
+	if (topic)
+		topic->sys_flag = sys_flag;
+	return topic;
+}
+
+struct topic *topics_add_light(struct topics *t, struct mosaic_slice name)
+{
+	if (!t->limits->has_light_queues || t->self->is_slave || !light_name_is_legal(name))
+		return NULL;
+	return topics_add(t, name, 1, PERM_READ | PERM_WRITE, false);
+}
+
+struct topic *topics_find_to_read(struct topics *t, struct mosaic_slice name)
+{
+	struct topic *topic = topics_find(t, name);
+	return LIKELY(topic) ? topic : topics_add_light(t, name);
+}
+
+void topics_set_order(struct topics *t, struct topic *topic, bool order)
+{
+	if (topic->order == order)
+		return;
+	topic->order = order;
+	topics_publish(t, topic);
+}
+
+struct topic *topics_set(struct topics *t, struct mosaic_slice name, const struct topic_settings *s)
+{
+	struct topic *topic = topics_find(t, name);
+	if (!topic) {
+		if (map_count(&t->table) >= t->limits->max_topics)
+			return NULL;
+		topic = topics_insert(t, name);
+		begin_anew(t, topic);
+	}
+	topic->read_queues = topic_bounded_queues(s->read_queues);
+	topic->write_queues = topic_bounded_queues(s->write_queues);
+	topic->perm = s->perm;
+	topic->sys_flag = s->sys_flag;
+	topic->order = s->order;
+	topic->multi_tags = s->multi_tags;
+	if (s->attributes) {
+		free(topic->attributes);
+		topic->attributes = mem_strdup(s->attributes);
+	}
+	if (s->mapping)
+		mapping_set(t, topic, s->mapping);
+	LOG_INFO(t->host, "topic_set", "topic=%s read_queues=%d write_queues=%d perm=%d",
+		 topic->name, topic->read_queues, topic->write_queues, topic->perm);
+	topics_publish(t, topic);
+	return topic;
+}
+
+void topics_touch_all(struct topics *t)
+{
+	struct map_entry *e;
+	t->n_changes++;
+	for (uint32_t pos = 0; (e = map_next(&t->table, &pos));)
+		((struct topic *)e->value)->changed_at = t->n_changes;
+	topics_publish(t, NULL);
+}
+
+void topics_forget_queue(struct topics *t, const struct queue *queue)
+{
+	struct topic *topic = topics_find(t, queue_topic(queue));
+	if (topic && (uint32_t)queue->queue_id < topic->n_queues)
+		topic->queues[queue->queue_id] = NULL;
+}
+
+void topics_tell_deleted(struct topics *t, struct mosaic_slice name)
+{
+	LIST_FOR(it, &t->watches)
+	{
+		struct topics_watch *w = LIST_ENTRY(it, struct topics_watch, link);
+		if (w->deleted)
+			w->deleted(w, name);
+	}
+}
+
+void topics_delete(struct topics *t, struct mosaic_slice name)
+{
+	struct topic *topic = map_remove(&t->table, name);
+	if (!topic)
+		return;
+	LOG_INFO(t->host, "topic_deleted", "topic=%s", topic->name);
+	name = slice(topic->name, topic->name_len);
+	deleted_topic(t->deleted, name);
+	log_drop_topic(t->log, name);
+	topics_tell_deleted(t, name);
+	if (topic->mapping)
+		mapping_set(t, topic, NULL);
+	topic_free(topic);
+	topics_publish(t, NULL);
+}
+
+void topics_add_system(struct topics *t)
+{
+	struct buf name = BUF_INIT;
+	bool added = false;
+	t->n_changes++;
+	const struct system_topic *s;
+	for (uint32_t i = 0; (s = system_topic_at(i)); i++) {
+		system_topic_name(s, t->self, &name);
+		bool is_wanted = s->at_boot || (t->limits->has_trace_topic &&
+						strcmp(s->prefix, TOPIC_TRACE) == 0);
+		if (!is_wanted || topics_find(t, buf_slice(&name)))
+			continue;
+		bool is_default = strcmp(s->prefix, TOPIC_DEFAULT) == 0;
+		if (is_default && !t->limits->auto_create_topic)
+			continue;
+		struct topic *topic = topics_insert(t, buf_slice(&name));
+		topic->read_queues = topic->write_queues =
+			is_default ? t->limits->default_queues : s->queues;
+		topic->perm = s->perm;
+		added = true;
+	}
+	buf_free(&name);
+	/* As in Apache's broker these do not bump the version. */
+	if (added)
+		document_changed(t->document);
+}

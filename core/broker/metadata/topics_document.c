@@ -1,0 +1,131 @@
+/* config/topics.json, and a topic as RocketMQ's tools read it. */
+#include "base/err.h"
+#include "base/mem.h"
+#include "metadata/foreign_entries.h"
+#include "metadata/names.h"
+#include "metadata/topics_priv.h"
+#include <stdlib.h>
+
+static void write_topic_members(const struct topic *topic, int32_t perm_mask, struct json_writer *w)
+{
+	jw_key(w, "attributes");
+	jw_raw(w, slice_str(topic->attributes));
+	jw_put_bool(w, "order", topic->order);
+	jw_put_i64(w, "perm", topic->perm & perm_mask);
+	jw_put_i64(w, "readQueueNums", topic->read_queues);
+	jw_put_cstr(w, "topicFilterType", topic->multi_tags ? "MULTI_TAG" : "SINGLE_TAG");
+	jw_put_str(w, "topicName", slice(topic->name, topic->name_len));
+	jw_put_i64(w, "topicSysFlag", topic->sys_flag);
+	jw_put_i64(w, "writeQueueNums", topic->write_queues);
+}
+
+void topic_write_members(const struct topic *topic, int32_t perm_mask, struct json_writer *w)
+{
+	write_topic_members(topic, perm_mask, w);
+}
+
+void topic_write(const struct topic *topic, int32_t perm_mask, struct json_writer *w)
+{
+	jw_object(w);
+	topic_write_members(topic, perm_mask, w);
+	jw_object_end(w);
+}
+
+static void topics_save(void *table, struct buf *out)
+{
+	const struct topics *t = table;
+	const struct deletions *deletions = &t->deleted->list;
+	struct json_writer w;
+	struct map_entry *e;
+	jw_init_pretty(&w, out);
+	jw_object(&w);
+	jw_key(&w, "dataVersion");
+	data_version_write(&t->version, &w);
+	deletions_write_log(deletions, &w);
+	if (t->told_upto != DOCUMENT_NO_POSITION)
+		jw_put_i64(&w, "mosaicToldUpto", (int64_t)t->told_upto);
+	jw_key(&w, "topicConfigTable");
+	jw_object(&w);
+	for (uint32_t pos = 0; (e = map_next(&t->table, &pos));) {
+		jw_key_slice(&w, e->key);
+		jw_object(&w);
+		write_topic_members(e->value, -1, &w);
+		deletions_write_topic(deletions, e->key, &w);
+		jw_object_end(&w);
+	}
+	foreign_write(t->foreign, &w);
+	jw_object_end(&w);
+	jw_object_end(&w);
+}
+
+/* Apache's broker makes retry topics of groups with long names, and cannot store anything there
+ * either. */
+static void keep_long_topic(struct topics *t, const char *name, json_t *config)
+{
+	LOG_WARN(t->host, "topic_not_served",
+		 "topic=%.60s... length=%zu text=\"names of more than %d characters cannot be "
+		 "folders; it stays in config/topics.json\"", name, strlen(name),
+		 TOPIC_NAME_LOADED_MAX);
+	foreign_add(&t->foreign, name, config);
+}
+
+static int load_topic(struct topics *t, struct mosaic_slice name, const json_t *config,
+		      struct mosaic_error *err)
+{
+	int64_t read = json_get_i64(config, "readQueueNums", 16);
+	int64_t write = json_get_i64(config, "writeQueueNums", 16);
+	json_t *attributes = json_object_get(config, "attributes");
+	if (!json_is_object(config) || name.len == 0)
+		return err_set(err, MOSAIC_E_CORRUPT,
+			       "topicConfigTable: the entry \"%.*s\" is no topic",
+			       SLICE_ARG(name));
+	if (read < 0 || read > TOPIC_QUEUES_MAX || write < 0 || write > TOPIC_QUEUES_MAX)
+		return err_set(err, MOSAIC_E_CORRUPT,
+			       "topic %.*s: numbers of queues must be 0 to %d", SLICE_ARG(name),
+			       TOPIC_QUEUES_MAX);
+	struct topic *topic = topics_find(t, name);
+	if (!topic) /* whatever maxTopics is by now */
+		topic = topics_insert(t, name);
+	topic->read_queues = (int32_t)read;
+	topic->write_queues = (int32_t)write;
+	topic->perm = (int32_t)json_get_i64(config, "perm", PERM_READ | PERM_WRITE);
+	topic->sys_flag = (int32_t)json_get_i64(config, "topicSysFlag", 0);
+	topic->order = json_get_bool(config, "order", false);
+	topic->multi_tags = slice_is(json_get_str(config, "topicFilterType"), "MULTI_TAG");
+	if (json_is_object(attributes) && json_object_size(attributes) > 0) {
+		free(topic->attributes);
+		topic->attributes = json_dumps(attributes, JSON_COMPACT | JSON_SORT_KEYS);
+		ASSERT(topic->attributes);
+	}
+	return 0;
+}
+
+static int topics_load(void *table, struct mosaic_slice text, struct mosaic_error *err)
+{
+	struct topics *t = table;
+	json_t *root = json_read(text, err);
+	const char *name;
+	json_t *config;
+	int rc = 0;
+	if (!root)
+		return MOSAIC_E_CORRUPT;
+	data_version_read(&t->version, json_object_get(root, "dataVersion"));
+	t->told_upto = (uint64_t)json_get_i64(root, "mosaicToldUpto", (int64_t)t->told_upto);
+	t->is_of_log = deletions_take_topics(&t->deleted->list, root);
+	json_object_foreach(json_object_get(root, "topicConfigTable"), name, config) {
+		if (strlen(name) > TOPIC_NAME_LOADED_MAX)
+			keep_long_topic(t, name, config);
+		else
+			rc = load_topic(t, slice_str(name), config, err);
+		if (rc != 0)
+			break;
+	}
+	json_decref(root);
+	return rc;
+}
+
+const struct document_row topics_document = {
+	DOCUMENT_NAMES("config/topics.json"),
+	.load = topics_load,
+	.save = topics_save,
+};

@@ -1,0 +1,63 @@
+/*
+ * The way of entries into the log:
+ *
+ *   journal_add     an entry is noted; nothing has changed yet
+ *   journal_owe     somebody waits for all that was noted
+ *   journal_write   it becomes a record, and that is applied to the ledger as a replay would
+ *   the gate        the record is as safe as a message that is acknowledged: who waits is told
+ *
+ * Failure modes: without room in the log for a moment, entries wait and are tried again; when the
+ * log refuses them they never happened, and who waits is told why. All [core].
+ */
+#ifndef POP_JOURNAL_H
+#define POP_JOURNAL_H
+
+#include "messages/sends.h"
+#include "pop/ledger.h"
+#include "deferred/state.h"
+
+/* An answer that is owed. Storage is the waiter's, from mem_alloc(), and begins with this. */
+struct owed {
+	struct gate_wait gate; /* private */
+	struct journal *journal;
+	struct ticket to;
+	size_t bytes; /* in: of memory beside itself */
+	/* In: the entries are written; `code` is that of a send that has come so far: 0, or which
+	 * promise is not kept. */
+	void (*answer)(struct owed *owed, int32_t code);
+	void (*release)(struct owed *owed); /* in, may be NULL: before it is freed */
+};
+
+struct journal {
+	const struct tables *tables;
+	const struct message_limits *limits;
+	const struct sends *sends;
+	struct state *state;
+	struct ledger *ledger;
+	ledger_tell tell;
+	void *ctx; /* of that */
+
+	struct list pages; /* private from here: records that are not written */
+	struct list owed;  /* gate.link of those who wait for them */
+	uint32_t n_owed;   /* with those at the gate */
+	size_t bytes;      /* of pages and answers */
+	uint64_t end;      /* of the last record */
+	struct mosaic_timer retry;
+};
+
+void journal_init(struct journal *j); /* the members above are set */
+/* The state leads: answers wait for what was replayed too. */
+void journal_start(struct journal *j);
+/* What cannot be written now is given up. */
+void journal_stop(struct journal *j);
+/* Whether a request may add entries. If not, it has been answered. */
+bool journal_admits(struct journal *j, const struct ticket *to);
+void journal_add(struct journal *j, const struct entry *e);
+void journal_owe(struct journal *j, const struct ticket *to, struct owed *owed);
+/* 0: the ledger has all that was added; MOSAIC_E_AGAIN: not yet; or why it never will. The caller
+ * ends the burst. */
+int journal_write(struct journal *j);
+/* Answers with such an error. */
+void journal_refuse(const struct journal *j, const struct ticket *to, int error);
+
+#endif

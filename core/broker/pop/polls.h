@@ -1,0 +1,48 @@
+/*
+ * Long polls of pops and notifications. Those of one group for the same queues stand in one line
+ * (messages/hold.h). When something may be there the first one tries, and the next only if the
+ * first was served: a message costs two tries for each group, however many consumers wait. All
+ * [core].
+ */
+#ifndef POP_POLLS_H
+#define POP_POLLS_H
+
+#include "messages/hold.h"
+#include "metadata/tables.h"
+
+#define POLL_ALL_QUEUES (-1)
+
+struct poll_key {
+	struct mosaic_slice topic, group;
+	int32_t queue_id; /* or POLL_ALL_QUEUES */
+};
+
+struct polls {
+	const struct tables *tables;
+	struct holds *holds;
+	/* True: it is dealt with. Else it goes on waiting: for news, or until *again_ns of the
+	 * running clock (INT64_MAX: for news alone). */
+	bool (*retry)(void *ctx, const struct request *req, int64_t *again_ns);
+	/* It waits no longer, and must be answered: as run() of struct hold. */
+	void (*end)(void *ctx, const struct request *req, bool asks_again);
+	void *ctx;
+
+	struct map sources; /* private from here */
+	struct list awake_sources, awake_lines;
+	struct mosaic_timer soon;
+};
+
+void polls_init(struct polls *p); /* the members above are set */
+void polls_stop(struct polls *p); /* ends all; it has no memory then, and may be used again */
+/* Topic and queue exist. False: there is no room, the caller answers. */
+bool polls_add(struct polls *p, const struct poll_key *key, const struct request *req,
+	       int64_t timeout_ms, int64_t again_ns);
+uint32_t polls_count(const struct polls *p, const struct poll_key *key);
+/* The group may find something in this queue that is no new message. */
+void polls_wake(struct polls *p, const struct poll_key *key);
+/* Topics may have other queues now. */
+void polls_topics_changed(struct polls *p);
+/* Those that are awake try now, rather than in the next turn. The caller ends the burst. */
+void polls_run(struct polls *p);
+
+#endif

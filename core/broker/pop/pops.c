@@ -1,0 +1,258 @@
+/* Makes the service, keeps its ledger as a state of the log, and that in step with the tables. */
+#include "base/mem.h"
+#include "base/num.h"
+#include "pop/ledger_save.h"
+#include "pop/pops_priv.h"
+#include "pop/revive.h"
+#include "metadata/names.h"
+#include <stdlib.h>
+
+#define SAVE_AT_ONCE 8192 /* leases: some hundred microseconds */
+
+/* ---- from the ledger to the tables ---- */
+
+static void lane_changed(void *service, const struct entry *e, struct lane *lane)
+{
+	struct pops *p = service;
+	struct offsets *offsets = p->tables.offsets;
+	int64_t stored = offsets_get(offsets, e->topic, e->group, e->queue_id);
+	if (lane->committed > stored || e->kind == ENTRY_RESET)
+		offsets_commit(offsets, e->topic, e->group, e->queue_id, lane->committed);
+	if (e->kind != ENTRY_ACK) /* tools show what lies between the two as "in flight" */
+		offsets_pulled(offsets, e->topic, e->group, e->queue_id, lane->next);
+	if (e->kind == ENTRY_POP || e->kind == ENTRY_PASS ||
+	    (e->kind == ENTRY_ACK && !lane->has_blocked))
+		return;
+	lane->has_blocked = false;
+	polls_wake(&p->polls, &(struct poll_key){ e->topic, e->group, e->queue_id });
+}
+
+/* ---- from the tables to the ledger ---- */
+
+static void write_now(struct pops *p)
+{
+	journal_write(&p->journal);
+	log_run_end(p->tables.log);
+}
+
+static void drop(struct pops *p, const struct account *a)
+{
+	journal_add(&p->journal, &(struct entry){ ENTRY_DROP, a->topic, .group = a->group });
+}
+
+static void offsets_going(struct offsets_watch *w, struct mosaic_slice name, bool is_group)
+{
+	struct pops *p = CONTAINER_OF(w, struct pops, offsets_watch);
+	struct map_entry *e;
+	if (!state_leads(p->journal.state))
+		return;
+	for (uint32_t pos = 0; (e = map_next(&p->ledger.accounts, &pos));) {
+		const struct account *a = e->value;
+		if (slice_eq(is_group ? a->group : a->topic, name))
+			drop(p, a);
+	}
+	write_now(p);
+}
+
+/* A step back must be in the log, or a start would take it for an offset that was saved late. A
+ * step forward is found by the next pop. */
+static void offset_moving(struct offsets_watch *w, struct mosaic_slice topic,
+			  struct mosaic_slice group, int32_t queue_id, int64_t offset,
+			  bool is_reset)
+{
+	struct pops *p = CONTAINER_OF(w, struct pops, offsets_watch);
+	const struct lane *lane = account_lane(ledger_find(&p->ledger, topic, group), queue_id);
+	if (is_reset)
+		polls_wake(&p->polls, &(struct poll_key){ topic, group, queue_id });
+	if (!lane || offset < 0 || !(is_reset || offset < lane->committed) ||
+	    !state_leads(p->journal.state))
+		return;
+	journal_add(&p->journal, &(struct entry){ ENTRY_RESET, topic, group, queue_id, offset,
+						  .set = offsets_new_version(p->tables.offsets) });
+	write_now(p);
+}
+
+static void topics_changed(struct topics_watch *w)
+{
+	polls_topics_changed(&CONTAINER_OF(w, struct pops, topics_watch)->polls);
+}
+
+/* A record is about messages that are older than itself. So those that retention took before they
+ * were replayed, as for a slave that has joined late, leave no gap: their messages went with
+ * them. */
+static void pass_deleted_records(struct pops *p)
+{
+	int64_t first = state_queue(p->journal.state)->min_offset;
+	if (p->ledger.next_record >= first)
+		return;
+	ledger_clear(&p->ledger);
+	p->ledger.next_record = first;
+}
+
+/* ---- leading ---- */
+
+/* The offsets that were saved, or copied from the master, are some seconds older than the log. */
+static void fit_account(struct pops *p, const struct account *a, int64_t their_version)
+{
+	struct data_version *version = &p->tables.offsets->version;
+	struct entry e = { .topic = a->topic, .group = a->group };
+	if (!topics_find(p->tables.topics, a->topic) ||
+	    a->changed_at < deleted_topic_begin(p->tables.deleted, a->topic)) {
+		drop(p, a);
+		return;
+	}
+	for (; (uint32_t)e.queue_id < a->n_lanes; e.queue_id++) {
+		struct lane *lane = a->lanes[e.queue_id];
+		if (!lane)
+			continue;
+		e.kind = their_version < lane->reset_version ? ENTRY_RESET : ENTRY_PASS;
+		version->counter = num_max(version->counter, lane->reset_version);
+		lane_changed(p, &e, lane);
+	}
+}
+
+static void start_leading(struct pops *p)
+{
+	struct map_entry *e;
+	int64_t version = p->tables.offsets->version.counter;
+	journal_start(&p->journal);
+	pass_deleted_records(p);
+	if (p->ledger.has_gap ||
+	    p->ledger.next_record != state_queue(p->journal.state)->max_offset) {
+		LOG_WARN(p->tables.host, "pop_ledger_incomplete",
+			 "text=\"this log lacks records of pops: groups go on at their offsets, "
+			 "and get again what they had acknowledged behind these\"");
+		ledger_clear(&p->ledger);
+		journal_add(&p->journal,
+			    &(struct entry){ ENTRY_CLEAR, slice_str(""), .group = slice_str("") });
+	}
+	for (uint32_t pos = 0; (e = map_next(&p->ledger.accounts, &pos));)
+		fit_account(p, e->value, version);
+	write_now(p);
+	if (p->options->is_enabled)
+		revive_start(p->revive);
+}
+
+static void pops_lead(void *service, bool leads)
+{
+	struct pops *p = service;
+	if (leads) {
+		start_leading(p);
+		return;
+	}
+	revive_stop(p->revive);
+	journal_stop(&p->journal);
+	polls_stop(&p->polls);
+	log_run_end(p->tables.log);
+}
+
+/* ---- the state ---- */
+
+static struct ledger_now now_of(const struct pops *p)
+{
+	int64_t wall_ms = (int64_t)host_wall_ms(p->tables.host);
+	return (struct ledger_now){ (int64_t)host_now_ns(p->tables.host), wall_ms };
+}
+
+static void pops_save(void *service, struct buf *out)
+{
+	struct pops *p = service;
+	ledger_save_begin(&p->ledger, now_of(p), out);
+}
+
+static bool pops_save_more(void *service)
+{
+	return ledger_save_more(&((struct pops *)service)->ledger, SAVE_AT_ONCE);
+}
+
+static int pops_load(void *service, struct mosaic_slice saved)
+{
+	struct pops *p = service;
+	return ledger_load(&p->ledger, now_of(p), saved);
+}
+
+static void pops_clear(void *service)
+{
+	ledger_clear(&((struct pops *)service)->ledger);
+}
+
+static void pops_replay(void *service, const struct message *m)
+{
+	struct pops *p = service;
+	struct ledger_record record = { m->body, m->queue_offset, .at = (uint64_t)m->phys_offset };
+	record.stored_ns = ledger_then_ns(
+		now_of(p), clock_moment(log_clock(p->tables.log), record.at, m->store_ms));
+	pass_deleted_records(p);
+	ledger_apply(&p->ledger, &record, NULL, NULL);
+}
+
+static const struct state_ops pop_state = {
+	.topic = TOPIC_POP_LEDGER,
+	.document = "config/pop.state",
+	.save = pops_save,
+	.save_more = pops_save_more,
+	.load = pops_load,
+	.clear = pops_clear,
+	.replay = pops_replay,
+	.lead = pops_lead,
+};
+
+/* ---- life ---- */
+
+struct pops *pops_create(const struct pops_config *c)
+{
+	struct pops *p = mem_alloc(sizeof(*p));
+	*p = (struct pops){ .magic = POPS_MAGIC,
+			    .tables = *c->tables,
+			    .options = c->options,
+			    .limits = c->limits,
+			    .topics_watch = { .changed = topics_changed },
+			    .offsets_watch = { .moving = offset_moving, .going = offsets_going } };
+	p->journal = (struct journal){ .tables = &p->tables,
+				       .limits = c->limits,
+				       .sends = c->sends,
+				       .state = state_add(c->states, &pop_state, p),
+				       .ledger = &p->ledger,
+				       .tell = lane_changed,
+				       .ctx = p };
+	p->polls = (struct polls){ .tables = &p->tables,
+				   .holds = c->holds,
+				   .retry = pop_poll_retry,
+				   .end = pop_poll_end,
+				   .ctx = p };
+	journal_init(&p->journal);
+	polls_init(&p->polls);
+	p->revive = revive_create(&p->journal, c->holds);
+	topics_watch(p->tables.topics, &p->topics_watch);
+	p->tables.offsets->watched_by = &p->offsets_watch;
+	return p;
+}
+
+void pops_destroy(struct pops *p)
+{
+	p->magic = 0;
+	p->tables.offsets->watched_by = NULL;
+	topics_unwatch(&p->topics_watch);
+	revive_destroy(p->revive);
+	ledger_free(&p->ledger);
+	free(p->read);
+	free(p);
+}
+
+const struct pop_options *pops_options(const struct pops *p)
+{
+	return p->options;
+}
+
+void pops_burst_end(struct pops *p)
+{
+	journal_write(&p->journal);
+	polls_run(&p->polls);
+}
+
+struct pop_stats pops_stats(const struct pops *p)
+{
+	struct pop_stats stats = p->stats;
+	stats.unacked = p->ledger.n_leases;
+	return stats;
+}

@@ -1,0 +1,73 @@
+/* What the files of this folder share. */
+#ifndef TIMER_TIMERS_PRIV_H
+#define TIMER_TIMERS_PRIV_H
+
+#include "base/object.h"
+#include "records/timer.h"
+#include "timer/timers.h"
+#include "deferred/window.h"
+
+#define TIMERS_MAGIC OBJECT_WORD('t', 'i', 'm', 'r')
+
+/* Apache's deliveries name no source. It has delivered those that are below both. */
+struct apache_progress {
+	int64_t id, slot_ms;
+};
+
+/* Until the ids below `upto` are revealed, nothing is delivered from this slot on. */
+struct slot_fence {
+	int64_t upto, slot_ms;
+};
+
+struct timers {
+	uint32_t magic;
+	struct tables tables;
+	const struct timer_options *options;
+	int64_t precision_ms;
+	struct sends *sends;
+	struct window *window;
+
+	struct send_claim claims[3];
+	uint8_t slot_text[20], queue_text[20]; /* of the message that is being stored */
+	struct buf text, key;                  /* scratch */
+
+	struct map recalled;    /* slot and key of the recalls that are due: a set */
+	struct map read;        /* their ids: a set */
+	struct slot_fence fences[2]; /* the second takes what is new, so that the first ends */
+	uint64_t n_skipped, tell_skipped_ns;
+
+	timers_forward_fn *forward; /* NULL: it does not stand in for a master */
+	void *forward_ctx;
+	struct message sent; /* the one that was given to it last */
+	struct buf sent_bytes;
+	bool is_sending;
+	struct forwarded forwarded;
+
+	struct document *checkpoint;
+	struct apache_progress apache;
+	bool is_from_apache;   /* it has written the checkpoint that was loaded */
+	struct map delivered;  /* of its timers in one slot: a set */
+	int64_t delivered_slot_ms;
+	int64_t hand_over_below;
+};
+
+/* accept.c */
+void timers_claim(struct timers *t);
+
+/* deliver.c */
+int64_t timers_due(void *timers, int64_t id, int64_t tags_code);
+int timers_act(void *timers, struct window_turn *turn);
+void timers_lead(void *timers, bool leads);
+/* What was just appended to the queue has a say in this slot. */
+void timers_fence(struct timers *t, int64_t slot_ms);
+
+/* forward.c */
+bool timers_was_forwarded(const struct timers *t, const struct message *m, int64_t slot_ms);
+/* MOSAIC_PENDING until it has arrived, then 0. */
+int timers_send_away(struct timers *t, const struct message *m, int64_t slot_ms);
+
+/* checkpoint.c */
+extern const struct document_row timers_checkpoint;
+void timers_opened(void *timers, bool has_document);
+
+#endif

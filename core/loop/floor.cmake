@@ -1,1 +1,0 @@
-target_link_libraries(floor_loop PUBLIC uv)

@@ -1,0 +1,112 @@
+/*
+ * Opening: core/storage/recovery brings back the bytes, the queues and what the checkpoint says.
+ * Then the flush plugin opens, and what goes on as long as the log is open starts: revealing,
+ * checkpoint, index, retention.
+ *
+ * A recovery that fails has closed the store; a flush plugin that cannot open has it closed here.
+ */
+#include "base/err.h"
+#include "log/log_priv.h"
+#include <inttypes.h>
+
+static void opening_ends(struct log *log, int status)
+{
+	struct log_open_req *req = log->opening;
+	log->opening = NULL;
+	req->req.status = status;
+	req->req.done(&req->req);
+}
+
+/* ---- the flush plugin ---- */
+
+static int32_t port_sync(void *ctx, struct mosaic_sync *req)
+{
+	const struct commit_log *bytes = ctx;
+	return bytes->ops->sync(bytes->stream, req); /* a copy already */
+}
+
+static int open_flush(struct log *log)
+{
+	struct mosaic_flush_port *port = &log->flush_port;
+	struct mosaic_error err = ERR_INIT;
+	if (!log->config.flush_ops)
+		return 0;
+	*port = (struct mosaic_flush_port){ .struct_size = sizeof(*port),
+					    .ctx = &log->bytes,
+					    .durable = log->bytes.durable,
+					    .sync = port_sync };
+	int rc = log->config.flush_ops->open(log->config.flush, port, &err);
+	if (rc < 0)
+		err_set(&log->opening->err, rc, "%s (%s)",
+			err.text[0] ? err.text : "cannot open the flush plugin", status_text(rc));
+	return rc < 0 ? rc : 0;
+}
+
+static void store_closed_again(struct mosaic_req *step)
+{
+	struct log *log = step->data;
+	opening_ends(log, log->opening->err.code);
+}
+
+static void close_store(struct log *log)
+{
+	log->step = (struct mosaic_req){ .done = store_closed_again, .data = log };
+	if (log->bytes.ops->close(log->bytes.store, &log->step) < 0)
+		log->host->post(log->host, &log->step);
+}
+
+/* ---- the rest ---- */
+
+static void start_parts(struct log *log)
+{
+	const struct recovery_outcome *outcome = &log->recovered;
+	const struct checkpoint_file *known = &log->checkpoint.file;
+	log->stats.recovered = outcome->units_made;
+	log->stats.scanned_bytes = outcome->scanned_bytes;
+	reveal_start(&log->reveal, log->config.repl_holds);
+	log->told_end = log->gate.durable = log->bytes.durable;
+	log->gate.ackable = log->bytes.end;
+	log->bytes.is_open = true;
+	checkpoint_start(&log->checkpoint, outcome->are_units_durable);
+	if (log->index)
+		index_start(log->index, outcome->is_crash, &known->index, known->index_ms);
+	retention_start(&log->retention);
+	log_run_end(log); /* what is not durable yet */
+	LOG_INFO(log->host, "log_open",
+		 "begin=%" PRIu64 " end=%" PRIu64 " queues=%u scanned=%" PRIu64
+		 " units_made=%" PRIu64,
+		 log->bytes.begin, log->bytes.end, map_count(&log->queues.table),
+		 log->stats.scanned_bytes, log->stats.recovered);
+}
+
+static void recovered(struct recovery_outcome *outcome, int status)
+{
+	struct log *log = CONTAINER_OF(outcome, struct log, recovered);
+	if (status == 0 && open_flush(log) != 0) {
+		close_store(log);
+		return;
+	}
+	if (status == 0)
+		start_parts(log);
+	opening_ends(log, status);
+}
+
+int log_open(struct log *log, struct log_open_req *req)
+{
+	if (log->bytes.is_open || log->opening || log->bytes.is_broken)
+		return MOSAIC_E_INVAL;
+	log->opening = req;
+	log->recovered = (struct recovery_outcome){ .done = recovered };
+	int rc = recovery_start(&(struct recovery_parts){ .log = &log->bytes,
+							  .queues = &log->queues,
+							  .clock = &log->clock,
+							  .index = log->index,
+							  .checkpoint = &log->checkpoint.file,
+							  .topics = log->owner.ctx,
+							  .load_topics = log->owner.load_topics,
+							  .find_topic = log->owner.find_topic },
+				req, &log->recovered);
+	if (rc < 0)
+		log->opening = NULL;
+	return rc;
+}

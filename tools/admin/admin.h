@@ -1,0 +1,142 @@
+/*
+ * mosaic admin: what its commands share. A client of libmosaic, requests one after the other,
+ * answers as tables.
+ *
+ * A command asks every broker, and its status is only 0 when all have answered: who has not is
+ * named on standard error (admin_miss), and what the others said is shown all the same.
+ */
+#ifndef TOOLS_ADMIN_H
+#define TOOLS_ADMIN_H
+
+#include "base/err.h"
+#include "common/connect.h"
+#include "common/table.h"
+#include "wire/codes.h"
+#include "wire/json.h"
+#include "wire/message.h"
+
+#define ADMIN_BROKERS_MAX 1024
+#define ADMIN_ADDRESS_BYTES 300
+
+struct admin_broker {
+	char cluster[128], name[128], address[ADMIN_ADDRESS_BYTES];
+	int64_t id; /* 0: master */
+	bool is_silent; /* it is not asked again */
+};
+
+struct admin {
+	struct mosaic_client *client;
+	const char *namesrv; /* one, or several with ; between them */
+	bool as_json, all, is_dry;
+	int64_t queues;             /* --queues, 0: not given */
+	const char *perm, *to, *key; /* --perm, --to, --key */
+	const char *resend, *trace_topic; /* --resend group|topic, --trace-topic */
+	bool exports;               /* --export */
+	int64_t to_ms;              /* --to as a moment */
+	const char *broker;         /* --broker NAME or ADDRESS, NULL: all */
+	struct admin_broker *brokers; /* of the NameServers, filled by admin_brokers() */
+	uint32_t n_brokers;
+	uint32_t n_missing;         /* parts of the answer, or of the change */
+	int code;                   /* of the last answer that was not success */
+	struct mosaic_error err;    /* of the last function that failed */
+	struct buf said;            /* admin_say(), for programs */
+	json_t *shown;              /* admin_show(), for programs */
+};
+
+/* An answer: its body, and a header field that the request asked for. */
+struct admin_answer {
+	struct buf body;
+	const char *field; /* in: NULL, or the name of one */
+	char value[256];   /* out */
+	char remark[512];  /* out: broker's words, also beside a success */
+};
+
+/* ---- one server ---- */
+
+/*
+ * Sends a request and waits. fields: names and values in turn, NULL ends them. 0; else err says
+ * why, with the address and the answer's remark, and code is the answer's (0: there was none).
+ */
+NODISCARD int admin_ask(struct admin *a, const char *address, int32_t code,
+			const char *const *fields, struct mosaic_slice body,
+			struct admin_answer *answer);
+/* The same where the answer is nothing but yes. */
+NODISCARD int admin_tell(struct admin *a, const char *address, int32_t code,
+			 const char *const *fields);
+/* The same for an answer in JSON; NULL when it failed. The caller's. */
+json_t *admin_ask_json(struct admin *a, const char *address, int32_t code,
+		       const char *const *fields);
+
+/* The value of a setting, as the broker tells it; NULL: it has none of that name, or does not
+ * answer. To be freed. */
+char *admin_setting(struct admin *a, const char *address, struct mosaic_slice name);
+
+/* ---- all of them ---- */
+
+/* Brokers that the NameServers know, those of --broker only where it was given. 0, or err says
+ * that there are none. */
+NODISCARD int admin_brokers(struct admin *a);
+/* The master of each name; where it is away, a slave. */
+#define ADMIN_EACH_BROKER(a, b)                                                                   \
+	for (struct admin_broker *b = (a)->brokers; b < (a)->brokers + (a)->n_brokers; b++)       \
+		if (b == (a)->brokers || strcmp(b[-1].name, b->name) != 0)
+/* What a broker says; NULL: it answered with the code `none`, which means that it has nothing, or
+ * it is named as missing. The caller's. */
+json_t *admin_hear(struct admin *a, struct admin_broker *b, int32_t code,
+		   const char *const *fields, int none);
+/* Changes something on a master. False: it did not, and is named. */
+bool admin_change(struct admin *a, const struct admin_broker *b, int32_t code,
+		  const char *const *fields);
+/* Else it is named: nothing can be changed on a slave. */
+bool admin_is_master(struct admin *a, const struct admin_broker *b);
+/* "NAME: WHAT (err)": the command ends with status 1. */
+void admin_miss(struct admin *a, const char *name, const char *what);
+/* Its settings or its offsets; also false when the broker does not answer, which is told. */
+bool admin_has_group(struct admin *a, struct admin_broker *b, const char *group);
+/* What is said when none has it. */
+int admin_no_group(struct admin *a, const char *group);
+/* admin_topics.c: whether the broker had the topic; it has told what became of it. */
+bool admin_drop_topic(struct admin *a, struct admin_broker *b, const char *topic);
+void admin_forget_routes(struct admin *a, const char *topic);
+/* How many times fn was true. */
+int admin_each_namesrv(struct admin *a, bool (*fn)(struct admin *a, const char *address, void *ctx),
+		       void *ctx);
+
+/* ---- messages (admin_messages.c) ---- */
+
+typedef void (*admin_found_fn)(void *ctx, const struct message *m);
+/* Each message of a topic on one broker that has this key or id. What may be missing is named. */
+void admin_search(struct admin *a, struct admin_broker *b, const char *topic, const char *key,
+		  admin_found_fn found, void *ctx);
+bool admin_has_key(const struct message *m, const char *key); /* or this id of its producer */
+bool admin_keys_have(struct mosaic_slice keys, const char *key);
+/* Appends the body as consumers get it. False: it cannot be decompressed. */
+bool admin_body(const struct message *m, struct buf *out);
+void admin_address_text(const struct host_address *host, char out[ADMIN_ADDRESS_BYTES]);
+
+/* ---- output: for programs one value in the end ---- */
+
+/* Prints and frees. */
+void admin_show(struct admin *a, struct table *t);
+/* A line for people; for programs the member "done", with all lines. */
+void admin_say(struct admin *a, const char *format, ...) PRINTF_LIKE(2, 3);
+
+/* Commands. args: after the command's name, NULL ends them. 0 or a negative error with err set. */
+int admin_cluster(struct admin *a, char **args);
+int admin_broker(struct admin *a, char **args);
+int admin_set(struct admin *a, char **args);
+int admin_topics(struct admin *a, char **args);
+int admin_topic(struct admin *a, char **args);
+int admin_create_topic(struct admin *a, char **args);
+int admin_delete_topic(struct admin *a, char **args);
+int admin_groups(struct admin *a, char **args);
+int admin_group(struct admin *a, char **args);
+int admin_delete_group(struct admin *a, char **args);
+int admin_reset_offsets(struct admin *a, char **args);
+int admin_message(struct admin *a, char **args);
+int admin_resume(struct admin *a, char **args);
+int admin_find(struct admin *a, char **args);
+int admin_trace(struct admin *a, char **args);
+int admin_dlq(struct admin *a, char **args);
+
+#endif

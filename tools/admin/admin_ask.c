@@ -1,0 +1,192 @@
+/* Requests of mosaic admin, and whom they go to: all NameServers, all brokers. */
+#include "admin/admin.h"
+#include "base/mem.h"
+#include "common/output.h"
+#include "engine/request.h"
+#include <stdlib.h>
+
+struct asking {
+	struct admin *admin;
+	struct admin_answer *answer;
+	const char *address;
+};
+
+/* [client's thread] */
+static int take_answer(void *data, const struct header *response, struct mosaic_slice body)
+{
+	struct asking *q = data;
+	struct admin_answer *answer = q->answer;
+	q->admin->code = response->code;
+	if (response->code != RES_SUCCESS)
+		return err_set(&q->admin->err, MOSAIC_E_IO, "%s answered %d: %.*s", q->address,
+			       response->code, SLICE_ARG(response->remark));
+	buf_append_slice(&answer->body, body);
+	snprintf(answer->remark, sizeof(answer->remark), "%.*s", SLICE_ARG(response->remark));
+	if (answer->field)
+		snprintf(answer->value, sizeof(answer->value), "%.*s",
+			 SLICE_ARG(header_str(response, answer->field)));
+	return 0;
+}
+
+int admin_ask(struct admin *a, const char *address, int32_t code, const char *const *fields,
+	      struct mosaic_slice body, struct admin_answer *answer)
+{
+	struct asking q = { .admin = a, .answer = answer, .address = address };
+	const struct client_request request = { .code = code, .timeout_ms = CONNECT_TIMEOUT_MS,
+						.fields = fields, .body = body, .take = take_answer,
+						.data = &q };
+	a->code = 0;
+	return mosaic_tool_request(a->client, address, &request, &a->err);
+}
+
+int admin_tell(struct admin *a, const char *address, int32_t code, const char *const *fields)
+{
+	struct admin_answer answer = { .body = BUF_INIT };
+	int rc = admin_ask(a, address, code, fields, slice(NULL, 0), &answer);
+	buf_free(&answer.body);
+	return rc;
+}
+
+json_t *admin_ask_json(struct admin *a, const char *address, int32_t code,
+		       const char *const *fields)
+{
+	struct admin_answer answer = { .body = BUF_INIT };
+	json_t *root = NULL;
+	if (admin_ask(a, address, code, fields, slice(NULL, 0), &answer) == 0)
+		root = json_read(buf_slice(&answer.body), &a->err);
+	buf_free(&answer.body);
+	return root;
+}
+
+/* ---- what is missing ---- */
+
+void admin_miss(struct admin *a, const char *name, const char *what)
+{
+	char text[sizeof(a->err.text) + 300];
+	snprintf(text, sizeof(text), "%s: %s (%s)", name, what, a->err.text);
+	output_error("mosaic admin", text);
+	a->n_missing++;
+}
+
+json_t *admin_hear(struct admin *a, struct admin_broker *b, int32_t code,
+		   const char *const *fields, int none)
+{
+	json_t *root = b->is_silent ? NULL : admin_ask_json(a, b->address, code, fields);
+	if (root || b->is_silent || (a->code != 0 && a->code == none))
+		return root;
+	b->is_silent = a->code == 0;
+	admin_miss(a, b->name, "what it knows is missing here");
+	return NULL;
+}
+
+bool admin_is_master(struct admin *a, const struct admin_broker *b)
+{
+	if (b->id == 0)
+		return true;
+	(void)err_set(&a->err, MOSAIC_E_CLOSED, "only a slave of it is there");
+	admin_miss(a, b->name, "nothing was changed there, do it again when its master is back");
+	return false;
+}
+
+bool admin_change(struct admin *a, const struct admin_broker *b, int32_t code,
+		  const char *const *fields)
+{
+	if (!admin_is_master(a, b))
+		return false;
+	if (admin_tell(a, b->address, code, fields) == 0)
+		return true;
+	admin_miss(a, b->name, a->code != 0 ? "it has refused"
+					    : "nothing is known to be changed there, do it again "
+					      "when it is back");
+	return false;
+}
+
+/* ---- who is there ---- */
+
+/* An address is cut off the list; false: there is none left. */
+static bool next_server(const char **list, char address[ADMIN_ADDRESS_BYTES])
+{
+	size_t len = strcspn(*list, ";");
+	if (len == 0)
+		return false;
+	snprintf(address, ADMIN_ADDRESS_BYTES, "%.*s", (int)len, *list);
+	*list += len + ((*list)[len] == ';');
+	return true;
+}
+
+int admin_each_namesrv(struct admin *a, bool (*fn)(struct admin *a, const char *address, void *ctx),
+		       void *ctx)
+{
+	char address[ADMIN_ADDRESS_BYTES];
+	int n = 0;
+	for (const char *list = a->namesrv; next_server(&list, address);)
+		n += fn(a, address, ctx);
+	return n;
+}
+
+static bool is_known(const struct admin *a, const char *name, int64_t id)
+{
+	for (uint32_t i = 0; i < a->n_brokers; i++)
+		if (a->brokers[i].id == id && strcmp(a->brokers[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+static void add_broker(struct admin *a, json_t *info, const char *id, const char *address)
+{
+	struct mosaic_slice name = json_get_str(info, "brokerName");
+	struct mosaic_slice cluster = json_get_str(info, "cluster");
+	struct admin_broker b = { .id = strtoll(id, NULL, 10) };
+	if (!address || a->n_brokers == ADMIN_BROKERS_MAX)
+		return;
+	if (a->broker && !slice_is(name, a->broker) && strcmp(address, a->broker) != 0)
+		return;
+	snprintf(b.cluster, sizeof(b.cluster), "%.*s", SLICE_ARG(cluster));
+	snprintf(b.name, sizeof(b.name), "%.*s", SLICE_ARG(name));
+	snprintf(b.address, sizeof(b.address), "%s", address);
+	if (!is_known(a, b.name, b.id))
+		a->brokers[a->n_brokers++] = b;
+}
+
+/* ctx: the first NameServer that did not answer, with its error. */
+static bool add_brokers(struct admin *a, const char *server, void *ctx)
+{
+	struct mosaic_error *silent = ctx;
+	const char *name, *id;
+	json_t *info, *address;
+	json_t *root = admin_ask_json(a, server, REQ_GET_BROKER_CLUSTER_INFO, NULL);
+	if (!root && silent->code == 0)
+		*silent = a->err;
+	json_object_foreach(json_object_get(root, "brokerAddrTable"), name, info)
+		json_object_foreach(json_object_get(info, "brokerAddrs"), id, address)
+			add_broker(a, info, id, json_string_value(address));
+	json_decref(root);
+	return root != NULL;
+}
+
+static int by_name(const void *x, const void *y)
+{
+	const struct admin_broker *a = x, *b = y;
+	int order = strcmp(a->name, b->name);
+	return order != 0 ? order : (a->id > b->id) - (a->id < b->id);
+}
+
+int admin_brokers(struct admin *a)
+{
+	struct mosaic_error silent = ERR_INIT;
+	a->brokers = mem_alloc(ADMIN_BROKERS_MAX * sizeof(*a->brokers));
+	int n_heard = admin_each_namesrv(a, add_brokers, &silent);
+	if (n_heard == 0) {
+		a->err = silent;
+		return connect_hint(silent.code, &a->err);
+	}
+	if (silent.code != 0) /* brokers register with each: another one knows them too */
+		output_error("mosaic admin", silent.text);
+	qsort(a->brokers, a->n_brokers, sizeof(*a->brokers), by_name);
+	if (a->n_brokers > 0)
+		return 0;
+	if (a->broker)
+		return err_set(&a->err, MOSAIC_E_NOTFOUND, "NameServer %s knows no broker %s",
+			       a->namesrv, a->broker);
+	return err_set(&a->err, MOSAIC_E_NOTFOUND, "NameServer %s knows no broker", a->namesrv);
+}

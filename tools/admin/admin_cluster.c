@@ -1,0 +1,158 @@
+/* mosaic admin cluster, broker, set: brokers and what they say of themselves. */
+#include "admin/admin.h"
+#include "handlers/settings.h"
+#include "wire/property_lines.h"
+#include <stdlib.h>
+
+/* The first of the three averages "1.0 2.0 3.0", rounded; -1: unknown. */
+static int64_t first_number(json_t *table, const char *name)
+{
+	const char *text = json_string_value(json_object_get(table, name));
+	return text && *text != '\0' ? (int64_t)(strtod(text, NULL) + 0.5) : -1;
+}
+
+static void put_number(struct table *t, int64_t value)
+{
+	if (value < 0)
+		table_none(t);
+	else
+		table_i64(t, value);
+}
+
+static void put_runtime(struct admin *a, struct admin_broker *b, struct table *t)
+{
+	json_t *root = admin_hear(a, b, REQ_GET_BROKER_RUNTIME_INFO, NULL, 0);
+	json_t *table = json_object_get(root, "table");
+	const char *version = json_string_value(json_object_get(table, "brokerVersionDesc"));
+	table_str(t, root ? version : "unreachable");
+	put_number(t, first_number(table, "putTps"));
+	put_number(t, first_number(table, "getTransferredTps"));
+	put_number(t, first_number(table, "msgPutTotalTodayNow"));
+	put_number(t, first_number(table, "msgGetTotalTodayNow"));
+	json_decref(root);
+}
+
+int admin_cluster(struct admin *a, char **args)
+{
+	static const char *const columns[] = { "broker",  "id",	     "cluster",
+					       "address", "version", "in_per_s",
+					       "out_per_s", "in",    "out", NULL };
+	struct table t;
+	int rc = admin_brokers(a);
+
+	(void)args;
+	if (rc != 0)
+		return rc;
+	table_init(&t, columns);
+	for (uint32_t i = 0; i < a->n_brokers; i++) {
+		struct admin_broker *b = &a->brokers[i];
+		table_row(&t);
+		table_str(&t, b->name);
+		table_i64(&t, b->id);
+		table_str(&t, b->cluster);
+		table_str(&t, b->address);
+		put_runtime(a, b, &t);
+	}
+	admin_show(a, &t);
+	return 0;
+}
+
+/* Addresses are asked without a NameServer. */
+static const char *address_of(struct admin *a, char *name)
+{
+	if (strchr(name, ':'))
+		return name;
+	a->broker = name;
+	return admin_brokers(a) == 0 ? a->brokers[0].address : NULL;
+}
+
+int admin_broker(struct admin *a, char **args)
+{
+	static const char *const columns[] = { "name", "value", NULL };
+	const char *name, *address = address_of(a, args[0]);
+	json_t *root, *value;
+	struct table t;
+
+	if (!address)
+		return a->err.code;
+	root = admin_ask_json(a, address, REQ_GET_BROKER_RUNTIME_INFO, NULL);
+	if (!root)
+		return a->err.code;
+	table_init(&t, columns);
+	json_object_foreach(json_object_get(root, "table"), name, value) {
+		table_row(&t);
+		table_str(&t, name);
+		table_str(&t, json_string_value(value));
+	}
+	json_decref(root);
+	table_sort(&t);
+	admin_show(a, &t);
+	return 0;
+}
+
+char *admin_setting(struct admin *a, const char *address, struct mosaic_slice name)
+{
+	struct admin_answer answer = { .body = BUF_INIT };
+	char *value = NULL;
+	int rc = admin_ask(a, address, REQ_GET_BROKER_CONFIG, NULL, slice(NULL, 0), &answer);
+	const char *line = buf_cstr(&answer.body);
+	for (size_t len; rc == 0 && *line != '\0' && !value; line += len + (line[len] == '\n')) {
+		len = strcspn(line, "\n");
+		if (len > name.len && memcmp(line, name.ptr, name.len) == 0 &&
+		    line[name.len] == '=')
+			value = slice_dup(slice((const uint8_t *)line + name.len + 1,
+						len - name.len - 1));
+	}
+	buf_free(&answer.body);
+	return value;
+}
+
+/* Whether the broker has a setting, with this value unless that is NULL. Mosaic's own are taken
+ * without a look: not all of them are shown. */
+static int check_setting(struct admin *a, const char *address, struct mosaic_slice name,
+			 const struct mosaic_slice *value)
+{
+	a->err.code = 0;
+	char *now = admin_setting(a, address, name);
+	if (!now && a->err.code != 0)
+		return a->err.code;
+	bool is_set = now ? !value || settings_mean_same(name, *value, now)
+				  : slice_has_prefix(name, "mosaic");
+	if (!is_set && !now)
+		(void)err_set(&a->err, MOSAIC_E_NOTFOUND, "%s has no setting %.*s", address,
+			      SLICE_ARG(name));
+	else if (!is_set)
+		(void)err_set(&a->err, MOSAIC_E_UNSUPPORTED, "%s still has %.*s=%s: it cannot be "
+			      "changed while the broker runs", address, SLICE_ARG(name), now);
+	free(now);
+	return is_set ? 0 : a->err.code;
+}
+
+/* Brokers say yes to any name, since Apache's tools send what only some know. Mosaic's remark names
+ * those without an effect. */
+int admin_set(struct admin *a, char **args)
+{
+	const char *equals = strchr(args[1], '=');
+	struct admin_answer answer = { .body = BUF_INIT };
+	struct mosaic_slice line = slice_str(args[1]), key, value;
+	if (!equals || strpbrk(args[1], "\r\n") ||
+	    !property_lines_next(&line, &key, &value) || key.len == 0)
+		return err_set(&a->err, MOSAIC_E_INVAL, "one KEY=VALUE without a line end, please");
+	const char *address = address_of(a, args[0]);
+	if (!address)
+		return a->err.code;
+	int rc = check_setting(a, address, key, NULL);
+	if (rc == 0)
+		rc = admin_ask(a, address, REQ_UPDATE_BROKER_CONFIG, NULL, slice_str(args[1]),
+			       &answer);
+	buf_free(&answer.body);
+	char *name = slice_dup(key);
+	if (rc == 0 && strstr(answer.remark, name))
+		rc = err_set(&a->err, MOSAIC_E_UNSUPPORTED, "%s: %s", address, answer.remark);
+	else if (rc == 0 && strcmp(name, "brokerId") != 0) /* with that it opens anew just now */
+		rc = check_setting(a, address, key, &value);
+	free(name);
+	if (rc == 0)
+		admin_say(a, "%s: %s", address, args[1]);
+	return rc;
+}

@@ -1,0 +1,206 @@
+/*
+ * mosaic admin dlq GROUP: walks through the dead letters that the group has now, broker by broker,
+ * and shows, exports or resends each. None is taken away, and no offset is committed.
+ */
+#include "admin/admin_dlq.h"
+#include "base/mem.h"
+#include "common/show.h"
+#include "wire/props.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+struct dlq_walk {
+	struct admin *admin;
+	const char *group;
+	char topic[TOPIC_NAME_LOADED_MAX + 1];
+	struct admin_broker *broker;
+	struct table table;
+	uint64_t n_letters, n_failed;
+};
+
+/* ---- one dead letter ---- */
+
+/* Points into `texts`, a copy of the properties whose separators become the ends of strings. */
+static void list_properties(struct mosaic_slice props, char *texts, struct buf *out)
+{
+	struct props_iter it = props_iter(props);
+	struct mosaic_slice name, value;
+	while (props_next(&it, &name, &value)) {
+		char *at = texts + (name.ptr - props.ptr);
+		at[name.len] = at[name.len + 1 + value.len] = '\0';
+		struct mosaic_property property = { at, at + name.len + 1 };
+		buf_append(out, &property, sizeof(property));
+	}
+}
+
+static void export_letter(struct dlq_walk *w, const struct dead_letter *d)
+{
+	struct buf body = BUF_INIT, properties = BUF_INIT;
+	if (!admin_body(d->m, &body)) {
+		(void)err_set(&w->admin->err, MOSAIC_E_CORRUPT, "its body cannot be decompressed");
+		admin_miss(w->admin, d->offset_id, "not exported");
+		return;
+	}
+	char *texts = slice_dup(d->m->props);
+	list_properties(d->m->props, texts, &properties);
+	struct mosaic_received r = {
+		.struct_size = sizeof(r),
+		.topic = d->origin[0] != '\0' ? d->origin : w->topic,
+		.broker = w->broker->name,
+		.message_id = d->id,
+		.offset_id = d->offset_id,
+		.properties = (void *)properties.data,
+		.n_properties = (uint32_t)(properties.len / sizeof(struct mosaic_property)),
+		.body = buf_slice(&body),
+		.queue_id = d->m->queue_id,
+		.queue_offset = d->m->queue_offset,
+		.store_ms = d->m->store_ms,
+	};
+	r.tag = mosaic_received_property(&r, PROP_TAGS);
+	r.keys = mosaic_received_property(&r, PROP_KEYS);
+	show_received(&(struct show){ .as_json = true }, &r);
+	free(texts);
+	buf_free(&properties);
+	buf_free(&body);
+}
+
+/* Resends it if that is asked for, and adds what has become of it to its row. */
+static void add_outcome(struct dlq_walk *w, const struct dead_letter *d)
+{
+	struct admin *a = w->admin;
+	uint32_t n_missing = a->n_missing;
+	char failure[sizeof(a->err.text) + 16];
+	if (dead_letter_was_resent(a, d)) {
+		table_str(&w->table, "resent earlier");
+	} else if (a->n_missing != n_missing) {
+		table_str(&w->table, "not known, and left as it is");
+	} else if (!a->resend || a->is_dry) {
+		table_str(&w->table, "dead");
+	} else if (dead_letter_resend(a, d) == 0) {
+		table_str(&w->table, "resent");
+	} else {
+		snprintf(failure, sizeof(failure), "failed: %s", a->err.text);
+		table_bytes(&w->table, slice_str(failure));
+		w->n_failed++;
+	}
+}
+
+static const char *const columns[] = { "id",  "broker", "topic",     "died",	"attempts",
+				       "tag", "keys",	"offset_id", "outcome", NULL };
+
+static void add_letter(struct dlq_walk *w, const struct dead_letter *d)
+{
+	struct table *t = &w->table;
+	table_row(t);
+	table_bytes(t, slice_str(d->id));
+	table_str(t, w->broker->name);
+	table_bytes(t, props_find(d->m->props, PROP_RETRY_TOPIC));
+	table_time(t, d->m->store_ms);
+	table_i64(t, d->m->reconsume_times);
+	table_bytes(t, props_find(d->m->props, PROP_TAGS));
+	table_bytes(t, props_find(d->m->props, PROP_KEYS));
+	table_str(t, d->offset_id);
+	add_outcome(w, d);
+}
+
+static void take_letter(struct dlq_walk *w, const struct message *m)
+{
+	struct dead_letter d = { .group = w->group, .broker = w->broker, .m = m };
+	struct mosaic_slice id = props_find(m->props, PROP_UNIQ_KEY);
+	const char *key = w->admin->key;
+	message_offset_id((uint8_t *)d.offset_id, &m->store_host, m->phys_offset);
+	if (key && !admin_has_key(m, key) && strcmp(key, d.offset_id) != 0)
+		return;
+	d.id = slice_dup(id.ptr ? id : slice_str(d.offset_id));
+	d.origin = slice_dup(props_find(m->props, PROP_RETRY_TOPIC));
+	w->n_letters++;
+	if (w->admin->exports)
+		export_letter(w, &d);
+	else
+		add_letter(w, &d);
+	free(d.id);
+	free(d.origin);
+}
+
+/* ---- all of them ---- */
+
+/* Takes what one pull gives below `end`. Where to go on; `end` after a failure, which is named. */
+static int64_t pull_letters(struct dlq_walk *w, int64_t queue_id, int64_t from, int64_t end)
+{
+	struct admin_answer answer = { .body = BUF_INIT, .field = "nextBeginOffset" };
+	char queue[24], offset[24];
+	struct message m;
+	uint32_t len;
+	snprintf(queue, sizeof(queue), "%" PRId64, queue_id);
+	snprintf(offset, sizeof(offset), "%" PRId64, from);
+	const char *const fields[] = { "consumerGroup", "TOOLS_CONSUMER", "topic", w->topic,
+				       "queueId", queue, "queueOffset", offset, "maxMsgNums", "32",
+				       "sysFlag", "4" /* has a subscription */, "subscription", "*",
+				       "expressionType", "TAG", "subVersion", "0",
+				       "commitOffset", "0", "suspendTimeoutMillis", "0", NULL };
+	int rc = admin_ask(w->admin, w->broker->address, REQ_PULL_MESSAGE, fields, slice(NULL, 0),
+			   &answer);
+	int64_t next = strtoll(answer.value, NULL, 10);
+	for (size_t at = 0; at < answer.body.len && !w->broker->is_silent; at += len) {
+		if (record_decode(answer.body.data + at, answer.body.len - at, true, &m, &len) !=
+		    RECORD_MESSAGE) {
+			rc = err_set(&w->admin->err, MOSAIC_E_CORRUPT, "the answer is no message");
+			break;
+		}
+		if (m.queue_offset < end)
+			take_letter(w, &m);
+	}
+	buf_free(&answer.body);
+	if (rc == 0 && next > from && !w->broker->is_silent)
+		return next;
+	admin_miss(w->admin, w->broker->name, "dead letters that it has are missing here");
+	return end;
+}
+
+/* False: the broker has no such topic. */
+static bool walk_broker(struct dlq_walk *w)
+{
+	const char *const fields[] = { "topic", w->topic, NULL };
+	const char *key;
+	json_t *offsets;
+	json_t *root = admin_hear(w->admin, w->broker, REQ_GET_TOPIC_STATS_INFO, fields,
+				  RES_TOPIC_NOT_EXIST);
+	if (!root)
+		return false;
+	json_object_foreach(json_object_get(root, "offsetTable"), key, offsets) {
+		json_t *queue = json_read(slice_str(key), NULL);
+		int64_t end = json_get_i64(offsets, "maxOffset", 0);
+		for (int64_t at = json_get_i64(offsets, "minOffset", 0); at < end;)
+			at = pull_letters(w, json_get_i64(queue, "queueId", 0), at, end);
+		json_decref(queue);
+	}
+	json_decref(root);
+	return true;
+}
+
+int admin_dlq(struct admin *a, char **args)
+{
+	struct dlq_walk w = { .admin = a, .group = args[0] };
+	bool is_known = false;
+	int rc = admin_brokers(a);
+	if (rc != 0)
+		return rc;
+	snprintf(w.topic, sizeof(w.topic), "%s%s", DLQ_PREFIX, w.group);
+	table_init(&w.table, columns);
+	ADMIN_EACH_BROKER(a, b) {
+		w.broker = b;
+		is_known |= walk_broker(&w) || admin_has_group(a, b, w.group);
+	}
+	if (is_known && !a->exports)
+		admin_show(a, &w.table);
+	else
+		table_free(&w.table);
+	if (!is_known && a->n_missing == 0)
+		return admin_no_group(a, w.group);
+	if (a->key && w.n_letters == 0)
+		return err_set(&a->err, MOSAIC_E_NOTFOUND, "no dead letter has the key %s", a->key);
+	if (w.n_failed > 0)
+		return err_set(&a->err, MOSAIC_E_IO, "%" PRIu64 " of %" PRIu64 " have failed",
+			       w.n_failed, w.n_letters);
+	return 0;
+}

@@ -1,0 +1,22 @@
+/* Dead letters: what admin_dlq.c, which walks through them, asks of admin_resend.c. */
+#ifndef TOOLS_ADMIN_DLQ_H
+#define TOOLS_ADMIN_DLQ_H
+
+#include "admin/admin.h"
+#include "metadata/names.h"
+
+struct dead_letter {
+	const char *group;
+	struct admin_broker *broker;
+	const struct message *m;
+	char offset_id[MESSAGE_ID_MAX + 1];
+	char *id;     /* the producer's; the offset id where it made none */
+	char *origin; /* the topic that it was sent to; "": it does not say */
+};
+
+/* Whether its broker has a copy that dead_letter_resend() made. */
+bool dead_letter_was_resent(struct admin *a, const struct dead_letter *d);
+/* Sends a copy where --resend says. 0, or err says why it is not known to be there. */
+NODISCARD int dead_letter_resend(struct admin *a, const struct dead_letter *d);
+
+#endif

@@ -1,0 +1,255 @@
+/*
+ * mosaic admin groups, group, delete-group. Lag is counted from the offsets that members have
+ * committed: as a rule every 5 s, so it is that old.
+ */
+#include "admin/admin.h"
+
+/* The sum of what the group has not consumed on one broker; -1: it has consumed nothing there. */
+static int64_t lag_of(json_t *stats)
+{
+	const char *key;
+	json_t *value;
+	int64_t lag = -1;
+	json_object_foreach(json_object_get(stats, "offsetTable"), key, value) {
+		lag = lag < 0 ? 0 : lag;
+		lag += json_get_i64(value, "brokerOffset", 0) -
+		       json_get_i64(value, "consumerOffset", 0);
+	}
+	return lag;
+}
+
+static void add_group(struct admin *a, struct admin_broker *b, const char *name, struct table *t)
+{
+	const char *const fields[] = { "consumerGroup", name, NULL };
+	json_t *members = admin_hear(a, b, REQ_GET_CONSUMER_CONNECTION_LIST, fields,
+				     RES_CONSUMER_NOT_ONLINE);
+	bool is_known = !b->is_silent;
+	json_t *stats = admin_hear(a, b, REQ_GET_CONSUME_STATS, fields, 0);
+	const char *model = json_string_value(json_object_get(members, "messageModel"));
+	int64_t lag = lag_of(stats);
+
+	table_row(t);
+	table_str(t, name);
+	table_str(t, b->name);
+	if (is_known)
+		table_i64(t, (int64_t)json_array_size(json_object_get(members, "connectionSet")));
+	else
+		table_none(t);
+	table_str(t, model);
+	if (lag < 0)
+		table_none(t);
+	else
+		table_i64(t, lag);
+	json_decref(members);
+	json_decref(stats);
+}
+
+/* RocketMQ's own groups. */
+static bool is_system(const char *group)
+{
+	static const char *const names[] = { "TOOLS_CONSUMER", "FILTERSRV_CONSUMER",
+					     "SELF_TEST_C_GROUP", "CID_ONS-HTTP-PROXY",
+					     "CID_ONSAPI_OWNER", "CID_ONSAPI_PERMISSION",
+					     "CID_ONSAPI_PULL", "CID_RMQ_SYS_TRANS" };
+
+	for (size_t i = 0; i < ARRAY_LEN(names); i++)
+		if (strcmp(group, names[i]) == 0)
+			return true;
+	return false;
+}
+
+int admin_groups(struct admin *a, char **args)
+{
+	static const char *const columns[] = { "group", "broker", "members", "model", "lag", NULL };
+	struct table t;
+	const char *name;
+	json_t *config;
+	int rc = admin_brokers(a);
+
+	(void)args;
+	if (rc != 0)
+		return rc;
+	table_init(&t, columns);
+	ADMIN_EACH_BROKER(a, b) {
+		json_t *root = admin_hear(a, b, REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, NULL, 0);
+		json_object_foreach(json_object_get(root, "subscriptionGroupTable"), name, config)
+			if (a->all || !is_system(name))
+				add_group(a, b, name, &t);
+		json_decref(root);
+	}
+	table_sort(&t);
+	admin_show(a, &t);
+	return 0;
+}
+
+/* ---- one group ---- */
+
+static void add_members(json_t *root, const char *broker, struct table *t)
+{
+	json_t *member;
+	size_t i;
+	json_array_foreach(json_object_get(root, "connectionSet"), i, member) {
+		table_row(t);
+		table_str(t, json_string_value(json_object_get(member, "clientId")));
+		table_str(t, broker);
+		table_str(t, json_string_value(json_object_get(member, "clientAddr")));
+		table_str(t, json_string_value(json_object_get(member, "language")));
+	}
+}
+
+/* A broker says what each member subscribes to only when they differ. */
+static void add_differences(json_t *root, json_t *by_member)
+{
+	json_t *member;
+	size_t i;
+	json_array_foreach(json_object_get(root, "connectionSet"), i, member) {
+		const char *id = json_string_value(json_object_get(member, "clientId"));
+		json_t *wishes = json_object_get(member, "mosaicSubscription");
+		if (id && wishes)
+			json_object_set(by_member, id, wishes);
+	}
+}
+
+static void show_differences(struct admin *a, json_t *by_member)
+{
+	static const char *const columns[] = { "member", "subscription", NULL };
+	struct table t;
+	const char *id;
+	json_t *wishes;
+	table_init(&t, columns);
+	json_object_foreach(by_member, id, wishes) {
+		table_row(&t);
+		table_str(&t, id);
+		table_str(&t, json_string_value(wishes));
+	}
+	table_sort(&t);
+	if (a->as_json) {
+		json_object_set_new(a->shown, "subscriptions_differ", table_json(&t));
+	} else {
+		puts("\nthe members subscribe to different things, so messages can be skipped:");
+		table_print(&t, stdout);
+	}
+	table_free(&t);
+}
+
+static void add_progress(json_t *root, struct table *t)
+{
+	const char *key;
+	json_t *value;
+	json_object_foreach(json_object_get(root, "offsetTable"), key, value) {
+		json_t *queue = json_read(slice_str(key), NULL);
+		int64_t end = json_get_i64(value, "brokerOffset", 0);
+		int64_t at = json_get_i64(value, "consumerOffset", 0);
+		table_row(t);
+		table_str(t, json_string_value(json_object_get(queue, "topic")));
+		table_str(t, json_string_value(json_object_get(queue, "brokerName")));
+		table_i64(t, json_get_i64(queue, "queueId", -1));
+		table_i64(t, at);
+		table_i64(t, end);
+		table_i64(t, end - at);
+		table_time(t, json_get_i64(value, "lastTimestamp", 0));
+		json_decref(queue);
+	}
+}
+
+static void show_group(struct admin *a, struct table *members, struct table *progress)
+{
+	table_sort(members);
+	table_sort(progress);
+	if (a->as_json) {
+		a->shown = json_pack("{soso}", "members", table_json(members), "progress",
+				     table_json(progress));
+	} else {
+		if (json_array_size(members->rows) > 0)
+			table_print(members, stdout);
+		else
+			puts("no member is connected");
+		putchar('\n');
+		table_print(progress, stdout);
+		puts("\nlag and consumed are those of the last commit, a few seconds ago");
+	}
+	table_free(members);
+	table_free(progress);
+}
+
+int admin_group(struct admin *a, char **args)
+{
+	static const char *const who[] = { "member", "broker", "address", "language", NULL };
+	static const char *const where[] = { "topic",	   "broker", "queue",	    "consumed",
+					     "max_offset", "lag",    "last_consumed", NULL };
+	const char *const fields[] = { "consumerGroup", args[0], NULL };
+	struct table members, progress;
+	bool found = false;
+	int rc = admin_brokers(a);
+
+	if (rc != 0)
+		return rc;
+	json_t *differences = json_object();
+	table_init(&members, who);
+	table_init(&progress, where);
+	ADMIN_EACH_BROKER(a, b) {
+		json_t *list = admin_hear(a, b, REQ_GET_CONSUMER_CONNECTION_LIST, fields,
+					  RES_CONSUMER_NOT_ONLINE);
+		json_t *stats = admin_hear(a, b, REQ_GET_CONSUME_STATS, fields, 0);
+		found |= list || json_object_size(json_object_get(stats, "offsetTable"));
+		add_members(list, b->name, &members);
+		add_differences(list, differences);
+		add_progress(stats, &progress);
+		json_decref(list);
+		json_decref(stats);
+	}
+	if (found)
+		show_group(a, &members, &progress);
+	if (json_object_size(differences) > 0)
+		show_differences(a, differences);
+	json_decref(differences);
+	if (found)
+		return 0;
+	table_free(&members);
+	table_free(&progress);
+	return err_set(&a->err, MOSAIC_E_NOTFOUND,
+		       "group %s has no member and has consumed nothing%s", args[0],
+		       a->n_missing > 0 ? ", as far as brokers have answered" : "");
+}
+
+bool admin_has_group(struct admin *a, struct admin_broker *b, const char *group)
+{
+	const char *const fields[] = { "consumerGroup", group, NULL };
+	json_t *root = admin_hear(a, b, REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, NULL, 0);
+	json_t *stats = admin_hear(a, b, REQ_GET_CONSUME_STATS, fields, 0);
+	bool is_there = json_object_get(json_object_get(root, "subscriptionGroupTable"), group) ||
+			json_object_size(json_object_get(stats, "offsetTable")) > 0;
+
+	json_decref(root);
+	json_decref(stats);
+	return is_there;
+}
+
+int admin_no_group(struct admin *a, const char *group)
+{
+	return err_set(&a->err, MOSAIC_E_NOTFOUND, "no broker has a group %s: mosaic admin groups "
+		       "lists those that there are", group);
+}
+
+int admin_delete_group(struct admin *a, char **args)
+{
+	const char *const fields[] = { "groupName", args[0], "cleanOffset", "true", NULL };
+	uint32_t n_there = 0, n_retry = 0;
+	char retry[300];
+	int rc = admin_brokers(a);
+
+	if (rc != 0)
+		return rc;
+	snprintf(retry, sizeof(retry), "%%RETRY%%%s", args[0]);
+	ADMIN_EACH_BROKER(a, b) {
+		bool is_there = admin_has_group(a, b, args[0]);
+		n_there += is_there;
+		/* First: a later group of the same name must not be given these messages. */
+		n_retry += is_there && admin_drop_topic(a, b, retry);
+		if (is_there && admin_change(a, b, REQ_DELETE_SUBSCRIPTIONGROUP, fields))
+			admin_say(a, "group %s: deleted on %s, its offsets too", args[0], b->name);
+	}
+	if (n_retry > 0)
+		admin_forget_routes(a, retry);
+	return n_there == 0 && a->n_missing == 0 ? admin_no_group(a, args[0]) : 0;
+}

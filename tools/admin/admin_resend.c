@@ -1,0 +1,100 @@
+/*
+ * A dead letter is sent again, to the broker that has it. The copy keeps its id and names the dead
+ * letter in a property. So the broker's index tells what was resent, and a command that was
+ * interrupted can be given again.
+ */
+#include "admin/admin_dlq.h"
+#include "client/produce.h"
+#include "wire/props.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define PROP_RESENT_FROM "RESENT_FROM" /* the offset id of the dead letter */
+#define TOPIC_BYTES (TOPIC_NAME_LOADED_MAX + 1)
+
+struct copy_look {
+	const char *offset_id;
+	bool is_found;
+};
+
+static void look_at(void *look, const struct message *m)
+{
+	struct copy_look *l = look;
+	l->is_found |= slice_is(props_find(m->props, PROP_RESENT_FROM), l->offset_id);
+}
+
+static bool has_copy_in(struct admin *a, const struct dead_letter *d, const char *prefix,
+			const char *name)
+{
+	struct copy_look look = { .offset_id = d->offset_id };
+	char topic[TOPIC_BYTES];
+	snprintf(topic, sizeof(topic), "%s%s", prefix, name);
+	admin_search(a, d->broker, topic, d->id, look_at, &look);
+	return look.is_found;
+}
+
+bool dead_letter_was_resent(struct admin *a, const struct dead_letter *d)
+{
+	return has_copy_in(a, d, RETRY_PREFIX, d->group) ||
+	       has_copy_in(a, d, DLQ_PREFIX, d->group) ||
+	       (d->origin[0] != '\0' && has_copy_in(a, d, "", d->origin));
+}
+
+/* What the producer gave it, and nothing of its deliveries. False: they have a byte 0. */
+static bool copy_props(const struct dead_letter *d, bool is_for_group, struct buf *out)
+{
+	struct props_iter it = props_iter(d->m->props);
+	struct mosaic_slice name, value;
+	if (d->m->props.len > 0 && memchr(d->m->props.ptr, '\0', d->m->props.len))
+		return false;
+	while (props_next(&it, &name, &value)) {
+		char *text = slice_dup(name);
+		if (slice_is(name, PROP_KEYS) || slice_is(name, PROP_TAGS) ||
+		    !produce_is_of_delivery(text))
+			buf_printf(out, "%s\1%.*s\2", text, SLICE_ARG(value));
+		free(text);
+	}
+	buf_printf(out, PROP_UNIQ_KEY "\1%s\2" PROP_RESENT_FROM "\1%s\2", d->id, d->offset_id);
+	if (is_for_group && d->origin[0] != '\0')
+		buf_printf(out, PROP_RETRY_TOPIC "\1%s\2", d->origin);
+	return true;
+}
+
+static int send_copy(struct admin *a, const struct dead_letter *d, const char *topic,
+		     const char *props)
+{
+	struct admin_answer answer = { .body = BUF_INIT };
+	char sys_flag[16], flag[16], born[24];
+	int32_t of_record = SYS_TRANSACTION_MASK | SYS_BORN_HOST_V6 | SYS_STORE_HOST_V6;
+	snprintf(sys_flag, sizeof(sys_flag), "%d", d->m->sys_flag & ~of_record);
+	snprintf(flag, sizeof(flag), "%d", d->m->flag);
+	snprintf(born, sizeof(born), "%" PRId64, d->m->born_ms);
+	/* As its own default topic, one that was deleted is not made again. */
+	const char *const fields[] = { "producerGroup", "mosaic-admin", "topic", topic,
+				       "defaultTopic", topic, "defaultTopicQueueNums", "1",
+				       "queueId", "-1", "sysFlag", sys_flag, "flag", flag,
+				       "bornTimestamp", born, "properties", props,
+				       "reconsumeTimes", "0", NULL };
+	int rc = admin_ask(a, d->broker->address, REQ_SEND_MESSAGE, fields, d->m->body, &answer);
+	buf_free(&answer.body);
+	return rc;
+}
+
+int dead_letter_resend(struct admin *a, const struct dead_letter *d)
+{
+	bool is_for_group = strcmp(a->resend, "group") == 0;
+	struct buf props = BUF_INIT;
+	char retry[TOPIC_BYTES];
+	if (!is_for_group && d->origin[0] == '\0')
+		return err_set(&a->err, MOSAIC_E_NOTFOUND, "it names no topic: --resend group");
+	if (!copy_props(d, is_for_group, &props))
+		return err_set(&a->err, MOSAIC_E_INVAL, "a property has the character 0");
+	snprintf(retry, sizeof(retry), "%s%s", RETRY_PREFIX, d->group);
+	int rc = send_copy(a, d, is_for_group ? retry : d->origin, buf_cstr(&props));
+	buf_free(&props);
+	/* Brokers make a dead letter of any retry for a group that holds locks, and answer 0. */
+	if (rc == 0 && is_for_group && has_copy_in(a, d, DLQ_PREFIX, d->group))
+		return err_set(&a->err, MOSAIC_E_IO,
+			       "it is dead again; for an orderly group: --resend topic");
+	return rc;
+}

@@ -1,0 +1,199 @@
+/*
+ * mosaic admin reset-offsets: where each queue would land is found out and shown first, from the
+ * queues' offsets and those that the group has committed; then exactly that is done.
+ */
+#include "admin/admin.h"
+#include "base/mem.h"
+#include "common/moment.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+/* One queue of one broker. */
+struct move {
+	struct admin_broker *broker;
+	int64_t queue, from, to; /* from -1: the group has nothing committed there */
+	int64_t first;           /* where such a group begins */
+};
+
+struct plan {
+	struct admin *admin;
+	const char *group, *topic;
+	struct move *moves;
+	uint32_t n, cap;
+};
+
+/* By time: the first message that was stored at that moment or behind it. */
+static int find_offset(struct plan *p, const char *address, const char *queue, int64_t *out)
+{
+	char when[24];
+	struct admin_answer found = { .body = BUF_INIT, .field = "offset" };
+	const char *const fields[] = { "topic", p->topic, "queueId", queue, "timestamp", when,
+				       NULL };
+	snprintf(when, sizeof(when), "%" PRId64, p->admin->to_ms);
+	int rc = admin_ask(p->admin, address, REQ_SEARCH_OFFSET_BY_TIMESTAMP, fields,
+			   slice(NULL, 0), &found);
+	*out = strtoll(found.value, NULL, 10);
+	buf_free(&found.body);
+	return rc;
+}
+
+/* What the group has committed in a queue; -1: nothing. */
+static int64_t committed(struct plan *p, const char *address, const char *queue)
+{
+	struct admin_answer found = { .body = BUF_INIT, .field = "offset" };
+	const char *const fields[] = { "consumerGroup", p->group, "topic", p->topic,
+				       "queueId", queue, "setZeroIfNotFound", "false", NULL };
+	int rc = admin_ask(p->admin, address, REQ_QUERY_CONSUMER_OFFSET, fields, slice(NULL, 0),
+			   &found);
+	buf_free(&found.body);
+	return rc == 0 && found.value[0] != '\0' ? strtoll(found.value, NULL, 10) : -1;
+}
+
+static bool plan_queue(struct plan *p, struct admin_broker *b, int64_t queue, json_t *offsets)
+{
+	char id[24];
+	struct move move = { .broker = b, .queue = queue };
+	snprintf(id, sizeof(id), "%" PRId64, queue);
+	move.first = json_get_i64(offsets, "minOffset", 0);
+	move.to = p->admin->to_ms == MOMENT_FIRST ? move.first
+						  : json_get_i64(offsets, "maxOffset", 0);
+	if (p->admin->to_ms > 0 && find_offset(p, b->address, id, &move.to) != 0)
+		return false;
+	move.from = committed(p, b->address, id);
+	if (p->n == p->cap) {
+		p->cap = p->cap ? 2 * p->cap : 16;
+		p->moves = mem_resize(p->moves, p->cap * sizeof(*p->moves));
+	}
+	p->moves[p->n++] = move;
+	return true;
+}
+
+/* All queues of a broker, or none of them. */
+static void plan_broker(struct plan *p, struct admin_broker *b)
+{
+	const char *const fields[] = { "topic", p->topic, NULL };
+	const char *key;
+	json_t *value;
+	uint32_t n_before = p->n;
+	bool is_whole = true;
+	json_t *root = admin_is_master(p->admin, b)
+			       ? admin_hear(p->admin, b, REQ_GET_TOPIC_STATS_INFO, fields,
+					    RES_TOPIC_NOT_EXIST)
+			       : NULL;
+	json_object_foreach(json_object_get(root, "offsetTable"), key, value) {
+		json_t *queue = json_read(slice_str(key), NULL);
+		is_whole = is_whole && plan_queue(p, b, json_get_i64(queue, "queueId", 0), value);
+		json_decref(queue);
+	}
+	json_decref(root);
+	if (is_whole)
+		return;
+	p->n = n_before;
+	admin_miss(p->admin, b->name, "nothing is changed there");
+}
+
+static int by_queue(const void *x, const void *y)
+{
+	const struct move *a = x, *b = y;
+	int order = strcmp(a->broker->name, b->broker->name);
+	return order != 0 ? order : (a->queue > b->queue) - (a->queue < b->queue);
+}
+
+static void show_plan(const struct plan *p)
+{
+	static const char *const columns[] = { "queue", "broker", "from", "to",
+					       "skipped", "again", NULL };
+	struct table t;
+	table_init(&t, columns);
+	for (uint32_t i = 0; i < p->n; i++) {
+		const struct move *m = &p->moves[i];
+		int64_t from = m->from < 0 ? m->first : m->from;
+		table_row(&t);
+		table_i64(&t, m->queue);
+		table_str(&t, m->broker->name);
+		if (m->from < 0)
+			table_none(&t);
+		else
+			table_i64(&t, m->from);
+		table_i64(&t, m->to);
+		table_i64(&t, m->to > from ? m->to - from : 0);
+		table_i64(&t, m->to < from ? from - m->to : 0);
+	}
+	admin_show(p->admin, &t);
+}
+
+/* The broker tells the members. One that knows only living ones is told the offset itself. */
+static bool move_queue(struct plan *p, const struct move *m)
+{
+	struct admin *a = p->admin;
+	char queue[24], offset[24], when[24];
+	snprintf(queue, sizeof(queue), "%" PRId64, m->queue);
+	snprintf(offset, sizeof(offset), "%" PRId64, m->to);
+	snprintf(when, sizeof(when), "%" PRId64, a->to_ms);
+	const char *const reset[] = { "group", p->group, "topic", p->topic, "timestamp", when,
+				      "isForce", "true", "queueId", queue, "offset", offset, NULL };
+	const char *const store[] = { "consumerGroup", p->group, "topic", p->topic,
+				      "queueId", queue, "commitOffset", offset, NULL };
+	if (admin_tell(a, m->broker->address, REQ_INVOKE_BROKER_TO_RESET_OFFSET, reset) == 0)
+		return true;
+	return a->code == RES_CONSUMER_NOT_ONLINE &&
+	       admin_tell(a, m->broker->address, REQ_UPDATE_CONSUMER_OFFSET, store) == 0;
+}
+
+static bool has_members(struct plan *p, struct admin_broker *b)
+{
+	const char *const fields[] = { "consumerGroup", p->group, NULL };
+	json_t *root = admin_hear(p->admin, b, REQ_GET_CONSUMER_CONNECTION_LIST, fields,
+				  RES_CONSUMER_NOT_ONLINE);
+	bool has = json_array_size(json_object_get(root, "connectionSet")) > 0;
+	json_decref(root);
+	return has;
+}
+
+/* The queues of one broker, from moves[i] on; gives the next one's first. */
+static uint32_t apply(struct plan *p, uint32_t i)
+{
+	static const char followers[] = "; running members follow with their next pull, those in "
+					"Java within half a minute";
+	struct admin_broker *b = p->moves[i].broker;
+	bool is_done = true;
+	for (; i < p->n && p->moves[i].broker == b; i++)
+		is_done = is_done && move_queue(p, &p->moves[i]);
+	if (is_done)
+		admin_say(p->admin, "group %s, topic %s on %s: offsets set to %s%s", p->group,
+			  p->topic, b->name, p->admin->to, has_members(p, b) ? followers : "");
+	else
+		admin_miss(p->admin, b->name, "not all of its offsets are set, do it again");
+	return i;
+}
+
+int admin_reset_offsets(struct admin *a, char **args)
+{
+	struct plan p = { .admin = a, .group = args[0], .topic = args[1] };
+	if (!a->to)
+		return err_set(&a->err, MOSAIC_E_INVAL, "--to is missing: first, last, or a time "
+			       "like \"2026-11-22 21:05:09\"");
+	int rc = admin_brokers(a);
+	if (rc != 0)
+		return rc;
+	bool is_there = false;
+	ADMIN_EACH_BROKER(a, b) {
+		is_there |= admin_has_group(a, b, p.group);
+		plan_broker(&p, b);
+	}
+	if (p.n == 0 && a->n_missing == 0)
+		return err_set(&a->err, MOSAIC_E_NOTFOUND, "no broker has a topic %s", args[1]);
+	if (!is_there && a->n_missing == 0) {
+		free(p.moves);
+		return admin_no_group(a, p.group);
+	}
+	if (p.n > 0) {
+		qsort(p.moves, p.n, sizeof(*p.moves), by_queue);
+		show_plan(&p);
+		fflush(stdout);
+	}
+	for (uint32_t i = 0; i < p.n && !a->is_dry;)
+		i = apply(&p, i);
+	free(p.moves);
+	return 0;
+}

@@ -1,0 +1,57 @@
+#include "common/command.h"
+#include "base/num.h"
+#include "base/value.h"
+#include "common/output.h"
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+int usage_error(const char *command, const char *format, ...)
+{
+	va_list args;
+	char *text = NULL;
+	if (format) {
+		va_start(args, format);
+		if (vasprintf(&text, format, args) >= 0)
+			output_error(command, text);
+		va_end(args);
+		free(text);
+	}
+	fprintf(stderr, "%s --help says more.\n", command);
+	return EXIT_USAGE;
+}
+
+bool parse_count(const char *text, int64_t *out)
+{
+	return num_parse_i64(slice_str(text), out) == 0 && *out >= 1;
+}
+
+bool parse_upto(const char *text, int64_t most, int64_t *out)
+{
+	return parse_count(text, out) && *out <= most;
+}
+
+static bool is_host_port(const char *text)
+{
+	char host[256];
+	uint32_t port;
+	return value_parse_address(text, host, sizeof(host), &port) == 0 && port != 0;
+}
+
+bool is_namesrv_list(const char *text)
+{
+	char one[300];
+	for (;; text++) {
+		size_t len = strcspn(text, ";");
+		if (len >= sizeof(one))
+			return false;
+		memcpy(one, text, len);
+		one[len] = '\0';
+		if (!is_host_port(one))
+			return false;
+		text += len;
+		if (*text == '\0')
+			return true;
+	}
+}

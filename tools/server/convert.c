@@ -1,0 +1,244 @@
+/* mosaic convert FILE: a configuration that means what one of RocketMQ's says. */
+#include "base/nearest.h"
+#include "common/command.h"
+#include "server/convert.h"
+#include "server/defaults.h"
+#include "node/options.h"
+#include "server/properties.h"
+#include "server/trial.h"
+#include "common/output.h"
+#include <errno.h>
+#include <getopt.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+static const char usage[] =
+	"usage: mosaic convert FILE [options]\n"
+	"Prints the configuration that means what FILE says, a broker.conf of RocketMQ. What has "
+	"no\n"
+	"counterpart is named on standard error, with what to do about it.\n"
+	"  --role ROLE     what FILE is for: broker (default) or namesrv\n"
+	"  --keys          print the table of keys that are known, and no FILE is read\n"
+	"Exit status: 0 converted, 1 not possible (nothing is printed), 2 wrong command line.\n";
+
+/* NULL, or why not. */
+static const char *read_file(const char *file, struct buf *out)
+{
+	FILE *f = fopen(file, "rbe");
+	if (!f)
+		return strerror(errno);
+	for (size_t n;
+	     (n = fread(buf_room(out, 65536), 1, 65536, f)) > 0 && out->len <= CONFIG_FILE_MAX;)
+		out->len += n;
+	const char *fault = ferror(f)                    ? strerror(errno)
+			    : out->len > CONFIG_FILE_MAX ? "it is larger than 1 MiB"
+							 : NULL;
+	fclose(f);
+	return fault;
+}
+
+static bool is_named(const struct convert_key *key, const char *name)
+{
+	size_t len = strlen(name), suffix = strlen(key->name) - 1;
+	if (*key->name == '*')
+		return len > suffix && strcmp(name + len - suffix, key->name + 1) == 0;
+	return strcmp(key->name, name) == 0;
+}
+
+/* Why a key of the file has no effect, and what to do. */
+static void explain(const struct conversion *c, const char *name)
+{
+	const struct convert_role *other =
+		c->role == &convert_broker ? &convert_namesrv : &convert_broker;
+	struct nearest near;
+	char hint[96], advice[256];
+	nearest_init(&near, name);
+	for (uint32_t i = 0; i < c->role->n; i++) {
+		const struct convert_key *key = &c->role->keys[i];
+		nearest_try(&near, key->name);
+		if (!is_named(key, name))
+			continue;
+		convert_advise(c, name,
+			       key->value
+				       ? "not a value of RocketMQ's; left out, so the default holds"
+				       : key->advice);
+		return;
+	}
+	/* Many of RocketMQ's names resemble each other: only a slip of the pen is worth a hint. */
+	snprintf(advice, sizeof(advice), "has no counterpart and is left out%s",
+		 near.distance <= 2 ? nearest_hint(&near, hint, sizeof(hint)) : "");
+	for (uint32_t i = 0; i < other->n; i++)
+		if (other->keys[i].to && is_named(&other->keys[i], name))
+			snprintf(advice, sizeof(advice),
+				 "left out; if the file is a %s.conf, convert it "
+				 "with --role %s",
+				 other->name, other->name);
+	convert_advise(c, name, advice);
+}
+
+/* They say when the background syncs; with SYNC_FLUSH nobody reads them. */
+static void drop_background(struct conversion *c)
+{
+	json_t *flush = json_object_get(c->section, "flush");
+	const char *type = convert_text(c, "flushDiskType");
+	if (!flush || !type || strcasecmp(type, "SYNC_FLUSH") != 0)
+		return;
+	for (uint32_t i = 0; i < c->role->n; i++) {
+		const struct convert_key *key = &c->role->keys[i];
+		if (key->as == CONVERT_NUMBER && strncmp(key->to, "flush.", 6) == 0)
+			(void)json_object_del(flush, key->to + 6);
+	}
+}
+
+/* They say how long and for whom a SYNC_MASTER waits; in other roles nobody reads them. A port
+ * for slaves means the default role, ASYNC_MASTER. */
+static void drop_waiting(struct conversion *c)
+{
+	json_t *replication = json_object_get(c->section, "replication");
+	struct mosaic_slice plugin = json_get_str(replication, "plugin");
+	if (slice_is(plugin, "repl-sync"))
+		return;
+	if (plugin.ptr || json_object_get(c->section, "haPort"))
+		json_object_set_new(c->section, "replication",
+				    json_pack("{s:s}", "plugin", "repl-async"));
+	else
+		(void)json_object_del(c->section, "replication");
+}
+
+/* Of what RocketMQ finds out by itself when the file does not say it. */
+static void name_defaults(const struct conversion *c)
+{
+	if (c->role != &convert_broker)
+		return;
+	if (!convert_text(c, "brokerName"))
+		convert_advise(c, "brokerName",
+			       "not in the file; RocketMQ takes the name of the machine, Mosaic "
+			       "\"broker-a\": set broker.name");
+	if (!convert_text(c, "storePathRootDir"))
+		convert_advise(
+			c, "storePathRootDir",
+			"not in the file; RocketMQ takes store in the home of its "
+			"user, Mosaic mosaic-data in the working directory: set broker.store.dir");
+}
+
+static void convert_all(struct conversion *c)
+{
+	json_t *rest = json_copy(c->given), *text;
+	const char *name;
+	/* In the order of the table: a later row may overrule an earlier one. */
+	for (uint32_t i = 0; i < c->role->n; i++) {
+		const struct convert_key *key = &c->role->keys[i];
+		const char *given = convert_text(c, key->name);
+		if (!given || (key->value && strcasecmp(key->value, given) != 0))
+			continue;
+		convert_key(c, key);
+		(void)json_object_del(rest, key->name);
+	}
+	json_object_foreach (rest, name, text)
+		explain(c, name);
+	json_decref(rest);
+	drop_background(c);
+	drop_waiting(c);
+	name_defaults(c);
+}
+
+/* Options are refused by their own names: says which key of the file each has come from. */
+static void print_problems(const struct conversion *c, struct problems *problems)
+{
+	const char *text = problems_text(problems);
+	fputs(text, stderr);
+	for (uint32_t i = 0; i < c->role->n; i++) {
+		const struct convert_key *key = &c->role->keys[i];
+		char option[96];
+		snprintf(option, sizeof(option), "%s.%s: ", c->role->name, key->to ? key->to : "");
+		if (key->to && convert_text(c, key->name) && key->as != CONVERT_PLACE &&
+		    strstr(text, option))
+			convert_advise(
+				c, key->name,
+				"its value is refused; change it, or leave the line out, and "
+				"convert the file again");
+	}
+}
+
+/* What `mosaic check` would refuse is not printed. */
+static int print_checked(const struct conversion *c, const char *text)
+{
+	struct problems problems = PROBLEMS_INIT;
+	struct plugins *plugins = tools_plugins();
+	struct config *config = NULL;
+	char name[300];
+	snprintf(name, sizeof(name), "%.250s, converted", c->file);
+	if (config_load_text(name, slice_str(text), plugins, &node_options, &config, &problems) ==
+	    0)
+		trial_run(config, &problems, NULL);
+	int status = problems.count == 0 ? 0 : 1;
+	if (status == 0)
+		puts(text);
+	else
+		print_problems(c, &problems);
+	config_free(&config);
+	plugins_destroy(&plugins);
+	problems_free(&problems);
+	return status;
+}
+
+static int convert(const char *command, const char *file, const struct convert_role *role)
+{
+	struct buf text = BUF_INIT;
+	const char *fault = read_file(file, &text);
+	if (fault) {
+		fprintf(stderr, "%s: cannot read ", command);
+		output_text(stderr, slice_str(file));
+		fprintf(stderr, ": %s\n", fault);
+		buf_free(&text);
+		return 1;
+	}
+	struct conversion c = { file, role, properties_read(buf_slice(&text)), json_object() };
+	convert_all(&c);
+	json_t *whole = json_pack("{s:[s], s:o}", "roles", role->name, role->name, c.section);
+	char *json = json_dumps(whole, JSON_INDENT(2));
+	int status = print_checked(&c, json);
+	free(json);
+	json_decref(whole);
+	json_decref(c.given);
+	buf_free(&text);
+	return status;
+}
+
+int cmd_convert(int argc, char **argv)
+{
+	static const struct option options[] = {
+		{ "role", required_argument, NULL, 'r' },
+		{ "keys", no_argument, NULL, 'k' },
+		{ "help", no_argument, NULL, 'h' },
+		{ NULL, 0, NULL, 0 },
+	};
+	const struct convert_role *role = &convert_broker;
+	bool is_table = false;
+	for (int c; (c = getopt_long(argc, argv, "r:kh", options, NULL)) != -1;) {
+		if (c == 'h') {
+			fputs(usage, stdout);
+			return 0;
+		}
+		if (c == 'k')
+			is_table = true;
+		else if (c == 'r' && strcmp(optarg, convert_namesrv.name) == 0)
+			role = &convert_namesrv;
+		else if (c == 'r' && strcmp(optarg, convert_broker.name) == 0)
+			role = &convert_broker;
+		else
+			return c == 'r' ? usage_error(argv[0],
+						      "--role must be broker or namesrv, not "
+						      "\"%s\"",
+						      optarg)
+					: usage_error(argv[0], NULL);
+	}
+	if (argc - optind != (is_table ? 0 : 1))
+		return usage_error(argv[0], is_table ? "--keys reads no FILE" : "one FILE, please");
+	if (!is_table)
+		return convert(argv[0], argv[optind], role);
+	convert_print_keys(role);
+	return 0;
+}

@@ -1,0 +1,127 @@
+/* From a key of RocketMQ's to the value of an option. */
+#include "base/num.h"
+#include "server/convert.h"
+#include "common/output.h"
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+const char *convert_text(const struct conversion *c, const char *name)
+{
+	return json_string_value(json_object_get(c->given, name));
+}
+
+void convert_advise(const struct conversion *c, const char *name, const char *advice)
+{
+	output_text(stderr, slice_str(c->file));
+	fputs(": ", stderr);
+	output_text(stderr, slice_str(name));
+	fprintf(stderr, ": %s\n", advice);
+}
+
+/* path: "store.segment" below the section; takes the value. */
+static void put(json_t *section, const char *path, json_t *value)
+{
+	char name[64];
+	const char *dot = strchr(path, '.');
+	if (!dot) {
+		json_object_set_new(section, path, value);
+		return;
+	}
+	snprintf(name, sizeof(name), "%.*s", (int)(dot - path), path);
+	json_t *inner = json_object_get(section, name);
+	if (!inner) {
+		inner = json_object();
+		json_object_set_new(section, name, inner);
+	}
+	put(inner, dot + 1, value);
+}
+
+/* What is no number stays text: the configuration's own check names it. */
+static json_t *number(const struct convert_key *key, const char *text)
+{
+	int64_t n;
+	if (num_parse_i64(slice_str(text), &n) != 0 || n > INT32_MAX || n < INT32_MIN)
+		return json_string(text);
+	n *= key->times ? key->times : 1;
+	n -= key->as == CONVERT_OTHERS;
+	return *key->with ? json_sprintf("%" PRId64 "%s", n, key->with) : json_integer(n);
+}
+
+static json_t *list(const char *text)
+{
+	json_t *items = json_array();
+	for (size_t len; *text; text += len + (text[len] == ';')) {
+		len = strcspn(text, ";");
+		if (len > 0)
+			json_array_append_new(items, json_stringn(text, len));
+	}
+	return items;
+}
+
+/* Host and port are keys of their own in RocketMQ, and either may be missing. */
+static json_t *address(const struct conversion *c)
+{
+	const char *host = convert_text(c, "bindAddress"), *port = convert_text(c, "listenPort");
+	bool is_v6 = host && strchr(host, ':') && *host != '[';
+	return json_sprintf("%s%s%s:%s", is_v6 ? "[" : "", host ? host : "0.0.0.0",
+			    is_v6 ? "]" : "", port ? port : c->role->port);
+}
+
+/* Files whose place can be chosen in RocketMQ, and here follows from the store's folder. */
+static void compare_place(const struct conversion *c, const struct convert_key *key)
+{
+	const char *root = convert_text(c, "storePathRootDir"), *path = convert_text(c, key->name);
+	char advice[160];
+	size_t len = root ? strlen(root) : 0;
+	while (len > 1 && root[len - 1] == '/')
+		len--;
+	if (len > 0 && strncmp(path, root, len) == 0 && path[len] == '/' &&
+	    strcmp(path + len + 1, key->with) == 0)
+		return;
+	snprintf(advice, sizeof(advice),
+		 "move it to %s in the folder broker.store.dir, the only place "
+		 "where it is looked for",
+		 key->with);
+	convert_advise(c, key->name, advice);
+}
+
+void convert_key(struct conversion *c, const struct convert_key *key)
+{
+	const char *text = convert_text(c, key->name);
+	json_t *value = NULL;
+	switch (key->as) {
+	case CONVERT_TEXT:
+		value = json_string(text);
+		break;
+	case CONVERT_FLAG:
+		value = json_boolean(strcasecmp(text, "true") == 0);
+		break;
+	case CONVERT_NUMBER:
+	case CONVERT_OTHERS:
+		value = number(key, text);
+		break;
+	case CONVERT_LIST:
+		value = list(text);
+		break;
+	case CONVERT_HOST:
+	case CONVERT_PORT:
+		value = address(c);
+		break;
+	case CONVERT_LITERAL:
+		if (key->to)
+			value = json_loads(key->with, JSON_DECODE_ANY, NULL);
+		break;
+	case CONVERT_PLACE:
+		compare_place(c, key);
+		break;
+	case CONVERT_NOTHING:
+		break;
+	}
+	if (value)
+		put(c->section, key->to, value);
+	/* What is switched off is not missed. */
+	if (key->advice && (key->as != CONVERT_NOTHING || strcasecmp(text, "false") != 0))
+		convert_advise(c, key->name, key->advice);
+}

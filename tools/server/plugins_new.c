@@ -1,0 +1,163 @@
+#include "server/plugins_new.h"
+#include "base/buf.h"
+#include "base/nearest.h"
+#include "templates.h"
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DIRECTORY "\"store\": { \"dir\": \"data/store\" }"
+
+/* A kind that can be begun: KIND.c is its plugin. */
+static const struct kind {
+	const char *name;
+	const char *sections; /* of the broker that uses it */
+} kinds[] = {
+	{ "transport", DIRECTORY },
+	{ "store", "\"store\": { \"plugin\": \"@NAME@\" }" },
+	{ "flush", DIRECTORY ",\n\t\t\"flush\": { \"plugin\": \"@NAME@\" }" },
+	{ "balance", DIRECTORY ",\n\t\t\"balance\": { \"plugin\": \"@NAME@\" }" },
+	{ "filter", DIRECTORY ",\n\t\t\"filters\": [{ \"plugin\": \"filter-tag\" }, "
+			      "{ \"plugin\": \"@NAME@\" }]" },
+};
+
+static const struct kind *find_kind(const char *name)
+{
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		if (strcmp(kinds[i].name, name) == 0)
+			return &kinds[i];
+	return NULL;
+}
+
+static int no_kind(const char *name, struct mosaic_error *err)
+{
+	struct buf known = BUF_INIT;
+	struct nearest near;
+	char hint[96];
+	nearest_init(&near, name);
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++) {
+		nearest_try(&near, kinds[i].name);
+		buf_printf(&known, "%s%s", i > 0 ? ", " : "", kinds[i].name);
+	}
+	err_set(err, MOSAIC_E_INVAL, "no plugin of the kind \"%s\" can be begun%s (there are %s)",
+		name, nearest_hint(&near, hint, sizeof(hint)), buf_cstr(&known));
+	buf_free(&known);
+	return MOSAIC_E_INVAL;
+}
+
+/* Letters that a plugin's name may have, and those of files and targets of make and CMake. */
+static bool is_name(const char *name)
+{
+	size_t len = strlen(name);
+	return len > 0 && len <= 64 && name[0] >= 'a' && name[0] <= 'z' &&
+	       strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_") == len;
+}
+
+/* The text with the words of the project in it. */
+static void fill_template(struct buf *out, const char *text, const struct kind *kind,
+			  const char *name)
+{
+	static const char a_name[] = "@NAME@", sections[] = "@SECTIONS@";
+	static const char transport[] = "@TRANSPORT@";
+	for (const char *at; (at = strchr(text, '@')); text = at) {
+		buf_append(out, text, (size_t)(at - text));
+		if (strncmp(at, a_name, strlen(a_name)) == 0) {
+			buf_append_str(out, name);
+			at += strlen(a_name);
+		} else if (strncmp(at, sections, strlen(sections)) == 0) {
+			fill_template(out, kind->sections, kind, name);
+			at += strlen(sections);
+		} else if (strncmp(at, transport, strlen(transport)) == 0) {
+			bool is_own = strcmp(kind->name, "transport") == 0;
+			buf_append_str(out, is_own ? name : "transport-tcp");
+			at += strlen(transport);
+		} else {
+			buf_append_byte(out, (uint8_t)*at++);
+		}
+	}
+	buf_append_str(out, text);
+}
+
+static int write_file(int folder, const char *name, struct mosaic_slice text)
+{
+	int fd = openat(folder, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+	if (fd < 0)
+		return errno;
+	while (text.len > 0) {
+		ssize_t n = write(fd, text.ptr, text.len);
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0) {
+			int rc = errno;
+			close(fd);
+			return rc;
+		}
+		text = slice(text.ptr + n, text.len - (size_t)n);
+	}
+	return close(fd) == 0 ? 0 : errno;
+}
+
+/* An empty folder, made when it is not there. A descriptor, or an error. */
+static int take_folder(const char *path, struct mosaic_error *err)
+{
+	if (mkdir(path, 0755) != 0 && errno != EEXIST)
+		return err_set_os(err, MOSAIC_E_IO, errno, "cannot make %s", path);
+	DIR *dir = opendir(path);
+	if (!dir)
+		return err_set_os(err, MOSAIC_E_IO, errno, "%s", path);
+	int n = 0;
+	while (readdir(dir))
+		n++;
+	int fd = n == 2 ? openat(dirfd(dir), ".", O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	closedir(dir);
+	if (n > 2)
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s is not empty: name a new folder for the project", path);
+	return fd >= 0 ? fd : err_set_os(err, MOSAIC_E_IO, errno, "%s", path);
+}
+
+/* Of the files NAME.c that of the kind becomes the plugin's; others are for all. */
+static int write_files(int folder, const struct kind *kind, const char *name, const char *path,
+		       struct mosaic_error *err)
+{
+	struct buf text = BUF_INIT, file = BUF_INIT;
+	int rc = 0;
+	for (const struct template_file *t = template_files; t->name && rc == 0; t++) {
+		const char *dot = strrchr(t->name, '.');
+		bool is_source = dot && strcmp(dot, ".c") == 0;
+		size_t len = strlen(kind->name);
+		if (is_source && (strncmp(t->name, kind->name, len) != 0 || t->name + len != dot))
+			continue;
+		buf_clear(&text);
+		buf_clear(&file);
+		fill_template(&text, t->text, kind, name);
+		buf_printf(&file, "%s%s", is_source ? name : t->name, is_source ? ".c" : "");
+		rc = write_file(folder, buf_cstr(&file), buf_slice(&text));
+		if (rc != 0)
+			rc = err_set_os(err, MOSAIC_E_IO, rc, "cannot write %s/%s", path,
+					buf_cstr(&file));
+	}
+	buf_free(&text);
+	buf_free(&file);
+	return rc;
+}
+
+int plugins_new(const char *kind_name, const char *name, const char *path, struct mosaic_error *err)
+{
+	const struct kind *kind = find_kind(kind_name);
+	if (!kind)
+		return no_kind(kind_name, err);
+	if (!is_name(name))
+		return err_set(err, MOSAIC_E_INVAL,
+			       "\"%s\" is no name of a plugin: a small letter, then small letters, "
+			       "digits and dashes", name);
+	int folder = take_folder(path, err);
+	if (folder < 0)
+		return folder;
+	int rc = write_files(folder, kind, name, path, err);
+	close(folder);
+	return rc;
+}

@@ -1,0 +1,122 @@
+#include "server/properties.h"
+#include "base/buf.h"
+#include "base/utf8.h"
+#include <stdlib.h>
+#include <string.h>
+
+/* What is left to read. */
+struct rest {
+	const char *at, *end;
+};
+
+static bool is_blank(char c)
+{
+	return c == ' ' || c == '\t' || c == '\f';
+}
+
+static bool is_line_end(char c)
+{
+	return c == '\n' || c == '\r';
+}
+
+static void skip_blanks(struct rest *r)
+{
+	while (r->at < r->end && is_blank(*r->at))
+		r->at++;
+}
+
+static void append_point(struct buf *out, uint32_t point)
+{
+	uint8_t bytes[4];
+	buf_append(out, bytes, utf8_put(bytes, point));
+}
+
+/* Behind the u of \u00e4. Half a surrogate pair stands for nothing by itself. */
+static void read_code(struct rest *r, struct buf *out)
+{
+	char digits[5] = "";
+	for (size_t i = 0; i < 4 && r->at < r->end && strchr("0123456789abcdefABCDEF", *r->at); i++)
+		digits[i] = *r->at++;
+	uint32_t point = (uint32_t)strtoul(digits, NULL, 16);
+	append_point(out,
+		     point == 0 || (point >= 0xd800 && point < 0xe000) ? UTF8_REPLACEMENT : point);
+}
+
+/* Behind a backslash: the line goes on in the next one, or a character stands for another. */
+static void read_escape(struct rest *r, struct buf *out)
+{
+	static const char names[] = "tnrf", means[] = "\t\n\r\f";
+	if (r->at == r->end)
+		return;
+	char c = *r->at++;
+	const char *name = c ? strchr(names, c) : NULL;
+	if (is_line_end(c)) {
+		if (c == '\r' && r->at < r->end && *r->at == '\n')
+			r->at++;
+		skip_blanks(r);
+	} else if (c == 'u') {
+		read_code(r, out);
+	} else {
+		buf_append(out, name ? &means[name - names] : &c, 1);
+	}
+}
+
+/* Up to one of the characters of `until`, or the end of the line. */
+static void read_until(struct rest *r, const char *until, struct buf *out)
+{
+	while (r->at < r->end && !is_line_end(*r->at) && (!*r->at || !strchr(until, *r->at))) {
+		if (*r->at != '\\') {
+			buf_append(out, r->at++, 1);
+			continue;
+		}
+		r->at++;
+		read_escape(r, out);
+	}
+}
+
+static void read_line(struct rest *r, json_t *into)
+{
+	struct buf name = BUF_INIT, value = BUF_INIT;
+	read_until(r, "=: \t\f", &name);
+	skip_blanks(r);
+	if (r->at < r->end && (*r->at == '=' || *r->at == ':'))
+		r->at++;
+	skip_blanks(r);
+	read_until(r, "", &value);
+	buf_cstr(&value); /* never without memory */
+	while (value.len > 0 && is_blank((char)value.data[value.len - 1]))
+		value.len--;
+	(void)json_object_set_new(into, buf_cstr(&name),
+				  json_stringn((const char *)value.data, value.len));
+	buf_free(&name);
+	buf_free(&value);
+}
+
+json_t *properties_read(struct mosaic_slice text)
+{
+	struct buf latin = BUF_INIT;
+	const char *at = text.len > 0 ? (const char *)text.ptr : "";
+	json_t *found = json_object(), *utf8 = json_stringn(at, text.len);
+	if (!utf8) {
+		for (size_t i = 0; i < text.len; i++)
+			append_point(&latin, ((const uint8_t *)text.ptr)[i]);
+		at = (const char *)latin.data;
+		text.len = latin.len;
+	}
+	struct rest r = { at, at + text.len };
+	if (text.len >= 3 && memcmp(at, "\xef\xbb\xbf", 3) == 0) /* a byte order mark */
+		r.at += 3;
+	while (r.at < r.end) {
+		skip_blanks(&r);
+		if (r.at < r.end && (*r.at == '#' || *r.at == '!'))
+			while (r.at < r.end && !is_line_end(*r.at))
+				r.at++;
+		else if (r.at < r.end && !is_line_end(*r.at))
+			read_line(&r, found);
+		while (r.at < r.end && is_line_end(*r.at))
+			r.at++;
+	}
+	json_decref(utf8);
+	buf_free(&latin);
+	return found;
+}

@@ -1,0 +1,182 @@
+#include "server/trial.h"
+#include "base/err.h"
+#include "base/mem.h"
+#include "loop/host.h"
+#include "loop/host_loop.h"
+#include "namesrv/namesrv.h"
+#include "node/kv_file.h"
+#include "node/options.h"
+#include "plugin/probe.h"
+#include "server/trial_files.h"
+#include "server/trial_port.h"
+#include "server/trial_store.h"
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+struct creation {
+	const struct mosaic_host *host;
+	const struct plugin_instance *instance;
+};
+
+#define CREATE_AND_DESTROY(kind)                                                                  \
+	do {                                                                                      \
+		struct mosaic_##kind *made = NULL;                                                \
+		rc = plugin->ops.kind.create(c->host, c->instance->options, &made, err);          \
+		if (rc == 0)                                                                      \
+			plugin->ops.kind.destroy(made);                                           \
+	} while (0)
+
+/* 0, or err says what create() did not like. */
+static int create_once(void *creation, struct buf *out, struct mosaic_error *err)
+{
+	const struct creation *c = creation;
+	const struct loaded_plugin *plugin = c->instance->plugin;
+	int rc = 0;
+	(void)out;
+	switch (plugin->desc.kind) {
+	case MOSAIC_TRANSPORT: CREATE_AND_DESTROY(transport); break;
+	case MOSAIC_STORE: CREATE_AND_DESTROY(store); break;
+	case MOSAIC_FLUSH: CREATE_AND_DESTROY(flush); break;
+	case MOSAIC_REPLICATION: CREATE_AND_DESTROY(replication); break;
+	case MOSAIC_BALANCE: CREATE_AND_DESTROY(balance); break;
+	case MOSAIC_FILTER: CREATE_AND_DESTROY(filter); break;
+	default: break;
+	}
+	return rc;
+}
+
+/* in_child: create() may end the process. A text that begins with a quoted option is about it. */
+static void try_plugin(const struct mosaic_host *host, const struct plugin_instance *i,
+		       bool in_child, const char *place, struct problems *problems)
+{
+	struct mosaic_error err = ERR_INIT;
+	struct creation creation = { host, i };
+	struct buf nothing = BUF_INIT;
+	char key[64], where[300];
+	int skip = 0;
+	if (!i->plugin)
+		return;
+	int rc = in_child ? probe_run(i->plugin->file, create_once, &creation, &nothing, &err)
+			  : create_once(&creation, &nothing, &err);
+	buf_free(&nothing);
+	if (rc == 0)
+		return;
+	if (sscanf(err.text, "\"%63[^\"]\" %n", key, &skip) == 1 &&
+	    option_find(i->plugin->desc.options, i->plugin->desc.n_options, key))
+		problems_add(problems, path_at(where, sizeof(where), "%s.%s", place, key), "%s",
+			     err.text + skip);
+	else
+		problems_add(problems, place, "%s", err.text[0] ? err.text : status_text(rc));
+}
+
+/* Slaves dial haPort, or the port behind that of the clients. */
+static void try_slaves_port(const struct config_broker *b, struct problems *problems,
+			    struct buf *notes)
+{
+	char host[64], next[80], where[300];
+	uint32_t port, own = ((const struct broker_parts *)b->parts)->broker.registrar.ha_port;
+	if (value_parse_address(b->listen, host, sizeof(host), &port) != 0 || port + own == 0)
+		return;
+	path_at(where, sizeof(where), "%s.replication", b->path);
+	snprintf(next, sizeof(next), strchr(host, ':') ? "[%s]:%u" : "%s:%u", host,
+		 own ? own : port + 1);
+	if (own == port)
+		problems_add(problems, where, "haPort is the port of \"listen\": name another");
+	else if (own == 0 && port == 65535)
+		problems_add(problems, where, "slaves need the port behind that of \"listen\", and "
+			     "65535 is the last one");
+	else
+		trial_port(next, where, problems, notes);
+}
+
+static void try_broker(const struct mosaic_host *host, const struct config_broker *b,
+		       struct problems *problems, struct buf *notes)
+{
+	static const char *const names[] = { "transport", "store", "flush", "replication",
+					     "balance" };
+	const struct plugin_instance *const plugins[] = { &b->transport, &b->store, &b->flush,
+							  &b->replication, &b->balance };
+	char where[300];
+	for (size_t i = 0; i < ARRAY_LEN(plugins); i++) {
+		path_at(where, sizeof(where), "%s.%s", b->path, names[i]);
+		try_plugin(host, plugins[i], notes != NULL, where, problems);
+	}
+	for (uint32_t i = 0; i < b->n_filters; i++) {
+		path_at(where, sizeof(where), "%s.filters[%u]", b->path, i);
+		try_plugin(host, &b->filters[i], notes != NULL, where, problems);
+	}
+	path_at(where, sizeof(where), "%s.store", b->path);
+	if (notes)
+		trial_store(&b->store, where, problems, notes);
+	path_at(where, sizeof(where), "%s.transport.listen", b->path);
+	if (notes && (b->transport.plugin->desc.caps & MOSAIC_TRANSPORT_CAP_REMOTE) != 0)
+		trial_port(b->listen, where, problems, notes);
+	if (notes && b->replication.plugin)
+		try_slaves_port(b, problems, notes);
+}
+
+static void try_kv_config(const struct mosaic_host *host, const struct config_namesrv *ns,
+			  struct problems *problems)
+{
+	static const char where[] = "namesrv.kvConfig";
+	struct namesrv_config c = *(const struct namesrv_config *)ns->parts;
+	struct mosaic_error err = ERR_INIT;
+	struct kv_file file;
+	if (access(ns->kv_config, R_OK) != 0 && (errno == ENOENT || errno == EACCES))
+		return; /* it will be made, or is for the server's user */
+	if (kv_file_open(&file, host, ns->kv_config, &err) != 0) {
+		if (err.os_errno == EISDIR)
+			problems_add(problems, where, "%s is a folder: name a file, in it or "
+				     "elsewhere", ns->kv_config);
+		else
+			problems_add(problems, where, "%s; name another file", err.text);
+		return;
+	}
+	c.host = host;
+	c.docs = (struct namesrv_docs){ .kv_config = buf_slice(&file.content) };
+	struct namesrv *made = namesrv_create(&c, &err);
+	if (made)
+		namesrv_destroy(made);
+	else
+		problems_add(problems, where, "%s is no KV config (%s): mend it, or move it away",
+			     ns->kv_config, err.text);
+	kv_file_close(&file);
+}
+
+static void try_all(const struct mosaic_host *host, const struct config *config,
+		    struct problems *problems, struct buf *notes)
+{
+	config_point(config, problems);
+	for (uint32_t i = 0; i < config->n_brokers; i++)
+		try_broker(host, &config->brokers[i], problems, notes);
+	try_plugin(host, &config->namesrv.transport, notes != NULL, "namesrv.transport", problems);
+	if (notes)
+		trial_files(config, problems, notes);
+	if (config->has_namesrv && notes) {
+		trial_port(config->namesrv.listen, "namesrv.listen", problems, notes);
+		try_kv_config(host, &config->namesrv, problems);
+	}
+}
+
+void trial_run(const struct config *config, struct problems *problems, struct buf *notes)
+{
+	struct host_loop *loop = mem_alloc(sizeof(*loop));
+	struct host *host = mem_alloc(sizeof(*host));
+	struct mosaic_error err = ERR_INIT;
+	struct logger logger;
+	logger_init(&logger, STDERR_FILENO);
+	logger_set_level(&logger, MOSAIC_LOG_ERROR);
+	if (host_loop_init(loop, &logger, &err) != 0) {
+		problems_add(problems, "", "%s", err.text);
+	} else {
+		host_init(host, loop, "check", NULL, NULL);
+		try_all(&host->api, config, problems, notes);
+		host_loop_fini(loop);
+	}
+	logger_fini(&logger);
+	free(host);
+	free(loop);
+}

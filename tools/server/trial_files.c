@@ -1,0 +1,123 @@
+#include "server/trial_files.h"
+#include "base/mem.h"
+#include <errno.h>
+#include <limits.h>
+#include <linux/magic.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <sys/vfs.h>
+#include <unistd.h>
+
+/* The path from the root, without links and dots, whether it is there or not. Returns how long its
+ * deepest part is that has an entry. */
+static size_t resolve(const char *path, struct buf *out)
+{
+	char real[PATH_MAX], *copy = mem_strdup(path), *rest = copy;
+	struct stat st;
+	if (path[0] != '/' && realpath(".", real))
+		buf_append_str(out, real);
+	size_t there = out->len;
+	for (char *part; (part = strsep(&rest, "/"));) {
+		if (part[0] == '\0' || strcmp(part, ".") == 0)
+			continue;
+		buf_printf(out, "/%s", part);
+		if (realpath(buf_cstr(out), real)) {
+			buf_clear(out);
+			buf_append_str(out, real);
+		}
+		if (lstat(buf_cstr(out), &st) == 0 || (errno != ENOENT && errno != ENOTDIR))
+			there = out->len;
+	}
+	free(copy);
+	return there;
+}
+
+/* Why the server could not make files in it, whoever runs it; NULL: it could. */
+static const char *why_unusable(const char *folder)
+{
+	struct statfs fs;
+	if (access(folder, W_OK | X_OK) != 0 && errno != EACCES)
+		return errno == ENOENT ? "it is a link to nothing" : strerror(errno);
+	if (statfs(folder, &fs) == 0 && (fs.f_type == PROC_SUPER_MAGIC || fs.f_type == SYSFS_MAGIC))
+		return "it is the kernel's";
+	return NULL;
+}
+
+static void try_folder(const char *text, const char *where, struct problems *problems,
+		       struct buf *notes)
+{
+	struct buf whole = BUF_INIT;
+	struct stat st;
+	size_t there = resolve(text, &whole);
+	if (there < whole.len && (text[0] == '~' || strchr(text, '$')))
+		buf_printf(notes, "note: %s: only a shell reads ~ and $: this is the folder %s\n",
+			   where, buf_cstr(&whole));
+	whole.len = there;
+	const char *path = there > 0 ? buf_cstr(&whole) : "/", *why = why_unusable(path);
+	if (stat(path, &st) == 0 && !S_ISDIR(st.st_mode))
+		problems_add(problems, where, "%s is a file: a folder is needed there", path);
+	else if (why)
+		problems_add(problems, where, "cannot write to %s: %s; name another folder", path,
+			     why);
+	else if (access(path, W_OK | X_OK) != 0)
+		buf_printf(notes, "note: %s: the user of this command may not write to %s: the "
+			   "user that runs the server must\n", where, path);
+	buf_free(&whole);
+}
+
+static const struct mosaic_option *option_of(const struct plugin_instance *i, const char *name)
+{
+	return option_find(i->plugin->desc.options, i->plugin->desc.n_options, name);
+}
+
+/* NULL: it is no path, or is not set. */
+static const char *path_of(const struct plugin_instance *i, const struct mosaic_option *o)
+{
+	const char *text = NULL;
+	if (o && (o->flags & MOSAIC_O_PATH) != 0)
+		memcpy(&text, (const uint8_t *)i->options + o->offset, sizeof(text));
+	return text;
+}
+
+static bool is_same_folder(const char *a, const char *b)
+{
+	struct buf left = BUF_INIT, right = BUF_INIT;
+	resolve(a, &left);
+	resolve(b, &right);
+	bool is_same = strcmp(buf_cstr(&left), buf_cstr(&right)) == 0;
+	buf_free(&left);
+	buf_free(&right);
+	return is_same;
+}
+
+static void try_store(const struct config *config, const struct config_broker *b,
+		      struct problems *problems, struct buf *notes)
+{
+	const struct mosaic_plugin *desc = &b->store.plugin->desc;
+	char where[300];
+	struct stat st;
+	for (uint32_t i = 0; i < desc->n_options; i++) {
+		const char *name = desc->options[i].name;
+		const char *text = path_of(&b->store, &desc->options[i]);
+		bool may_be_file = strcmp(name, "dir") != 0; /* a key, say */
+		path_at(where, sizeof(where), "%s.store.%s", b->path, name);
+		if (text && !(may_be_file && stat(text, &st) == 0 && S_ISREG(st.st_mode)))
+			try_folder(text, where, problems, notes);
+	}
+	const char *dir = path_of(&b->store, option_of(&b->store, "dir"));
+	if (!dir)
+		return;
+	path_at(where, sizeof(where), "%s.store.dir", b->path);
+	for (const struct config_broker *other = config->brokers; other < b; other++) {
+		const char *theirs = path_of(&other->store, option_of(&other->store, "dir"));
+		if (theirs && is_same_folder(dir, theirs))
+			problems_add(problems, where, "is the folder of %s: each broker needs one "
+				     "of its own", other->path);
+	}
+}
+
+void trial_files(const struct config *config, struct problems *problems, struct buf *notes)
+{
+	for (uint32_t i = 0; i < config->n_brokers; i++)
+		try_store(config, &config->brokers[i], problems, notes);
+}

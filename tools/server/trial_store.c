@@ -1,0 +1,73 @@
+#include "server/trial_store.h"
+#include "base/err.h"
+#include "store/store.h"
+#include <inttypes.h>
+#include <string.h>
+
+struct store_trial {
+	const char *dir, *log_folders, *where;
+	struct problems *problems;
+	struct buf *notes;
+};
+
+/* NULL: the plugin has no such option. */
+static const void *option_value(const struct plugin_instance *i, const char *name, uint32_t type)
+{
+	for (uint32_t k = 0; k < i->plugin->desc.n_options; k++) {
+		const struct mosaic_option *o = &i->plugin->desc.options[k];
+		if (strcmp(o->name, name) == 0 && o->type == type)
+			return (const uint8_t *)i->options + o->offset;
+	}
+	return NULL;
+}
+
+uint64_t trial_segment_bytes(const struct plugin_instance *store)
+{
+	const uint64_t *bytes = option_value(store, "segment", MOSAIC_T_SIZE);
+	return bytes ? *bytes : 0;
+}
+
+static void tell_unfinished(void *trial, const struct unfinished_item *item)
+{
+	const struct store_trial *t = trial;
+	char name[UNFINISHED_NAME_BYTES];
+	if (item->stops_start)
+		problems_add(t->problems, t->where, "%s has %s: %s", t->dir, item->what,
+			     item->todo);
+	else
+		buf_printf(t->notes, "warning: %s has %s: %s\n", t->dir,
+			   store_unfinished_name(item, name), item->todo);
+}
+
+/* Without a file of the log no broker is at work there, so all of it may be looked at. */
+static void try_without_log(const struct store_trial *t)
+{
+	struct mosaic_error err = ERR_INIT;
+	struct store_dir d;
+	if (store_dir_open(&d, t->dir, t->log_folders, false, &err) == 0 && store_log_elsewhere(&d))
+		problems_add(t->problems, t->where,
+			     "%s/commitlog: " STORE_ELSEWHERE ". " STORE_ELSEWHERE_TODO, t->dir);
+	store_dir_close(&d);
+}
+
+void trial_store(const struct plugin_instance *store, const char *where, struct problems *problems,
+		 struct buf *notes)
+{
+	const char *const *dir = option_value(store, "dir", MOSAIC_T_STRING);
+	const char *const *log_folders = option_value(store, "commitLog", MOSAIC_T_STRING);
+	uint64_t segment = trial_segment_bytes(store);
+	struct store_dir d;
+	if (!dir || !*dir || (store->plugin->desc.caps & MOSAIC_STORE_CAP_ROCKETMQ) == 0)
+		return;
+	struct store_trial t = { *dir, log_folders ? *log_folders : NULL, where, problems, notes };
+	store_dir_peek(&d, *dir, t.log_folders);
+	if (segment > 0 && d.log.file_bytes > 0 && d.log.file_bytes != segment)
+		problems_add(problems, where, "the files in %s/commitlog have %" PRIu64 " bytes, "
+			     "and \"segment\" is %" PRIu64 ": set it to their size", *dir,
+			     d.log.file_bytes, segment);
+	store_unfinished(&d, tell_unfinished, &t);
+	bool has_log = d.log.n > 0;
+	store_dir_close(&d);
+	if (!has_log)
+		try_without_log(&t);
+}

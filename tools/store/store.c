@@ -1,0 +1,288 @@
+/* mosaic store inspect|verify|repair DIR. */
+#include "store/store.h"
+#include "base/err.h"
+#include "common/command.h"
+#include "common/output.h"
+#include <getopt.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+static const char usage[] =
+	"usage: mosaic store inspect|verify|repair DIR [options]\n"
+	"The files of a broker, of Mosaic or of Apache RocketMQ, while it does not run.\n"
+	"  inspect   what is there: segments, queues and their offsets, index, documents\n"
+	"  verify    every record, unit, index entry and document: says what is wrong, what it\n"
+	"            costs and what to do\n"
+	"  repair    cuts a torn end, takes out records that are damaged or cannot be read, makes\n"
+	"            queues and index again from the log, broken documents from their backup; the\n"
+	"            others do not write\n"
+	"  --against DIR    verify: the log is also that of this replica, byte for byte, as far\n"
+	"                   as both have it\n"
+	"  --commit-log FOLDERS    where the log is, as the store's option \"commitLog\" says it\n"
+	"  --json           the same for a program\n"
+	"  --index SLOTS:ENTRIES   shape of index files, when it cannot be found out\n"
+	"Exit status: 0 nothing is wrong (after repair: any more), 1 something is,\n"
+	"2 wrong command line.\n";
+
+/* ---- the report ---- */
+
+void report_put(struct report *r, const char *name, const char *text)
+{
+	json_t *object = json_object(), *value;
+	const char *key;
+	output_member(object, name, slice_str(text));
+	json_object_foreach(object, key, value) {
+		jw_key(&r->w, key);
+		jw_cstr(&r->w, json_string_value(value));
+	}
+	json_decref(object);
+}
+
+/* A sentence, in which a name may stand. */
+static void put_sentence(struct report *r, const char *name, const char *text)
+{
+	struct buf shown = BUF_INIT;
+	output_escape(&shown, slice_str(text));
+	jw_put_str(&r->w, name, buf_slice(&shown));
+	buf_free(&shown);
+}
+
+void report_begin(struct report *r, const char *path, bool is_json)
+{
+	*r = (struct report){ .is_json = is_json };
+	if (!is_json)
+		return;
+	jw_init(&r->w, &r->out);
+	jw_object(&r->w);
+	report_put(r, "directory", path);
+}
+
+void report_findings(struct report *r)
+{
+	if (!r->is_json)
+		return;
+	jw_key(&r->w, "findings");
+	jw_array(&r->w);
+}
+
+const char *report_text(struct report *r, const char *format, ...)
+{
+	char text[1024];
+	va_list args;
+	va_start(args, format);
+	vsnprintf(text, sizeof(text), format, args);
+	va_end(args);
+	buf_clear(&r->text);
+	buf_append_str(&r->text, text);
+	return buf_cstr(&r->text);
+}
+
+void report_add(struct report *r, const struct finding *f)
+{
+	*(f->is_note ? &r->n_notes : &r->n_errors) += 1;
+	if (r->is_quiet || r->n_errors + r->n_notes > 1000)
+		return;
+	if (!r->is_json) {
+		buf_printf(&r->out, "%s %s", f->is_note ? "note: " : "ERROR:", f->file);
+		if (f->at >= 0)
+			buf_printf(&r->out, " at %" PRId64, f->at);
+		buf_printf(&r->out, ": %s.\n       %s. %s.\n", f->what, f->cost, f->action);
+		return;
+	}
+	jw_object(&r->w);
+	report_put(r, "severity", f->is_note ? "note" : "error");
+	report_put(r, "file", f->file);
+	if (f->at >= 0)
+		jw_put_i64(&r->w, "offset", f->at);
+	put_sentence(r, "what", f->what);
+	put_sentence(r, "cost", f->cost);
+	put_sentence(r, "action", f->action);
+	jw_object_end(&r->w);
+}
+
+/* The ends of lines are ours, what stands in them may be a name. */
+static void print_lines(struct mosaic_slice text)
+{
+	for (size_t at = 0, len; at < text.len; at += len + 1) {
+		const uint8_t *end = memchr(text.ptr + at, '\n', text.len - at);
+		len = end ? (size_t)(end - text.ptr) - at : text.len - at;
+		output_text(stdout, slice(text.ptr + at, len));
+		if (end)
+			putchar('\n');
+	}
+}
+
+uint32_t report_end(struct report *r, const char *all_is_well)
+{
+	uint32_t n_errors = r->n_errors;
+	if (r->is_json) {
+		jw_array_end(&r->w);
+		jw_put_i64(&r->w, "errors", n_errors);
+		jw_put_i64(&r->w, "notes", r->n_notes);
+		jw_object_end(&r->w);
+		buf_append_byte(&r->out, '\n');
+	} else if (n_errors + r->n_notes > 1000) {
+		buf_printf(&r->out, "... and %u more.\n", n_errors + r->n_notes - 1000);
+	}
+	if (r->n_unfinished > 0)
+		all_is_well = "Nothing is damaged, but Mosaic does not go on with all of it.";
+	if (!r->is_json && n_errors == 0)
+		buf_printf(&r->out, "%s\n", all_is_well);
+	else if (!r->is_json)
+		buf_printf(&r->out, "%u error%s.\n", n_errors, n_errors == 1 ? "" : "s");
+	print_lines(buf_slice(&r->out));
+	buf_free(&r->out);
+	buf_free(&r->text);
+	return n_errors;
+}
+
+/* ---- the command ---- */
+
+struct store_args {
+	bool is_json;
+	const char *against; /* NULL: no other replica */
+	struct index_shape shape;
+};
+
+static int run_inspect(struct store_dir *d, const struct store_args *q)
+{
+	struct report r;
+	report_begin(&r, d->path, q->is_json);
+	store_inspect(d, &r);
+	report_findings(&r);
+	report_end(&r, "`mosaic store verify` looks into all of it.");
+	return 0;
+}
+
+static const char *s_of(uint64_t n)
+{
+	return n == 1 ? "" : "s";
+}
+
+/* other: a replica to compare it with, or NULL */
+static int verify(struct store_dir *d, struct store_dir *other, bool is_json)
+{
+	struct store_checks checks = { 0 };
+	struct report r;
+	report_begin(&r, d->path, is_json);
+	report_findings(&r);
+	store_verify(d, &r, &checks);
+	char well[192], same[64] = "";
+	if (other)
+		snprintf(same, sizeof(same), ", %" PRIu64 " bytes the same in both logs",
+			 store_verify_against(d, checks.end, other, &r));
+	snprintf(well, sizeof(well),
+		 "%" PRIu64 " record%s, %u queue%s, %u index file%s%s: all is well.",
+		 checks.n_records, s_of(checks.n_records), d->n_queues, s_of(d->n_queues),
+		 d->index.n, s_of(d->index.n), same);
+	return report_end(&r, well) == 0 ? 0 : 1;
+}
+
+/* By whatever name or link. */
+static bool is_same_log(const struct store_dir *d, const char *other)
+{
+	char path[PATH_MAX];
+	struct stat a, b;
+	snprintf(path, sizeof(path), "%s/commitlog", other);
+	return fstatat(d->fd, "commitlog", &a, 0) == 0 && stat(path, &b) == 0 &&
+	       a.st_dev == b.st_dev && a.st_ino == b.st_ino;
+}
+
+static int run_verify(struct store_dir *d, const struct store_args *q)
+{
+	struct mosaic_error err = ERR_INIT;
+	struct store_dir other;
+	if (!q->against)
+		return verify(d, NULL, q->is_json);
+	if (is_same_log(d, q->against))
+		return usage_error("mosaic store", "--against names the store of another replica: "
+				   "%s has the very same commit log", q->against);
+	int status = 1;
+	if (store_dir_open(&other, q->against, NULL, false, &err) != 0)
+		output_error("mosaic store", err.text);
+	else
+		status = verify(d, &other, q->is_json);
+	store_dir_close(&other);
+	return status;
+}
+
+static int run_repair(struct store_dir *d, const struct store_args *q)
+{
+	struct report r;
+	report_begin(&r, d->path, q->is_json);
+	report_findings(&r);
+	bool is_done = store_repair(d, &r);
+	uint32_t n = r.n_errors + r.n_notes;
+	report_end(&r, n == 0 ? "Nothing to repair." : "Repaired.");
+	return is_done && r.n_errors == 0 ? 0 : 1;
+}
+
+static bool parse_shape(const char *text, struct index_shape *shape)
+{
+	char rest;
+	return sscanf(text, "%" SCNu32 ":%" SCNu32 "%c", &shape->slots, &shape->entries, &rest) ==
+		       2 && shape->slots > 0 && shape->entries > 1 &&
+	       index_bytes(shape) <= INT32_MAX;
+}
+
+int cmd_store(int argc, char **argv)
+{
+	static const struct option options[] = { { "json", no_argument, NULL, 'j' },
+						 { "against", required_argument, NULL, 'a' },
+						 { "commit-log", required_argument, NULL, 'c' },
+						 { "index", required_argument, NULL, 'i' },
+						 { "help", no_argument, NULL, 'h' },
+						 { NULL, 0, NULL, 0 } };
+	static const struct {
+		const char *name;
+		int (*run)(struct store_dir *d, const struct store_args *q);
+		bool writes;
+	} verbs[] = { { "inspect", run_inspect, false },
+		      { "verify", run_verify, false },
+		      { "repair", run_repair, true } };
+	struct mosaic_error err = ERR_INIT;
+	struct store_args q = { 0 };
+	struct store_dir d;
+	const char *log_folders = NULL;
+	int o;
+	while ((o = getopt_long(argc, argv, "ji:h", options, NULL)) != -1) {
+		if (o == 'h') {
+			fputs(usage, stdout);
+			return 0;
+		}
+		if (o == 'i' && !parse_shape(optarg, &q.shape))
+			return usage_error(argv[0], "--index must be SLOTS:ENTRIES, not \"%s\"",
+					   optarg);
+		if (o == '?')
+			return usage_error(argv[0], NULL);
+		if (o == 'a')
+			q.against = optarg;
+		if (o == 'c')
+			log_folders = optarg;
+		q.is_json |= o == 'j';
+	}
+	uint32_t verb = 0;
+	while (verb < ARRAY_LEN(verbs) && (!argv[optind] || strcmp(argv[optind], verbs[verb].name)))
+		verb++;
+	if (verb == ARRAY_LEN(verbs) || argc - optind != 2)
+		return usage_error(argv[0],
+				   "say one of inspect, verify, repair, and one directory");
+	if (q.against && verbs[verb].run != run_verify)
+		return usage_error(argv[0], "--against goes with verify only");
+	int status = 1;
+	if (store_dir_open(&d, argv[optind + 1], log_folders, verbs[verb].writes, &err) != 0) {
+		output_error(argv[0], err.text);
+	} else {
+		if (q.shape.slots > 0) {
+			d.shape = q.shape;
+			d.has_shape = true;
+		}
+		status = verbs[verb].run(&d, &q);
+	}
+	store_dir_close(&d);
+	return status;
+}

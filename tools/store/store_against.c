@@ -1,0 +1,96 @@
+/*
+ * mosaic store verify --against: two replicas have the same bytes wherever both have a log. One may
+ * begin later, as each deletes by itself, and end earlier, as a slave may lag.
+ */
+#include "store/store.h"
+#include <inttypes.h>
+#include <string.h>
+
+static void skip_item(void *ctx, const struct walk_item *item)
+{
+	(void)ctx;
+	(void)item;
+}
+
+/* The segment that has this offset, or NULL. Offsets are asked for in order: *i is how far the
+ * search has come. */
+static struct store_file *segment_at(struct store_dir *d, uint32_t *i, uint64_t offset)
+{
+	for (; *i < d->log.n && d->log.files[*i].start <= offset; ++*i) {
+		struct store_file *file = &d->log.files[*i];
+		if (offset - file->start < file->size)
+			return store_file_map(d, file) ? file : NULL;
+	}
+	return NULL;
+}
+
+static uint64_t least(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+/* The first offset from `at` on where the logs differ or one has no file; `end`: there is none. */
+static uint64_t first_difference(struct store_dir *a, struct store_dir *b, uint64_t at,
+				 uint64_t end)
+{
+	for (uint32_t i = 0, j = 0; at < end;) {
+		const struct store_file *x = segment_at(a, &i, at), *y = segment_at(b, &j, at);
+		if (!x || !y)
+			return at;
+		const uint8_t *p = x->map + (at - x->start), *q = y->map + (at - y->start);
+		uint64_t len = least(end - at, least(x->size - (at - x->start),
+						     y->size - (at - y->start)));
+		if (memcmp(p, q, len) != 0) {
+			while (len-- > 1 && *p++ == *q++)
+				at++;
+			return at;
+		}
+		at += len;
+	}
+	return end;
+}
+
+static void report_ends(struct report *r, const char *other, uint64_t end, uint64_t other_end)
+{
+	bool is_shorter = other_end < end;
+	report_add(r, &(struct finding){
+		.is_note = true,
+		.file = "commitlog",
+		.at = (int64_t)least(end, other_end),
+		.what = report_text(r, "the log of %s is %" PRIu64 " bytes %s", other,
+				    is_shorter ? end - other_end : other_end - end,
+				    is_shorter ? "shorter" : "longer"),
+		.cost = "The messages from here on have no copy",
+		.action = "Start both: they are copied, unless a promotion has given them up" });
+}
+
+uint64_t store_verify_against(struct store_dir *d, uint64_t end, struct store_dir *other,
+			      struct report *r)
+{
+	uint64_t other_end = store_walk(other, store_last_segment(other), skip_item, NULL);
+	uint64_t from = store_log_begin(d), upto = least(end, other_end);
+	if (from < store_log_begin(other))
+		from = store_log_begin(other);
+	if (from >= upto && end != other_end) {
+		report_add(r, &(struct finding){
+			.file = "commitlog",
+			.at = -1,
+			.what = report_text(r, "it has no offset in common with the log of %s",
+					    other->path),
+			.cost = "No message has a copy",
+			.action = "Let the slave copy its master, and compare again" });
+		return 0;
+	}
+	uint64_t same = first_difference(d, other, from, upto);
+	if (same < upto)
+		report_add(r, &(struct finding){
+			.file = "commitlog",
+			.at = (int64_t)same,
+			.what = report_text(r, "the log of %s differs here", other->path),
+			.cost = "Consumers may get other messages from one than from the other",
+			.action = "Verify that one too. Set aside the damaged store, or else the "
+				  "slave's, and let it copy anew" });
+	else if (end != other_end)
+		report_ends(r, other->path, end, other_end);
+	return same - from;
+}

@@ -1,0 +1,108 @@
+/*
+ * What a directory speaks of and this program cannot see or does not go on with: a commit log on
+ * another disk, and what Apache's broker has left unfinished. The rules are those of a start
+ * (core/storage/recovery/recover.c, core/broker/unfinished.c).
+ */
+#include "store/store.h"
+#include "wire/light.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+/* ---- a log that is elsewhere ---- */
+
+static void note_time(void *ctx, const struct walk_item *item)
+{
+	if (item->has_message)
+		*(int64_t *)ctx = item->m.store_ms;
+}
+
+/* How many queues end with a message at or behind this place of the log. */
+static uint32_t queues_behind(struct store_dir *d, uint64_t at)
+{
+	uint32_t n = 0;
+	for (uint32_t i = 0; i < d->n_queues; i++) {
+		struct store_queue *q = d->queues[i];
+		struct queue_unit unit;
+		n += q->end > q->begin && store_unit_at(d, q, q->end - 1, &unit) &&
+		     unit.size > 0 && unit.phys_offset >= at;
+	}
+	return n;
+}
+
+const char *store_log_elsewhere(struct store_dir *d)
+{
+	if (d->n_odd > 0 || d->checkpoint_bytes != (int64_t)sizeof(d->checkpoint))
+		return NULL;
+	int64_t log_ms = (int64_t)get_be64(d->checkpoint), newest_ms = 0;
+	bool was_durable = log_ms > 0 || get_be64(d->checkpoint + 8) > 0; /* DLedger: the second */
+	if (d->log.n == 0 && was_durable && queues_behind(d, 0) > 0)
+		return "To begin anew, take away 'consumequeue' and 'checkpoint'";
+	if (d->log.n == 0)
+		return NULL;
+	uint64_t files_end = d->log.files[d->log.n - 1].start + d->log.file_bytes;
+	if (queues_behind(d, files_end) == 0)
+		return NULL;
+	/* A damaged unit may point anywhere: the checkpoint must know of newer messages too. */
+	uint64_t end = store_walk(d, store_last_segment(d), note_time, &newest_ms);
+	if (log_ms <= newest_ms || (d->is_crashed && end < files_end))
+		return NULL;
+	return "If they are lost, take away the file 'checkpoint'";
+}
+
+bool store_verify_log_is_here(struct store_dir *d, struct report *r)
+{
+	const char *if_lost = store_log_elsewhere(d);
+	if (!if_lost)
+		return true;
+	report_add(r, &(struct finding){
+		.file = "commitlog",
+		.at = -1,
+		.what = STORE_ELSEWHERE,
+		.cost = "No broker opens the directory, and repair changes nothing",
+		.action = report_text(r, STORE_ELSEWHERE_TODO ". %s", if_lost) });
+	return false;
+}
+
+/* ---- what is unfinished ---- */
+
+static bool read_document(void *dir, const char *name, struct buf *content)
+{
+	return store_read_small(dir, name, content) == 0;
+}
+
+void store_unfinished(struct store_dir *d, unfinished_fn *found, void *ctx)
+{
+	struct unfinished_files files = { .read = read_document, .ctx = d, .topics = d->topics };
+	for (uint32_t i = 0; i < d->n_queues; i++)
+		files.n_light += is_light_queue(slice_str(d->queues[i]->topic));
+	unfinished_survey(&files, found, ctx);
+}
+
+const char *store_unfinished_name(const struct unfinished_item *item,
+				  char room[UNFINISHED_NAME_BYTES])
+{
+	if (item->n == UNFINISHED_UNCOUNTED)
+		return item->what;
+	snprintf(room, UNFINISHED_NAME_BYTES, "%s (%" PRId64 ")", item->what, item->n);
+	return room;
+}
+
+static void report_unfinished(void *report, const struct unfinished_item *item)
+{
+	struct report *r = report;
+	char name[UNFINISHED_NAME_BYTES];
+	r->n_unfinished++;
+	report_add(r, &(struct finding){
+		.is_note = !item->stops_start,
+		.file = item->file,
+		.at = -1,
+		.what = report_text(r, "%s: %s", store_unfinished_name(item, name), item->todo),
+		.cost = item->stops_start ? "Mosaic does not open the directory"
+					  : "Mosaic leaves this as it is, for Apache's broker",
+		.action = "See to it before Mosaic takes over" });
+}
+
+void store_verify_unfinished(struct store_dir *d, struct report *r)
+{
+	store_unfinished(d, report_unfinished, r);
+}
