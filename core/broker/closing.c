@@ -32,9 +32,9 @@ static void close_tell(struct mosaic_timer *timer)
 	struct closing *c = timer->data;
 	const struct mosaic_host *host = c->b->config.host;
 	LOG_WARN(host, "stop_waits",
-		 "for=\"%s\" seconds=%llu text=\"the disk is slow or does not answer. A second "
-		 "SIGTERM ends the process at once, as a kill does: what was acknowledged is kept "
-		 "as far as the flush policy promises\"",
+		 "for=\"%s\" seconds=%llu text=\"shutdown is waiting for a slow or unresponsive "
+		 "disk. A second SIGTERM ends the process immediately, like SIGKILL; acknowledged "
+		 "messages are then only as durable as the flush policy guarantees\"",
 		 c->waits_for,
 		 (unsigned long long)((host->now_ns(host) - c->began_ns) / SECOND_NS));
 	host->timer_start(host, timer, CLOSE_TELL_AGAIN_NS);
@@ -110,7 +110,7 @@ static void close_unregistered(struct mosaic_req *step)
 	struct closing *c = step->data;
 	struct log *log = c->b->tables.log;
 	c->gate = (struct gate_wait){ .done = close_durable, .is_local = true };
-	c->waits_for = "messages to be as durable as the flush policy promises";
+	c->waits_for = "messages to be flushed as the flush policy requires";
 	log_run_end(log);
 	if (log_is_broken(log) || gate_is_flushed(log_gate(log), log_end(log)))
 		close_durable(&c->gate, GATE_KEPT);

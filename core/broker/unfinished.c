@@ -6,7 +6,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define TO_JSON "`mqadmin rocksDBConfigToJson` makes the JSON files that are read here"
+#define TO_JSON \
+	"run `mqadmin rocksDBConfigToJson` on Apache RocketMQ to export the JSON files that " \
+	"Mosaic reads"
 
 /* ---- what each document has ---- */
 
@@ -16,15 +18,15 @@ static const struct {
 	const char *what, *todo;
 } looks[] = {
 	{ "kvStore/CURRENT", false, "popped messages in RocksDB",
-	  "they do not come again; run `mqadmin exportPopRecord` at Apache's broker" },
+	  "they are not redelivered; run `mqadmin exportPopRecord` on the Apache RocketMQ broker" },
 	{ "config/topics/CURRENT", true, "topics in RocksDB", TO_JSON },
 	{ "config/subscriptionGroups/CURRENT", false, "groups in RocksDB", TO_JSON },
 	{ "config/consumerOffsets/CURRENT", false, "offsets in RocksDB", TO_JSON },
 	{ "config/rdb/CURRENT", true, "topics, groups and offsets in RocksDB", TO_JSON },
-	{ "config/users/CURRENT", false, "users of access control",
-	  "everybody may do everything here" },
-	{ "config/acls/CURRENT", false, "rules of access control",
-	  "everybody may do everything here" },
+	{ "config/users/CURRENT", false, "access control users",
+	  "they are not enforced: every client has full access" },
+	{ "config/acls/CURRENT", false, "access control rules",
+	  "they are not enforced: every client has full access" },
 };
 
 static void say_unfinished(const struct tables *tables, const char *what, int64_t n,
@@ -41,7 +43,8 @@ static int take_document(struct unfinished *u)
 {
 	if (looks[u->at].has_topics && !u->has_topics)
 		return err_set(&u->err, MOSAIC_E_UNSUPPORTED,
-			       "%s has the topics, and config/topics.json is not there: " TO_JSON,
+			       "the topics are in RocksDB (%s), and config/topics.json is "
+			       "missing: " TO_JSON,
 			       looks[u->at].name);
 	say_unfinished(u->tables, looks[u->at].what, UNFINISHED_UNCOUNTED, looks[u->at].todo);
 	return 0;
@@ -56,14 +59,16 @@ static const struct {
 	const char *what, *todo;
 } kinds[] = {
 	{ BATCH_QUEUE, "topics with batch queues (BatchCQ)",
-	  "what Apache's broker has stored in them is not delivered, and nothing is taken for "
-	  "them: let it run until they are consumed" },
-	{ "PRIORITY", "topics of priority messages",
-	  "what they have is delivered without regard to priority, and more of it is refused" },
-	{ "LITE", "parents of lite topics",
-	  "what they have can be read in the parent, and messages for lite topics are refused" },
+	  "their messages are not delivered and new messages are rejected: keep Apache RocketMQ "
+	  "running until they are consumed" },
+	{ "PRIORITY", "priority topics",
+	  "stored messages are delivered without regard to priority, and new priority messages are "
+	  "rejected" },
+	{ "LITE", "parent topics of lite topics",
+	  "stored messages can be read from the parent topic, and new messages for lite topics are "
+	  "rejected" },
 	{ "COMPACTION", "compacted topics",
-	  "they are kept as all others are, for their time, and not compacted" },
+	  "they are not compacted; normal retention applies" },
 };
 
 /* The next topic whose queues Apache's broker may have; NULL: that was all. */
@@ -120,7 +125,7 @@ static void say_kind(const struct tables *tables, const char *attribute, const c
 }
 
 #define LIGHT_WHAT "light queues (LMQ)"
-#define LIGHT_TODO "they and the offsets of all groups are read only with the option lightQueues"
+#define LIGHT_TODO "set the lightQueues option to load these queues and the offsets of their groups"
 
 static void say_light_queues(const struct tables *tables)
 {

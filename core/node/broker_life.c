@@ -157,9 +157,9 @@ static void kept(struct mosaic_req *step)
 	struct broker_life *life = OBJECT_OF(step->data, broker_life, BROKER_LIFE_MAGIC);
 	if (step->status != 0) {
 		LOG_ERROR(host_of(life), "slave_stays_behind",
-			  "upto=%" PRIu64 " text=\"its own messages could not be kept aside, so "
-			  "nothing was cut. It copies no more: make room on its disk and restart "
-			  "it\"", life->upto);
+			  "upto=%" PRIu64 " text=\"this slave could not back up its diverged "
+			  "messages, so its commit log was not truncated and replication has "
+			  "stopped: free disk space and restart it\"", life->upto);
 		(void)stops(life);
 		return;
 	}
@@ -179,11 +179,13 @@ static void cut_log(void *ctx, uint64_t upto, uint64_t own, const char *why)
 		return;
 	uint64_t end = log_end(life->service.log);
 	const char *text = own < end ? "this slave has messages that its master does not have: "
-				       "they are kept aside, and it goes on as its master's copy"
-				     : "this slave begins its log anew";
+		"they are moved to the store's cut directory, and replication resumes"
+				     : "this slave discards its commit log and replicates from the "
+				       "master again";
 	bool is_master = life->service.replication.part == PART_LEADS;
 	if (is_master)
-		text = "what it has stored since, without an acknowledgement, is kept aside";
+		text = "unacknowledged messages that this master has stored since are moved to the "
+			"store's cut directory";
 	LOG_WARN(host_of(life), is_master ? "master_goes_back" : "slave_has_parted",
 		 "upto=%" PRIu64 " end=%" PRIu64 " why=\"%s\" text=\"%s\"", upto, end, why, text);
 	life->is_between = life->is_cut = true;

@@ -59,7 +59,7 @@ static void on_looked(struct dial_wait *wait, struct peer *peer, const char *why
 	struct claim *c = wait->data;
 	(void)why;
 	if (peer)
-		peer_close(peer, false, "only looked");
+		peer_close(peer, false, "port check finished");
 	c->answered(c->ctx, peer != NULL);
 }
 

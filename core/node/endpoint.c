@@ -67,7 +67,9 @@ int endpoint_listen_vip(struct endpoint *e, const struct peer_handler *handler,
 	uint32_t port;
 	if (endpoint_vip_port(e) == 0 ||
 	    value_parse_address(e->listener.listener.address, host, sizeof(host), &port) != 0)
-		return err_set(err, MOSAIC_E_INVAL, "there is no port less %d", VIP_DISTANCE);
+		return err_set(err, MOSAIC_E_INVAL,
+			       "cannot derive the VIP channel port (the listening port minus %d)",
+			       VIP_DISTANCE);
 	snprintf(e->vip_address, sizeof(e->vip_address), strchr(host, ':') ? "[%s]:%u" : "%s:%u",
 		 host, endpoint_vip_port(e));
 	int rc = listen_at(e, &e->vip, e->vip_address, handler, err);

@@ -9,7 +9,7 @@
 #define HELD_BYTES_MOST (64u << 20)
 
 _Static_assert(STOOD_STILL_MS * MS_NS < ROLL_ANSWER_NS,
-	       "a slave waits longer for its master before it takes the place");
+	       "a slave must wait longer for its master before it takes over");
 
 bool fence_beat(struct fence *f)
 {
@@ -41,8 +41,8 @@ bool fence_passes(struct fence *f, struct request *req, bool needs_master)
 		return true;
 	if (f->state == FENCE_REFUSES || !hold(f, req))
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
-			     "service not available now: this master misses other replicas, "
-			     "which may have more messages, or its place");
+			     "service not available now: this master is waiting for replicas that "
+			     "may have more messages, or may have been replaced");
 	return false;
 }
 

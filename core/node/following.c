@@ -15,9 +15,10 @@ static const char *why_not_follow(const struct broker_service *n, const struct m
 	if (!master->is_classic)
 		return NULL; /* the plugins agree among themselves */
 	if (master->segment_bytes != log_segment_bytes(n->log))
-		return "its segments have another size: make store.segment its "
-		       "mappedFileSizeCommitLog, and begin with an empty store";
-	return master->has_parted ? "it has less than this slave: begin with an empty store" : NULL;
+		return "the master has a different segment size: set store.segment to the master's "
+		       "mappedFileSizeCommitLog and start with an empty store";
+	return master->has_parted ? "the master's commit log is shorter than this slave's: start "
+		"the slave with an empty store" : NULL;
 }
 
 static void master_known(void *ctx, const struct master_log *master)
@@ -100,7 +101,8 @@ static void make_id_unique(struct broker_service *n)
 	if (id == free_id || !succession_is_id_taken(&r->roll_call.roll, id))
 		return;
 	LOG_WARN(r->roster.host, "slave_takes_free_id",
-		 "was=%" PRId64 " id=%" PRId64 " text=\"another slave has its id\"", id, free_id);
+		 "was=%" PRId64 " id=%" PRId64 " text=\"another slave uses the configured broker "
+		 "id, so this slave uses a free one\"", id, free_id);
 	settings_set_id(n->broker->settings, free_id);
 	n->config.reopen(n->config.life_ctx);
 }

@@ -52,13 +52,13 @@ static int64_t give_way(struct broker_service *n, enum verdict verdict, const st
 	int64_t id = roster_free_id(roster);
 	if (verdict == VERDICT_REPLACED)
 		LOG_WARN(roster->host, "master_replaced",
-			 "by=%s term=%" PRId64 " id=%" PRId64 " text=\"another broker was "
-			 "promoted: this one is its slave from now on\"",
+			 "by=%s term=%" PRId64 " id=%" PRId64 " text=\"another broker was promoted "
+			 "to master: this broker is now its slave\"",
 			 roster->leader, roster->term, id);
 	else
 		LOG_ERROR(roster->host, "not_promoted",
-			  "master=%s id=%" PRId64 " text=\"its master still answers, so this "
-			  "broker stays a slave: mosaic promote lets the two change places\"",
+			  "master=%s id=%" PRId64 " text=\"the current master is still running, so "
+			  "this broker remains a slave: use mosaic promote to switch their roles\"",
 			  who->address, id);
 	settings_set_id(n->broker->settings, id);
 	return id;
@@ -85,10 +85,10 @@ static void serve(struct broker_service *n, enum verdict verdict)
 	bool is_cut_off = verdict == VERDICT_PAUSE, waits = must_wait(n);
 	if (is_cut_off && !r->is_cut_off)
 		LOG_ERROR(r->roster.host, "master_cut_off",
-			  "text=\"no slave and no NameServer answers, and a slave may be promoted "
-			  "meanwhile: messages are refused until one of them does\"");
+			  "text=\"no slave and no NameServer is reachable, so a slave may have "
+			  "been promoted: sends are rejected until one of them responds\"");
 	if (!is_cut_off && !waits && (r->is_cut_off || b->role == ROLE_WAITING))
-		LOG_INFO(r->roster.host, "master_in_touch", "text=\"messages are taken again\"");
+		LOG_INFO(r->roster.host, "master_in_touch", "text=\"sends are accepted again\"");
 	r->is_cut_off = is_cut_off;
 	b->config.self.is_unsure = is_cut_off || waits || (lacks_slaves && !has_acked(n));
 	if (b->role == ROLE_WAITING && !waits)
@@ -107,9 +107,10 @@ void leading_begin(struct broker_service *n)
 	n->broker->opens_waiting = roster->may_lack;
 	if (roster->may_lack)
 		LOG_WARN(roster->host, "master_waits",
-			 "text=\"it has crashed, and a slave that is away may have acknowledged "
-			 "messages that are not here: it takes none until that one answers. If it "
-			 "is lost, start another slave with its id\"");
+			 "text=\"this master crashed, and an unreachable slave may hold "
+			 "acknowledged messages that are missing here: sends are rejected until "
+			 "that slave responds. If it is permanently lost, start another slave with "
+			 "its id\"");
 }
 
 /* ---- getting back what was lost ---- */
@@ -119,8 +120,8 @@ static void begin_restore(struct broker_service *n, const struct standing *slave
 	struct replication *r = &n->replication;
 	char *ha_address = registrar_ha_address(slave->address, slave->ha_port);
 	LOG_WARN(r->roster.host, "master_restores",
-		 "from=%s end=%" PRIu64 " upto=%" PRIu64 " text=\"that slave has messages which "
-		 "are not here: they are copied before clients are served\"",
+		 "from=%s end=%" PRIu64 " upto=%" PRIu64 " text=\"a slave has messages that this "
+		 "master lacks: they are copied before clients are served\"",
 		 slave->address, r->replica.loaded.end, slave->end);
 	r->source = *slave;
 	n->broker->is_restoring = true;
@@ -190,7 +191,8 @@ static void open_to_restore(struct broker_service *n)
 	const struct replica *replica = &n->replication.replica;
 	uint64_t end = replica->loaded.end;
 	if (replica_tip(replica).end > end)
-		n->config.cut(n->config.life_ctx, end, end, "a slave has what this master lost");
+		n->config.cut(n->config.life_ctx, end, end,
+			      "a slave has messages that this master lost");
 	else
 		n->config.reopen(n->config.life_ctx);
 }

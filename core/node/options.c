@@ -8,13 +8,14 @@ static const struct config_part broker_parts[] = {
 	{ &table_option_table, AT(broker.tables), NULL, NULL, NULL },
 	{ &index_option_table, AT(index), NULL, NULL, NULL },
 	{ &pop_option_table, AT(broker.pop), "pop",
-	  "Consumers that take single messages and acknowledge each", NULL },
+	  "Pop consumption, in which consumers acknowledge each message individually", NULL },
 	{ &retention_option_table, AT(retention), "retention",
-	  "What of the log is deleted, and when", retention_check },
+	  "When commit log segments are deleted", retention_check },
 	{ &transaction_option_table, AT(broker.transactions), "transactions",
-	  "Half messages, and when their producers are asked", NULL },
-	{ &timer_option_table, AT(broker.timers), "timers", "Messages that name their time", NULL },
-	{ &reply_option_table, AT(broker.replies), "replies", "Request and reply", NULL },
+	  "Transactional (half) messages and their state checks", NULL },
+	{ &timer_option_table, AT(broker.timers), "timers",
+	  "Timer messages, which are delivered at a specified time", NULL },
+	{ &reply_option_table, AT(broker.replies), "replies", "Request-reply messaging", NULL },
 };
 
 static const struct config_part namesrv_parts[] = {

@@ -24,7 +24,8 @@ static void refuse(struct reload *r)
 		LOG_ERROR(host_of(r), "reload_problem", "text=%s",
 			  host_log_quote(quoted, sizeof(quoted), line));
 	LOG_ERROR(host_of(r), "reload_refused",
-		  "problems=%u text=\"nothing was changed: mend the file and reload again\"",
+		  "problems=%u text=\"nothing was changed: fix the configuration file and reload "
+		  "again\"",
 		  r->problems.count);
 	end(r);
 }
@@ -84,7 +85,9 @@ void reload_start(struct reload *r)
 	r->reading = (struct mosaic_work){ { .done = was_read, .data = r }, read_again };
 	int rc = host_of(r)->work(host_of(r), &r->reading);
 	if (rc != 0) {
-		problems_add(&r->problems, "", "no thread can read the file: %s", status_text(rc));
+		problems_add(&r->problems, "",
+			     "cannot start a background task to read the file: %s",
+			     status_text(rc));
 		refuse(r);
 	}
 }

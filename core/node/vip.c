@@ -9,7 +9,8 @@ static void left_out(const struct vip *v, const char *reason)
 {
 	char why[300];
 	LOG_INFO(v->config.endpoint->config.hosts->core, "vip_port_left_out",
-		 "broker=%s reason=%s text=\"clients of before 4.5 send to the port less 2\"",
+		 "broker=%s reason=%s text=\"not listening on the VIP channel port (the listening "
+		 "port minus 2), which clients older than 4.5 use\"",
 		 v->config.broker, host_log_quote(why, sizeof(why), reason));
 }
 
@@ -58,14 +59,16 @@ static void give_way(void *service, struct request *req)
 	}
 	if (v->config.endpoint->has_vip) {
 		LOG_INFO(v->config.endpoint->config.hosts->core, "vip_port_given_up",
-			 "broker=%s port=%u text=\"it is another broker's own\"",
+			 "broker=%s port=%u text=\"released the VIP channel port because another "
+			 "broker uses it as its main port\"",
 			 v->config.broker, endpoint_vip_port(v->config.endpoint));
 		settings_note_neighbour(v->config.settings, endpoint_vip_port(v->config.endpoint));
 	}
 	endpoint_unlisten_vip(v->config.endpoint); /* the port is free before the answer says so */
 	reply_code(&req->ticket, RES_SUCCESS);
 	LIST_FOR (it, &v->config.endpoint->vip.peers)
-		peer_close(LIST_ENTRY(it, struct peer, link), true, "another broker's port");
+		peer_close(LIST_ENTRY(it, struct peer, link), true,
+			   "the port was released to another broker");
 }
 
 const struct request_row vip_rows[] = {
@@ -89,8 +92,8 @@ static void on_request(void *ctx, struct request *req)
 		vip_rows[0].handle(v, req);
 	else if (is_for_another(v, &req->header))
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "this is the port less 2 of %s, not the broker that the request is "
-			     "for",
+			     "this is the VIP channel port of %s, but the request is for another "
+			     "broker",
 			     v->config.broker);
 	else
 		v->config.take(v->config.handler->ctx, req, AT_VIP_PORT);
@@ -123,7 +126,8 @@ void vip_listen(struct vip *v)
 		return;
 	if (!v->config.is_said && endpoint_vip_port(v->config.endpoint) != 0 &&
 	    settings_neighbour(v->config.settings) == endpoint_vip_port(v->config.endpoint)) {
-		left_out(v, "it was another broker's: \"vipPort\": true takes it all the same");
+		left_out(v, "another broker used this port earlier: set \"vipPort\": true to "
+			 "listen on it anyway");
 		return;
 	}
 	int rc = endpoint_listen_vip(v->config.endpoint, &v->handler, &err);

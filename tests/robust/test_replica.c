@@ -463,7 +463,7 @@ static void a_slave_that_was_away_too_long_begins_anew(void **state)
 		usleep(20000);
 	}
 	child_start(&p.slave);
-	child_log_wait(&p.slave, "event=slave_has_parted", "begins its log anew");
+	child_log_wait(&p.slave, "event=slave_has_parted", "discards its commit log");
 	child_log_wait(&p.slave, "event=nameserver_registered", "topics=14");
 	await_port(&p.slave);
 	await_level(&p);

@@ -14,9 +14,9 @@ void registrar_on_contest(void *registrar, struct request *req)
 	if (r->contested_ns == 0 || now - r->contested_ns >= CONTESTED_NS) {
 		r->contested_ns = now;
 		LOG_ERROR(t->host, "place_contested",
-			  "broker=%s id=%lld address=%s by=%s text=\"another broker that has the "
-			  "same name or address wants the place of this one: stop it, or give it "
-			  "a name and an address of its own\"", t->self->name,
+			  "broker=%s id=%lld address=%s by=%s text=\"another broker is trying to "
+			  "register with this broker's name and id, or its address: stop the "
+			  "duplicate, or give it a unique name and address\"", t->self->name,
 			  (long long)t->self->broker_id, t->self->address,
 			  host_log_quote(quoted, sizeof(quoted), address));
 	}

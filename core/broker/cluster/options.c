@@ -4,13 +4,14 @@
 
 static const struct mosaic_option options[] = {
 	{ "takeOver", MOSAIC_T_BOOL, 0, AT(take_over), "false", NULL, NULL, NULL,
-	  "Takes the place of another living broker with the same name and id, or the same "
-	  "address; else the one that comes later gives way" },
+	  "Registers this broker even if a running broker has the same name and id, or the same "
+	  "address. If false, the broker that starts later does not register" },
 	{ "haPort", VALUE_INT32, 0, AT(ha_port), "0", "0", "65535", NULL,
-	  "With replication: where slaves copy the log from; 0: the port of clients plus 1" },
+	  "Port on which slaves connect to replicate the commit log. 0 means the client port plus "
+	  "1" },
 	{ "zone", MOSAIC_T_STRING, 0, AT(zone), NULL, NULL, NULL, NULL,
-	  "Where it stands, a building or a rack: who asks for a zone gets the brokers there, "
-	  "and balance plugins see it" },
+	  "Zone of this broker, such as a data center or rack. Clients that request a zone are "
+	  "routed to its brokers, and balance plugins can use it" },
 };
 
 const struct option_table registrar_option_table = OPTION_TABLE(options);

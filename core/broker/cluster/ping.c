@@ -23,7 +23,7 @@ static void ping_answered(struct call *call)
 	struct nameserver *ns = call->data;
 	const struct mosaic_host *host = ns->registrar->tables.host;
 	if (call->status == MOSAIC_E_TIMEOUT && ns->peer)
-		peer_close(ns->peer, false, "it does not answer");
+		peer_close(ns->peer, false, "the NameServer did not respond in time");
 	else if (call->status == 0 && !ns->registrar->is_stopping)
 		nameserver_ping_later(ns);
 	/* If somebody else has it, the next registration finds out who has to go. */

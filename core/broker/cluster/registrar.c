@@ -98,10 +98,11 @@ static void tell_failure(const struct nameserver *ns, enum ns_failure kind, cons
 	host_log_quote(quoted, sizeof(quoted), why);
 	if (kind == NS_RIVAL)
 		LOG_ERROR(t->host, "gives_way",
-			  "broker=%s id=%lld address=%s nameserver=%s why=%s text=\"clients do not "
-			  "find this broker. If the other one was promoted in its place, make this "
-			  "one its slave; if it is another broker, give it a name and an address "
-			  "of its own\"", t->self->name,
+			  "broker=%s id=%lld address=%s nameserver=%s why=%s text=\"this broker is "
+			  "not registered because another broker has its identity, so clients "
+			  "cannot find it. If the other broker was promoted to replace it, make "
+			  "this one its slave; otherwise give this one a unique name and address\"",
+			  t->self->name,
 			  (long long)t->self->broker_id, t->self->address, ns->address, quoted);
 	else if (ns->is_up || !ns->has_failed)
 		LOG_WARN(t->host, "nameserver_not_registered", "address=%s why=%s", ns->address,

@@ -85,7 +85,7 @@ static void send_body(struct nameserver *ns, const struct buf *body)
 			registration_room(r->tables.self) +
 				(uint32_t)HEADER_FIELD_ROOM(11, strlen(zone)),
 			(uint32_t)body->len)) {
-		ns->registrar->failed(ns, NS_AWAY, "it does not read");
+		ns->registrar->failed(ns, NS_AWAY, "the NameServer is not reading requests");
 		return;
 	}
 	registration_identify(&cw, r->tables.self);
@@ -150,12 +150,13 @@ static void part_answered(struct call *call)
 	struct nameserver *ns = call->data;
 	const struct header *response = call->response;
 	if (call->status == MOSAIC_E_TIMEOUT && ns->peer)
-		peer_close(ns->peer, false, "it does not answer");
+		peer_close(ns->peer, false, "the NameServer did not respond in time");
 	if (call->status != 0) {
 		ns->registrar->failed(ns, NS_AWAY, status_text(call->status));
 	} else if (response->code != RES_SUCCESS) {
 		char why[400];
-		snprintf(why, sizeof(why), "it answers code %d: %.*s", response->code,
+		snprintf(why, sizeof(why),
+			 "the NameServer responded with code %d: %.*s", response->code,
 			 SLICE_ARG(response->remark));
 		struct mosaic_slice rival = header_str(response, "mosaicRival");
 		if (rival.len > 0 && !header_bool(response, "mosaicRivalAway", false)) {
@@ -194,7 +195,7 @@ static void begin_parts(struct nameserver *ns)
 static void looked_for_rival(struct nameserver *ns, const char *why)
 {
 	if (!ns->peer)
-		ns->registrar->failed(ns, NS_AWAY, "the connection broke");
+		ns->registrar->failed(ns, NS_AWAY, "the connection was lost");
 	else if (why)
 		ns->registrar->failed(ns, NS_RIVAL, why);
 	else
@@ -229,7 +230,7 @@ void registration_begin(struct nameserver *ns)
 	if (ns->told > 0 && !ns->is_due) {
 		begin_parts(ns);
 	} else if (!call_begin(&cw, ns->peer, REQ_GET_NAMESRV_CONFIG, false, CALL_ROOM, 0)) {
-		ns->registrar->failed(ns, NS_AWAY, "it does not read");
+		ns->registrar->failed(ns, NS_AWAY, "the NameServer is not reading requests");
 	} else {
 		ns->call.done = config_answered;
 		ns->call.data = ns;

@@ -35,10 +35,11 @@ static void rival_end(struct nameserver *ns, bool lives)
 	char why[200];
 	if (lives) {
 		rival_lives(r, slice_str(ns->rival));
-		snprintf(why, sizeof(why), "it names %s, where a broker lives", ns->rival);
+		snprintf(why, sizeof(why),
+			 "a running broker at %s is registered with this identity", ns->rival);
 	} else if (rival_may_return(r)) {
-		snprintf(why, sizeof(why), "the place is kept for the broker at %s, which may be "
-			 "starting again, for %d seconds", r->rival, PLACE_KEPT_SECONDS);
+		snprintf(why, sizeof(why), "this identity is reserved for the broker at %s, which "
+			 "may be restarting, for %d seconds", r->rival, PLACE_KEPT_SECONDS);
 	} else {
 		ns->looked(ns, NULL);
 		return;
@@ -53,7 +54,7 @@ static void rival_answered(struct call *call)
 	if (call->status == MOSAIC_E_CANCELED)
 		return;
 	if (peer)
-		peer_close(peer, true, "it was only asked whether it lives");
+		peer_close(peer, true, "liveness check finished");
 	rival_end(ns, call->status == 0);
 }
 

@@ -211,7 +211,7 @@ static void follow(struct state *s)
 	cursor_drop(&s->units);
 	cursor_drop(&s->records);
 	if (all->opening) {
-		opened(s, rc, "read the commit log behind");
+		opened(s, rc, "replay the commit log to update");
 	} else if (rc != 0) {
 		s->host->timer_start(s->host, &s->turn, RETRY_NS);
 	} else if (all->are_to_lead && s->at >= log_end(s->log)) {

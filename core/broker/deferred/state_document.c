@@ -18,14 +18,14 @@
 static const char *take_document(struct state *s, const uint8_t *p, size_t len)
 {
 	if (len < HEAD_BYTES || get_be32(p) != hash_crc32(p + 4, len - 4))
-		return "it is damaged";
+		return "the state file is damaged";
 	uint64_t at = get_be64(p + 8), next = get_be64(p + 16);
 	if (at > log_end(s->log) || next > (uint64_t)s->queue->max_offset)
-		return "it knows more than the log";
+		return "the state file is newer than the commit log";
 	if (get_be32(p + 4) != FORMAT ||
 	    s->ops->load(s->owner, slice(p + HEAD_BYTES, len - HEAD_BYTES)) != 0) {
 		s->ops->clear(s->owner);
-		return "it is of another version";
+		return "the state file has an unsupported version";
 	}
 	s->at = s->saved_at = at;
 	s->next = s->saved_next = (int64_t)next;
@@ -47,7 +47,8 @@ static void file_loaded(struct mosaic_req *req)
 	if (why) {
 		s->is_void = true;
 		LOG_WARN(s->host, "state_not_loaded",
-			 "name=%s text=\"%s: more of the log is read in its place\"", s->doc.name,
+			 "name=%s text=\"%s; the state is rebuilt from the commit "
+			 "log\"", s->doc.name,
 			 why);
 	}
 	if (why && s->doc.name != s->backup)

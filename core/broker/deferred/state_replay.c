@@ -20,8 +20,9 @@ static void tell_damage(struct state *s)
 {
 	if (!s->is_astray)
 		LOG_WARN(s->host, "replay_skips",
-			 "name=%s at=%" PRIu64 " text=\"a record is damaged: what it has ended may "
-			 "happen once more\"", s->ops->document, s->at);
+			 "name=%s at=%" PRIu64 " text=\"skipped a damaged record during replay: an "
+			 "operation that it marked as complete may be repeated\"",
+			 s->ops->document, s->at);
 	s->is_astray = true;
 }
 

@@ -115,7 +115,7 @@ static bool level_target(struct level *l, const struct message *m)
 	const struct topic *topic = level_topic(l, m);
 	if (!topic || is_topic_deleted(l, m)) {
 		LOG_WARN(l->f.host, "delayed_message_skipped",
-			 "offset=%lld topic=%.*s reason=\"its topic is not there any more\"",
+			 "offset=%lld topic=%.*s reason=\"its topic no longer exists\"",
 			 (long long)m->phys_offset,
 			 SLICE_ARG(props_find(m->props, PROP_REAL_TOPIC)));
 		return false;

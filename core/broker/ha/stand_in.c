@@ -90,7 +90,7 @@ static void sent(struct question *q, enum question_outcome outcome)
 	if (outcome == QUESTION_ANSWERED && q->call.response->code == RES_SUCCESS)
 		delivery_end(q->data, 0);
 	else
-		delivery_failed(q->data, "the other master does not acknowledge it");
+		delivery_failed(q->data, "the other master did not acknowledge the message");
 }
 
 /* Takes it as the target if it is a master of this cluster that may be written to. */
@@ -127,7 +127,7 @@ static void routed(struct question *q, enum question_outcome outcome)
 	if (i < n)
 		d->all->host->timer_start(d->all->host, &d->next, 0);
 	else
-		delivery_failed(d, "no other master is known to have the topic");
+		delivery_failed(d, "no other known master has the topic");
 }
 
 static void put_topic(struct question *q, struct call_writer *cw)
@@ -213,7 +213,8 @@ void stand_in_judge(struct stand_in *s, bool is_level)
 		stand_in_end(s);
 	} else if (!s->is_on && roll->has_namesrv && s->level_ns && now - s->level_ns < STALE_NS) {
 		LOG_INFO(s->host, "slave_stands_in",
-			 "text=\"the master is gone: delayed messages go to other masters\"");
+			 "text=\"the master is down: this slave delivers due delayed messages "
+			 "through other masters\"");
 		s->is_on = true;
 		levels_forward(s->rc->levels, forward, s);
 		timers_forward(s->rc->timers, forward_timer, s);

@@ -285,12 +285,12 @@ static void master_answered(struct call *call)
 		return;
 	}
 	if (call->response->code != RES_SUCCESS && s->at < OPTIONAL) {
-		ask_failed(s, "it refuses to tell");
+		ask_failed(s, "the master rejected the request");
 		return;
 	}
 	if (s->at == LAST) {
 		if (!take_log_end(s, call->body)) {
-			ask_failed(s, "it does not say how far its log is");
+			ask_failed(s, "the master did not report its commit log offset");
 			return;
 		}
 		s->is_failing = false;
@@ -312,7 +312,7 @@ static void master_dialed(struct dial_wait *wait, struct peer *peer, const char 
 	struct state_copy *s = wait->data;
 	struct call_writer cw;
 	if (!peer || !call_begin(&cw, peer, questions[s->at].code, false, CALL_ROOM, 0)) {
-		ask_failed(s, peer ? "it does not read" : why);
+		ask_failed(s, peer ? "the master is not reading requests" : why);
 		return;
 	}
 	if (s->at == LAST)

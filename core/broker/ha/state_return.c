@@ -111,8 +111,8 @@ static void return_ended(struct state_return *r, int status)
 	void (*done)(void *ctx, int status) = r->done;
 	if (status == 0)
 		LOG_INFO(r->tables->host, "state_returned",
-			 "entries=%u refused=%u text=\"what groups did here while the master was "
-			 "gone\"", r->n, r->n_refused);
+			 "entries=%u refused=%u text=\"sent the master the consumer progress that "
+			 "was recorded here while it was down\"", r->n, r->n_refused);
 	state_return_end(r);
 	if (done)
 		done(r->ctx, status);

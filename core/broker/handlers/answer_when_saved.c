@@ -20,8 +20,8 @@ static void nameservers_told(struct mosaic_req *req)
 		reply_code(&a->ticket, RES_SUCCESS);
 	else
 		reply_remark(&a->ticket, RES_SYSTEM_ERROR,
-			     "the change is in effect, but it is not on disk: %s (tried again each "
-			     "%d s)", status_text(a->status), DOCUMENTS_SAVE_MS / 1000);
+			     "the change is in effect but could not be saved to disk: %s (retrying "
+			     "every %d s)", status_text(a->status), DOCUMENTS_SAVE_MS / 1000);
 	ticket_drop(&a->ticket);
 	free(a);
 }

@@ -257,10 +257,10 @@ static void nameserver_answered(struct call *call)
 		answer_share(a, route);
 	else
 		reply_remark(&a->ticket, RES_SYSTEM_ERROR,
-			     "the NameServer does not say where the topic's queues are: %s",
+			     "cannot get the topic's route from the NameServer: %s",
 			     call->status != 0 ? status_text(call->status)
 			     : err.text[0]     ? err.text
-					       : "it refuses");
+					       : "the request was rejected");
 	json_decref(route);
 	sharing_free(a);
 }
@@ -272,7 +272,7 @@ static void ask_route(struct sharing *a, struct mosaic_slice topic)
 	if (!peer || !call_begin(&cw, peer, REQ_GET_ROUTEINFO_BY_TOPIC, false,
 				 HEADER_ROOM + 64 + (uint32_t)HEADER_FIELD_ROOM(5, topic.len), 0)) {
 		reply_remark(&a->ticket, RES_SYSTEM_ERROR,
-			     "no NameServer can be asked where the topic's queues are");
+			     "cannot get the topic's route: no NameServer is reachable");
 		sharing_free(a);
 		return;
 	}

@@ -58,12 +58,13 @@ static void config_saved(struct mosaic_req *req)
 	size_t len = a->without_effect.len;
 	if (req->status != 0)
 		reply_remark(&a->ticket, RES_SYSTEM_ERROR,
-			     "the change is in effect, but it is not on disk: %s",
+			     "the change is in effect but could not be saved to disk: %s",
 			     status_text(req->status));
 	else if (len == 0)
 		reply_code(&a->ticket, RES_SUCCESS);
 	else /* Apache's tools send what only some brokers know, to all of them */
-		reply_remark(&a->ticket, RES_SUCCESS, "without effect here: %.*s%s",
+		reply_remark(&a->ticket, RES_SUCCESS,
+			     "these settings have no effect on this broker: %.*s%s",
 			     (int)(len < NAMES_SHOWN_MAX ? len : NAMES_SHOWN_MAX),
 			     buf_cstr(&a->without_effect), len < NAMES_SHOWN_MAX ? "" : " ...");
 	ticket_drop(&a->ticket);
@@ -106,7 +107,7 @@ void admin_on_update_config(void *control, struct request *req)
 		if (settings_set(&change, name, value) == 0)
 			continue;
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "nothing was changed: the value \"%.*s\" does not fit %.*s",
+			     "nothing was changed: \"%.*s\" is not a valid value for %.*s",
 			     SLICE_ARG(value), SLICE_ARG(name));
 		settings_end(&change);
 		return;

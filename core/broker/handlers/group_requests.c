@@ -39,7 +39,8 @@ void group_on_update_list(void *control, struct request *req)
 		return;
 	if (!json_is_array(list) || json_array_size(list) > LIST_MAX)
 		rc = err_set(&err, MOSAIC_E_INVAL,
-			     "the body needs a groupConfigList of at most %d groups", LIST_MAX);
+			     "the request body must contain a groupConfigList of at most %d "
+			     "groups", LIST_MAX);
 	json_array_foreach(list, i, config) {
 		if (rc != 0)
 			break;

@@ -130,6 +130,6 @@ void ha_on_reset_flushed(void *control, struct request *req)
 		reply_code(&req->ticket, RES_SUCCESS);
 	else
 		reply_remark(&req->ticket, RES_REQUEST_CODE_NOT_SUPPORTED,
-			     "this slave keeps no flush offset of its master: replicas find where "
-			     "their logs agree by their epochs");
+			     "a Mosaic slave does not store the master's flush offset: replicas "
+			     "use epochs to find where their commit logs match");
 }

@@ -87,13 +87,13 @@ static const char *sub_refusal(const struct consumer_group *g, struct mosaic_sli
 			       struct mosaic_slice expression)
 {
 	if (topic.len > TOPIC_SUBSCRIBED_MAX)
-		return "the topic's name is longer than " TEXT_OF(TOPIC_SUBSCRIBED_MAX) " bytes";
+		return "the topic name is longer than " TEXT_OF(TOPIC_SUBSCRIBED_MAX) " bytes";
 	if (expression.len > EXPRESSION_MAX)
 		return "subString is longer than " TEXT_OF(EXPRESSION_MAX) " bytes";
 	if (map_count(&g->subscriptions) >= CLIENT_SUBSCRIPTIONS_MAX &&
 	    !consumer_group_subscription(g, topic))
-		return "a group subscribes to " TEXT_OF(CLIENT_SUBSCRIPTIONS_MAX)
-		       " topics at most";
+		return "a group can subscribe to at most " TEXT_OF(CLIENT_SUBSCRIPTIONS_MAX)
+		       " topics";
 	return NULL;
 }
 
@@ -195,8 +195,8 @@ static void refuse_unknown(struct heartbeat *h, struct mosaic_slice name)
 		return;
 	refuse_part(h, name, slice_str(""),
 	       map_count(&c->tables.groups->table) >= c->tables.limits->max_groups
-		       ? "the broker has as many groups as maxGroups allows"
-		       : "its name is none: 1 to 255 characters of ^[%|a-zA-Z0-9_-]+$");
+		       ? "the broker has reached its limit of groups (maxGroups)"
+		       : "invalid group name: use 1 to 255 characters matching ^[%|a-zA-Z0-9_-]+$");
 }
 
 static void take_consumer(struct heartbeat *h, const json_t *data)
@@ -285,7 +285,7 @@ void client_on_heartbeat(void *control, struct request *req)
 			  req->ticket.peer->address.text,
 			  host_log_quote(why, sizeof(why), h.refusal));
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "not all of the heartbeat is taken: %s", h.refusal);
+			     "part of the heartbeat was rejected: %s", h.refusal);
 		return;
 	}
 	if (!reply_begin(&r, &req->ticket, RES_SUCCESS, REPLY_ROOM, 0))

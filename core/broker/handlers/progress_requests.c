@@ -233,7 +233,7 @@ static void read_readers(struct progress_job *p)
 		return;
 	}
 	reply_remark(&p->ticket, RES_SYSTEM_ERROR,
-		     "an answer holds %d queues at most: ask for one group and topic at a time",
+		     "the response would exceed %d queues: query one group and topic at a time",
 		     QUEUES_MAX);
 	progress_free(p);
 }

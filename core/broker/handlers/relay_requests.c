@@ -116,7 +116,7 @@ static void relay_to_client(struct control *c, const struct request *req, struct
 	r->client_id = slice_dup(*client_id);
 	if (!pass_on(c, req, body, peer, &r->call)) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "the consumer <%s> <%s> does not read its requests", r->group,
+			     "the consumer <%s> <%s> is not reading its requests", r->group,
 			     r->client_id);
 		relay_free(r);
 	}
@@ -149,7 +149,7 @@ static void direct_read(struct record_read *record)
 		relay_to_client(d->control, req, slice(record->read.ptr, record->len));
 		record_unpin(record);
 	} else if (record->status == MOSAIC_E_NOTFOUND || record->status == MOSAIC_E_CORRUPT) {
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "there is no message %.*s",
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "there is no message with the id %.*s",
 			     SLICE_ARG(header_str(&req->header, "msgId")));
 	} else {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "the message %.*s cannot be read: %s",

@@ -39,7 +39,8 @@ static void reset_saved(struct mosaic_req *req)
 		reply_body(&r->ticket, RES_SUCCESS, buf_slice(&r->answer));
 	else
 		reply_remark(&r->ticket, RES_SYSTEM_ERROR,
-			     "the offsets are reset, but not on disk: %s (tried again each %d s)",
+			     "the offsets were reset but could not be saved to disk: %s (retrying "
+			     "every %d s)",
 			     status_text(req->status), DOCUMENTS_SAVE_MS / 1000);
 	reset_free(r);
 }
@@ -70,7 +71,7 @@ static void reset_apply(struct reset *r)
 static void reset_fail(struct reset *r, int status)
 {
 	reply_remark(&r->ticket, RES_SYSTEM_ERROR,
-		     "nothing is reset: queue %d of topic %s cannot be searched: %s",
+		     "no offset was reset: cannot search queue %d of topic %s: %s",
 		     r->first + r->at, r->topic, status_text(status));
 	reset_free(r);
 }

@@ -224,9 +224,9 @@ static void put_read_only(const struct control *c, struct json_writer *w)
 	if (log_is_broken(log))
 		why = log_why(log, MOSAIC_E_FATAL);
 	else if (log_retention(log)->is_full)
-		why = "the disk is fuller than diskStop allows";
+		why = "disk usage is above retention.diskStop";
 	else if (log_is_out_of_space(log))
-		why = "the disk had no room for the last message";
+		why = "the last write failed because the disk is full";
 	jw_put_cstr(w, "mosaicReadOnly", why);
 }
 

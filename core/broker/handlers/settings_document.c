@@ -47,8 +47,8 @@ static bool change_again(struct settings *s, struct settings_change *c, const ch
 		       settings_set(c, slice_str(name), value) == 0;
 	if (!is_kept)
 		LOG_WARN(s->tables.host, "setting_dropped",
-			 "name=%s text=\"it was changed while the broker ran, but the "
-			 "configuration file has been changed since: the file holds\"",
+			 "name=%s text=\"this setting was changed at run time, but the "
+			 "configuration file has changed since: the value from the file is used\"",
 			 host_log_quote(quoted, sizeof(quoted), name));
 	free(now);
 	return is_kept;

@@ -54,7 +54,7 @@ static int32_t check_settings(const struct topic_settings *s, struct buf *remark
 	if (s->read_queues >= 0 && s->read_queues <= TOPIC_QUEUES_MAX && s->write_queues >= 0 &&
 	    s->write_queues <= TOPIC_QUEUES_MAX)
 		return 0;
-	buf_printf(remark, "numbers of queues must be 0 to %d", TOPIC_QUEUES_MAX);
+	buf_printf(remark, "the number of queues must be between 0 and %d", TOPIC_QUEUES_MAX);
 	return RES_INVALID_PARAMETER;
 }
 
@@ -68,8 +68,8 @@ static int32_t apply_settings(struct control *c, struct mosaic_slice name, struc
 	if (code != 0)
 		return code;
 	if (topic && topic->mapping && !s->mapping && s->read_queues < topic->read_queues) {
-		buf_printf(remark, "%s is a static topic, whose logical queues need its %d queues "
-				   "here: see mqadmin remappingStaticTopic",
+		buf_printf(remark, "%s is a static topic and needs its %d queues on this broker "
+			   "for its logical queues: use mqadmin remappingStaticTopic",
 			   topic->name, topic->read_queues);
 		return RES_INVALID_PARAMETER;
 	}
@@ -84,7 +84,8 @@ static int32_t apply_settings(struct control *c, struct mosaic_slice name, struc
 	}
 	s->attributes = attributes;
 	if (!topics_set(c->tables.topics, name, s)) {
-		buf_printf(remark, "more topics than maxTopics (%u)", c->tables.limits->max_topics);
+		buf_printf(remark, "cannot create the topic: the broker has reached maxTopics (%u)",
+			   c->tables.limits->max_topics);
 		code = RES_SYSTEM_ERROR;
 	}
 	free(attributes);
@@ -196,7 +197,8 @@ void topic_on_update_list(void *control, struct request *req)
 		return;
 	if (!json_is_array(list) || json_array_size(list) > LIST_MAX) {
 		code = RES_SYSTEM_ERROR;
-		buf_printf(&remark, "the body needs a topicConfigList of at most %d topics",
+		buf_printf(&remark,
+			   "the request body must contain a topicConfigList of at most %d topics",
 			   LIST_MAX);
 	}
 	/* All names are checked before the first topic is made. */
@@ -304,7 +306,8 @@ static bool is_elsewhere(const struct control *c, struct mosaic_slice name, stru
 	const struct topic *topic = topics_find(c->tables.topics, name);
 	if (!topic || !topic->is_elsewhere)
 		return false;
-	buf_printf(remark, "topic[%s] has batch queues of Apache's broker: delete it there",
+	buf_printf(remark, "topic[%s] has batch consume queues (BatchCQ), which Mosaic does not "
+		   "support: delete it with the Apache RocketMQ broker",
 		   topic->name);
 	return true;
 }

@@ -126,9 +126,9 @@ static void tell_refused(struct holds *holds)
 	if (holds->told_refused > 0 && now - holds->told_ns < TELL_NS)
 		return;
 	LOG_WARN(holds->host, "pulls_not_held",
-		 "held=%u bytes=%llu refused=%llu text=\"consumers that wait for messages get "
-		 "them some seconds late: the broker holds no more of their pulls. See "
-		 "maxHeldBytes and maxHeldPulls\"",
+		 "held=%u bytes=%llu refused=%llu text=\"the limit for suspended long-polling "
+		 "pulls is reached, so some consumers receive messages a few seconds late. Raise "
+		 "maxHeldBytes or maxHeldPulls\"",
 		 s->count, (unsigned long long)s->bytes,
 		 (unsigned long long)(s->refused - holds->told_refused));
 	holds->told_refused = s->refused;

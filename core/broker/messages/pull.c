@@ -86,8 +86,8 @@ static void pull_hold(const struct pull *p)
 			     .ctx = p->pulls };
 	if (!holds_add(p->pulls->holds, p->req, &hold))
 		reply_remark(&p->req->ticket, RES_SYSTEM_BUSY,
-			     "no new message, and the broker holds no more pulls (maxHeldBytes, "
-			     "maxHeldPulls): ask again in some seconds");
+			     "no new message, and too many pulls are already suspended "
+			     "(maxHeldBytes, maxHeldPulls): retry in a few seconds");
 }
 
 /* ---- running ---- */
@@ -115,7 +115,9 @@ static bool pull_is_of_earlier_life(const struct pull *p, struct gather *g)
 		return false;
 	peer_warn(p->req->ticket.peer, "offset_of_earlier_life",
 		  "topic=%s queue=%d group=%.*s offset=%lld end=%lld begins_at=%lld text=\"the "
-		  "queue was longer before: an older store, a power cut or a topic made again\"",
+		  "consumer's offset is from a time when the queue was longer: the store was "
+		  "restored from an older copy, lost data in a power failure, or the topic was "
+		  "recreated\"",
 		  p->topic_config->name, p->queue_id, SLICE_ARG(p->group), (long long)p->offset,
 		  (long long)p->queue->max_offset, (long long)begin);
 	gather_nothing(g, RES_PULL_OFFSET_MOVED, "OFFSET_OVERFLOW_BADLY", begin);
@@ -197,7 +199,8 @@ static void pull_warmed(struct gather *g, int32_t status)
 	pull_work_give_back(w);
 	if (turn.tries > COLD_TRIES)
 		reply_remark(&kept->req.ticket, RES_SYSTEM_BUSY,
-			     "the data goes cold faster than it can be read, try again");
+			     "the messages were evicted from memory before they could be sent: try "
+			     "again");
 	else if (status == 0)
 		pull_again(pulls, &kept->req, turn);
 	else

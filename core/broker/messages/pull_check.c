@@ -136,8 +136,8 @@ static bool pull_check(struct pull *p)
 	if (!p->group_config && map_count(&t->groups->table) >= t->limits->max_groups) {
 		reply_remark(
 			to, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
-			"subscription group [%.*s] cannot be made: the broker has maxGroups (%u) "
-			"groups",
+			"cannot create subscription group [%.*s]: the broker has reached maxGroups "
+			"(%u)",
 			SLICE_ARG(p->group), t->limits->max_groups);
 		return false;
 	}
@@ -187,9 +187,9 @@ bool pull_open(struct pull *p)
 	if (!p->queue)
 		reply_remark(&p->req->ticket, RES_SYSTEM_ERROR, "%s",
 			     p->topic_config->is_elsewhere
-				     ? "the topic has batch queues of Apache's broker, which are "
-				       "not read"
-				     : "the store has no memory for this queue");
+				     ? "the topic has batch consume queues (BatchCQ), which Mosaic "
+				       "cannot read"
+				     : "the store is out of memory and cannot open this queue");
 	return p->queue != NULL;
 }
 

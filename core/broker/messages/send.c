@@ -81,14 +81,14 @@ static void send_run(struct sends *sends, const struct request *req, bool is_par
 	if (s.waits && !req->ticket.oneway && UNLIKELY(send_gate_is_full(sends))) {
 		send_refuse(&req->ticket, RES_SYSTEM_BUSY,
 			    "[SYNC_BUSY]broker busy, start flow control for a while: too many "
-			    "messages wait for the disk or the slaves (maxWaitingAcks)");
+			    "messages are waiting for a flush or for slaves (maxWaitingAcks)");
 		return;
 	}
 	if (s.waits && !req->ticket.oneway &&
 	    UNLIKELY(gate_lacks_slaves(log_gate(sends->tables.log)))) {
 		send_refuse(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
-			    "service not available now: fewer slaves have the messages than "
-			    "broker.replication asks for (acks)");
+			    "service not available now: fewer slaves are in sync than "
+			    "broker.replication requires (acks)");
 		return;
 	}
 	bool done;
@@ -122,7 +122,8 @@ bool sends_read_one(struct sends *sends, const struct request *req, struct messa
 	if (!send_read(sends, &s))
 		return false;
 	if (s.batch) {
-		send_refuse(&req->ticket, RES_MESSAGE_ILLEGAL, "this request takes no batch");
+		send_refuse(&req->ticket, RES_MESSAGE_ILLEGAL,
+			    "this request type does not accept a batch");
 		return false;
 	}
 	if (req->body.len > sends->limits->max_message_bytes || s.props.len > PROPS_MAX) {

@@ -239,14 +239,14 @@ static bool back_may_retry(struct sends *sends, const struct group *group,
 	struct topic *retry = back_retry_topic(sends, group, req);
 	if (!retry && !has_room_for_retries(slice(group->name, group->name_len))) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "topic[%s%s] cannot be made: a group that has messages again needs a "
-			     "name of at most %zu characters", RETRY_PREFIX, group->name,
+			     "cannot create topic[%s%s]: to use retries, a group name must have at "
+			     "most %zu characters", RETRY_PREFIX, group->name,
 			     TOPIC_NAME_LOADED_MAX - strlen(RETRY_PREFIX));
 		return false;
 	}
 	if (!retry) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "topic[%s%s] not exist: the broker has maxTopics (%u) topics",
+			     "topic[%s%s] not exist: the broker has reached maxTopics (%u)",
 			     RETRY_PREFIX, group->name, sends->tables.limits->max_topics);
 		return false;
 	}

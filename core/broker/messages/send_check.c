@@ -117,7 +117,8 @@ static bool send_check_retry(struct sends *sends, struct send *s)
 	}
 	if (!s->to) {
 		send_refuse(&s->req->ticket, RES_SYSTEM_ERROR,
-			    "the dead-letter topic cannot be made: too many topics");
+			    "cannot create the dead-letter topic: the broker has too many topics "
+			    "(maxTopics)");
 		return false;
 	}
 	return true;
@@ -144,8 +145,9 @@ static bool send_check_welcome(const struct sends *sends, const struct send *s)
 	bool checks = sends->limits->checks_permission;
 	if (s->to->is_elsewhere) {
 		SEND_REFUSE(to, RES_NO_PERMISSION,
-			    "topic[%s] has batch queues of Apache's broker, which would not start "
-			    "again with others beside them", s->to->name);
+			    "topic[%s] is read-only because it has batch consume queues (BatchCQ): "
+			    "after a write by Mosaic, Apache RocketMQ could not open this store",
+			    s->to->name);
 		return false;
 	}
 	if (!(sends->tables.limits->permission & PERM_WRITE) && (s->to->order || checks)) {
@@ -241,7 +243,7 @@ bool send_check(struct sends *sends, struct send *s)
 	}
 	if (!s->to && map_count(&sends->tables.topics->table) >= sends->tables.limits->max_topics) {
 		SEND_REFUSE(to, RES_TOPIC_NOT_EXIST,
-			    "topic[%.*s] cannot be made: the broker has maxTopics (%u) topics",
+			    "cannot create topic[%.*s]: the broker has reached maxTopics (%u)",
 			    SLICE_ARG(s->topic), sends->tables.limits->max_topics);
 		return false;
 	}

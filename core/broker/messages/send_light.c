@@ -26,7 +26,7 @@ static bool check_batch(const struct send *s)
 		any = names_light_queues(item.props);
 	if (any)
 		send_refuse(&s->req->ticket, RES_MESSAGE_ILLEGAL,
-			    "the message is illegal, a batch cannot go to light queues");
+			    "the message is illegal, a batch cannot be sent to light queues (LMQ)");
 	return !any;
 }
 
@@ -57,15 +57,16 @@ bool send_check_light(struct sends *sends, const struct send *s)
 		if (++n <= LIGHT_QUEUES_MAX && (!is_light_queue(name) || light_name_is_legal(name)))
 			continue;
 		SEND_REFUSE(&s->req->ticket, RES_MESSAGE_ILLEGAL,
-			    "the message is illegal, see name %u in " PROP_LIGHT_QUEUES ": there "
-			    "may be %d, of 255 bytes of printable text without /\\@\"",
+			    "the message is illegal, check name %u in " PROP_LIGHT_QUEUES
+			    ": at most %d names are allowed, each up to 255 bytes of printable "
+			    "text without /\\@\"",
 			    n, LIGHT_QUEUES_MAX);
 		return false;
 	}
 	if (!has_room_later(s->props, n)) {
 		SEND_REFUSE(&s->req->ticket, RES_MESSAGE_ILLEGAL,
-			    "the message is illegal, its properties leave no room for its offsets "
-			    "in %u light queues", n);
+			    "the message is illegal, its properties would be too long after adding "
+			    "its offsets in %u light queues", n);
 		return false;
 	}
 	for (struct mosaic_slice rest = all; rest.len > 0;) {
@@ -73,7 +74,7 @@ bool send_check_light(struct sends *sends, const struct send *s)
 		if (!is_light_queue(name) || topics_add_light(sends->tables.topics, name))
 			continue;
 		SEND_REFUSE(&s->req->ticket, RES_SYSTEM_ERROR,
-			    "light queue %.*s cannot be made: the broker has maxTopics (%u) topics",
+			    "cannot create light queue %.*s: the broker has reached maxTopics (%u)",
 			    SLICE_ARG(name), sends->tables.limits->max_topics);
 		return false;
 	}

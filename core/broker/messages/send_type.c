@@ -33,7 +33,7 @@ static bool is_of_type(const struct send *s, struct mosaic_slice props, struct m
 	if (slice_is(wanted, type))
 		return true;
 	SEND_REFUSE(&s->req->ticket, RES_MESSAGE_ILLEGAL,
-		    "the message is illegal, it is of the type %s and topic[%s] takes %.*s "
+		    "the message is illegal, its type is %s but topic[%s] accepts only %.*s "
 		    "(message.type)", type, s->to->name, SLICE_ARG(wanted));
 	return false;
 }

@@ -111,7 +111,7 @@ static void sends_topics_saved(struct mosaic_req *saved)
 	s->waits_for_topics = false;
 	if (saved->status != 0) {
 		char why[128];
-		snprintf(why, sizeof(why), "a new topic cannot be saved: %s",
+		snprintf(why, sizeof(why), "cannot save the new topic to disk: %s",
 			 status_text(saved->status));
 		sends_refuse_all(s, &s->early, why);
 		return;

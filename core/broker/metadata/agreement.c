@@ -53,8 +53,8 @@ static void tell_difference(const struct client_member *m)
 	if (!other || other->wishes_sum == m->wishes_sum)
 		return;
 	peer_warn(m->peer, "subscriptions_differ",
-		  "group=%s member=%s wants=%s other=%s other_wants=%s text=\"members of a group "
-		  "must subscribe to the same, or messages are skipped\"",
+		  "group=%s member=%s wants=%s other=%s other_wants=%s text=\"all members of a "
+		  "consumer group must have the same subscriptions, or messages are skipped\"",
 		  m->consumer->name, host_log_quote(ids[0], sizeof(ids[0]), m->client_id),
 		  host_log_quote(wishes[0], sizeof(wishes[0]), m->wishes),
 		  host_log_quote(ids[1], sizeof(ids[1]), other->client_id),

@@ -35,7 +35,8 @@ static int parse_one(json_t *out, struct mosaic_slice item, struct mosaic_error 
 			       (const char *)item.ptr);
 	if (json_object_setn_new(out, (const char *)item.ptr, key_len,
 				 json_stringn((const char *)value.ptr, value.len)) != 0)
-		return err_set(err, MOSAIC_E_INVAL, "attribute is no text: %.*s", (int)key_len,
+		return err_set(err, MOSAIC_E_INVAL,
+			       "attribute is not valid UTF-8 text: %.*s", (int)key_len,
 			       (const char *)item.ptr);
 	return 0;
 }
@@ -61,7 +62,8 @@ static int check_value(const struct attribute *a, const json_t *text, struct mos
 	const char *value = json_string_value(text);
 	int64_t number;
 	if (strlen(value) != json_string_length(text))
-		return err_set(err, MOSAIC_E_INVAL, "value of %s has a character 0 in it", a->name);
+		return err_set(err, MOSAIC_E_INVAL,
+			       "value of %s contains a NUL character", a->name);
 	if (!a->values) {
 		if (num_parse_i64(slice_str(value), &number) == 0 && number >= 0)
 			return 0;
@@ -99,7 +101,7 @@ static int check_change(const struct attribute *known, bool is_create, const jso
 	if (*key == '-')
 		return 0;
 	if (!json_is_string(value))
-		return err_set(err, MOSAIC_E_INVAL, "value of %s is no text", name);
+		return err_set(err, MOSAIC_E_INVAL, "value of %s is not a string", name);
 	return check_value(a, value, err);
 }
 

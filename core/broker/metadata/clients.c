@@ -191,15 +191,16 @@ static const char *member_refusal(const struct clients *c, const struct client_i
 {
 	const struct client_peer *on = client->peer->groups;
 	if (group.len == 0)
-		return "the group has no name";
+		return "the group name is empty";
 	if (group.len > GROUP_NAME_CONNECTED_MAX)
-		return "the name is longer than " TEXT_OF(GROUP_NAME_CONNECTED_MAX) " bytes";
+		return "the group name is longer than " TEXT_OF(GROUP_NAME_CONNECTED_MAX) " bytes";
 	if (client->client_id.len > CLIENT_ID_MAX)
 		return "clientID is longer than " TEXT_OF(CLIENT_ID_MAX) " bytes";
 	if (on && on->n_members >= CLIENT_GROUPS_MAX)
-		return "a connection is in " TEXT_OF(CLIENT_GROUPS_MAX) " groups at most";
+		return "a connection can join at "
+		       "most " TEXT_OF(CLIENT_GROUPS_MAX) " groups";
 	if (c->n_members >= c->max_members)
-		return "the broker has as many clients as it can have";
+		return "the broker has reached its limit of clients";
 	return NULL;
 }
 

@@ -21,7 +21,8 @@ static int load_document(struct documents *d)
 static void tell_backup(const struct documents *d, const char *fault)
 {
 	LOG_WARN(d->host, "document_damaged",
-		 "name=%s text=\"%sits backup is used; what changed last is forgotten\"",
+		 "name=%s text=\"%susing the backup (.bak) of this file; its most recent change is "
+		 "lost\"",
 		 d->list[d->load_at]->row->name, fault);
 }
 
@@ -45,12 +46,12 @@ static int take_document(struct documents *d, int32_t status)
 		rc = doc->row->load(doc->table, slice(d->load_doc.content, d->load_doc.len), &why);
 	log_doc_release(d->log, &d->load_doc);
 	if (rc != 0 && !d->is_backup)
-		return err_set(&d->load->err, rc, "%s: %s: repair it or take it away", name,
+		return err_set(&d->load->err, rc, "%s: %s: repair or remove the file", name,
 			       why.text);
 	if (d->is_backup && rc == 0)
 		tell_backup(d, "");
 	else if (rc == 0 && (d->load_doc.flags & MOSAIC_DOC_IS_BACKUP))
-		tell_backup(d, "it is missing or empty: ");
+		tell_backup(d, "the file is missing or empty: ");
 	return rc;
 }
 

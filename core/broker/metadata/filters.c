@@ -83,8 +83,8 @@ static int ask_filter(const struct served_type *t, struct mosaic_compilation *c,
 		return err_set(err, MOSAIC_E_INVAL, "the expression is empty");
 	if (t->bytes - t->unused_bytes >= USED_BYTES_MAX)
 		return err_set(err, MOSAIC_E_LIMIT,
-			       "the expressions that are in use take %u MiB: subscribe with fewer "
-			       "or shorter ones", USED_BYTES_MAX >> 20);
+			       "the filter expressions in use have reached the limit of %u MiB: "
+			       "subscribe with fewer or shorter expressions", USED_BYTES_MAX >> 20);
 	return t->filter.ops->compile(t->filter.instance, c, err);
 }
 

@@ -124,10 +124,11 @@ int groups_set(struct groups *g, const json_t *config, struct group **out, struc
 	if (!json_is_object(config) || name.len == 0 || name.len > GROUP_NAME_LOADED_MAX ||
 	    !name_is_legal(name))
 		return err_set(err, MOSAIC_E_INVAL,
-			       "the group name must have 1 to %d characters of "
+			       "the group name must have 1 to %d characters matching "
 			       "^[%%|a-zA-Z0-9_-]+$", GROUP_NAME_LOADED_MAX);
 	if (!group && map_count(&g->table) >= g->limits->max_groups)
-		return err_set(err, MOSAIC_E_LIMIT, "more groups than maxGroups (%u)",
+		return err_set(err, MOSAIC_E_LIMIT,
+			       "cannot create the group: the broker has reached maxGroups (%u)",
 			       g->limits->max_groups);
 	json_t *attributes = attributes_of(group);
 	int rc = attributes_alter(group_attributes, !group, attributes,

@@ -62,7 +62,7 @@ static int load_group(struct groups *g, struct mosaic_slice name, const json_t *
 	struct group *group = groups_find(g, name);
 	if (!json_is_object(config) || name.len == 0)
 		return err_set(err, MOSAIC_E_CORRUPT,
-			       "subscriptionGroupTable: the entry \"%.*s\" is no group",
+			       "subscriptionGroupTable: the entry \"%.*s\" is not a valid group",
 			       SLICE_ARG(name));
 	if (!group) /* whatever maxGroups is by now */
 		group = groups_insert(g, name);

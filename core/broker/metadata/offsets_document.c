@@ -120,14 +120,16 @@ static int load_table(struct offsets *o, struct mosaic_slice key, json_t *queues
 	json_t *offset;
 	if (!json_is_object(queues) || !memchr(key.ptr, '@', key.len))
 		return err_set(err, MOSAIC_E_CORRUPT,
-			       "offsetTable: the entry \"%.*s\" is no topic@group with offsets",
+			       "offsetTable: the entry \"%.*s\" is not a valid topic@group with "
+			       "offsets",
 			       SLICE_ARG(key));
 	json_object_foreach(queues, id, offset) {
 		int32_t queue_id;
 		if (num_parse_i32(slice_str(id), &queue_id) != 0 || !json_is_integer(offset) ||
 		    !offset_tables_set(&o->table, key, queue_id, json_integer_value(offset)))
 			return err_set(err, MOSAIC_E_CORRUPT,
-				       "offsetTable: %.*s: \"%s\" is no queue with an offset",
+				       "offsetTable: %.*s: \"%s\" is not a valid queue id with an "
+				       "offset",
 				       SLICE_ARG(key), id);
 	}
 	return 0;
@@ -221,8 +223,9 @@ void offsets_fit(struct offsets *o)
 	if (found.n == 0)
 		return;
 	LOG_WARN(o->host, "offsets_beyond_the_log",
-		 "offsets=%u most=%lld of=%s queue=%u text=\"groups had consumed messages that the "
-		 "log does not have: it lost its end, or is an older copy. They go on at the ends "
-		 "of their queues\"", found.n, (long long)found.most, found.key, found.queue_id);
+		 "offsets=%u most=%lld of=%s queue=%u text=\"consumer offsets point beyond the end "
+		 "of their queues: the commit log lost its tail or is an older copy. These groups "
+		 "resume at the end of each queue\"",
+		 found.n, (long long)found.most, found.key, found.queue_id);
 	offsets_changed(o);
 }

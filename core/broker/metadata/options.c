@@ -4,23 +4,24 @@
 
 static const struct mosaic_option options[] = {
 	{ "autoCreateTopic", MOSAIC_T_BOOL, VALUE_LIVE, AT(auto_create_topic), "true", NULL, NULL,
-	  NULL, "A message to an unknown topic makes it" },
+	  NULL, "Creates a topic automatically when a message is sent to it" },
 	{ "autoCreateGroup", MOSAIC_T_BOOL, VALUE_LIVE, AT(auto_create_group), "true", NULL, NULL,
-	  NULL, "A consumer of an unknown group makes it" },
+	  NULL, "Creates a consumer group automatically when a consumer first uses it" },
 	{ "traceTopic", MOSAIC_T_BOOL, 0, AT(has_trace_topic), "false", NULL, NULL, NULL,
-	  "Has the topic to which clients write their traces, also without autoCreateTopic" },
+	  "Creates the topic to which clients write message traces, even if autoCreateTopic is "
+	  "false" },
 	{ "lightQueues", MOSAIC_T_BOOL, 0, AT(has_light_queues), "false", NULL, NULL, NULL,
-	  "A message can be read in the %LMQ% queues that it names too; master and slaves must say "
-	  "the same (enableLmq with enableMultiDispatch)" },
+	  "Also adds a message to the light queues (%LMQ%) that it names. Must be the same on "
+	  "master and slaves (enableLmq with enableMultiDispatch)" },
 	{ "topicQueues", VALUE_INT32, VALUE_LIVE, AT(default_queues), "8", "1", "65536", NULL,
-	  "Queues of a topic that a message made, when its producer does not ask for fewer "
+	  "Number of queues of an automatically created topic, unless the producer requests fewer "
 	  "(defaultTopicQueueNums)" },
 	{ "permission", VALUE_INT32, VALUE_LIVE, AT(permission), "6", "0", "7", NULL,
-	  "4 read + 2 write, for the whole broker" },
+	  "Permission of the whole broker: 4 allows reading, 2 allows writing, 6 allows both" },
 	{ "maxTopics", VALUE_INT32, VALUE_RELOAD, AT(max_topics), "200000", "1", "10000000", NULL,
-	  "Topics" },
+	  "Maximum number of topics" },
 	{ "maxGroups", VALUE_INT32, VALUE_RELOAD, AT(max_groups), "200000", "1", "10000000", NULL,
-	  "Consumer groups" },
+	  "Maximum number of consumer groups" },
 };
 
 const struct option_table table_option_table = OPTION_TABLE(options);

@@ -63,8 +63,9 @@ static void topics_save(void *table, struct buf *out)
 static void keep_long_topic(struct topics *t, const char *name, json_t *config)
 {
 	LOG_WARN(t->host, "topic_not_served",
-		 "topic=%.60s... length=%zu text=\"names of more than %d characters cannot be "
-		 "folders; it stays in config/topics.json\"", name, strlen(name),
+		 "topic=%.60s... length=%zu text=\"a topic name of more than %d characters cannot "
+		 "be a directory name; the topic is not served but remains in config/topics.json\"",
+		 name, strlen(name),
 		 TOPIC_NAME_LOADED_MAX);
 	foreign_add(&t->foreign, name, config);
 }
@@ -77,11 +78,12 @@ static int load_topic(struct topics *t, struct mosaic_slice name, const json_t *
 	json_t *attributes = json_object_get(config, "attributes");
 	if (!json_is_object(config) || name.len == 0)
 		return err_set(err, MOSAIC_E_CORRUPT,
-			       "topicConfigTable: the entry \"%.*s\" is no topic",
+			       "topicConfigTable: the entry \"%.*s\" is not a valid topic",
 			       SLICE_ARG(name));
 	if (read < 0 || read > TOPIC_QUEUES_MAX || write < 0 || write > TOPIC_QUEUES_MAX)
 		return err_set(err, MOSAIC_E_CORRUPT,
-			       "topic %.*s: numbers of queues must be 0 to %d", SLICE_ARG(name),
+			       "topic %.*s: the number of queues must be between 0 and %d",
+			       SLICE_ARG(name),
 			       TOPIC_QUEUES_MAX);
 	struct topic *topic = topics_find(t, name);
 	if (!topic) /* whatever maxTopics is by now */

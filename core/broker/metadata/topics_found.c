@@ -89,22 +89,22 @@ static void find_again(struct topics *t, const struct lack *lack)
 	if (n_topics + n_left == 0)
 		return;
 	LOG_WARN(t->host, "topics_found_again",
-		 "topics=%u queues_left_out=%u text=\"%s: these topics are made from the queues "
-		 "that have messages; attributes, order, permissions and empty queues may be "
-		 "missing, deleted topics may be back\"",
+		 "topics=%u queues_left_out=%u text=\"%s. The topics were recreated from the "
+		 "queues that have messages: attributes, order, permissions and empty queues may "
+		 "be missing, and deleted topics may reappear\"",
 		 n_topics, n_left, lack->why);
 }
 
 void topics_find_again(struct topics *t, bool is_lost)
 {
 	find_again(t, &(struct lack){ is_lost, t->is_of_log,
-				      "config/topics.json was lost, or is an older one" });
+				      "config/topics.json is missing or out of date" });
 }
 
 void topics_find_untold(struct topics *t)
 {
-	find_again(t, &(struct lack){ false, true, "the master is gone, and had made them just "
-						   "before" });
+	find_again(t, &(struct lack){ false, true, "the master went down before this slave copied "
+				      "its newest topics" });
 }
 
 void topics_told(struct topics *t, uint64_t upto)

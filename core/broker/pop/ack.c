@@ -60,7 +60,7 @@ static bool read_receipt(struct pops *pops, const struct request *req, struct en
 		return false;
 	if (receipt_parse(header_str(&req->header, "extraInfo"), receipt) != 0) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "extraInfo is not the whole receipt handle of a popped message");
+			     "extraInfo is not the complete receipt handle of a popped message");
 		return false;
 	}
 	bool is_ours = strcmp(receipt->broker, pops->tables.self->name) == 0;
@@ -167,7 +167,7 @@ static void add_batch(struct pops *pops, const struct request *req, const json_t
 		reply_code(&req->ticket, RES_NO_MESSAGE);
 	} else if (n_good < n) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "acks[%zu] cannot be read: nothing is acknowledged", n_good);
+			     "acks[%zu] is malformed: no message was acknowledged", n_good);
 	} else {
 		for (size_t i = 0; is_ours && read_batch_ack(json_array_get(acks, i), &b); i++)
 			add_batch_ack(pops, &b);
@@ -220,8 +220,8 @@ void pop_on_change(void *service, struct request *req)
 		return;
 	if (e.set == 0) {
 		reply_remark(&req->ticket, RES_NO_MESSAGE,
-			     "the receipt handle holds no message: it was acknowledged, or popped "
-			     "again after its invisible time");
+			     "the receipt handle is no longer valid: the message was acknowledged, "
+			     "or popped again after its invisible time");
 		return;
 	}
 	/* The receipt of an ordered pop keeps its pop time, and its invisible time counts from

@@ -72,8 +72,8 @@ bool journal_admits(struct journal *j, const struct ticket *to)
 	else if (j->n_owed >= j->limits->max_waiting_acks ||
 		 j->bytes >= j->limits->max_parked_bytes)
 		reply_remark(to, RES_SYSTEM_BUSY,
-			     "too many answers wait for the disk or for slaves (maxWaitingAcks, "
-			     "maxParkedBytes): try again");
+			     "too many responses are waiting for a flush or for slaves "
+			     "(maxWaitingAcks, maxParkedBytes): try again");
 	else
 		return true;
 	return false;

@@ -115,7 +115,8 @@ static void pop_warmed(struct gather *g, int32_t status)
 			     "the store cannot read the message: %s", status_text(status));
 	} else if (req && read->turn.tries > COLD_TRIES) {
 		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
-			     "the data goes cold faster than it can be read, try again");
+			     "the messages were evicted from memory before they could be sent: try "
+			     "again");
 	} else if (req) {
 		pop_run(read->pops, req, read->turn);
 		log_run_end(read->pops->tables.log);

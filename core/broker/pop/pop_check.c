@@ -33,7 +33,8 @@ static bool read_between(const struct request *req, const char *name, int64_t le
 	if (*value >= least && *value <= most)
 		return true;
 	reply_remark(&req->ticket, RES_INVALID_PARAMETER,
-		     "%s must be %" PRId64 " to %" PRId64 ", not %" PRId64, name, least, most,
+		     "%s must be between %" PRId64 " and %" PRId64 ", not %" PRId64,
+		     name, least, most,
 		     *value);
 	return false;
 }
@@ -100,8 +101,8 @@ static bool check_group(const struct tables *t, const struct ticket *to, const s
 	const struct group *group = groups_find_or_add(t->groups, key->group);
 	if (!group)
 		reply_remark(to, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
-			     "subscription group [%.*s] does not exist, and is not made: see its "
-			     "name, autoCreateGroup and maxGroups",
+			     "subscription group [%.*s] does not exist and was not created: check "
+			     "the group name, autoCreateGroup and maxGroups",
 			     SLICE_ARG(key->group));
 	else if (!group->consume_enable || groups_is_forbidden(t->groups, key->group, key->topic))
 		reply_remark(to, RES_NO_PERMISSION, "subscription group no permission, %s",
@@ -132,7 +133,8 @@ struct topic *pop_check_key(struct pops *pops, const struct request *req,
 			     key->queue_id, topic->name, topic->read_queues);
 	else if (topic->is_elsewhere)
 		reply_remark(to, RES_SYSTEM_ERROR,
-			     "the topic has batch queues of Apache's broker, which are not read");
+			     "the topic has batch consume queues (BatchCQ), which Mosaic cannot "
+			     "read");
 	else if (check_group(t, to, key))
 		return topic;
 	return NULL;

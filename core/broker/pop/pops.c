@@ -120,8 +120,9 @@ static void start_leading(struct pops *p)
 	if (p->ledger.has_gap ||
 	    p->ledger.next_record != state_queue(p->journal.state)->max_offset) {
 		LOG_WARN(p->tables.host, "pop_ledger_incomplete",
-			 "text=\"this log lacks records of pops: groups go on at their offsets, "
-			 "and get again what they had acknowledged behind these\"");
+			 "text=\"some pop records are missing from the commit log: groups resume "
+			 "at their committed offsets, and messages acknowledged after those "
+			 "offsets are redelivered\"");
 		ledger_clear(&p->ledger);
 		journal_add(&p->journal,
 			    &(struct entry){ ENTRY_CLEAR, slice_str(""), .group = slice_str("") });

@@ -137,8 +137,8 @@ static int reader_act(struct follower *f, struct message *m)
 		return rc;
 	if (!r->has_told)
 		LOG_INFO(f->host, "pops_taken_over",
-			 "text=\"what was popped at Apache's broker and not acknowledged comes "
-			 "again\"");
+			 "text=\"messages that were popped from Apache RocketMQ and not "
+			 "acknowledged will be redelivered\"");
 	r->has_told = true;
 	json_t *body = json_read(m->body, NULL);
 	take_record(j, props_find(m->props, PROP_TAGS), body);
@@ -161,8 +161,9 @@ static void reader_moved(struct follower *f)
 static void reader_lost(struct follower *f)
 {
 	LOG_WARN(f->host, "pops_of_apache_lost",
-		 "queue=%d records=%llu text=\"what they say of popped messages is not known: "
-		 "reset the offsets of groups that miss some\"",
+		 "queue=%d records=%llu text=\"pop records written by Apache RocketMQ cannot be "
+		 "read, so unacknowledged messages may not be redelivered: reset the offsets of "
+		 "groups that miss messages\"",
 		 f->queue->queue_id, (unsigned long long)f->n_lost);
 }
 

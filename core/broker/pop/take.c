@@ -83,8 +83,8 @@ static void count_lost(const struct take *t, uint32_t n)
 	pops->stats.lost += n;
 	if (n > 0 && is_time_to_tell(t, &pops->lost_told_ns))
 		LOG_WARN(pops->tables.host, "popped_messages_lost",
-			 "topic=%s queue=%d group=%.*s since_start=%" PRIu64 " text=\"they were "
-			 "deleted or damaged before the group had acknowledged them\"",
+			 "topic=%s queue=%d group=%.*s since_start=%" PRIu64 " text=\"popped "
+			 "messages were deleted or damaged before the group acknowledged them\"",
 			 t->topic->name, t->queue->queue_id, SLICE_ARG(t->pop->key.group),
 			 pops->stats.lost);
 }
@@ -251,8 +251,8 @@ static int64_t leases_left(const struct take *t)
 	again_at(t, t->now_ns + LOOK_AGAIN_NS);
 	if (is_time_to_tell(t, &pops->full_told_ns))
 		LOG_WARN(pops->tables.host, "pop_limit_reached",
-			 "topic=%s group=%.*s option=pop.%s text=\"the group gets no new messages "
-			 "until popped ones are acknowledged\"",
+			 "topic=%s group=%.*s option=pop.%s text=\"the group receives no new "
+			 "messages until popped messages are acknowledged\"",
 			 t->topic->name, SLICE_ARG(t->pop->key.group),
 			 of_all > 0 ? "maxUnackedPerGroup" : "maxUnacked");
 	return 0;

@@ -4,9 +4,11 @@
 
 static const struct mosaic_option options[] = {
 	{ "enabled", MOSAIC_T_BOOL, 0, AT(is_enabled), "true", NULL, NULL, NULL,
-	  "Replies are brought to the client that sent the request; else they are refused" },
+	  "Forwards reply messages to the client that sent the request. If false, replies are "
+	  "rejected" },
 	{ "maxBytes", MOSAIC_T_SIZE, 0, AT(max_bytes), "64MiB", "1MiB", "16GiB", NULL,
-	  "Memory for replies that this client has not confirmed; more are refused as busy" },
+	  "Maximum memory for replies that the requesting clients have not yet confirmed. Further "
+	  "replies are rejected with SYSTEM_BUSY" },
 };
 
 const struct option_table reply_option_table = OPTION_TABLE(options);

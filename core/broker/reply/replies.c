@@ -107,7 +107,8 @@ static struct reply_push *push_create(struct replies *r, const struct request *r
 		r->push_bytes < r->options->max_bytes ? request_keep(req) : NULL;
 	if (!kept) {
 		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
-			     "too many replies wait for their requesters (replies.maxBytes)");
+			     "too many replies are waiting for confirmation by their requesters "
+			     "(replies.maxBytes)");
 		return NULL;
 	}
 	struct reply_push *p = mem_alloc(sizeof(*p));
@@ -124,7 +125,7 @@ void replies_on_send(void *replies, struct request *req)
 	struct message m;
 	if (!r->options->is_enabled) {
 		reply_remark(&req->ticket, RES_REQUEST_CODE_NOT_SUPPORTED,
-			     "this broker passes no replies on (replies.enabled)");
+			     "request-reply is disabled on this broker (replies.enabled)");
 		return;
 	}
 	if (!sends_read_one(r->sends, req, &m))

@@ -35,11 +35,12 @@ static void serve(void *moved, const struct topic *topic, int32_t logical_queue,
 	struct piece_walk *w = walk_create(m, topic, logical_queue, req);
 	if (!w)
 		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
-			     "too many requests about moved queues are under way (maxHeldBytes)");
+			     "too many requests for remapped static topic queues are in progress "
+			     "(maxHeldBytes)");
 	else if (!m->is_running)
 		refuse_stopping(w);
 	else if (!header_can_be_copied(&req->header))
-		walk_fail(w, RES_INVALID_PARAMETER, "the request is too large to be passed on");
+		walk_fail(w, RES_INVALID_PARAMETER, "the request is too large to forward");
 	else
 		walks[i].begin(w);
 }

@@ -81,7 +81,7 @@ static void commit_piece(struct piece_walk *w)
 void walk_commit(struct piece_walk *w)
 {
 	if (header_i64(&w->kept->req.header, "commitOffset", &w->offset) != 0) {
-		walk_fail(w, RES_INVALID_PARAMETER, "commitOffset is no number");
+		walk_fail(w, RES_INVALID_PARAMETER, "commitOffset is not a number");
 		return;
 	}
 	walk_go_to(w, w->n_pieces - 1);

@@ -56,7 +56,8 @@ static void pulled(struct piece_walk *w, const struct header *answer, struct mos
 		bool is_gap = w->at > 0 && w->offset < w->min && body.len == 0;
 		tell(w, is_gap ? RES_PULL_RETRY_IMMEDIATELY : answer->code, next, body);
 	} else if (walk_is_at_last(w)) {
-		walk_fail(w, RES_SYSTEM_BUSY, "it is being moved (mqadmin remappingStaticTopic)");
+		walk_fail(w, RES_SYSTEM_BUSY,
+			  "the queue is being remapped (mqadmin remappingStaticTopic)");
 	} else {
 		tell(w, RES_PULL_RETRY_IMMEDIATELY, piece_at(w->pieces, w->at + 1).logical, body);
 	}

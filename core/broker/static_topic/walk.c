@@ -54,7 +54,8 @@ void walk_pass_answer(struct piece_walk *w, const struct header *answer, struct 
 static void fail_at_piece(struct piece_walk *w, const char *what)
 {
 	char why[256];
-	snprintf(why, sizeof(why), "a piece of it is on %.*s, %s", SLICE_ARG(w->piece.broker),
+	snprintf(why, sizeof(why),
+		 "part of the queue is on broker %.*s, %s", SLICE_ARG(w->piece.broker),
 		 what);
 	walk_fail(w, RES_SYSTEM_ERROR, why);
 }
@@ -106,7 +107,7 @@ static void own_answered(struct local_call *c, const struct header *answer,
 	if (answer)
 		w->answered(w, answer, body);
 	else
-		walk_fail(w, RES_SYSTEM_ERROR, "the request is too large to be passed on");
+		walk_fail(w, RES_SYSTEM_ERROR, "the request is too large to forward");
 }
 
 void walk_ask(struct piece_walk *w, int32_t code, walk_step *answered)
@@ -134,7 +135,7 @@ bool walk_read_offset(struct piece_walk *w, const struct header *answer, const c
 		return true;
 	}
 	if (answer->code == RES_SUCCESS)
-		fail_at_piece(w, "whose answer cannot be read");
+		fail_at_piece(w, "whose response is malformed");
 	else
 		walk_pass_answer(w, answer, slice(NULL, 0));
 	return false;

@@ -34,8 +34,8 @@ static struct send_result refuse_time(struct timers *t)
 {
 	buf_clear(&t->text);
 	buf_printf(&t->text,
-		   "timer message illegal: its time must be a number, and at most %" PRIu64
-		   "ms ahead (timers.maxDelay)", t->options->max_delay_ms);
+		   "timer message illegal: the delivery time must be a number and at most "
+		   "%" PRIu64 "ms in the future (timers.maxDelay)", t->options->max_delay_ms);
 	return send_refused(RES_MESSAGE_ILLEGAL, buf_cstr(&t->text));
 }
 
@@ -60,12 +60,12 @@ static struct send_result check(struct timers *t, const struct props_edit *props
 		return refuse_time(t);
 	if (at_ms > now_ms && window_count(t->window) >= t->options->max_pending)
 		return send_refused(RES_SYSTEM_ERROR,
-				    "timer message is under flow control: too many are waiting "
-				    "(timers.maxPending)");
+				    "timer message is under flow control: too many timer messages "
+				    "are pending (timers.maxPending)");
 	if (at_ms > now_ms && fill_their_share(t))
 		return send_refused(RES_SYSTEM_ERROR,
-				    "timer message is under flow control: those that wait fill "
-				    "their share of the disk (timers.maxDiskPercent)");
+				    "timer message is under flow control: pending timer messages "
+				    "have reached their disk limit (timers.maxDiskPercent)");
 	return send_status(0);
 }
 

@@ -87,7 +87,8 @@ void timers_opened(void *timers, bool has_document)
 	if (!t->is_from_apache || state_queue(state)->max_offset < t->apache.id)
 		return;
 	LOG_INFO(t->tables.host, "timers_of_apache",
-		 "records=%lld text=\"these are read first; those that still wait are delivered\"",
+		 "records=%lld text=\"reading timer records written by Apache RocketMQ first; "
+		 "messages that are still pending will be delivered\"",
 		 (long long)window_count(t->window));
 	if (!has_document)
 		state_skip_log(state);

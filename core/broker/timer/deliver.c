@@ -182,7 +182,7 @@ static int deliver(struct timers *t, const struct timer *x)
 	struct topic *topic = topics_find(t->tables.topics, x->topic);
 	if (!topic || topic->is_elsewhere || topic_queue_count(topic) == 0 ||
 	    slice_is(x->topic, TIMER_TOPIC))
-		return skip(t, x, "its topic is not there, or takes no messages");
+		return skip(t, x, "its topic does not exist or does not accept messages");
 	int32_t queue_id = choose_queue(t, x, topic);
 	buf_clear(&t->text);
 	buf_append_slice(&t->text, x->m->props);
@@ -256,7 +256,7 @@ static int deliver_once(struct timers *t, const struct timer *x)
 static int serve(struct timers *t, const struct timer *x, struct window_turn *turn)
 {
 	if (x->tags_code == 0 || !x->topic.ptr)
-		return skip(t, x, "it names no time or no topic");
+		return skip(t, x, "it has no delivery time or no topic");
 	if (has_apache_delivered(t, x->id, x->tags_code)) {
 		window_done(t->window, x->id);
 		return 0;
@@ -281,8 +281,9 @@ static void tell_handed_over(struct timers *t)
 {
 	t->hand_over_below = 0;
 	LOG_WARN(t->tables.host, "timers_handed_over",
-		 "pending=%" PRId64 " text=\"none is delivered here any more: stop the broker, "
-		 "delete timerwheel and timerlog in its store, and start Apache's\"",
+		 "pending=%" PRId64 " text=\"pending timer messages are ready for Apache RocketMQ "
+		 "and are no longer delivered here: stop this broker, delete timerwheel and "
+		 "timerlog in its store, and start the Apache RocketMQ broker\"",
 		 window_count(t->window));
 }
 
@@ -292,7 +293,7 @@ int timers_act(void *timers, struct window_turn *turn)
 	struct timer x = read_timer(turn);
 	int rc = serve(t, &x, turn);
 	if (rc == MOSAIC_E_LIMIT)
-		rc = skip(t, &x, "it is longer than a segment");
+		rc = skip(t, &x, "it is larger than a commit log segment");
 	if (x.recalls.ptr && !window_is_open(t->window, x.id))
 		map_remove(&t->read, slice(&x.id, sizeof(x.id)));
 	document_changed(t->checkpoint);

@@ -4,21 +4,23 @@
 
 static const struct mosaic_option options[] = {
 	{ "enabled", MOSAIC_T_BOOL, VALUE_LIVE, AT(is_enabled), "true", NULL, NULL, NULL,
-	  "Messages may name the time of their delivery; else such messages are refused, and those "
-	  "that wait already are still delivered (timerWheelEnable)" },
+	  "Accepts timer messages, which specify their delivery time. If false, new ones are "
+	  "rejected and pending ones are still delivered (timerWheelEnable)" },
 	{ "precision", VALUE_MS, 0, AT(precision_ms), "1s", "10ms", "1s", NULL,
-	  "Times are rounded up to a multiple of this (timerPrecisionMs)" },
+	  "Delivery times are rounded up to a multiple of this duration (timerPrecisionMs)" },
 	{ "maxDelay", VALUE_MS, VALUE_LIVE, AT(max_delay_ms), "72h", "1s", "87840h", NULL,
-	  "A time that is further ahead is refused (timerMaxDelaySec)" },
+	  "Maximum delay of a timer message. A later delivery time is rejected "
+	  "(timerMaxDelaySec)" },
 	{ "maxPending", MOSAIC_T_INT, VALUE_RELOAD, AT(max_pending), "20000000", "1", "1000000000",
-	  NULL, "So many may wait" },
+	  NULL, "Maximum number of pending timer messages" },
 	{ "maxDiskPercent", MOSAIC_T_INT, VALUE_RELOAD, AT(max_disk_percent), "25", "1", "100",
-	  NULL, "And so much of the disk they may fill, as retention does not delete them" },
+	  NULL, "Maximum percentage of the disk that pending timer messages may use, because "
+	  "retention does not delete them" },
 	{ "recall", MOSAIC_T_BOOL, VALUE_LIVE, AT(may_recall), "true", NULL, NULL, NULL,
-	  "Producers may take back a message that waits (recallMessageEnable)" },
+	  "Allows producers to recall a pending timer message (recallMessageEnable)" },
 	{ "handOver", MOSAIC_T_BOOL, 0, AT(hands_over), "false", NULL, NULL, NULL,
-	  "For the last start before Apache's broker gets the store: those that wait are laid out "
-	  "for it, and none is delivered" },
+	  "Prepares pending timer messages for Apache RocketMQ and stops delivering them. Set it "
+	  "for the last start before you move the store to Apache RocketMQ" },
 };
 
 const struct option_table timer_option_table = OPTION_TABLE(options);

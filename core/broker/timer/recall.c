@@ -24,7 +24,7 @@ static void recall_kept(struct gate_wait *gate, enum gate_result result)
 	struct reply reply;
 	if (result != GATE_KEPT) {
 		reply_remark(&r->to, sends_gate_code(result),
-			     "recall is stored, but not confirmed by the disk or the slaves: ask "
+			     "the recall was written but is not yet flushed or replicated: send it "
 			     "again");
 	} else if (reply_begin(&reply, &r->to, RES_SUCCESS,
 			       REPLY_ROOM + (uint32_t)HEADER_FIELD_ROOM(0, r->key_len), 0)) {

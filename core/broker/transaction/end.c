@@ -27,9 +27,9 @@ static const char *fault_of(struct transactions *t, const struct header *h,
 	if (header_i64(h, "tranStateTableOffset", &id) != 0 || id != half->queue_offset)
 		return "The transaction state table offset wrong";
 	if (!names_message(h, half))
-		return "the half message at this offset has another id";
+		return "the half message at this offset has a different message id";
 	if (!window_is_open(t->window, id))
-		return "the half message has ended already";
+		return "the transaction has already ended";
 	return NULL;
 }
 
@@ -42,7 +42,8 @@ static struct send_result roll_back(struct transactions *t, const struct request
 	int rc = half_end(t, half->queue_offset, NULL);
 	if (!req->ticket.oneway && half_ops_write(t) != 0)
 		return send_refused(RES_FLUSH_DISK_TIMEOUT,
-				    "rolled back, but the log has no room to say so");
+				    "the transaction was rolled back, but the commit log cannot "
+				    "accept the rollback record now");
 	return send_status(rc);
 }
 

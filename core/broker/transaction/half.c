@@ -38,11 +38,11 @@ struct send_result half_admit(struct transactions *t)
 static const char *fault_of(const struct props_edit *props)
 {
 	if (!props_edit_find(props, PROP_PRODUCER_GROUP).ptr)
-		return "the message is illegal, a transaction needs the property PGROUP";
+		return "the message is illegal, a transactional message needs the PGROUP property";
 	if (sends_delay_level(props) > 0 || props_edit_get(props, &prop_key_timer_delay_sec).ptr ||
 	    props_edit_get(props, &prop_key_timer_delay_ms).ptr ||
 	    props_edit_get(props, &prop_key_timer_deliver_ms).ptr)
-		return "the message is illegal, a transaction cannot be delayed";
+		return "the message is illegal, a transactional message cannot be delayed";
 	return NULL;
 }
 

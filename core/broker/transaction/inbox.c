@@ -13,7 +13,7 @@
 #define INBOX_BYTES (16u << 20) /* some 20,000 requests */
 #define REVEAL_WAIT_NS (3 * SECOND_NS)
 #define REVEAL_LOOK_NS (2 * MS_NS)
-#define NO_MASTER "service not available now: the broker stops, or has become a slave"
+#define NO_MASTER "service not available now: the broker is shutting down or has become a slave"
 
 struct inbox_job {
 	struct list link;
@@ -71,7 +71,8 @@ static bool job_await_reveal(struct transactions *t, const struct inbox_job *job
 		host->timer_start(host, &t->inbox.look_again, REVEAL_LOOK_NS);
 	else
 		reply_remark(&req->ticket, RES_SLAVE_NOT_AVAILABLE,
-			     "the slaves do not have the half message: it stays open");
+			     "the half message is not yet replicated to the slaves: the "
+			     "transaction stays open");
 	return waits;
 }
 

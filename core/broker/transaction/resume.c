@@ -11,7 +11,7 @@ static struct send_result resume(struct transactions *t, const struct request *r
 	(void)req;
 	if (!slice_is(m->topic, TOPIC_GIVEN_UP) || !record_has_unit(m->sys_flag))
 		return send_refused(RES_SYSTEM_ERROR,
-				    "only a message of " TOPIC_GIVEN_UP " can be resumed");
+				    "only a message in " TOPIC_GIVEN_UP " can be resumed");
 	if (map_get(&t->resumed, NUMBER_KEY(m->phys_offset)))
 		return send_status(0);
 	struct half_life life = { .n_checks = 0, .began_ms = -1, .resumes = m->phys_offset };
@@ -32,7 +32,8 @@ void transactions_on_resume(void *transactions, struct request *req)
 	if (message_offset_id_parse(header_str(&req->header, "msgId"), &host, &phys_offset) == 0)
 		inbox_add(t, req, phys_offset, resume);
 	else
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "msgId must be a broker's offset id");
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "msgId must be an offset message id assigned by the broker");
 }
 
 /* ---- which ones were resumed ---- */

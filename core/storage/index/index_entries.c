@@ -14,8 +14,8 @@
 static void index_break(struct index *ix, const char *what, int status)
 {
 	LOG_ERROR(ix->log->host, "index_broken",
-		  "reason=\"%s: %s\" text=\"messages are not found by key any more until the "
-		  "broker is started again\"",
+		  "reason=\"%s: %s\" text=\"queries by message key are unavailable until the "
+		  "broker is restarted\"",
 		  what, status_text(status));
 	ix->state = INDEX_BROKEN;
 	ix->tail = NULL;
@@ -56,7 +56,7 @@ bool index_open_file(struct index *ix, struct index_file *file)
 	struct mosaic_stream_name name = { .kind = MOSAIC_INDEX, .topic = text };
 	int rc = ix->ops->stream_open(ix->log->store, &name, &file->stream);
 	if (rc < 0)
-		index_break(ix, "cannot open a file of the index", rc);
+		index_break(ix, "cannot open an index file", rc);
 	return rc == 0;
 }
 
@@ -115,7 +115,7 @@ static void file_resized(struct mosaic_req *req)
 {
 	struct index_file *file = req->data;
 	if (req->status < 0 && file->index->state != INDEX_BROKEN)
-		index_break(file->index, "cannot make a file of the index", req->status);
+		index_break(file->index, "cannot create an index file", req->status);
 }
 
 static struct index_file *new_file(struct index *ix)
@@ -138,7 +138,7 @@ static struct index_file *new_file(struct index *ix)
 	file->resize = (struct mosaic_req){ .done = file_resized, .data = file };
 	int rc = ask_truncate(ix->ops, file->stream, index_bytes(&ix->shape), &file->resize);
 	if (rc < 0) {
-		index_break(ix, "cannot make a file of the index", rc);
+		index_break(ix, "cannot create an index file", rc);
 		return NULL;
 	}
 	ix->tail = file;

@@ -86,8 +86,8 @@ static void forget_from(struct index *ix, uint32_t first, const char *why)
 {
 	if (ix->n_files > first)
 		LOG_WARN(ix->log->host, "index_files_deleted",
-			 "reason=\"%s\" files=%u first=%" PRIu64
-			 " text=\"they are made again from the log\"",
+			 "reason=\"%s\" files=%u first=%" PRIu64 " text=\"the index files are "
+			 "rebuilt from the commit log\"",
 			 why, ix->n_files - first, ix->files[first]->name);
 	cursor_drop(&ix->cursor);
 	while (ix->n_files > first)
@@ -104,19 +104,20 @@ static void look_at_files(struct index *ix)
 		uint32_t len;
 		ix->ops->stream_info(file->stream, &info);
 		if (info.end != index_bytes(&ix->shape)) {
-			forget_from(ix, ix->step_at, "another size than configured");
+			forget_from(ix, ix->step_at,
+				    "the file size does not match the configuration");
 			break;
 		}
 		int rc = cursor_get(&ix->cursor, file->stream, 0, INDEX_HEADER_BYTES,
 				    INDEX_HEADER_BYTES, &bytes, &len);
-		if (!index_has(ix, rc, "cannot read a file of the index"))
+		if (!index_has(ix, rc, "cannot read an index file"))
 			return;
 		index_header_decode(bytes, &file->header);
 		/* Only the last one may have room left. */
 		bool is_last = ix->step_at + 1 == ix->n_files;
 		if (!is_believed(ix, file) ||
 		    (!is_last && file->header.count < ix->shape.entries)) {
-			forget_from(ix, ix->step_at, "not known to be whole");
+			forget_from(ix, ix->step_at, "the file may be incomplete");
 			break;
 		}
 	}
@@ -143,7 +144,8 @@ static void confirm_last(struct index *ix)
 		    !index_has(ix, rc, "cannot read the commit log"))
 			return;
 		if (rc != 0 || m.phys_offset < 0 || m.store_ms != file->header.end_ms) {
-			forget_from(ix, ix->n_files - 1, "of another log");
+			forget_from(ix, ix->n_files - 1,
+				    "the file belongs to a different commit log");
 			next_step(ix, confirm_last);
 			return;
 		}
@@ -167,7 +169,7 @@ static void skip_known(struct index *ix)
 		const uint8_t *entries;
 		int rc = cursor_get(&ix->cursor, file->stream, index_entry_at(&ix->shape, first),
 				    bytes, bytes, &entries, &len);
-		if (!index_has(ix, rc, "cannot read a file of the index"))
+		if (!index_has(ix, rc, "cannot read an index file"))
 			return;
 		while (len >= INDEX_ENTRY_BYTES &&
 		       get_be64(entries + len - INDEX_ENTRY_BYTES + 4) == ix->at) {
@@ -281,7 +283,7 @@ static void load_again(struct index *ix)
 	if (ix->is_rebuilt) {
 		ix->tail = NULL;
 		ix->state = INDEX_LOOKING;
-		forget_from(ix, ix->n_files - 1, "its entries are damaged");
+		forget_from(ix, ix->n_files - 1, "the file has damaged entries");
 		next_step(ix, confirm_last);
 		return;
 	}
@@ -304,6 +306,6 @@ static void load_last(struct index *ix)
 	int rc = ix->is_rebuilt ? load_entries(ix) : load_slots(ix);
 	if (rc == MOSAIC_E_CORRUPT)
 		load_again(ix);
-	else if (index_has(ix, rc, "cannot read a file of the index"))
+	else if (index_has(ix, rc, "cannot read an index file"))
 		index_follow_later(ix, ix->step_at < n ? REST_NS : 0);
 }

@@ -44,8 +44,9 @@ static void hide_record(const struct hide *h, const struct message *m)
 static void show_all(const struct hide *h)
 {
 	const struct map_entry *e;
-	LOG_WARN(h->log->host, "not_held_back", "from=%" PRIu64 " at=%" PRIu64 " text=\"a damaged "
-		 "record is among those that the slaves did not have: consumers see all of them\"",
+	LOG_WARN(h->log->host, "not_held_back", "from=%" PRIu64 " at=%" PRIu64 " text=\"a record "
+		 "in the unreplicated part of the commit log is damaged, so this part is visible "
+		 "to consumers before the slaves have it\"",
 		 h->from, h->at);
 	for (uint32_t pos = 0; (e = map_next(&h->log->queues.table, &pos));) {
 		struct queue *q = e->value;

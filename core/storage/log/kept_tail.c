@@ -19,9 +19,10 @@ static void ended(struct kept_tail *t, int status)
 	if (status != 0)
 		LOG_ERROR(host, "tail_not_kept", "at=%" PRIu64 " status=%d", t->at, status);
 	else if (t->end > t->from)
-		LOG_WARN(host, "tail_kept", "from=%" PRIu64 " bytes=%" PRIu64 " name=cut/%" PRIu64
-			 " text=\"the log goes back to where its master's is the same. What is cut "
-			 "off is in this folder of the store\"", t->from, t->end - t->from,
+		LOG_WARN(host, "tail_kept", "from=%" PRIu64 " bytes=%" PRIu64 " "
+			 "name=cut/%" PRIu64 " text=\"the commit log is truncated to the last "
+			 "offset at which it matches the other replica. The removed data is saved "
+			 "in this directory of the store\"", t->from, t->end - t->from,
 			 t->when_ms);
 	req->status = status;
 	req->done(req);

@@ -179,8 +179,9 @@ void log_watermark(struct log *log, uint32_t which, uint64_t upto)
 		/* Believed, it would acknowledge the next messages before any slave has them. */
 		struct mosaic_error err = ERR_INIT;
 		(void)err_set(&err, MOSAIC_E_FATAL,
-			      "the replication plugin says that slaves have the log up to offset "
-			      "%llu, which is beyond its end", (unsigned long long)upto);
+			      "the replication plugin reported that slaves have replicated up to "
+			      "offset %llu, which is beyond the end of the commit log",
+			      (unsigned long long)upto);
 		log_fail(log, &err);
 	} else if (which == MOSAIC_ACKABLE) {
 		gate_set_ackable(&log->gate, upto);

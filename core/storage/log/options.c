@@ -7,30 +7,32 @@
 
 static const struct mosaic_option of_retention[] = {
 	{ "time", VALUE_MS, VALUE_LIVE, RE(time_ms), "72h", "0s", NULL, NULL,
-	  "A segment that was last written so long ago is deleted, at the hours of \"at\" "
-	  "(fileReservedTime); 0s: not for its age" },
+	  "Deletes a segment this long after its last write, during the hours in \"at\" "
+	  "(fileReservedTime). 0s disables deletion by age" },
 	{ "at", MOSAIC_T_STRING, VALUE_LIVE, RE(at), "04", NULL, NULL, NULL,
-	  "Hours of the day, local time, as \"04\" or \"02;14\" (deleteWhen); \"*\": at any time" },
+	  "Hours of the day, in local time, at which expired segments are deleted, such as \"04\" "
+	  "or \"02;14\" (deleteWhen). \"*\" means any time" },
 	{ "size", MOSAIC_T_SIZE, VALUE_RELOAD, RE(size_bytes), "0", NULL, NULL, NULL,
-	  "When the commit log is larger, its oldest segments are deleted, however young; 0: no "
-	  "limit" },
+	  "Maximum size of the commit log. Above it, the oldest segments are deleted regardless of "
+	  "age. 0 means no limit" },
 	{ "diskClean", MOSAIC_T_INT, VALUE_LIVE, RE(clean_percent), "75", "0", "99", NULL,
-	  "When the disk is fuller (percent), what is old enough is deleted at any hour "
-	  "(diskMaxUsedSpaceRatio); 0: off" },
+	  "Disk usage in percent above which expired segments are deleted at any hour "
+	  "(diskMaxUsedSpaceRatio). 0 disables this" },
 	{ "diskForce", MOSAIC_T_INT, VALUE_LIVE, RE(force_percent), "85", "0", "99", NULL,
-	  "When it is fuller than this, the oldest segments are deleted, however young "
-	  "(diskSpaceCleanForciblyRatio); 0: off" },
+	  "Disk usage in percent above which the oldest segments are deleted regardless of age "
+	  "(diskSpaceCleanForciblyRatio). 0 disables this" },
 	{ "diskStop", MOSAIC_T_INT, VALUE_LIVE, RE(stop_percent), "90", "0", "99", NULL,
-	  "When it is fuller than this, messages are refused too, until it is not "
-	  "(diskSpaceWarningLevelRatio); 0: off" },
+	  "Disk usage in percent above which sends are rejected (diskSpaceWarningLevelRatio). 0 "
+	  "disables this" },
 	{ "keepUnconsumed", MOSAIC_T_BOOL, VALUE_RELOAD, RE(keep_unconsumed), "false", NULL, NULL,
 	  NULL,
-	  "A segment stays as long as a group that has committed offsets of a topic has not "
-	  "consumed the topic's messages in it, whatever else says that it goes" },
+	  "Keeps a segment until every group with committed offsets for a topic has consumed that "
+	  "topic's messages in it. This overrides all other retention rules" },
 	{ "interval", MOSAIC_T_DURATION, 0, RE(interval_ns), "10s", "100ms", "1h", NULL,
-	  "How often is looked (cleanResourceInterval); first after six of them" },
+	  "Time between retention checks (cleanResourceInterval). The first check runs six "
+	  "intervals after startup" },
 	{ "pause", MOSAIC_T_DURATION, VALUE_LIVE, RE(pause_ns), "100ms", "0ms", "1h", NULL,
-	  "Between two segments (deleteCommitLogFilesInterval)" },
+	  "Pause between the deletion of two segments (deleteCommitLogFilesInterval)" },
 };
 
 const struct option_table retention_option_table = OPTION_TABLE(of_retention);
@@ -67,8 +69,8 @@ void retention_check(void *config, void (*problem)(void *ctx, const char *key, c
 		problem(ctx, "at", err.text);
 	}
 	if (c->stop_percent > 0 && c->force_percent > c->stop_percent) {
-		err_set(&err, MOSAIC_E_INVAL, "\"diskForce\" (%lld) above \"diskStop\" (%lld) "
-			"would refuse messages before it makes room",
+		err_set(&err, MOSAIC_E_INVAL, "\"diskForce\" (%lld) must not be above \"diskStop\" "
+			"(%lld), or sends would be rejected before space is freed",
 			(long long)c->force_percent, (long long)c->stop_percent);
 		problem(ctx, NULL, err.text);
 	}

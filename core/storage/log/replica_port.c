@@ -304,9 +304,9 @@ static void epochs_loaded(struct mosaic_req *step)
 {
 	struct replica *r = step->data;
 	if (step->status != 0) {
-		opened(r, err_set(&r->err, step->status, "%s: %s. It says which master wrote which "
-				  "messages: a slave without it copies everything anew when its "
-				  "store is taken away", EPOCH_DOC, r->file.err.text));
+		opened(r, err_set(&r->err, step->status, "%s: %s. This file records which master "
+				  "wrote which messages. On a slave, remove the store to replicate "
+				  "everything again", EPOCH_DOC, r->file.err.text));
 		return;
 	}
 	r->loaded = replica_tip(r);

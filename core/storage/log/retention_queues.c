@@ -165,9 +165,9 @@ static enum retention_result hold_for(struct retention *r, struct queue *q)
 	if (rc != 0)
 		return look_at_read(r, rc, q);
 	if (by_time && q->min_phys < r->next)
-		return end_held(r, q, "its topic keeps messages longer");
+		return end_held(r, q, "the topic has a longer retention time");
 	if (by_group && unit.phys_offset < r->next)
-		return end_held(r, q, "a group has not consumed it");
+		return end_held(r, q, "a consumer group has not consumed its messages");
 	return RETENTION_DONE;
 }
 
@@ -194,7 +194,7 @@ enum retention_result retention_ask(struct retention *r)
 		return RETENTION_WAITS;
 	}
 	const struct queue *q = queues_find(r->queues, slice_str(topic), 0);
-	return q ? end_held(r, q, "messages still wait in it") : RETENTION_ENDS;
+	return q ? end_held(r, q, "it holds messages that are still pending") : RETENTION_ENDS;
 }
 
 /* ---- the queues follow ---- */

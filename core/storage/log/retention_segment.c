@@ -121,8 +121,8 @@ static void deleted(struct mosaic_req *req)
 			 log->segment_bytes, r->reason, r->used_percent);
 	else
 		LOG_WARN(log->host, "segment_not_deleted",
-			 "start=%" PRIu64 " reason=\"%s\" text=\"its messages are gone, its file "
-			 "may be there still\"",
+			 "start=%" PRIu64 " reason=\"%s\" text=\"the segment's messages are no "
+			 "longer available, but its file may still exist\"",
 			 start, status_text(req->status));
 	retention_walk_begin(r);
 	r->onward(req);

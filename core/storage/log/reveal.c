@@ -228,8 +228,8 @@ static void cannot_read(struct reveal *r, int rc)
 	}
 	struct mosaic_error err = ERR_INIT;
 	(void)err_set(&err, rc,
-		      "the record at %" PRIu64 " is damaged before anybody has read it; a restart "
-		      "of the broker goes on behind it", r->end);
+		      "the record at offset %" PRIu64 " was damaged before it was added to its "
+		      "consume queue; restart the broker to skip it", r->end);
 	r->failed(r, &err);
 }
 

@@ -39,11 +39,13 @@ void damage_found(struct commit_log *log, struct mosaic_slice topic, int32_t que
 		return;
 	LOG_ERROR(log->host, "message_damaged",
 		  "topic=%.*s queue=%d offset=%" PRId64 " at=%" PRIu64 " since_last=%" PRIu64
-		  " text=\"the disk gives back other bytes than were stored, or none. %s\"",
+		  " text=\"the message is corrupt or unreadable on disk. %s\"",
 		  SLICE_ARG(topic), queue_id, index, at, d->n - d->told,
-		  log->is_copy ? "Start this slave with an empty store while its master is up: it "
-				 "copies anew. Until then who reads here waits at this message"
-			       : "It is skipped; mosaic store verify says what else is damaged");
+		  log->is_copy
+			  ? "Restart this slave with an empty store while its master is up, to "
+			    "replicate it again. Until then, consumers that read from this slave "
+			    "stop at this message"
+			  : "It is skipped; run mosaic store verify to find other damage");
 	d->told = d->n;
 	d->told_ns = now;
 }

@@ -35,17 +35,17 @@ static void tell_lost(const struct recovery *r)
 	}
 	uint64_t bytes = known > log->end ? known - log->end : 0;
 	if (was_durable)
-		LOG_ERROR(log->host, "log_lost", "end=%" PRIu64 " missing_bytes=%" PRIu64
-			  " missing_messages=%" PRIu64 " newest_ms=%" PRId64 " durable_ms=%" PRId64
-			  " text=\"the checkpoint knows of messages behind the end that were on "
-			  "the disk: it said so and has lost them, or somebody took them. At least "
-			  "as much is missing as the queues still know\"",
+		LOG_ERROR(log->host, "log_lost", "end=%" PRIu64 " missing_bytes=%" PRIu64 " "
+			  "missing_messages=%" PRIu64 " newest_ms=%" PRId64 " "
+			  "durable_ms=%" PRId64 " text=\"the commit log ends before messages that "
+			  "the checkpoint records as flushed: the disk lost them or files were "
+			  "removed. The missing amounts are lower bounds from the consume queues\"",
 			  log->end, bytes, r->units.n_cut, r->scan.latest_ms, physic_ms);
 	else if (r->units.n_cut > 0)
-		LOG_WARN(log->host, "log_shorter", "end=%" PRIu64 " missing_bytes=%" PRIu64
-			 " missing_messages=%" PRIu64 " text=\"the queues knew of messages behind "
-			 "the end. They were not known to be on the disk; those that a flush "
-			 "policy had acknowledged as durable, the disk has lost\"",
+		LOG_WARN(log->host, "log_shorter", "end=%" PRIu64 " missing_bytes=%" PRIu64 " "
+			 "missing_messages=%" PRIu64 " text=\"the consume queues refer to messages "
+			 "beyond the end of the commit log. The checkpoint does not record them as "
+			 "flushed; if any were acknowledged as durable, the disk lost them\"",
 			 log->end, bytes, r->units.n_cut);
 }
 
@@ -58,8 +58,8 @@ static void tell_cut(const struct recovery *r)
 	/* A copy that stops has the beginning of a record, mostly. */
 	bool is_expected = r->found.was_clean && c->durable > 0 && c->durable <= r->scan.at;
 	host_log(r->log->host, is_expected ? MOSAIC_LOG_INFO : MOSAIC_LOG_WARN, "log_cut",
-		 "at=%" PRIu64 " text=\"what follows is no whole record: half written, or damaged. "
-		 "It is dropped\"", r->scan.at);
+		 "at=%" PRIu64 " text=\"the commit log is truncated at this offset because the "
+		 "next record is incomplete or damaged\"", r->scan.at);
 }
 
 /* ---- the result ---- */
@@ -72,9 +72,10 @@ static void end_well(struct recovery *r)
 	if (!r->start.is_cut)
 		tell_lost(r);
 	if (r->units.n_ignored > 0)
-		LOG_WARN(log->host, "records_without_topic", "records=%" PRIu64 " text=\"they are "
-			 "in no queue: config/topics.json does not have their topics. These were "
-			 "deleted, or the file is an older copy\"", r->units.n_ignored);
+		LOG_WARN(log->host, "records_without_topic",
+			 "records=%" PRIu64 " text=\"these records were not added to any consume "
+			 "queue because their topics are not in config/topics.json: the topics "
+			 "were deleted, or the file is out of date\"", r->units.n_ignored);
 	log->last_store_ms = r->scan.newest_ms;
 	if (log->end > log->begin && log->last_store_ms == 0) /* nothing was scanned */
 		log->last_store_ms = c->physic_ms;
@@ -118,7 +119,7 @@ static void sync_done(struct mosaic_req *req)
 {
 	struct recovery *r = req->data;
 	if (req->status < 0 && req->status != MOSAIC_E_UNSUPPORTED) {
-		recovery_fail(r, req->status, "cannot make the recovered log durable");
+		recovery_fail(r, req->status, "cannot sync the recovered commit log");
 		return;
 	}
 	distrust(r);
@@ -160,7 +161,7 @@ static void cut_log(struct recovery *r)
 	r->log->end = r->scan.at;
 	r->step = cut_queues;
 	int rc = ask_truncate(r->ops, r->log->stream, r->scan.at, recovery_wait(r));
-	recovery_waits(r, rc, "cannot cut the commit log");
+	recovery_waits(r, rc, "cannot truncate the commit log");
 }
 
 /* The owner has the log cut. The checkpoint knows the bytes that go, and would take what is
@@ -179,7 +180,7 @@ static void forget_end(struct recovery *r)
 				      .content = r->content,
 				      .len = sizeof(r->content) };
 	int rc = r->ops->doc_save(r->log->store, &r->doc);
-	recovery_waits(r, rc, "cannot save the checkpoint before the log is cut");
+	recovery_waits(r, rc, "cannot save the checkpoint before truncating the commit log");
 }
 
 void finish_log(struct recovery *r)

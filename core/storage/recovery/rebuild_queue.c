@@ -114,7 +114,7 @@ void rebuild_cut(struct recovery *r, struct queue *q, int64_t index)
 	qr->end = index;
 	int rc = ask_truncate(r->ops, q->stream, (uint64_t)index * QUEUE_UNIT_BYTES,
 			      recovery_wait(r));
-	recovery_waits(r, rc, "cannot cut a consume queue");
+	recovery_waits(r, rc, "cannot truncate a consume queue");
 }
 
 void rebuild_start_over(struct recovery *r, struct queue *q)

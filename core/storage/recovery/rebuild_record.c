@@ -57,7 +57,7 @@ static enum rebuild_result fill_gap(struct recovery *r, struct queue *q, int64_t
 	r->units.has_filled |= q->max_offset == qr->begin;
 	if (q->max_offset == qr->begin && file > q->max_offset) {
 		int rc = r->ops->start_at(q->stream, (uint64_t)file * QUEUE_UNIT_BYTES);
-		if (!recovery_has(r, rc, "cannot start a consume queue in the middle"))
+		if (!recovery_has(r, rc, "cannot start a consume queue at a nonzero offset"))
 			return REBUILD_WAITS;
 		q->max_offset = qr->begin = qr->end = file;
 	}
@@ -143,9 +143,9 @@ static int check_place(struct recovery *r, struct queue *q, const struct message
 static enum rebuild_result misplaced(struct recovery *r, struct queue *q, int64_t index,
 				     bool is_next)
 {
-	LOG_ERROR(r->log->host, "log_damaged", "at=%" PRIu64 " topic=%s queue=%d offset=%" PRId64
-		  " expected=%" PRId64 " text=\"the record says that it belongs elsewhere than the "
-		  "queue knows: the disk gives back other bytes than were stored\"",
+	LOG_ERROR(r->log->host, "log_damaged", "at=%" PRIu64 " topic=%s queue=%d "
+		  "offset=%" PRId64 " expected=%" PRId64 " text=\"the queue position in this "
+		  "record does not match the consume queue: the data on disk is corrupt\"",
 		  r->scan.at, q->topic, q->queue_id, index, q->max_offset);
 	q->max_offset += is_next;
 	return REBUILD_DONE;

@@ -17,14 +17,14 @@ static const char *why_lost(const struct recovery *r)
 	bool has_hint = c->resume != UINT64_MAX;
 	if (r->units.has_hole || r->start.has_lost_unit || r->units.has_filled ||
 	    r->units.n_fronts > c->n_expired || (has_hint && r->units.n < c->n_units))
-		return "units of older records are missing";
+		return "consume queue entries of older records are missing";
 	if (r->found.dropped_from < r->start.units_from)
-		return "files of a deleted topic were among those of its successor";
+		return "files of a deleted topic were found in a new topic of the same name";
 	/* Every broker that stops leaves one, when there ever was a message. */
 	if (r->found.max_phys > 0 && !r->found.has_checkpoint && !r->start.is_crash)
-		return "there is no checkpoint";
+		return "the checkpoint is missing";
 	if (r->found.max_phys == 0 && !has_hint && c->logics_ms > 0)
-		return "there are no queues";
+		return "the consume queues are missing";
 	return NULL;
 }
 

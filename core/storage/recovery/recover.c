@@ -73,8 +73,9 @@ static void scan_all(struct recovery *r)
 /* Units may be missing at the end of any queue, as after any kill. */
 static void take_for_killed(struct recovery *r)
 {
-	LOG_WARN(r->log->host, "recovery_after_kill", "at=%" PRIu64 " text=\"the log was not "
-		 "closed, although there is no file 'abort'\"", r->scan.at);
+	LOG_WARN(r->log->host, "recovery_after_kill",
+		 "at=%" PRIu64 " text=\"the commit log was not closed cleanly although the 'abort' "
+		 "file is absent; running crash recovery\"", r->scan.at);
 	r->found.was_clean = 0;
 	r->start.is_crash = true;
 	choose_start(r);
@@ -114,11 +115,11 @@ static bool is_end_elsewhere(const struct recovery *r)
 	if (!r->found.was_clean && (r->scan.at < files_end || r->req->is_copy))
 		return false;
 	err_set(&r->req->err, MOSAIC_E_NOTFOUND,
-		"the queues know messages up to %" PRIu64 " of the commit log, and the files in "
-		"the store's folder 'commitlog' end at %" PRIu64 ". If others are elsewhere "
-		"(storePathCommitLog), name all folders in the store's option \"commitLog\". If "
-		"they are lost, take away the file 'checkpoint': then it goes on without them. "
-		"Nothing was changed", max_phys, files_end);
+		"the consume queues refer to commit log offsets up to %" PRIu64 ", but the files "
+		"in the store's 'commitlog' directory end at %" PRIu64 ". If more files are "
+		"elsewhere (storePathCommitLog), list all directories in the store option "
+		"\"commitLog\". If they are lost, remove the file 'checkpoint' to start without "
+		"them. Nothing was changed", max_phys, files_end);
 	return true;
 }
 
@@ -129,7 +130,7 @@ static void log_scanned(struct recovery *r)
 		return;
 	}
 	if (r->scan.misses_units) {
-		make_all_again(r, "units are missing");
+		make_all_again(r, "consume queue entries are missing");
 		return;
 	}
 	if (is_end_elsewhere(r)) {
@@ -146,7 +147,7 @@ static void log_scanned(struct recovery *r)
 	if (is_killed)
 		r->found.was_clean = 0; /* all units were compared already */
 	if (!r->start.is_crash && r->found.max_phys > r->scan.at)
-		make_all_again(r, "units point behind the end of the log");
+		make_all_again(r, "consume queue entries point beyond the end of the commit log");
 	else
 		finish_log(r);
 }
@@ -253,10 +254,11 @@ static bool is_log_elsewhere(struct recovery *r)
 	}
 	if (n > 0)
 		err_set(&r->req->err, MOSAIC_E_NOTFOUND,
-			"%u queues have messages, but the store's folder 'commitlog' is empty. "
-			"If the log is elsewhere (storePathCommitLog), name its folders in the "
-			"store's option \"commitLog\"; DLedger's cannot be read. To begin anew, "
-			"take away 'consumequeue' and 'checkpoint' too. Nothing was changed", n);
+			"%u queues have messages, but the store's 'commitlog' directory is empty. "
+			"If the commit log is elsewhere (storePathCommitLog), list its directories "
+			"in the store option \"commitLog\"; DLedger logs are not supported. To "
+			"start with an empty store, also remove 'consumequeue' and 'checkpoint'. "
+			"Nothing was changed", n);
 	return n > 0;
 }
 
@@ -315,7 +317,7 @@ static void store_opened(struct mosaic_req *req)
 	}
 	r->found.was_clean = r->open.was_clean;
 	r->start.is_crash = !r->found.was_clean;
-	if (!recovery_has(r, open_streams(r), "cannot open the streams"))
+	if (!recovery_has(r, open_streams(r), "cannot open the store's files"))
 		return;
 	r->doc = (struct mosaic_doc){ .req = { .done = checkpoint_loaded, .data = r },
 				      .name = "checkpoint" };

@@ -157,16 +157,17 @@ static void judge_hole(struct recovery *r)
 	    !recovery_has(r, look_at_shape(r, &looks_lost), "cannot read the commit log"))
 		return;
 	if (looks_lost) {
-		LOG_WARN(r->log->host, "log_torn", "at=%" PRIu64 " next=%" PRIu64 " text=\"these "
-			 "bytes were not written when the power went, or the disk failed; what "
-			 "was written behind them was not promised and goes too\"",
+		LOG_WARN(r->log->host, "log_torn", "at=%" PRIu64 " next=%" PRIu64 " text=\"this "
+			 "range was never written, because of a power or disk failure. The records "
+			 "after it were not yet guaranteed durable and are also discarded\"",
 			 r->scan.at, h->next);
 		ends_here(r);
 		return;
 	}
-	LOG_ERROR(r->log->host, "log_damaged", "at=%" PRIu64 " bytes=%" PRIu64 " text=\"no whole "
-		  "record, but what follows is: the disk gives back other bytes than were stored. "
-		  "mosaic store verify says what was there\"", r->scan.at, h->next - r->scan.at);
+	LOG_ERROR(r->log->host, "log_damaged",
+		  "at=%" PRIu64 " bytes=%" PRIu64 " text=\"skipped a corrupt range of the commit "
+		  "log; the records after it are intact. Run mosaic store verify to see which "
+		  "messages are affected\"", r->scan.at, h->next - r->scan.at);
 	r->scan.damaged_bytes += h->next - r->scan.at;
 	r->scan.damage = (struct queue_unit){ r->scan.at, (uint32_t)(h->next - r->scan.at), 0 };
 	recovery_next(r, pass_hole);

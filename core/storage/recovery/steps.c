@@ -28,7 +28,7 @@ static void waited(struct mosaic_req *req)
 	struct recovery *r = req->data;
 	r->is_waiting = false;
 	if (req->status < 0)
-		recovery_fail(r, req->status, "the store could not do what recovery asked for");
+		recovery_fail(r, req->status, "a store operation failed during recovery");
 	else
 		r->step(r);
 }
@@ -105,10 +105,11 @@ void recovery_give_up(struct recovery *r)
 
 void recovery_fail(struct recovery *r, int code, const char *what)
 {
-	err_set(&r->req->err, code, "%s at %" PRIu64 " of the commit log (%s)%s", what, r->scan.at,
+	err_set(&r->req->err, code, "%s at commit log offset %" PRIu64 " (%s)%s", what, r->scan.at,
 		status_text(code),
-		code == MOSAIC_E_LOST ? ": `mosaic store repair` takes out what the disk has lost "
-					"and keeps the rest" : "");
+		code == MOSAIC_E_LOST
+			? ": run `mosaic store repair` to remove unreadable data and keep the rest"
+			: "");
 	recovery_give_up(r);
 }
 

@@ -35,7 +35,8 @@ static void config_shows_what_changes(void **state)
 		set_config(&r, c,
 			   "# comment\nautoCreateTopicEnable=false\n defaultTopicQueueNums = 5 "
 			   "\nsomethingElse=1\nautoCreateSubscriptionGroup=FALSE\nbrokerId=7\n");
-	assert_remark(&f, 0, "without effect here: somethingElse, brokerId");
+	assert_remark(&f, 0,
+		      "these settings have no effect on this broker: somethingElse, brokerId");
 	assert_false(r.broker->config.tables.auto_create_topic);
 	assert_false(r.broker->config.tables.auto_create_group);
 	assert_int_equal(r.broker->config.tables.default_queues, 5);
@@ -64,7 +65,8 @@ static void a_request_with_one_wrong_value_changes_nothing(void **state)
 	(void)state;
 	struct mosaic_conn *c = start(&r);
 	struct fake_frame f = set_config(&r, c, "defaultTopicQueueNums=5\nbrokerPermission=9\n");
-	assert_remark(&f, 1, "nothing was changed: the value \"9\" does not fit brokerPermission");
+	assert_remark(&f, 1,
+		      "nothing was changed: \"9\" is not a valid value for brokerPermission");
 	assert_int_equal(r.broker->config.tables.default_queues, 8);
 	assert_int_equal(set_config(&r, c, "autoCreateTopicEnable=perhaps").header.code, 1);
 	rig_close(&r);
@@ -478,11 +480,11 @@ static void runtime_info_says_why_sends_are_refused(void **state)
 	struct mosaic_conn *c = start(&r);
 	assert_read_only(&r, c, "");
 	r.log->bytes.is_out_of_space = true;
-	assert_read_only(&r, c, "the disk had no room for the last message");
+	assert_read_only(&r, c, "the last write failed because the disk is full");
 	rig_send(&r, c, "T", 0, "", "x");
 	assert_read_only(&r, c, "");
 	r.log->retention.is_full = true;
-	assert_read_only(&r, c, "the disk is fuller than diskStop allows");
+	assert_read_only(&r, c, "disk usage is above retention.diskStop");
 	r.log->retention.is_full = false;
 	err_set(&err, MOSAIC_E_IO, "fsync of the log failed: EIO");
 	log_fail(r.log, &err);
@@ -724,10 +726,10 @@ static void message_is_given_to_a_consumer_directly(void **state)
 	assert_remark(&f, 1, "The Consumer <G> <other> not online");
 	ask_directly(tool, "id", "7F000001000000010000000000000003");
 	f = rig_answer(&r, tool);
-	assert_remark(&f, 1, "there is no message 7F000001000000010000000000000003");
+	assert_remark(&f, 1, "there is no message with the id 7F000001000000010000000000000003");
 	ask_directly(tool, "id", "none");
 	f = rig_answer(&r, tool);
-	assert_remark(&f, 1, "there is no message none");
+	assert_remark(&f, 1, "there is no message with the id none");
 	rig_close(&r);
 }
 

@@ -160,8 +160,8 @@ static void odd_subscriptions_are_understood(void **state)
 	struct mosaic_conn *c = rig_dial(&r);
 	fake_conn_request(c, REQ_HEART_BEAT, slice_str(body), NULL);
 	struct fake_frame f = rig_answer(&r, c);
-	assert_remark(&f, 1, "not all of the heartbeat is taken: group [bad name!]: its name is "
-			     "none: 1 to 255 characters of ^[%|a-zA-Z0-9_-]+$");
+	assert_remark(&f, 1, "part of the heartbeat was rejected: group [bad name!]: invalid group "
+		      "name: use 1 to 255 characters matching ^[%|a-zA-Z0-9_-]+$");
 	const struct consumer_group *g =
 		clients_consumers(r.broker->tables.clients, slice_str("G"));
 	assert_int_equal(map_count(&g->subscriptions), 4);
@@ -358,8 +358,8 @@ static void groups_on_one_connection_are_bounded(void **state)
 	buf_append_str(&body, "]}");
 	fake_conn_request(c, REQ_HEART_BEAT, buf_slice(&body), NULL);
 	struct fake_frame f = rig_answer(&r, c);
-	assert_remark(&f, 1, "not all of the heartbeat is taken: group [P4096]: a connection is in "
-			     "4096 groups at most");
+	assert_remark(&f, 1, "part of the heartbeat was rejected: group [P4096]: a connection can "
+		      "join at most 4096 groups");
 	assert_int_equal(r.broker->tables.clients->n_members, CLIENT_GROUPS_MAX);
 	buf_free(&body);
 	rig_close(&r);
@@ -379,7 +379,7 @@ static void a_heartbeat_is_told_what_was_refused(void **state)
 		{ 5, 5, NULL },
 		{ 255, 255, NULL },
 		{ 256, 5, "1 to 255 characters" },
-		{ 5, 256, "the topic's name is longer than 255 bytes" },
+		{ 5, 256, "the topic name is longer than 255 bytes" },
 	};
 	char body[1024], name[300];
 	(void)state;

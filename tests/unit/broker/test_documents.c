@@ -156,7 +156,7 @@ static void answer_waits_for_the_save_that_covers_it(void **state)
 	struct fake_frame f = rig_answer(&r, c);
 	assert_int_equal(f.header.code, 1);
 	assert_true(slice_has_prefix(f.header.remark,
-			"the change is in effect, but it is not on disk"));
+			"the change is in effect but could not be saved to disk"));
 	assert_true(fake_host_logged(&r.host, "document_not_saved"));
 	shelf.holds = false;
 	fake_host_advance_ms(&r.host, 5000); /* tried again */
@@ -214,7 +214,7 @@ static void sends_to_a_topic_that_cannot_be_saved_are_refused(void **state)
 		f = rig_send(&r, c, "New", 0, "", "x");
 		assert_int_equal(f.header.code, RES_SERVICE_NOT_AVAILABLE);
 		assert_true(slice_has_prefix(f.header.remark,
-			"service not available now: a new topic cannot be saved: no space"));
+			"service not available now: cannot save the new topic to disk: no space"));
 	}
 	assert_int_equal(rig_send(&r, c, "Old", 0, "", "x").header.code, RES_SUCCESS);
 	shelf.fail = 0;

@@ -96,8 +96,8 @@ static void more_queues_than_an_answer_holds_are_refused(void **state)
 	}
 	fake_conn_request(c, REQ_GET_BROKER_CONSUME_STATS, NO_BODY, "isOrder", "false", NULL);
 	struct fake_frame f = rig_wait(&r, c);
-	assert_remark(&f, 1, "an answer holds 80000 queues at most: "
-			     "ask for one group and topic at a time");
+	assert_remark(&f, 1, "the response would exceed 80000 queues: query one group and topic at "
+		      "a time");
 	rig_close(&r);
 }
 

@@ -219,7 +219,7 @@ static void refusal_is_logged_with_its_code_and_tried_again(void **state)
 	rig_open(&r, &o);
 	struct mosaic_conn *a = fake_net_accept(r.net, two[0]);
 	take_register(&r, a, 1, NULL);
-	assert_true(fake_host_logged(&r.host, "it answers code 1"));
+	assert_true(fake_host_logged(&r.host, "the NameServer responded with code 1"));
 	fake_host_advance_ms(&r.host, 1000);
 	assert_int_equal(take_register(&r, a, 0, NULL), 13);
 	rig_close(&r);

@@ -77,7 +77,8 @@ static void what_cannot_reach_its_queues_is_refused(void **state)
 	fake_conn_request(c, REQ_SEND_BATCH_MESSAGE, slice(batch, sizeof(batch)), "b", "T", "e",
 			  "0", "f", "0", "g", "1", "h", "0", "m", "true", NULL);
 	struct fake_frame f = rig_answer(&r, c);
-	assert_remark(&f, 13, "the message is illegal, a batch cannot go to light queues");
+	assert_remark(&f, 13,
+		      "the message is illegal, a batch cannot be sent to light queues (LMQ)");
 	r.broker->config.tables.max_topics = 1;
 	assert_int_equal(send(&r, c, TO "%LMQ%a", "x"), RES_SYSTEM_ERROR);
 	assert_int_equal(r.log->stats.records, 0);

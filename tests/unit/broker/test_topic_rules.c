@@ -19,8 +19,8 @@ static void a_topic_takes_its_type_alone_when_the_broker_checks(void **state)
 	assert_int_equal(send(&r, "Fifo", ""), 0);
 	r.broker->config.messages.checks_type = true;
 	struct fake_frame f = rig_send(&r, c, "Fifo", 0, "", "x");
-	assert_remark(&f, 13, "the message is illegal, it is of the type NORMAL and topic[Fifo] "
-			      "takes FIFO (message.type)");
+	assert_remark(&f, 13, "the message is illegal, its type is NORMAL but topic[Fifo] accepts "
+		      "only FIFO (message.type)");
 	assert_int_equal(send(&r, "Fifo", "__SHARDINGKEY\1k"), 0);
 	assert_int_equal(send(&r, "Fifo", "__SHARDINGKEY\1k\2DELAY\0011"), 13);
 	assert_int_equal(send(&r, "Delay", "__SHARDINGKEY\1k\2DELAY\0011"), 0);

@@ -111,7 +111,7 @@ static void what_can_be_no_half_is_refused(void **state)
 			  "4", "g", "1", "h", "0", "i", HALF, "m", "true", NULL);
 	struct fake_frame f = rig_answer(&s->r, s->c);
 	assert_remark(&f, RES_MESSAGE_ILLEGAL,
-		      "the message is illegal, a batch cannot be a transaction");
+		      "the message is illegal, a batch cannot be transactional");
 	s->r.broker->config.transactions.max_open = 1;
 	assert_int_equal(code_of_send(s, HALF), RES_SYSTEM_BUSY);
 	s->r.broker->config.transactions.is_enabled = false;

@@ -40,7 +40,7 @@ static void each_kind_is_named_with_its_number(void **state)
 	static const char *const cases[][3] = {
 		{ "kvStore/CURRENT", "MANIFEST-5", "what=\"popped messages in RocksDB\"" },
 		{ "config/consumerOffsets/CURRENT", "MANIFEST-5", "what=\"offsets in RocksDB\"" },
-		{ "config/acls/CURRENT", "MANIFEST-5", "what=\"rules of access control\"" },
+		{ "config/acls/CURRENT", "MANIFEST-5", "what=\"access control rules\"" },
 	};
 	struct rig r;
 	struct unfinished u;

@@ -52,7 +52,7 @@ static void any_other_byte_is_noticed(void **state)
 	for (size_t i = 0; i < ARRAY_LEN(bad); i++) {
 		struct mosaic_error err = ERR_INIT;
 		assert_int_equal(epochs_parse(&e, slice_str(bad[i]), &err), MOSAIC_E_CORRUPT);
-		assert_non_null(strstr(err.text, "is no epoch"));
+		assert_non_null(strstr(err.text, "is not a valid epoch"));
 	}
 }
 

@@ -452,7 +452,8 @@ static void what_a_group_has_not_consumed_stays(void **state)
 		fake_host_advance_ms(&f.h, 120000);
 		struct queue *q = fixture_queue(&f, "T", 0);
 		assert_true(q->min_offset > 0 && q->min_offset <= 50);
-		assert_true(fake_host_logged(&f.h, "a group has not consumed it"));
+		assert_true(fake_host_logged(&f.h,
+					     "a consumer group has not consumed its messages"));
 		w.wish.consumed = 100;
 		fake_host_advance_ms(&f.h, 20000);
 		assert_int_equal(q->min_offset, 100);

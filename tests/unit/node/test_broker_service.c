@@ -308,7 +308,7 @@ static void what_is_meant_for_another_broker_is_refused_at_the_port_less_2(void 
 	fake_host_run(&f.host);
 	assert_true(fake_conn_next(c, &frame));
 	char *remark = slice_dup(frame.header.remark);
-	assert_non_null(strstr(remark, "the port less 2 of b"));
+	assert_non_null(strstr(remark, "the VIP channel port of b"));
 	free(remark);
 	end(&f);
 }
