@@ -13,30 +13,37 @@ static int cmd_help(int argc, char **argv);
 static int cmd_version(int argc, char **argv);
 
 static const struct command commands[] = {
-	{ "run", cmd_run, "run a configuration file; without one: NameServer and broker" },
-	{ "check", cmd_check, "check a configuration file and say what it promises" },
-	{ "convert", cmd_convert, "translate RocketMQ's broker.conf or namesrv.conf" },
-	{ "plugins", cmd_plugins, "list and describe plugins, print the configuration's schema" },
+	{ "run", cmd_run, "run a configuration file (default: a NameServer and a broker)" },
+	{ "check", cmd_check, "validate a configuration file and print its durability guarantees" },
+	{ "convert", cmd_convert, "convert RocketMQ's broker.conf or namesrv.conf" },
+	{ "plugins", cmd_plugins,
+	  "list, describe and create plugins; print the configuration schema" },
 	{ "produce", cmd_produce, "send messages" },
 	{ "consume", cmd_consume, "receive messages" },
-	{ "admin", cmd_admin, "look at a cluster and change it: topics, groups, offsets" },
-	{ "promote", cmd_promote, "make a slave the master" },
-	{ "bench", cmd_bench, "measure: produce, consume, end to end" },
-	{ "store", cmd_store, "look at, check or repair the files of a broker that does not run" },
+	{ "admin", cmd_admin, "inspect and administer a cluster: topics, groups, offsets" },
+	{ "promote", cmd_promote, "promote a slave to master" },
+	{ "bench", cmd_bench, "benchmark producing, consuming or end-to-end latency" },
+	{ "store", cmd_store, "inspect, verify or repair the store of a stopped broker" },
 	{ "version", cmd_version, "print the version" },
-	{ "help", cmd_help, "print this, or the help of a command" },
+	{ "help", cmd_help, "print this help, or the help for a command" },
 };
 
 static void print_usage(FILE *to)
 {
-	fprintf(to, "usage: mosaic COMMAND [ARGUMENTS]\n\n"
-		    "A message broker that speaks Apache RocketMQ's protocol. To begin:\n\n"
-		    "  mosaic run\n"
-		    "  mosaic produce Hello \"a message\"\n"
-		    "  mosaic consume Hello --from first\n\n");
+	fprintf(to,
+		"usage: mosaic COMMAND [ARGUMENTS]\n"
+		"\n"
+		"A message broker compatible with Apache RocketMQ. To get started:\n"
+		"\n"
+		"  mosaic run\n"
+		"  mosaic produce Hello \"a message\"\n"
+		"  mosaic consume Hello --from first\n"
+		"\n");
 	for (size_t i = 0; i < ARRAY_LEN(commands); i++)
 		fprintf(to, "  %-9s %s\n", commands[i].name, commands[i].summary);
-	fprintf(to, "\nmosaic COMMAND --help says more.\n");
+	fprintf(to,
+		"\n"
+		"Run 'mosaic COMMAND --help' for the options of a command.\n");
 }
 
 static const struct command *find(const char *name)
@@ -49,7 +56,7 @@ static const struct command *find(const char *name)
 			return &commands[i];
 		nearest_try(&near, commands[i].name);
 	}
-	(void)usage_error("mosaic", "there is no command \"%s\"%s", name,
+	(void)usage_error("mosaic", "unknown command \"%s\"%s", name,
 			  nearest_hint(&near, hint, sizeof(hint)));
 	return NULL;
 }

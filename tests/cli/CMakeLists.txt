@@ -25,7 +25,7 @@ cli_test(check_wrong "wrong.json:3: broker.flsh: unknown, did you mean \"flush\"
 	check tests/cli/wrong.json)
 cli_test(check_plugins "refused.json:3: brokers.0..store.segment: must be a multiple.*refused.json:4: brokers.1..transport: transport-memory needs a host.*2 problems"
 	check tests/cli/refused.json)
-cli_test(unknown_command "there is no command \"chekc\", did you mean \"check\"." chekc)
+cli_test(unknown_command "unknown command \"chekc\", did you mean \"check\"." chekc)
 cli_test(plugins_list "store +store-mmap +[0-9.]+ " plugins list)
 cli_test(plugins_describe "thorough +duration, default 10s" plugins describe flush-async)
 cli_test(plugins_schema "https://json-schema.org/draft/2020-12/schema" plugins schema)
@@ -40,17 +40,17 @@ mosaic_run(cli_requests unit
 
 # Each mistake is named, and what to do instead.
 cli_test(usage "usage: mosaic COMMAND.*mosaic produce Hello" help)
-cli_test(usage_file "mosaic run: one FILE, please: .b. is a second one.mosaic run --help" run a b)
+cli_test(usage_file "mosaic run: one FILE, please: .b. is a second one.Run 'mosaic run --help" run a b)
 cli_test(usage_level "mosaic run: --log-level must be error, warn, info or debug, not .loud"
 	run --log-level loud)
-cli_test(usage_option "mosaic check: unrecognized option .--bogus'.mosaic check --help says more"
+cli_test(usage_option "mosaic check: unrecognized option .--bogus'.Run 'mosaic check --help' for usage"
 	check --bogus)
 cli_test(usage_verb "mosaic plugins: say one of: list, describe NAME, new KIND" plugins lst)
 cli_test(usage_namesrv "mosaic produce: --namesrv must be HOST:PORT, not .nowhere"
 	produce T x --namesrv nowhere)
 cli_test(usage_count "mosaic consume: --count must be 1 or more, not .0" consume T --count 0)
 cli_test(no_file "cannot read no-such.json: No such file or directory" run no-such.json)
-cli_test(no_nameserver "connection refused. Is a NameServer running there"
+cli_test(no_nameserver "connection refused. Check that a NameServer is running there"
 	produce T x --namesrv 127.0.0.1:1)
 
 foreach(command run check convert plugins produce consume admin promote bench store)

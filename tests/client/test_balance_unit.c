@@ -136,12 +136,12 @@ static void options_are_checked_by_the_plugins_table(void **state)
 	static const struct {
 		const char *given, *text;
 	} rows[] = {
-		{ NULL, "lb-seeing needs zone" },
+		{ NULL, "lb-seeing requires the option zone" },
 		{ "{\"zone\": \"a\", \"strikt\": true}", "lb-seeing has no option \"strikt\"" },
 		{ "{\"zone\": \"a\", \"strict\": \"perhaps\"}", "strict must be" },
-		{ "{\"zone\": [1]}", "zone must be a text, a whole number, true or false" },
-		{ "zone=a", "is no JSON object" },
-		{ "[]", "is no JSON object" },
+		{ "{\"zone\": [1]}", "zone must be a string, an integer, true or false" },
+		{ "zone=a", "must be a JSON object" },
+		{ "[]", "must be a JSON object" },
 	};
 	struct rig r;
 	struct balancer b = { .plugin = &r.turn };

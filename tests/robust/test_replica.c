@@ -403,7 +403,7 @@ static void promote_says_what_may_be_lost_before_it_is(void **state)
 	assert_true(strstr(text, has) && strstr(text, "nothing is lost"));
 	child_kill(&p.master);
 	assert_int_equal(promote(&p, text, sizeof(text), NULL), 1);
-	assert_true(strstr(text, "May be lost: all") && strstr(text, "say --force"));
+	assert_true(strstr(text, "May be lost: all") && strstr(text, "use --force"));
 	assert_int_equal(send_one(&p.slave), 14);
 	assert_int_equal(promote(&p, text, sizeof(text), "--force"), 0);
 	assert_int_equal(send_one(&p.slave), 0);

@@ -14,35 +14,36 @@
 
 static const char usage[] =
 	"usage: mosaic admin COMMAND [options]\n"
-	"Looks at a cluster and changes it.\n"
-	"  cluster                     brokers, what they take in and give out\n"
-	"  broker NAME|HOST:PORT       all that a broker tells of itself\n"
-	"  set NAME|HOST:PORT KEY=VALUE  changes a setting of a running broker\n"
-	"  topics                      topics that users made (--all: all of them)\n"
-	"  topic NAME                  its queues and their offsets\n"
-	"  create-topic NAME           --queues N (8), --perm r|w|rw; changes one that is there,\n"
-	"                              fewer queues in two steps, so that no message is hidden\n"
-	"  delete-topic NAME           with all its messages\n"
-	"  groups                      consumer groups, members and lag\n"
-	"  group NAME                  its members, and how far it is in each queue\n"
-	"  delete-group NAME           with its offsets and retries\n"
-	"  reset-offsets GROUP TOPIC   --to first|last|TIME; shows first where each queue lands,\n"
-	"                              and with --dry-run does nothing else\n"
-	"  message ID                  the message with a broker's id (offset_id)\n"
-	"  find TOPIC                  --key KEY: messages with this key, or id of the producer\n"
-	"  trace KEY                   who sent, stored and received the messages with this key\n"
-	"                              or id, and when; --trace-topic NAME (RMQ_SYS_TRACE_TOPIC)\n"
-	"  dlq GROUP                   its dead letters, or those with --key KEY; --export prints\n"
-	"                              them as lines of JSON; --resend group|topic sends each\n"
-	"                              once more, to this group alone or to its topic\n"
-	"  resume ID                   a transaction that was given up (offset_id) is open again\n"
-	"Lag is counted from what the members have committed, as a rule every 5 s.\n"
-	"Options of all commands:\n"
-	"  --namesrv HOST:PORT   NameServer (127.0.0.1:9876); several: HOST:PORT;HOST:PORT\n"
-	"  --broker NAME|HOST:PORT  this broker only\n"
-	"  --json                the same for programs\n"
-	"Exit status: 0 done, and all brokers have answered; 1 refused, not there, or a broker\n"
-	"has not answered: it is named, what the others said is shown; 2 wrong command line.\n";
+	"Inspects and administers a running cluster.\n"
+	"  cluster                     list the brokers and their message rates\n"
+	"  broker NAME|HOST:PORT       show a broker's runtime statistics\n"
+	"  set NAME|HOST:PORT KEY=VALUE  change a setting of a running broker\n"
+	"  topics                      list user topics; --all includes system topics\n"
+	"  topic NAME                  show a topic's queues and their offsets\n"
+	"  create-topic NAME           create or update a topic: --queues N (default: 8),\n"
+	"                              --perm r|w|rw. To reduce the number of queues, run it\n"
+	"                              again once the surplus queues have been consumed\n"
+	"  delete-topic NAME           delete a topic and all its messages\n"
+	"  groups                      list consumer groups with their members and lag\n"
+	"  group NAME                  show a group's members and its offset in each queue\n"
+	"  delete-group NAME           delete a group, its offsets and its retry messages\n"
+	"  reset-offsets GROUP TOPIC   set a group's offsets: --to first|last|TIME. Prints the\n"
+	"                              new offsets first; --dry-run only prints them\n"
+	"  message ID                  show a message by its broker-assigned ID (offset_id)\n"
+	"  find TOPIC                  find messages by key or producer-assigned ID: --key KEY\n"
+	"  trace KEY                   show the message trace for a key or message ID;\n"
+	"                              --trace-topic NAME (default: RMQ_SYS_TRACE_TOPIC)\n"
+	"  dlq GROUP                   list a group's dead letters; --key KEY filters them,\n"
+	"                              --export prints them as JSON lines, --resend group|topic\n"
+	"                              resends each once, to this group only or to its topic\n"
+	"  resume ID                   resume checks of an abandoned transaction (by offset_id)\n"
+	"Lag is computed from committed offsets; consumers usually commit every 5 s.\n"
+	"Options for all commands:\n"
+	"  --namesrv HOST:PORT   NameServer (default: 127.0.0.1:9876); separate several with ;\n"
+	"  --broker NAME|HOST:PORT  restrict the command to this broker\n"
+	"  --json                print JSON\n"
+	"Exit status: 0 success; 1 request refused, object not found, or a broker did not respond\n"
+	"(it is named, and results from the other brokers are shown); 2 invalid command line.\n";
 
 struct admin_command {
 	const char *name;
@@ -122,7 +123,7 @@ static const struct admin_command *find(const char *title, const char *name)
 			return &commands[i];
 		nearest_try(&near, commands[i].name);
 	}
-	(void)usage_error(title, "there is no command \"%s\"%s", name,
+	(void)usage_error(title, "unknown command \"%s\"%s", name,
 			  nearest_hint(&near, hint, sizeof(hint)));
 	return NULL;
 }
@@ -185,17 +186,19 @@ static int parse(int argc, char **argv, struct admin *a, const struct admin_comm
 			return usage_error(argv[0], "%s, not \"%s\"", problem, optarg);
 	}
 	if (a->exports && a->resend)
-		return usage_error(argv[0], "--export and --resend: one after the other, please");
+		return usage_error(argv[0],
+				   "--export and --resend cannot be combined; run them separately");
 	if (optind == argc)
-		return usage_error(argv[0], "which COMMAND?");
+		return usage_error(argv[0], "missing COMMAND");
 	*command = find(argv[0], argv[optind]);
 	if (!*command)
 		return EXIT_USAGE;
 	if (argc - optind - 1 != (*command)->n_args)
-		return usage_error(argv[0], "%s takes %d arguments, not %d", (*command)->name,
+		return usage_error(argv[0],
+				   "%s requires %d argument(s), but got %d", (*command)->name,
 				   (*command)->n_args, argc - optind - 1);
 	if (a->is_dry && (*command)->acts_at_once)
-		return usage_error(argv[0], "%s has no --dry-run: nothing was done",
+		return usage_error(argv[0], "%s does not support --dry-run; nothing was changed",
 				   (*command)->name);
 	return -1;
 }

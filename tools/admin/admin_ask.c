@@ -18,7 +18,8 @@ static int take_answer(void *data, const struct header *response, struct mosaic_
 	struct admin_answer *answer = q->answer;
 	q->admin->code = response->code;
 	if (response->code != RES_SUCCESS)
-		return err_set(&q->admin->err, MOSAIC_E_IO, "%s answered %d: %.*s", q->address,
+		return err_set(&q->admin->err, MOSAIC_E_IO,
+			       "%s responded with code %d: %.*s", q->address,
 			       response->code, SLICE_ARG(response->remark));
 	buf_append_slice(&answer->body, body);
 	snprintf(answer->remark, sizeof(answer->remark), "%.*s", SLICE_ARG(response->remark));
@@ -75,7 +76,7 @@ json_t *admin_hear(struct admin *a, struct admin_broker *b, int32_t code,
 	if (root || b->is_silent || (a->code != 0 && a->code == none))
 		return root;
 	b->is_silent = a->code == 0;
-	admin_miss(a, b->name, "what it knows is missing here");
+	admin_miss(a, b->name, "this broker's data is missing from the output");
 	return NULL;
 }
 
@@ -83,8 +84,10 @@ bool admin_is_master(struct admin *a, const struct admin_broker *b)
 {
 	if (b->id == 0)
 		return true;
-	(void)err_set(&a->err, MOSAIC_E_CLOSED, "only a slave of it is there");
-	admin_miss(a, b->name, "nothing was changed there, do it again when its master is back");
+	(void)err_set(&a->err, MOSAIC_E_CLOSED, "only a slave of this broker is registered");
+	admin_miss(a, b->name,
+		   "nothing was changed on this broker; run the command again when its master is "
+		   "back");
 	return false;
 }
 
@@ -95,9 +98,9 @@ bool admin_change(struct admin *a, const struct admin_broker *b, int32_t code,
 		return false;
 	if (admin_tell(a, b->address, code, fields) == 0)
 		return true;
-	admin_miss(a, b->name, a->code != 0 ? "it has refused"
-					    : "nothing is known to be changed there, do it again "
-					      "when it is back");
+	admin_miss(a, b->name, a->code != 0 ? "the broker refused the request"
+					    : "the change is not confirmed on this broker; run the "
+					      "command again when it is back");
 	return false;
 }
 
@@ -186,7 +189,9 @@ int admin_brokers(struct admin *a)
 	if (a->n_brokers > 0)
 		return 0;
 	if (a->broker)
-		return err_set(&a->err, MOSAIC_E_NOTFOUND, "NameServer %s knows no broker %s",
+		return err_set(&a->err, MOSAIC_E_NOTFOUND,
+			       "NameServer %s has no registered broker named %s",
 			       a->namesrv, a->broker);
-	return err_set(&a->err, MOSAIC_E_NOTFOUND, "NameServer %s knows no broker", a->namesrv);
+	return err_set(&a->err, MOSAIC_E_NOTFOUND,
+		       "NameServer %s has no registered brokers", a->namesrv);
 }

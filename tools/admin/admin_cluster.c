@@ -122,8 +122,9 @@ static int check_setting(struct admin *a, const char *address, struct mosaic_sli
 		(void)err_set(&a->err, MOSAIC_E_NOTFOUND, "%s has no setting %.*s", address,
 			      SLICE_ARG(name));
 	else if (!is_set)
-		(void)err_set(&a->err, MOSAIC_E_UNSUPPORTED, "%s still has %.*s=%s: it cannot be "
-			      "changed while the broker runs", address, SLICE_ARG(name), now);
+		(void)err_set(&a->err, MOSAIC_E_UNSUPPORTED,
+			      "%s still has %.*s=%s: this setting cannot be changed while the "
+			      "broker is running", address, SLICE_ARG(name), now);
 	free(now);
 	return is_set ? 0 : a->err.code;
 }
@@ -137,7 +138,8 @@ int admin_set(struct admin *a, char **args)
 	struct mosaic_slice line = slice_str(args[1]), key, value;
 	if (!equals || strpbrk(args[1], "\r\n") ||
 	    !property_lines_next(&line, &key, &value) || key.len == 0)
-		return err_set(&a->err, MOSAIC_E_INVAL, "one KEY=VALUE without a line end, please");
+		return err_set(&a->err, MOSAIC_E_INVAL,
+			       "the setting must be a single KEY=VALUE without line breaks");
 	const char *address = address_of(a, args[0]);
 	if (!address)
 		return a->err.code;

@@ -37,7 +37,8 @@ static void export_letter(struct dlq_walk *w, const struct dead_letter *d)
 {
 	struct buf body = BUF_INIT, properties = BUF_INIT;
 	if (!admin_body(d->m, &body)) {
-		(void)err_set(&w->admin->err, MOSAIC_E_CORRUPT, "its body cannot be decompressed");
+		(void)err_set(&w->admin->err, MOSAIC_E_CORRUPT,
+			      "the message body cannot be decompressed");
 		admin_miss(w->admin, d->offset_id, "not exported");
 		return;
 	}
@@ -144,7 +145,8 @@ static int64_t pull_letters(struct dlq_walk *w, int64_t queue_id, int64_t from, 
 	for (size_t at = 0; at < answer.body.len && !w->broker->is_silent; at += len) {
 		if (record_decode(answer.body.data + at, answer.body.len - at, true, &m, &len) !=
 		    RECORD_MESSAGE) {
-			rc = err_set(&w->admin->err, MOSAIC_E_CORRUPT, "the answer is no message");
+			rc = err_set(&w->admin->err, MOSAIC_E_CORRUPT,
+				     "the broker's response does not contain a valid message");
 			break;
 		}
 		if (m.queue_offset < end)
@@ -153,7 +155,8 @@ static int64_t pull_letters(struct dlq_walk *w, int64_t queue_id, int64_t from, 
 	buf_free(&answer.body);
 	if (rc == 0 && next > from && !w->broker->is_silent)
 		return next;
-	admin_miss(w->admin, w->broker->name, "dead letters that it has are missing here");
+	admin_miss(w->admin, w->broker->name,
+		   "this broker's dead letters may be missing from the output");
 	return end;
 }
 
@@ -200,7 +203,8 @@ int admin_dlq(struct admin *a, char **args)
 	if (a->key && w.n_letters == 0)
 		return err_set(&a->err, MOSAIC_E_NOTFOUND, "no dead letter has the key %s", a->key);
 	if (w.n_failed > 0)
-		return err_set(&a->err, MOSAIC_E_IO, "%" PRIu64 " of %" PRIu64 " have failed",
+		return err_set(&a->err, MOSAIC_E_IO,
+			       "%" PRIu64 " of %" PRIu64 " dead letters could not be resent",
 			       w.n_failed, w.n_letters);
 	return 0;
 }

@@ -126,7 +126,7 @@ static void show_differences(struct admin *a, json_t *by_member)
 	if (a->as_json) {
 		json_object_set_new(a->shown, "subscriptions_differ", table_json(&t));
 	} else {
-		puts("\nthe members subscribe to different things, so messages can be skipped:");
+		puts("\nthe members have different subscriptions, so messages can be skipped:");
 		table_print(&t, stdout);
 	}
 	table_free(&t);
@@ -166,7 +166,8 @@ static void show_group(struct admin *a, struct table *members, struct table *pro
 			puts("no member is connected");
 		putchar('\n');
 		table_print(progress, stdout);
-		puts("\nlag and consumed are those of the last commit, a few seconds ago");
+		puts("\nlag and consumed reflect the last offset commit, which may be a few "
+		     "seconds old");
 	}
 	table_free(members);
 	table_free(progress);
@@ -208,8 +209,8 @@ int admin_group(struct admin *a, char **args)
 	table_free(&members);
 	table_free(&progress);
 	return err_set(&a->err, MOSAIC_E_NOTFOUND,
-		       "group %s has no member and has consumed nothing%s", args[0],
-		       a->n_missing > 0 ? ", as far as brokers have answered" : "");
+		       "group %s has no connected members and no committed offsets%s", args[0],
+		       a->n_missing > 0 ? " on the brokers that responded" : "");
 }
 
 bool admin_has_group(struct admin *a, struct admin_broker *b, const char *group)
@@ -227,8 +228,9 @@ bool admin_has_group(struct admin *a, struct admin_broker *b, const char *group)
 
 int admin_no_group(struct admin *a, const char *group)
 {
-	return err_set(&a->err, MOSAIC_E_NOTFOUND, "no broker has a group %s: mosaic admin groups "
-		       "lists those that there are", group);
+	return err_set(&a->err, MOSAIC_E_NOTFOUND,
+		       "group %s does not exist on any broker; list the groups with mosaic admin "
+		       "groups", group);
 }
 
 int admin_delete_group(struct admin *a, char **args)
@@ -247,7 +249,9 @@ int admin_delete_group(struct admin *a, char **args)
 		/* First: a later group of the same name must not be given these messages. */
 		n_retry += is_there && admin_drop_topic(a, b, retry);
 		if (is_there && admin_change(a, b, REQ_DELETE_SUBSCRIPTIONGROUP, fields))
-			admin_say(a, "group %s: deleted on %s, its offsets too", args[0], b->name);
+			admin_say(a,
+				  "group %s: deleted on %s, including its offsets",
+				  args[0], b->name);
 	}
 	if (n_retry > 0)
 		admin_forget_routes(a, retry);

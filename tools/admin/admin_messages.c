@@ -96,7 +96,8 @@ static int add_records(struct admin *a, struct table *t, struct mosaic_slice bod
 		switch (record_decode(body.ptr + at, body.len - at, false, &m, &len)) {
 		case RECORD_MESSAGE: add_message(t, &m); break;
 		default:
-			return err_set(&a->err, MOSAIC_E_CORRUPT, "the answer is no message");
+			return err_set(&a->err, MOSAIC_E_CORRUPT,
+				       "the broker's response does not contain a valid message");
 		}
 	return 0;
 }
@@ -107,9 +108,10 @@ static int locate(struct admin *a, const char *id, char address[ADMIN_ADDRESS_BY
 	struct host_address host;
 	if (message_offset_id_parse(slice_str(id), &host, phys) != 0 || host.port == 0 ||
 	    host.port > UINT16_MAX || *phys < 0)
-		return err_set(&a->err, MOSAIC_E_INVAL, "\"%s\" is not an id that a broker made "
-			       "(offset_id). One that a producer made is found with its topic: "
-			       "mosaic admin find TOPIC --key %s", id, id);
+		return err_set(&a->err, MOSAIC_E_INVAL,
+			       "\"%s\" is not a broker-assigned message ID (offset_id). To look up "
+			       "a producer-assigned ID, use: mosaic admin find TOPIC --key %s",
+			       id, id);
 	admin_address_text(&host, address);
 	return 0;
 }
@@ -203,11 +205,13 @@ void admin_search(struct admin *a, struct admin_broker *b, const char *topic, co
 	} while (s.n_new > 0);
 	b->is_silent = rc != 0 && a->code == 0;
 	if (rc != 0 && a->code != RES_QUERY_NOT_FOUND && a->code != RES_TOPIC_NOT_EXIST)
-		admin_miss(a, b->name, "messages that it has are missing here");
+		admin_miss(a, b->name, "this broker's messages may be missing from the output");
 	else if (s.n >= strtoul(FIND_MOST, NULL, 10)) {
 		(void)err_set(&a->err, MOSAIC_E_LIMIT,
-			      "it gives " FIND_MOST " at a time, and has as many of one second");
-		admin_miss(a, b->name, "older messages are missing here");
+			      "the broker returns at most "
+			      FIND_MOST " messages per query, and that many match within one "
+					"second");
+		admin_miss(a, b->name, "older messages are missing from the output");
 	}
 	map_free(&s.seen);
 }
@@ -216,7 +220,7 @@ int admin_find(struct admin *a, char **args)
 {
 	struct table t;
 	if (!a->key)
-		return err_set(&a->err, MOSAIC_E_INVAL, "--key KEY is missing");
+		return err_set(&a->err, MOSAIC_E_INVAL, "missing --key KEY");
 	int rc = admin_brokers(a);
 	if (rc != 0)
 		return rc;

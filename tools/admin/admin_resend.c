@@ -86,15 +86,19 @@ int dead_letter_resend(struct admin *a, const struct dead_letter *d)
 	struct buf props = BUF_INIT;
 	char retry[TOPIC_BYTES];
 	if (!is_for_group && d->origin[0] == '\0')
-		return err_set(&a->err, MOSAIC_E_NOTFOUND, "it names no topic: --resend group");
+		return err_set(&a->err, MOSAIC_E_NOTFOUND,
+			       "the dead letter does not record its original topic; use --resend "
+			       "group");
 	if (!copy_props(d, is_for_group, &props))
-		return err_set(&a->err, MOSAIC_E_INVAL, "a property has the character 0");
+		return err_set(&a->err, MOSAIC_E_INVAL,
+			       "a message property contains a NUL character");
 	snprintf(retry, sizeof(retry), "%s%s", RETRY_PREFIX, d->group);
 	int rc = send_copy(a, d, is_for_group ? retry : d->origin, buf_cstr(&props));
 	buf_free(&props);
 	/* Brokers make a dead letter of any retry for a group that holds locks, and answer 0. */
 	if (rc == 0 && is_for_group && has_copy_in(a, d, DLQ_PREFIX, d->group))
 		return err_set(&a->err, MOSAIC_E_IO,
-			       "it is dead again; for an orderly group: --resend topic");
+			       "the broker returned the message to the dead-letter queue; for an "
+			       "orderly consumer group, use --resend topic");
 	return rc;
 }

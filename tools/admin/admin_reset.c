@@ -89,7 +89,7 @@ static void plan_broker(struct plan *p, struct admin_broker *b)
 	if (is_whole)
 		return;
 	p->n = n_before;
-	admin_miss(p->admin, b->name, "nothing is changed there");
+	admin_miss(p->admin, b->name, "no offsets are changed on this broker");
 }
 
 static int by_queue(const void *x, const void *y)
@@ -153,8 +153,8 @@ static bool has_members(struct plan *p, struct admin_broker *b)
 /* The queues of one broker, from moves[i] on; gives the next one's first. */
 static uint32_t apply(struct plan *p, uint32_t i)
 {
-	static const char followers[] = "; running members follow with their next pull, those in "
-					"Java within half a minute";
+	static const char followers[] = "; running consumers apply the change at their next pull "
+					"(Java consumers within 30 s)";
 	struct admin_broker *b = p->moves[i].broker;
 	bool is_done = true;
 	for (; i < p->n && p->moves[i].broker == b; i++)
@@ -163,7 +163,8 @@ static uint32_t apply(struct plan *p, uint32_t i)
 		admin_say(p->admin, "group %s, topic %s on %s: offsets set to %s%s", p->group,
 			  p->topic, b->name, p->admin->to, has_members(p, b) ? followers : "");
 	else
-		admin_miss(p->admin, b->name, "not all of its offsets are set, do it again");
+		admin_miss(p->admin, b->name,
+			   "some offsets were not reset on this broker; run the command again");
 	return i;
 }
 
@@ -171,8 +172,9 @@ int admin_reset_offsets(struct admin *a, char **args)
 {
 	struct plan p = { .admin = a, .group = args[0], .topic = args[1] };
 	if (!a->to)
-		return err_set(&a->err, MOSAIC_E_INVAL, "--to is missing: first, last, or a time "
-			       "like \"2026-11-22 21:05:09\"");
+		return err_set(&a->err, MOSAIC_E_INVAL,
+			       "missing --to: specify first, last, or a time such as \"2026-11-22 "
+			       "21:05:09\"");
 	int rc = admin_brokers(a);
 	if (rc != 0)
 		return rc;
@@ -182,7 +184,8 @@ int admin_reset_offsets(struct admin *a, char **args)
 		plan_broker(&p, b);
 	}
 	if (p.n == 0 && a->n_missing == 0)
-		return err_set(&a->err, MOSAIC_E_NOTFOUND, "no broker has a topic %s", args[1]);
+		return err_set(&a->err, MOSAIC_E_NOTFOUND,
+			       "topic %s does not exist on any broker", args[1]);
 	if (!is_there && a->n_missing == 0) {
 		free(p.moves);
 		return admin_no_group(a, p.group);

@@ -215,8 +215,8 @@ static struct shape shape_of(struct admin *a, struct admin_broker *b, const char
 	if (s.read <= a->queues || (!was_written && !has_unread(a, b, topic, a->queues)))
 		s.read = a->queues;
 	else
-		*note = ": the others are read on, so that no message is hidden. Do the same again "
-			"when all of them are read";
+		*note = "; the surplus queues stay readable so that no message is hidden. Run the "
+			"command again when they have been consumed";
 	return s;
 }
 
@@ -244,7 +244,7 @@ static void create_on(struct admin *a, struct admin_broker *b, const char *topic
 	if (is_done && s.read == s.write)
 		admin_say(a, "topic %s: %s queues on %s", topic, write, b->name);
 	else if (is_done)
-		admin_say(a, "topic %s: %s queues are written on %s and %s read%s", topic, write,
+		admin_say(a, "topic %s: %s write queues on %s and %s read queues%s", topic, write,
 			  b->name, read, note);
 	json_decref(root);
 }
@@ -271,7 +271,9 @@ static bool forget_route(struct admin *a, const char *address, void *topic)
 				       "clusterName", "(none)", NULL };
 	if (admin_tell(a, address, REQ_DELETE_TOPIC_IN_NAMESRV, a->broker ? of_one : of_all) == 0)
 		return true;
-	admin_miss(a, address, "clients may still find the topic there, delete it again later");
+	admin_miss(a, address,
+		   "clients may still find the topic on this NameServer; run delete-topic again "
+		   "later");
 	return false;
 }
 
@@ -302,7 +304,8 @@ int admin_delete_topic(struct admin *a, char **args)
 		n_there += admin_drop_topic(a, b, args[0]);
 	admin_forget_routes(a, args[0]);
 	if (n_there == 0 && a->n_missing == 0)
-		return err_set(&a->err, MOSAIC_E_NOTFOUND, "no broker has a topic %s: mosaic admin "
-			       "topics lists those that there are", args[0]);
+		return err_set(&a->err, MOSAIC_E_NOTFOUND,
+			       "topic %s does not exist on any broker; list the topics with mosaic "
+			       "admin topics", args[0]);
 	return 0;
 }

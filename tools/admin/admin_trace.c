@@ -227,8 +227,9 @@ int admin_trace(struct admin *a, char **args)
 		admin_search(a, b, topic, s.key, add_records, &s);
 	if (s.steps.len == 0)
 		return err_set(&a->err, MOSAIC_E_NOTFOUND,
-			       "%s has no trace of %s. Clients write one when trace is switched on "
-			       "in them, a few seconds later", topic, s.key);
+			       "topic %s contains no trace of %s. Clients write traces only if "
+			       "tracing is enabled, and with a delay of a few seconds",
+			       topic, s.key);
 	ADMIN_EACH_BROKER(a, b) {
 		s.broker = b;
 		for (uint32_t pos = 0; (e = map_next(&s.topics, &pos));)

@@ -23,15 +23,15 @@
 
 static const char usage[] =
 	"usage: mosaic promote BROKER [options]\n"
-	"The slave of BROKER that has most of its messages becomes the master, and the master\n"
-	"becomes a slave. Senders are refused for a moment and try again; no message is lost.\n"
-	"  --force               also when no master answers: what it had not sent to the slave\n"
-	"                        is lost, with repl-sync no acknowledged message. Also when the\n"
-	"                        slave has found damaged messages in its store\n"
-	"  --dry-run             only say which slave it is, what it has and what may be lost\n"
-	"  --namesrv HOST:PORT   NameServer (127.0.0.1:9876); several: HOST:PORT;HOST:PORT\n"
-	"Both keep their new places when they start again, until their files name other ids.\n"
-	"Exit status: 0 done, 1 not done, 2 wrong command line.\n";
+	"Promotes the most up-to-date slave of BROKER to master; the old master becomes a slave.\n"
+	"Sends are rejected briefly and producers retry them. No message is lost.\n"
+	"  --force               promote even if no master responds, or if the slave has found\n"
+	"                        damaged messages in its store. Messages not yet replicated are\n"
+	"                        lost (with repl-sync, acknowledged messages are kept)\n"
+	"  --dry-run             only print the chosen slave, its log offset and what may be lost\n"
+	"  --namesrv HOST:PORT   NameServer (default: 127.0.0.1:9876); separate several with ;\n"
+	"Both brokers keep their new roles across restarts, until their configured ids change.\n"
+	"Exit status: 0 promoted; 1 not promoted; 2 invalid command line.\n";
 
 struct promote {
 	struct admin admin;
@@ -87,7 +87,8 @@ static int set(struct admin *a, const struct admin_broker *b, const char *name, 
 	int rc = admin_ask(a, b->address, REQ_UPDATE_BROKER_CONFIG, NULL, slice_str(line), &answer);
 	buf_free(&answer.body);
 	if (rc == 0 && strstr(answer.remark, name))
-		rc = err_set(&a->err, MOSAIC_E_UNSUPPORTED, "%s has no \"replication\" in its file",
+		rc = err_set(&a->err, MOSAIC_E_UNSUPPORTED,
+			     "%s has no \"replication\" section in its configuration file",
 			     b->address);
 	return rc;
 }
@@ -105,14 +106,16 @@ static int set_id(struct admin *a, const struct admin_broker *b, int64_t id)
 		if (is_slave(a, b, &is_known) == (id != 0) && is_known)
 			return 0;
 		if (is_anew && is_known)
-			return err_set(&a->err, MOSAIC_E_AGAIN, "%s stays a slave: it reaches "
-				       "a master. Stop that one, or promote from where it can be "
-				       "reached", b->address);
+			return err_set(&a->err, MOSAIC_E_AGAIN,
+				       "%s remains a slave because it can still reach a master. "
+				       "Stop that master, or run mosaic promote from a host that "
+				       "can reach it", b->address);
 		wait_a_little();
 	}
 	return rc != 0 ? rc
-		       : err_set(&a->err, MOSAIC_E_TIMEOUT, "%s has not opened again with id %s: "
-				 "its log says why", b->address, text);
+		       : err_set(&a->err, MOSAIC_E_TIMEOUT,
+				 "%s did not reopen with broker id %s; see its log for the cause",
+				 b->address, text);
 }
 
 /* ---- who takes part ---- */
@@ -124,8 +127,9 @@ static int check_kind(struct admin *a, const struct admin_broker *b)
 	bool is_ours = level != NULL;
 	free(level);
 	return is_ours ? 0
-		       : err_set(&a->err, MOSAIC_E_UNSUPPORTED, "%s is no broker of Mosaic: see "
-				 "\"Moving from Apache\" in docs/replication.md", b->address);
+		       : err_set(&a->err, MOSAIC_E_UNSUPPORTED,
+				 "%s is not a Mosaic broker; see docs/replication.md for migrating "
+				 "from Apache RocketMQ", b->address);
 }
 
 /* A longer log of an older term has a tail that an earlier promotion gave up. */
@@ -149,7 +153,7 @@ static int choose(struct promote *p, const char *name)
 		int64_t end = log_end(a, b);
 		p->free_id += b->id == p->free_id;
 		if (end < 0)
-			admin_say(a, "%s (id %" PRId64 ") is registered and does not answer",
+			admin_say(a, "%s (id %" PRId64 ") is registered but does not respond",
 				  b->address, b->id);
 		else if (b->id == 0)
 			p->master = b;
@@ -157,7 +161,7 @@ static int choose(struct promote *p, const char *name)
 			consider(p, b, end);
 	}
 	if (!p->slave)
-		return err_set(&a->err, MOSAIC_E_NOTFOUND, "no slave of %s answers", name);
+		return err_set(&a->err, MOSAIC_E_NOTFOUND, "no slave of %s responds", name);
 	int rc = check_kind(a, p->slave);
 	return rc == 0 && p->master ? check_kind(a, p->master) : rc;
 }
@@ -167,15 +171,16 @@ static int check_damage(struct promote *p)
 {
 	struct admin *a = &p->admin;
 	if (figure(a, p->slave, "mosaicMessagesDamaged") <= 0) {
-		admin_say(a, "The master %s answers and can hand over: nothing is lost",
+		admin_say(a, "The master %s is reachable and can hand over, so nothing is lost",
 			  p->master->address);
 		return 0;
 	}
-	admin_say(a, "May be lost: messages that are damaged at this slave");
+	admin_say(a, "May be lost: messages that are damaged on this slave");
 	if (p->is_forced || a->is_dry)
 		return 0;
-	return err_set(&a->err, MOSAIC_E_CORRUPT, "%s has damaged messages: start it with an empty "
-		       "store so that it copies anew, or say --force", p->slave->address);
+	return err_set(&a->err, MOSAIC_E_CORRUPT,
+		       "%s has damaged messages; restart it with an empty store so that it "
+		       "replicates everything again, or use --force", p->slave->address);
 }
 
 /* What the operator must know before a master is given up. */
@@ -185,20 +190,26 @@ static int check_loss(struct promote *p, const char *name)
 	int64_t lag = figure(a, p->slave, "mosaicReplicaLagBytes");
 	int64_t wanted = figure(a, p->slave, "mosaicReplicasWanted");
 	if (lag > 0)
-		admin_say(a, "It lacks at least %" PRId64 " bytes of what its master had", lag);
+		admin_say(a, "The slave is at least %" PRId64 " bytes behind its master", lag);
 	if (wanted > 0)
-		admin_say(a, "May be lost: messages that the master acknowledged while this slave "
-			  "was away or behind (withoutSlaves, other slaves); no others");
+		admin_say(a,
+			  "May be lost: only messages that the master acknowledged while this "
+			  "slave was disconnected or lagging (because of withoutSlaves, or because "
+			  "other slaves confirmed them)");
 	else
-		admin_say(a, "May be lost: all that the master took behind that offset, also when "
-			  "it was acknowledged");
+		admin_say(a,
+			  "May be lost: all messages that the master stored after that offset, "
+			  "even acknowledged ones");
 	if (wanted >= p->n_slaves)
-		admin_say(a, "As the master it refuses messages until it has enough slaves (acks: "
-			  "%" PRId64 "), unless its withoutSlaves is go-on", wanted);
+		admin_say(a,
+			  "As master, it rejects messages until enough slaves are connected (acks: "
+			  "%" PRId64 "), unless withoutSlaves is \"go-on\"", wanted);
 	return p->is_forced || a->is_dry
 		       ? 0
-		       : err_set(&a->err, MOSAIC_E_CLOSED, "no master of %s answers, and what it "
-				 "has not sent to %s would be lost: start it, or say --force", name,
+		       : err_set(&a->err, MOSAIC_E_CLOSED,
+				 "no master of %s responds, and messages not yet replicated to %s "
+				 "would be lost; start the master, or use --force",
+				 name,
 				 p->slave->address);
 }
 
@@ -214,8 +225,9 @@ static int await_tables(struct promote *p)
 			return 0;
 		wait_a_little();
 	}
-	return err_set(&a->err, MOSAIC_E_TIMEOUT, "%s does not get level with its master: nothing "
-		       "was changed", p->slave->address);
+	return err_set(&a->err, MOSAIC_E_TIMEOUT,
+		       "%s did not catch up with its master in time; nothing was changed",
+		       p->slave->address);
 }
 
 /* Two looks: a message may have been under way at the first one. */
@@ -230,8 +242,9 @@ static int await_rest(struct promote *p)
 			return 0;
 		wait_a_little();
 	}
-	return err_set(&a->err, MOSAIC_E_TIMEOUT, "%s does not get level with its master: nothing "
-		       "was changed", p->slave->address);
+	return err_set(&a->err, MOSAIC_E_TIMEOUT,
+		       "%s did not catch up with its master in time; nothing was changed",
+		       p->slave->address);
 }
 
 /* What the master took until it stopped. It waits for its slave, but not for ever. */
@@ -243,8 +256,10 @@ static int check_rest(struct promote *p)
 		return 0;
 	int rc = set_id(a, p->master, 0);
 	return rc != 0 ? rc
-		       : err_set(&a->err, MOSAIC_E_TIMEOUT, "%s has not got the last messages of "
-				 "%s, which is the master again", p->slave->address,
+		       : err_set(&a->err, MOSAIC_E_TIMEOUT,
+				 "%s did not receive the last messages from %s, which remains the "
+				 "master",
+				 p->slave->address,
 				 p->master->address);
 }
 
@@ -272,7 +287,9 @@ static int hand_over(struct promote *p)
 	struct mosaic_error err = a->err;
 	int restored = set(a, p->master, "brokerPermission", permission);
 	if (restored != 0)
-		admin_say(a, "When it answers again: mosaic admin set %s brokerPermission=%s",
+		admin_say(a,
+			  "When the broker responds again, restore its permission: mosaic admin "
+			  "set %s brokerPermission=%s",
 			  p->master->address, permission);
 	free(permission);
 	if (rc != 0)
@@ -297,7 +314,7 @@ static int promote(struct promote *p, char *name)
 		rc = choose(p, name);
 	if (rc != 0)
 		return rc;
-	admin_say(a, "%s has the log up to offset %" PRId64, p->slave->address, p->end);
+	admin_say(a, "%s has the commit log up to offset %" PRId64, p->slave->address, p->end);
 	rc = p->master ? check_damage(p) : check_loss(p, name);
 	if (rc != 0 || a->is_dry)
 		return rc;
@@ -309,8 +326,9 @@ static int promote(struct promote *p, char *name)
 	if (p->master)
 		admin_say(a, "%s is its slave", p->master->address);
 	else
-		admin_say(a, "An old master of Mosaic that comes back becomes its slave, and keeps "
-			  "what only it had in the folder cut of its store");
+		admin_say(a,
+			  "If the old master is a Mosaic broker, it rejoins as a slave and saves "
+			  "its unreplicated messages in the cut/ directory of its store");
 	return 0;
 }
 
@@ -336,7 +354,7 @@ int cmd_promote(int argc, char **argv)
 		p.admin.is_dry |= o == 'd';
 	}
 	if (argc - optind != 1)
-		return usage_error(argv[0], "which BROKER? One name, please");
+		return usage_error(argv[0], "expected exactly one BROKER name");
 	struct admin *a = &p.admin;
 	int rc = connect_client(a->namesrv, NULL, NULL, &a->client, &a->err);
 	if (rc == 0)

@@ -16,21 +16,21 @@
 
 static const char usage[] =
 	"usage: mosaic bench produce|consume|e2e|transact TOPIC [options]\n"
-	"Measures through the C client, one thread and one connection to each broker.\n"
-	"  produce   sends; latency from the moment a message was due to its answer\n"
-	"  consume   receives what the topic has; latency is not measured\n"
-	"  e2e       sends and receives; latency from due to the listener\n"
-	"  transact  sends half messages and commits them, a thread for each that is in flight\n"
-	"  --namesrv HOST:PORT   NameServer (127.0.0.1:9876); several: HOST:PORT;HOST:PORT\n"
-	"  --size N              bytes of a message (1024, at least 32)\n"
-	"  --rate N              messages a second (e2e: 1000); without, as fast as answers come\n"
-	"  --in-flight N         messages without an answer at most (256)\n"
-	"  --seconds N           that are measured (10)\n"
-	"  --warmup N            seconds before (1)\n"
-	"  --group NAME          of the consumer (mosaic-bench)\n"
-	"  --quiet               no line each second\n"
-	"  --json                figures for programs\n"
-	"Exit status: 0 all were answered, 1 some were not, 2 wrong command line.\n";
+	"Benchmarks a cluster with the C client, using one thread and one connection per broker.\n"
+	"  produce   send messages; latency is from the scheduled send time to the response\n"
+	"  consume   receive the messages already in the topic; latency is not measured\n"
+	"  e2e       send and receive; latency is from the scheduled send time to delivery\n"
+	"  transact  send half messages and commit them, using one thread per message in flight\n"
+	"  --namesrv HOST:PORT   NameServer (default: 127.0.0.1:9876); separate several with ;\n"
+	"  --size N              message size in bytes (default: 1024, minimum: 32)\n"
+	"  --rate N              messages per second (default: unlimited; for e2e, 1000)\n"
+	"  --in-flight N         maximum unacknowledged messages (default: 256)\n"
+	"  --seconds N           duration of the measurement in seconds (default: 10)\n"
+	"  --warmup N            warm-up time before the measurement in seconds (default: 1)\n"
+	"  --group NAME          consumer group (default: mosaic-bench)\n"
+	"  --quiet               do not print a progress line every second\n"
+	"  --json                print the results as JSON\n"
+	"Exit status: 0 all messages succeeded; 1 some failed; 2 invalid command line.\n";
 
 uint64_t bench_now_ns(void)
 {
@@ -203,13 +203,16 @@ static int parse(int argc, char **argv, struct bench *b, bench_kind *kind)
 			return usage_error(argv[0], "%s, not \"%s\"", problem, optarg);
 	}
 	if (argc - optind != 2)
-		return usage_error(argv[0], "say produce, consume, e2e or transact, and one TOPIC");
+		return usage_error(argv[0],
+				   "expected a mode (produce, consume, e2e or transact) and one "
+				   "TOPIC");
 	*kind = kind_of(argv[optind]);
 	if (!*kind)
-		return usage_error(argv[0], "produce, consume, e2e or transact, not \"%s\"",
+		return usage_error(argv[0],
+				   "the mode must be produce, consume, e2e or transact, not \"%s\"",
 				   argv[optind]);
 	if (*kind == bench_transact && b->in_flight > BENCH_THREADS_MAX)
-		return usage_error(argv[0], "transact takes --in-flight 1 to %d",
+		return usage_error(argv[0], "for transact, --in-flight must be 1 to %d",
 				   BENCH_THREADS_MAX);
 	b->topic = argv[optind + 1];
 	if (*kind == bench_e2e && b->rate == 0)

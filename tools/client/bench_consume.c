@@ -105,7 +105,7 @@ static int first_message(struct bench *b, struct receiver *r)
 	b->rate = rate;
 	b->seconds = seconds;
 	if (rc == 0 && !wait_seen(r, sent)) {
-		snprintf(b->error, sizeof(b->error), "no message came back within 30 s");
+		snprintf(b->error, sizeof(b->error), "no sent message was received within 30 s");
 		rc = MOSAIC_E_TIMEOUT;
 	}
 	return rc;
@@ -123,7 +123,8 @@ int bench_e2e(struct bench *b)
 		bench_begin(b, warmup_ns); /* nothing is under way */
 		rc = bench_send(b, &sent, false);
 		if (rc == 0 && !wait_seen(&r, before + sent)) {
-			snprintf(b->error, sizeof(b->error), "%llu of %llu messages came back",
+			snprintf(b->error, sizeof(b->error),
+				 "only %llu of %llu sent messages were received",
 				 (unsigned long long)(atomic_load(&r.seen) - before),
 				 (unsigned long long)sent);
 			rc = MOSAIC_E_TIMEOUT;

@@ -84,7 +84,7 @@ int bench_transact(struct bench *b)
 	free(body);
 	if (!had_threads) {
 		snprintf(b->error, sizeof(b->error),
-			 "not enough threads: take a lower --in-flight");
+			 "cannot start enough threads; use a lower --in-flight");
 		return MOSAIC_E_NOMEM;
 	}
 	bench_show(b, "committed", (uint64_t)b->seconds * UINT64_C(1000000000));

@@ -18,23 +18,23 @@
 
 static const char usage[] =
 	"usage: mosaic consume TOPIC [options]\n"
-	"Prints messages of a topic as they come, until --count or Ctrl-C.\n"
-	"  --namesrv HOST:PORT   NameServer (127.0.0.1:9876); several: HOST:PORT;HOST:PORT\n"
-	"  --group GROUP         as a member: shares queues with the others, goes on where the\n"
-	"                        group was, and saves how far it came. Without: reads all queues\n"
-	"                        by itself and saves nothing\n"
-	"  --from MOMENT         where to begin otherwise: first, last (only new messages), ms\n"
-	"                        since 1970, \"2026-11-22 21:05:09\", or offset=N in each queue\n"
-	"  --queue N             this queue only\n"
-	"  --tag EXPRESSION      for example \"TagA || TagB\" (*)\n"
-	"  --sql CONDITION       SQL92 over properties, for example \"price > 10 AND kind = 'a'\"\n"
-	"  --count N             end after N messages\n"
-	"  --json                a line of JSON for each message\n"
-	"%s"
-	"  --timeout SECONDS     end with status 1 when no message came for so long\n"
-	"--queue and --from offset=N do not go with --group.\n"
-	"Exit status: 0 ended by --count, Ctrl-C or SIGTERM (offsets are saved), 1 did not work,\n"
-	"2 wrong command line.\n";
+	"Prints the messages of a topic as they arrive, until --count is reached or Ctrl-C.\n"
+	"  --namesrv HOST:PORT   NameServer (default: 127.0.0.1:9876); separate several with ;\n"
+	"  --group GROUP         join this consumer group: share queues with its other members,\n"
+	"                        resume from its offsets and commit new ones\n"
+	"                        (default: read all queues and commit nothing)\n"
+	"  --from MOMENT         start position if there is no committed offset: first, last\n"
+	"                        (only new messages), a time such as \"2026-11-22 21:05:09\",\n"
+	"                        milliseconds since 1970, or offset=N in each queue\n"
+	"  --queue N             read only the queue with this ID\n"
+	"  --tag EXPRESSION      filter by tag, for example \"TagA || TagB\" (default: *)\n"
+	"  --sql CONDITION       filter by SQL92, for example \"price > 10 AND kind = 'a'\"\n"
+	"  --count N             exit after N messages\n"
+	"  --json                print one line of JSON per message\n"
+	"%s  --timeout SECONDS     exit with status 1 if no message arrives for this many seconds\n"
+	"--queue and --from offset=N cannot be combined with --group.\n"
+	"Exit status: 0 stopped by --count, Ctrl-C or SIGTERM (offsets are committed); 1 error;\n"
+	"2 invalid command line.\n";
 
 /* ---- what is shared ---- */
 
@@ -54,7 +54,8 @@ int consume_look(struct consume *c)
 		return 1;
 	if (c->timeout_s > 0 &&
 	    progress_now_ns() - c->last_ns > (uint64_t)c->timeout_s * SECOND_NS)
-		return err_set(&c->err, MOSAIC_E_TIMEOUT, "no message came in time");
+		return err_set(&c->err, MOSAIC_E_TIMEOUT,
+			       "no message arrived within the --timeout period");
 	return 0;
 }
 
@@ -82,7 +83,7 @@ static void on_log(void *data, int32_t level, const char *line)
 	struct consume *c = data;
 	(void)level;
 	if (!strstr(line, "event=offset_moved") && !atomic_exchange(&c->is_told, true))
-		fprintf(stderr, "mosaic consume: %s; trying on\n", line);
+		fprintf(stderr, "mosaic consume: %s; retrying\n", line);
 }
 
 /* ---- begin and end ---- */
@@ -103,8 +104,10 @@ static int find_queues(struct consume *c)
 {
 	int rc = connect_queues(c->client, c->topic, false, &c->queues, &c->n_queues, &c->err);
 	if (rc == MOSAIC_E_NOTFOUND)
-		return err_set(&c->err, rc, "no broker of NameServer %s has topic %s to read from; "
-			       "the first message makes it: mosaic produce %s MESSAGE", c->namesrv,
+		return err_set(&c->err, rc,
+			       "NameServer %s has no readable route for topic %s; to create the "
+			       "topic, send a message: mosaic produce %s MESSAGE",
+			       c->namesrv,
 			       c->topic, c->topic);
 	return rc == 0 && c->queue >= 0 ? keep_queue(c) : rc;
 }
@@ -156,7 +159,8 @@ static const char *take_format(struct consume *c, const char *value)
 	c->show.format = c->show.as_json || strcmp(value, "text") == 0 ? NULL : value;
 	return !c->show.format || !show_check(value)
 		       ? NULL
-		       : "--format knows what --help lists";
+		       : "--format must be text, json or a format with the placeholders listed in "
+			 "--help";
 }
 
 /* One option's value; NULL when it is fine, else what it must be. */
@@ -188,11 +192,13 @@ static const char *take_option(struct consume *c, int option, const char *value)
 static const char *check(const struct consume *c)
 {
 	if (c->tag && c->sql)
-		return "either --tag or --sql, please";
+		return "--tag and --sql cannot be combined";
 	if (c->group && c->queue >= 0)
-		return "--queue goes without --group: a group shares all queues";
+		return "--queue cannot be combined with --group: a group's queues are assigned "
+		       "automatically";
 	if (c->group && c->from_offset >= 0)
-		return "--from offset=N goes without --group: mosaic admin reset-offsets moves one";
+		return "--from offset=N cannot be combined with --group; use mosaic admin "
+		       "reset-offsets to move a group";
 	return NULL;
 }
 
@@ -211,7 +217,8 @@ static int parse(int argc, char **argv, struct consume *c)
 			return usage_error(argv[0], "%s, not \"%s\"", problem, optarg);
 	}
 	if (argc - optind != 1)
-		return usage_error(argv[0], argc == optind ? "which TOPIC?" : "one TOPIC, please");
+		return usage_error(argv[0], argc == optind ? "missing TOPIC"
+							   : "expected exactly one TOPIC");
 	c->topic = argv[optind];
 	problem = check(c);
 	return problem ? usage_error(argv[0], "%s", problem) : -1;

@@ -64,7 +64,7 @@ static int send_lines(struct produce *p, int fd)
 	if (rc == MOSAIC_E_IO)
 		(void)err_set_os(&p->err, rc, errno, "cannot read %s", name);
 	else if (rc == MOSAIC_E_LIMIT)
-		(void)err_set(&p->err, rc, "%s: a line of more than %u bytes", name,
+		(void)err_set(&p->err, rc, "%s: a line is longer than the limit of %u bytes", name,
 			      LINE_MAX_BYTES);
 	else if (rc == MOSAIC_E_CORRUPT)
 		(void)err_set(&p->err, rc, "%s cannot be read as lines: %s", name, lines.fault);

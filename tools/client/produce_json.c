@@ -71,7 +71,7 @@ static bool read_text(struct json_line *l, const json_t *root, const char *name,
 		return true;
 	json_t *text = text_of(value ? value : json_null(), hex);
 	if (!text)
-		return refuse(l, name, "is no text: write it in quotes");
+		return refuse(l, name, "must be a JSON string; put it in quotes");
 	json_array_append_new(l->texts, text);
 	*out = text;
 	return true;
@@ -85,7 +85,7 @@ static bool read_value(struct json_line *l, const json_t *root, const char *name
 		return false;
 	*out = json_string_value(text);
 	const char *fault = *out && strlen(*out) < json_string_length(text)
-				    ? "must not have the character 0"
+				    ? "must not contain a NUL character"
 				    : produce_text_fault(*out);
 	return !fault || refuse(l, name, fault);
 }
@@ -109,7 +109,8 @@ static bool read_properties(struct json_line *l, json_t *table, struct mosaic_pr
 	json_t *value;
 	size_t bytes = 0;
 	if (table && !json_is_object(table))
-		return refuse(l, "properties", "is no object {\"NAME\":\"VALUE\"}");
+		return refuse(l, "properties",
+			      "must be a JSON object such as {\"NAME\":\"VALUE\"}");
 	json_object_foreach(table, name, value) {
 		if (produce_is_of_delivery(name) || is_hex_of_other(table, name))
 			continue;
@@ -123,7 +124,8 @@ static bool read_properties(struct json_line *l, json_t *table, struct mosaic_pr
 		bytes += strlen(name) + strlen(out[*n].value) + 2;
 		++*n;
 	}
-	return bytes <= PROPERTIES_MAX || refuse(l, "properties", "has more than 31000 bytes");
+	return bytes <= PROPERTIES_MAX || refuse(l, "properties",
+						 "exceeds the limit of 31000 bytes");
 }
 
 /* Those whose names are no UTF-8 join the others. */
@@ -137,8 +139,9 @@ static bool join_odd_properties(struct json_line *l, const json_t *root)
 		int rc = json_object_set_new_nocheck(table, json_string_value(name), value);
 		json_decref(name);
 		if (rc != 0)
-			return refuse(l, "properties_hex", "must have [NAME, VALUE] in hexadecimal "
-							   "digits, beside \"properties\"");
+			return refuse(l, "properties_hex",
+				      "must contain [NAME, VALUE] pairs in hexadecimal and "
+				      "requires \"properties\"");
 	}
 	return true;
 }
@@ -159,8 +162,9 @@ static bool send_line(struct json_line *l, const json_t *root, struct mosaic_pro
 	if (!read_text(l, root, "body", &body))
 		return false;
 	if (!body) {
-		snprintf(l->why, sizeof(l->why), "no message, as it has no \"body\": --input json "
-			 "takes what mosaic consume --json prints");
+		snprintf(l->why, sizeof(l->why),
+			 "missing \"body\"; --input json expects the format that mosaic consume "
+			 "--json prints");
 		return false;
 	}
 	bool is_fine = (p->tag || is_empty(root, "tag") ||
@@ -190,11 +194,11 @@ void produce_line(struct produce *p, struct mosaic_slice line)
 		   json_array_size(json_object_get(root, "properties_hex"));
 	struct mosaic_property *properties = mem_alloc((n + 1) * sizeof(*properties));
 	if (!root)
-		snprintf(l.why, sizeof(l.why), "no JSON at byte %d: %s", error.position,
+		snprintf(l.why, sizeof(l.why), "invalid JSON at byte %d: %s", error.position,
 			 error.text);
 	else if (!json_is_object(root))
-		snprintf(l.why, sizeof(l.why), "no message: each line is an object of its own, "
-			 "{\"body\":\"TEXT\"}");
+		snprintf(l.why, sizeof(l.why),
+			 "each line must be one JSON object, such as {\"body\":\"TEXT\"}");
 	else if (join_odd_properties(&l, root))
 		(void)send_line(&l, root, properties);
 	if (l.why[0])

@@ -14,36 +14,37 @@
 
 static const char usage[] =
 	"usage: mosaic produce TOPIC [MESSAGE...] [options]\n"
-	"Sends each MESSAGE, or each line of standard input that is not blank, and waits for its\n"
-	"acknowledgement. A topic that is not there is made. On a terminal a line shows how far\n"
-	"it is. Into a pipe or a file goes JSON: a line for each message, and one for all.\n"
-	"  --namesrv HOST:PORT   NameServer (127.0.0.1:9876); several: HOST:PORT;HOST:PORT\n"
-	"What is sent:\n"
-	"  --file FILE           each line of a file instead of standard input\n"
-	"  --input text|json     what lines are: text, or messages as `consume --json` prints\n"
-	"                        them, sent again with their tags, keys and properties\n"
-	"  --size BYTES          messages of this size, without any to be given\n"
-	"  --count N             each MESSAGE, or --size, so often (1)\n"
+	"Sends each MESSAGE, or each non-blank line of standard input, and waits for its\n"
+	"acknowledgement. A missing topic is created. On a terminal, a progress line is shown.\n"
+	"Output to a pipe or file is JSON: one line per message and a final summary line.\n"
+	"  --namesrv HOST:PORT   NameServer (default: 127.0.0.1:9876); separate several with ;\n"
+	"Messages:\n"
+	"  --file FILE           read the lines from FILE instead of standard input\n"
+	"  --input text|json     line format (default: text); json reads the output of\n"
+	"                        `consume --json` and keeps tags, keys and properties\n"
+	"  --size BYTES          generate messages of this size instead of reading input\n"
+	"  --count N             send each MESSAGE or generated message N times (default: 1)\n"
 	"  --tag TAG             tag of every message\n"
-	"  --key KEYS            keys of every message, separated by blanks\n"
-	"  --property NAME=VALUE a property of every message; more than once for more\n"
-	"  --sharding-key KEY    all to one queue, that of the key\n"
-	"  --delay-level N       delivered later, by the broker's table: 1s 5s 10s 30s 1m ...\n"
-	"  --delay SECONDS       delivered so much later, as a timer message\n"
-	"How it is sent:\n"
-	"  --rate N              messages a second at most\n"
-	"  --in-flight N         so many unacknowledged at a time (1); more: in any order\n"
-	"  --oneway              no acknowledgement: nobody knows what arrives\n"
-	"  --keep-going          do not end with the first message that fails\n"
-	"  --timeout SECONDS     for each message, all tries together (5)\n"
-	"  --group NAME          of the producer (mosaic-produce)\n"
-	"  --compress NAME       zlib, lz4 or zstd, for bodies of 4096 bytes or more\n"
-	"  --compress-above N    for bodies of so many bytes or more\n"
-	"What is printed:\n"
-	"  --format text|json    whatever standard output is; --json is --format json\n"
-	"  --quiet               only how many were sent\n"
-	"Exit status: 0 all were acknowledged, 1 one was not (the rest was not sent, without\n"
-	"--keep-going), 2 wrong command line, 130 Ctrl-C or SIGTERM came before all were sent.\n";
+	"  --key KEYS            keys of every message, separated by spaces\n"
+	"  --property NAME=VALUE add a property to every message; may be repeated\n"
+	"  --sharding-key KEY    send all messages to the queue selected by this key\n"
+	"  --delay-level N       delay delivery by broker delay level N (1s 5s 10s 30s 1m ...)\n"
+	"  --delay SECONDS       delay delivery by this many seconds, using a timer message\n"
+	"Sending:\n"
+	"  --rate N              maximum messages per second (default: unlimited)\n"
+	"  --in-flight N         maximum unacknowledged messages (default: 1); above 1, order\n"
+	"                        is not guaranteed\n"
+	"  --oneway              do not request acknowledgements; losses go undetected\n"
+	"  --keep-going          continue after a message fails\n"
+	"  --timeout SECONDS     time limit per message, including retries (default: 5)\n"
+	"  --group NAME          producer group (default: mosaic-produce)\n"
+	"  --compress NAME       compress large bodies with zlib, lz4 or zstd\n"
+	"  --compress-above N    minimum body size to compress, in bytes (default: 4096)\n"
+	"Output:\n"
+	"  --format text|json    force the output format; --json is short for --format json\n"
+	"  --quiet               print only the number of messages sent\n"
+	"Exit status: 0 all messages were acknowledged; 1 a message failed (later ones are sent\n"
+	"only with --keep-going); 2 invalid command line; 130 interrupted by Ctrl-C or SIGTERM.\n";
 
 enum {
 	OPT_SIZE = 256,
@@ -123,7 +124,7 @@ static const char *take_property(struct produce *p, char *text)
 	if (!value || value == text || value[1] == '\0')
 		return "--property must be NAME=VALUE, and neither may be empty";
 	if (p->n_properties == PRODUCE_PROPERTIES_MAX)
-		return "--property may be given 64 times";
+		return "--property may be given at most 64 times";
 	*value++ = '\0';
 	p->given[p->n_properties++] = (struct mosaic_property){ .name = text, .value = value };
 	return NULL;
@@ -179,8 +180,8 @@ const char *produce_text_fault(const char *text)
 {
 	return !text			  ? NULL
 	       : *text == '\0'			  ? "must not be empty"
-	       : strpbrk(text, "\1\2") ? "must not have the characters 1 and 2: they "
-						   "separate properties"
+	       : strpbrk(text, "\1\2") ? "must not contain the bytes 0x01 or 0x02, which RocketMQ "
+					 "uses as property separators"
 						 : NULL;
 }
 
@@ -190,8 +191,8 @@ static const char *reserved_for(const char *name)
 	static const char *const names[][2] = {
 		{ "TAGS", "--tag" }, { "KEYS", "--key" }, { "DELAY", "--delay-level" },
 		{ "TIMER_DELIVER_MS", "--delay" }, { "PGROUP", "--group" },
-		{ "UNIQ_KEY", "nothing" }, { "TRAN_MSG", "nothing" },
-		{ "CORRELATION_ID", "nothing" }, { "REPLY_TO_CLIENT", "nothing" },
+		{ "UNIQ_KEY", "none" }, { "TRAN_MSG", "none" },
+		{ "CORRELATION_ID", "none" }, { "REPLY_TO_CLIENT", "none" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(names); i++)
 		if (strcmp(name, names[i][0]) == 0)
@@ -209,8 +210,9 @@ static int check_texts(struct produce *p)
 	size_t bytes = 0, len = strlen(p->topic);
 	const char *fault;
 	if (len == 0 || len > TOPIC_MAX || strspn(p->topic, letters) != len)
-		return err_set(&p->err, MOSAIC_E_INVAL, "a TOPIC has 1 to 127 letters, digits, _, "
-			       "-, %% or |, not \"%s\"", p->topic);
+		return err_set(&p->err, MOSAIC_E_INVAL,
+			       "TOPIC must be 1 to 127 characters (letters, digits, _, -, %% or "
+			       "|), not \"%s\"", p->topic);
 	for (size_t i = 0; i < ARRAY_LEN(given); i++) {
 		if ((fault = produce_text_fault(given[i].value)))
 			return err_set(&p->err, MOSAIC_E_INVAL, "%s %s", given[i].name, fault);
@@ -222,13 +224,15 @@ static int check_texts(struct produce *p)
 		    (fault = produce_text_fault(q->value)))
 			return err_set(&p->err, MOSAIC_E_INVAL, "--property %s", fault);
 		if ((fault = reserved_for(q->name)))
-			return err_set(&p->err, MOSAIC_E_INVAL, "--property %s is set by the "
-				       "client: %s is there for it", q->name, fault);
+			return err_set(&p->err, MOSAIC_E_INVAL,
+				       "--property %s is reserved for the client (option that sets "
+				       "it: %s)", q->name, fault);
 		bytes += strlen(q->name) + strlen(q->value) + 2;
 	}
 	if (bytes > PROPERTIES_MAX)
-		return err_set(&p->err, MOSAIC_E_LIMIT, "--tag, --key and --property have %zu "
-			       "bytes together, and %d are the most: put it into the message",
+		return err_set(&p->err, MOSAIC_E_LIMIT,
+			       "--tag, --key and --property total %zu bytes, but the limit is %d; "
+			       "move the data into the message body",
 			       bytes, PROPERTIES_MAX);
 	return 0;
 }
@@ -237,15 +241,17 @@ static int check_texts(struct produce *p)
 static const char *check(const struct produce *p, bool has_messages)
 {
 	if (has_messages && p->file)
-		return "either MESSAGEs or --file, please";
+		return "MESSAGE arguments and --file cannot be combined";
 	if (p->size > 0 && (has_messages || p->file))
-		return "--size makes the messages: no MESSAGE and no --file, please";
+		return "--size generates the messages and cannot be combined with MESSAGE or "
+		       "--file";
 	if (p->reads_json && (has_messages || p->size > 0))
-		return "--input json reads standard input or --file: no MESSAGE, no --size, please";
+		return "--input json reads standard input or --file and cannot be combined with "
+		       "MESSAGE or --size";
 	if (!has_messages && p->size == 0 && p->count > 1)
-		return "--count needs a MESSAGE or --size: standard input is read once";
+		return "--count requires MESSAGE or --size, because input lines are read only once";
 	if (p->delay_level > 0 && p->delay_s > 0)
-		return "either --delay-level or --delay, please";
+		return "--delay-level and --delay cannot be combined";
 	return NULL;
 }
 
@@ -263,7 +269,7 @@ int produce_parse(int argc, char **argv, struct produce *p)
 			return usage_error(argv[0], "%s, not \"%s\"", problem, optarg);
 	}
 	if (optind >= argc)
-		return usage_error(argv[0], "to which TOPIC?");
+		return usage_error(argv[0], "missing TOPIC");
 	p->topic = argv[optind];
 	problem = check(p, optind + 1 < argc);
 	if (problem)

@@ -55,11 +55,13 @@ static int check_topic(struct produce *p)
 	rc = connect_queues(p->client, p->topic, false, &queues, &n, &p->err);
 	free(queues);
 	if (rc == 0)
-		return err_set(&p->err, MOSAIC_E_INVAL, "%s, says NameServer %s", why.text,
+		return err_set(&p->err, MOSAIC_E_INVAL, "%s (reported by NameServer %s)", why.text,
 			       p->namesrv);
 	if (rc == MOSAIC_E_NOTFOUND)
-		return err_set(&p->err, rc, "no broker of NameServer %s has topic %s to write to, "
-			       "and no master makes it (autoCreateTopic)", p->namesrv, p->topic);
+		return err_set(&p->err, rc,
+			       "NameServer %s has no writable route for topic %s, and no master "
+			       "creates topics automatically; create the topic with mosaic admin "
+			       "create-topic, or enable autoCreateTopic", p->namesrv, p->topic);
 	return rc;
 }
 
@@ -120,9 +122,10 @@ static void explain_length(struct produced *s)
 	const char *at = strstr(s->result.text, words);
 	unsigned long long most = at ? strtoull(at + strlen(words), NULL, 10) : 0;
 	if (most > 0 && s->body_len > most)
-		snprintf(s->result.text, sizeof(s->result.text), "the body has %zu bytes, and the "
-			 "broker takes %llu at most: --compress it, or raise the limit by "
-			 "mosaic admin set BROKER maxMessageSize=BYTES", s->body_len, most);
+		snprintf(s->result.text, sizeof(s->result.text),
+			 "the body is %zu bytes, but the broker's limit is %llu; use --compress, "
+			 "or raise the limit with mosaic admin set BROKER maxMessageSize=BYTES",
+			 s->body_len, most);
 }
 
 static void settle_first(struct produce *p)
@@ -134,9 +137,9 @@ static void settle_first(struct produce *p)
 	} else {
 		/* Apache's words are about a setting that this broker may not have. */
 		if (p->delay_s > 0 && strstr(s->result.text, "timerWheelEnable"))
-			snprintf(s->result.text, sizeof(s->result.text), "--delay needs a broker "
-				 "with timer messages, and this one has none, or has them off: "
-				 "--delay-level N delays by a fixed time");
+			snprintf(s->result.text, sizeof(s->result.text),
+				 "--delay requires timer messages, which this broker does not "
+				 "support or has disabled; use --delay-level N for a fixed delay");
 		explain_length(s);
 		if (s->line > 0)
 			name_line(s);
@@ -246,10 +249,11 @@ static void explain(struct produce *p, struct produced *s, int rc)
 {
 	char why[200];
 	if (s->body_len == 0)
-		snprintf(why, sizeof(why), "a message must not be empty: brokers refuse it");
+		snprintf(why, sizeof(why),
+			 "the message body is empty; brokers reject empty messages");
 	else
-		snprintf(why, sizeof(why), "a message of %zu bytes%s: %s", s->body_len,
-			 rc == MOSAIC_E_LIMIT ? " is too long for any broker" : "",
+		snprintf(why, sizeof(why), "cannot send a message of %zu bytes%s: %s", s->body_len,
+			 rc == MOSAIC_E_LIMIT ? " (too large for any broker)" : "",
 			 mosaic_status_text(rc));
 	refuse(p, s, rc, why);
 }

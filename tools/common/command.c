@@ -18,7 +18,7 @@ int usage_error(const char *command, const char *format, ...)
 		va_end(args);
 		free(text);
 	}
-	fprintf(stderr, "%s --help says more.\n", command);
+	fprintf(stderr, "Run '%s --help' for usage.\n", command);
 	return EXIT_USAGE;
 }
 

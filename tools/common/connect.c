@@ -22,8 +22,9 @@ int connect_hint(int rc, struct mosaic_error *err)
 	if (rc != MOSAIC_E_CLOSED && rc != MOSAIC_E_TIMEOUT)
 		return rc;
 	snprintf(why, sizeof(why), "%s", err->text);
-	return err_set(err, rc, "%s. Is a NameServer running there (mosaic run)? "
-		       "--namesrv HOST:PORT names another", why);
+	return err_set(err, rc,
+		       "%s. Check that a NameServer is running there (mosaic run), or select "
+		       "another with --namesrv HOST:PORT", why);
 }
 
 int connect_queues(struct mosaic_client *client, const char *topic, bool for_write,

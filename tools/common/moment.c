@@ -95,13 +95,16 @@ int moment_parse(const char *option, const char *text, int64_t *out, struct mosa
 		return err_set(err, MOSAIC_E_INVAL, "%s must be first, last, a time like "
 			       "\"2026-11-22 21:05:09\" or milliseconds since 1970", option);
 	if (is_number && *out >= YEAR_2000_MS / 1000 && *out <= now_ms / 1000 + 60)
-		return err_set(err, MOSAIC_E_INVAL, "%s must be in milliseconds (seconds with 000 "
-			       "behind them)", option);
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s must be in milliseconds (append 000 to a time in seconds)",
+			       option);
 	if (*out < YEAR_2000_MS)
-		return err_set(err, MOSAIC_E_INVAL, "%s must lie behind the year 2000 (first is "
-			       "the oldest message)", option);
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s must be in the year 2000 or later (use first for the oldest "
+			       "message)", option);
 	if (*out > now_ms + MINUTE_MS)
-		return err_set(err, MOSAIC_E_INVAL, "%s must lie in the past (last is the end, "
-			       "behind the newest message)", option);
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s must be in the past (use last for the end of the queue)",
+			       option);
 	return 0;
 }

@@ -13,7 +13,7 @@ int output_end(const char *command, int status)
 		       (close(STDOUT_FILENO) != 0 && errno != EBADF);
 	if (!is_lost)
 		return status;
-	fprintf(stderr, "%s: not all of the output could be written%s%s\n", command,
+	fprintf(stderr, "%s: could not write all output%s%s\n", command,
 		errno != 0 ? ": " : "", errno != 0 ? strerror(errno) : "");
 	return status != 0 ? status : 1;
 }

@@ -8,9 +8,10 @@
 #include <string.h>
 
 const char show_format_help[] =
-	"  --format FORMAT       %t topic %b body %B its bytes %k keys %g tag %q queue %o offset\n"
-	"                        %i id %s stored (local) %S (ms since 1970) %n broker, %{NAME}\n"
-	"                        the property NAME, \\n \\t; or one of the words text and json\n";
+	"  --format FORMAT       text, json, or a format with these placeholders: %t topic,\n"
+	"                        %b body, %B body size, %k keys, %g tag, %q queue, %o offset,\n"
+	"                        %i message ID, %s store time (local), %S store time (ms since\n"
+	"                        1970), %n broker, %{NAME} property NAME, \\n newline, \\t tab\n";
 
 /* After "%{"; NULL: there is no end. */
 static const char *name_end(const char *name)

@@ -48,18 +48,21 @@ static void take_options(struct mosaic_consumer *c, const struct mosaic_consumer
 static int check(const struct mosaic_consumer_options *o, struct mosaic_error *error)
 {
 	if (!o->listener)
-		return err_set(error, MOSAIC_E_INVAL, "no listener is given");
+		return err_set(error, MOSAIC_E_INVAL, "the listener option is required");
 	if (o->model > MOSAIC_BROADCASTING)
-		return err_set(error, MOSAIC_E_INVAL, "model: no such value");
+		return err_set(error, MOSAIC_E_INVAL,
+			       "model must be MOSAIC_CLUSTERING or MOSAIC_BROADCASTING");
 	if (o->threads > THREADS_MAX || o->batch > BATCH_MAX || o->pull_batch > PULL_BATCH_MAX)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "threads, batch and pull_batch are at most 1024");
+			       "threads, batch and pull_batch must each be at most 1024");
 	if (o->rebalance > MOSAIC_REBALANCE_BROKER || o->pop_batch > POP_BATCH_MAX)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "rebalance: no such value; or pop_batch: above 32");
+			       "rebalance has an invalid value, or pop_batch is greater than 32");
 	if (o->rebalance == MOSAIC_REBALANCE_BROKER && o->balance &&
 	    strcmp(o->balance, "circle") != 0)
-		return err_set(error, MOSAIC_E_INVAL, "brokers share out by average or circle");
+		return err_set(error, MOSAIC_E_INVAL,
+			       "with broker-side rebalancing, balance must be \"average\" or "
+			       "\"circle\"");
 	return 0;
 }
 
@@ -251,7 +254,7 @@ static int start(struct mosaic_consumer *c, struct mosaic_error *error)
 	char topic[GROUP_MAX + 16];
 	int rc;
 	if (c->is_started)
-		return err_set(error, MOSAIC_E_INVAL, "a consumer is started once");
+		return err_set(error, MOSAIC_E_INVAL, "the consumer has already been started");
 	if (map_count(&c->member.topics) > 0 && !c->member.config.is_broadcast) {
 		snprintf(topic, sizeof(topic), "%%RETRY%%%s", c->member.config.group);
 		rc = subscription_make(topic, MOSAIC_TAGS, NULL, &retry, error);

@@ -88,7 +88,7 @@ static void on_reset_offset(void *service, struct request *req)
 		return;
 	json_t *root = memory_json(req->body);
 	if (!root) {
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "the body is no JSON");
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "the request body is not valid JSON");
 		return;
 	}
 	reset_all(m, json_object_get(root, "offsetTable"));

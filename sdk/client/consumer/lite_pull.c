@@ -194,7 +194,8 @@ int32_t mosaic_puller_create(struct mosaic_client *client,
 		return rc;
 	if (o->model > MOSAIC_BROADCASTING || o->batch > BATCH_MAX || o->pull_batch > BATCH_MAX)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "model: no such value; or batch, pull_batch: above 1024");
+			       "model has an invalid value, or batch or pull_batch is greater than "
+			       "1024");
 	struct member_config config = {
 		.group = o->group,
 		.type = "CONSUME_ACTIVELY",
@@ -247,7 +248,8 @@ static void begin_start(struct client_task *task)
 	int rc = 0;
 	from_brokers_serve(p->member.engine);
 	if (p->is_started)
-		rc = err_set(x->error, MOSAIC_E_INVAL, "a puller is started once");
+		rc = err_set(x->error, MOSAIC_E_INVAL,
+			     "the lite pull consumer has already been started");
 	else
 		rc = member_start(&p->member, x->error);
 	p->is_started |= rc == 0;

@@ -89,9 +89,9 @@ static int commit(struct committing *x, struct mosaic_error *error)
 	int rc = client_task_run(x->puller->client, &x->task);
 	if (rc == MOSAIC_E_NOTFOUND && !x->queue)
 		return err_set(error, rc,
-			       "not committed: a queue that was polled is another "
-			       "member's now, which gets the messages too");
-	return rc != 0 ? err_set(error, rc, "not committed: %s", status_text(rc)) : 0;
+			       "offsets not committed: a polled queue was reassigned to another "
+			       "consumer, which will receive its messages again");
+	return rc != 0 ? err_set(error, rc, "offsets not committed: %s", status_text(rc)) : 0;
 }
 
 int32_t mosaic_puller_commit(struct mosaic_puller *p, struct mosaic_error *error)
@@ -206,10 +206,12 @@ static void begin_subscribing(struct client_task *task)
 	struct member *m = &x->puller->member;
 	int rc = 0;
 	if (x->puller->is_stopped)
-		rc = err_set(x->error, MOSAIC_E_CLOSED, "the puller is stopped");
+		rc = err_set(x->error, MOSAIC_E_CLOSED, "the lite pull consumer is stopped");
 	else if (x->is_filter != (m->assigned != NULL))
-		rc = err_set(x->error, MOSAIC_E_INVAL, x->is_filter ? "no queues were assigned"
-								    : "queues were assigned");
+		rc = err_set(x->error, MOSAIC_E_INVAL,
+			     x->is_filter ? "cannot set a filter: no queues are assigned"
+					  : "cannot subscribe: this consumer already uses manually "
+					    "assigned queues");
 	if (rc == 0)
 		member_subscribe(m, x->sub);
 	client_task_end(task, rc);
@@ -270,9 +272,10 @@ static void begin_assigning(struct client_task *task)
 	struct member *m = &x->puller->member;
 	int rc = 0;
 	if (x->puller->is_stopped)
-		rc = err_set(x->error, MOSAIC_E_CLOSED, "the puller is stopped");
+		rc = err_set(x->error, MOSAIC_E_CLOSED, "the lite pull consumer is stopped");
 	else if (!m->assigned && map_count(&m->topics) > 0)
-		rc = err_set(x->error, MOSAIC_E_INVAL, "topics were subscribed");
+		rc = err_set(x->error, MOSAIC_E_INVAL,
+			     "cannot assign queues: this consumer already subscribes to topics");
 	if (rc == 0)
 		assign(x);
 	client_task_end(task, rc);
@@ -284,7 +287,8 @@ int32_t mosaic_puller_assign(struct mosaic_puller *p, const struct mosaic_queue 
 	struct filter_task x = { .task = { .begin = begin_assigning }, .puller = p,
 				 .count = count, .error = error };
 	if (count > QUEUES_MAX)
-		return err_set(error, MOSAIC_E_LIMIT, "more than %d queues", QUEUES_MAX);
+		return err_set(error, MOSAIC_E_LIMIT,
+			       "too many queues; the limit is %d", QUEUES_MAX);
 	int rc = memory_check(error);
 	if (rc != 0)
 		return rc;

@@ -42,15 +42,18 @@ static int check(const struct member_config *c, struct mosaic_error *error)
 {
 	size_t len = c->group ? strnlen(c->group, GROUP_MAX + 1) : 0;
 	if (len == 0 || len > GROUP_MAX)
-		return err_set(error, MOSAIC_E_INVAL, "a group has a name of 1 to %d bytes",
+		return err_set(error, MOSAIC_E_INVAL, "the group name must be 1 to %d bytes long",
 			       GROUP_MAX);
 	if (strspn(c->group, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 			     "0123456789_-%|") != len)
-		return err_set(error, MOSAIC_E_INVAL, "a group's name with a character that is "
-						      "not allowed: %s",
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the group name may contain only letters, digits, _, -, %% and |: "
+			       "%s",
 			       c->group);
 	if (c->from > MOSAIC_FROM_TIME)
-		return err_set(error, MOSAIC_E_INVAL, "from: no such value");
+		return err_set(error, MOSAIC_E_INVAL,
+			       "from must be MOSAIC_FROM_LAST, MOSAIC_FROM_FIRST or "
+			       "MOSAIC_FROM_TIME");
 	return 0;
 }
 
@@ -203,15 +206,18 @@ int member_start(struct member *m, struct mosaic_error *error)
 	const struct mosaic_host *host = m->engine->host;
 	ASSERT(!m->is_running);
 	if (map_count(&m->topics) == 0)
-		return err_set(error, MOSAIC_E_INVAL, "nothing is subscribed");
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the consumer has no subscriptions; subscribe to a topic before "
+			       "starting it");
 	if (m->config.is_reader && !m->assigned)
-		return err_set(error, MOSAIC_E_INVAL, "a reader reads queues that are assigned");
+		return err_set(error, MOSAIC_E_INVAL,
+			       "a reader cannot subscribe to topics; assign queues to it instead");
 	LIST_FOR(it, &m->engine->consumers) {
 		const char *name = LIST_ENTRY(it, struct beat_consumer, link)->name;
 		if (!m->config.is_reader && strcmp(name, m->config.group) == 0)
 			return err_set(error, MOSAIC_E_INVAL,
-				       "this client has a member of group %s already: give "
-				       "another one a client of its own",
+				       "this client already has a consumer in group %s; create a "
+				       "separate client for each additional one",
 				       m->config.group);
 	}
 	m->is_running = true;

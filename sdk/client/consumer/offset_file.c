@@ -51,7 +51,7 @@ static int load(struct offset_file *f, struct mosaic_error *error)
 		root = json_read(buf_slice(&text), NULL);
 		if (!json_is_object(json_object_get(root, "offsets")))
 			rc = err_set(error, MOSAIC_E_CORRUPT,
-				     "%s does not hold offsets: repair or remove it", f->path);
+				     "%s is not a valid offset file; repair or remove it", f->path);
 	}
 	buf_free(&text);
 	if (rc == 0)
@@ -78,7 +78,7 @@ int offset_file_open(const char *dir, const char *group, struct offset_file **ou
 	buf_free(&path);
 	int rc = 0;
 	if (mkdir(dir, 0777) != 0 && errno != EEXIST)
-		rc = err_set_os(error, MOSAIC_E_IO, errno, "cannot make the folder %s", dir);
+		rc = err_set_os(error, MOSAIC_E_IO, errno, "cannot create directory %s", dir);
 	buf_free(&home);
 	if (rc == 0)
 		rc = load(f, error);

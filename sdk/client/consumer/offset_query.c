@@ -43,10 +43,11 @@ static int take_offset(struct ask *ask, struct mosaic_error *error)
 {
 	const struct query *q = ask->data;
 	if (ask->response->code == RES_QUERY_NOT_FOUND)
-		return err_set(error, MOSAIC_E_NOTFOUND, "the group has no offset there yet");
+		return err_set(error, MOSAIC_E_NOTFOUND,
+			       "the group has no committed offset for this queue yet");
 	if (ask->response->code != RES_SUCCESS ||
 	    header_i64(ask->response, "offset", q->offset) != 0)
-		return err_set(error, MOSAIC_E_IO, "the broker answered %d: %.*s",
+		return err_set(error, MOSAIC_E_IO, "the broker responded with code %d: %.*s",
 			       (int)ask->response->code, SLICE_ARG(ask->response->remark));
 	return 0;
 }
@@ -56,7 +57,8 @@ static int run(struct mosaic_client *c, struct query *q, int32_t code, struct mo
 	struct ask ask = { .code = code, .fill = put_header, .data = q };
 	int rc = client_route(c, q->queue->topic, false, take_address, q, error);
 	if (rc != 0)
-		return err_set(error, rc, "no broker %s of topic %s", q->queue->broker,
+		return err_set(error, rc,
+			       "broker %s is not in the route of topic %s", q->queue->broker,
 			       q->queue->topic);
 	ask.room = 6 * HEADER_FIELD_ROOM(20, 20) +
 		   6 * (strlen(q->queue->topic) + strlen(q->queue->broker) +

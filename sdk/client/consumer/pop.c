@@ -375,11 +375,14 @@ static int check(const struct mosaic_popper_options *o, struct mosaic_error *err
 	if (!o->group || o->group[0] == '\0' ||
 	    strnlen(o->group, GROUP_MAX + 1) > GROUP_MAX || !o->topic ||
 	    o->topic[0] == '\0' || strnlen(o->topic, TOPIC_MAX + 1) > TOPIC_MAX)
-		return err_set(error, MOSAIC_E_INVAL, "a group and a topic have names of 1 to %d "
-						      "and %d bytes",
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the group name must be 1 to %d bytes long and the topic name 1 to "
+			       "%d bytes",
 			       GROUP_MAX, TOPIC_MAX);
 	if (o->batch > BATCH_MAX || o->from > MOSAIC_FROM_FIRST)
-		return err_set(error, MOSAIC_E_INVAL, "batch: 1 to %d; from: last or first",
+		return err_set(error, MOSAIC_E_INVAL,
+			       "batch must be 1 to %d, and from must be MOSAIC_FROM_LAST or "
+			       "MOSAIC_FROM_FIRST",
 			       BATCH_MAX);
 	return 0;
 }

@@ -31,7 +31,8 @@ static void acked(struct ask *ask)
 	} else if (h->code != RES_SUCCESS) {
 		rc = err_set(x->error,
 			     h->code == RES_NO_MESSAGE ? MOSAIC_E_NOTFOUND : MOSAIC_E_IO,
-			     "the broker answered %d: %.*s", (int)h->code, SLICE_ARG(h->remark));
+			     "the broker responded with code %d: %.*s",
+			     (int)h->code, SLICE_ARG(h->remark));
 	} else if (x->new_receipt) {
 		struct receipt *r = &x->ending.parts;
 		r->start_offset = r->offset;
@@ -54,7 +55,8 @@ static void begin_ack(struct client_task *task)
 	const struct known_broker *b = broker_find(e, x->ending.parts.broker);
 	const char *address = b ? broker_address(b, 0) : NULL;
 	if (!address) {
-		client_task_end(task, err_set(x->error, MOSAIC_E_NOTFOUND, "no master of broker %s",
+		client_task_end(task, err_set(x->error, MOSAIC_E_NOTFOUND,
+					      "no master is known for broker %s",
 					      x->ending.parts.broker));
 		return;
 	}
@@ -69,7 +71,7 @@ static int run_ack(struct acking *x)
 	x->ending.group = x->popper->group;
 	x->ending.topic = x->popper->topic;
 	if (receipt_read(x->ending.receipt, &x->ending.parts) != 0)
-		return err_set(x->error, MOSAIC_E_INVAL, "this is no receipt");
+		return err_set(x->error, MOSAIC_E_INVAL, "the receipt handle is not valid");
 	return client_task_run(x->popper->client, &x->task);
 }
 

@@ -172,7 +172,7 @@ void pull_next(struct share *s)
 		return;
 	const char *address = address_of(s);
 	if (!address) {
-		share_failed(s, again, "pull_failed", "the broker has no address");
+		share_failed(s, again, "pull_failed", "no address is known for the broker");
 		return;
 	}
 	s->pulled_ns = host_now_ns(e->host);

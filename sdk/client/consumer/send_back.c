@@ -251,7 +251,7 @@ void send_back_cancel(struct mosaic_consumer *c)
 		ask_cancel(&b->ask);
 		if (b->send) {
 			b->send->data = NULL;
-			send_end(b->send, MOSAIC_E_CANCELED, "the consumer stops");
+			send_end(b->send, MOSAIC_E_CANCELED, "the consumer is shutting down");
 		}
 		kept(b->item);
 		back_free(b);

@@ -31,7 +31,7 @@ static void ask_broker(struct share *s, int32_t code, void (*done)(struct ask *a
 {
 	const char *address = broker_address_any(s->broker);
 	if (!address) {
-		share_failed(s, again, "no_start_offset", "the broker has no address");
+		share_failed(s, again, "no_start_offset", "no address is known for the broker");
 		return;
 	}
 	s->ask = (struct ask){

@@ -45,7 +45,7 @@ static int read_tags(struct member_sub *s, struct mosaic_error *error)
 	while (next_tag(&at, &tag))
 		n++;
 	if (n == 0)
-		return err_set(error, MOSAIC_E_INVAL, "an expression without a tag: %s",
+		return err_set(error, MOSAIC_E_INVAL, "the tag expression contains no tags: %s",
 			       s->expression);
 	s->tags = mem_alloc(n * sizeof(*s->tags));
 	for (at = s->expression; next_tag(&at, &tag);)
@@ -59,11 +59,12 @@ int subscription_make(const char *topic, uint32_t kind, const char *expression,
 	bool is_all = !expression || expression[0] == '\0';
 	int rc = 0;
 	if (kind != MOSAIC_TAGS && kind != MOSAIC_SQL92)
-		return err_set(error, MOSAIC_E_INVAL, "no such kind of expression");
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the expression type must be MOSAIC_TAGS or MOSAIC_SQL92");
 	if (kind == MOSAIC_SQL92 && is_all)
-		return err_set(error, MOSAIC_E_INVAL, "SQL92 needs a condition");
+		return err_set(error, MOSAIC_E_INVAL, "an SQL92 subscription requires a condition");
 	if (!is_all && strnlen(expression, EXPRESSION_MAX + 1) > EXPRESSION_MAX)
-		return err_set(error, MOSAIC_E_INVAL, "the expression is too long");
+		return err_set(error, MOSAIC_E_INVAL, "the subscription expression is too long");
 	struct member_sub *s = mem_alloc(sizeof(*s));
 	s->topic = mem_strdup(topic);
 	s->expression = mem_strdup(is_all ? "*" : expression);

@@ -57,7 +57,8 @@ static void look_again(struct mosaic_timer *timer)
 {
 	struct ask *a = timer->data;
 	if (time_left(a) == 0)
-		end(a, MOSAIC_E_AGAIN, "does not read what was sent");
+		end(a, MOSAIC_E_AGAIN,
+		    "the server is not reading requests (the send buffer is full)");
 	else
 		dial(a);
 }
@@ -148,7 +149,7 @@ void engine_ask(struct engine *e, struct ask *a, const char *address, uint64_t t
 	list_add_tail(&e->asks, &a->link);
 	number_add(&e->numbers.requests, 1);
 	if (e->is_closing)
-		end(a, MOSAIC_E_CANCELED, "the client stops");
+		end(a, MOSAIC_E_CANCELED, "the client is shutting down");
 	else
 		dial(a);
 }

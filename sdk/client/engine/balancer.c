@@ -28,7 +28,7 @@ static int set_option(struct balancer *b, const char *name, const json_t *value,
 	}
 	if (!text)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "balance_options: %s must be a text, a whole number, true or false",
+			       "balance_options: %s must be a string, an integer, true or false",
 			       name);
 	int rc = value_set(o, slice_str(text), b->place.options, &why);
 	return rc == 0 ? 0 : err_set(error, rc, "balance_options: %s %s", name, why.text);
@@ -47,7 +47,8 @@ static int set_options(struct balancer *b, json_t *given, struct mosaic_error *e
 	for (uint32_t i = 0; i < desc->n_options; i++)
 		if ((desc->options[i].flags & MOSAIC_O_REQUIRED) != 0 &&
 		    !json_object_get(given, desc->options[i].name))
-			return err_set(error, MOSAIC_E_INVAL, "balance_options: %s needs %s",
+			return err_set(error, MOSAIC_E_INVAL,
+				       "balance_options: %s requires the option %s",
 				       desc->name, desc->options[i].name);
 	return 0;
 }
@@ -57,7 +58,7 @@ static int read_options(struct balancer *b, const char *text, struct mosaic_erro
 	json_t *given = memory_json(slice_str(text ? text : "{}"));
 	int rc = json_is_object(given)
 			 ? set_options(b, given, error)
-			 : err_set(error, MOSAIC_E_INVAL, "balance_options: is no JSON object");
+			 : err_set(error, MOSAIC_E_INVAL, "balance_options must be a JSON object");
 	json_decref(given);
 	return rc;
 }

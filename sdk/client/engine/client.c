@@ -37,7 +37,7 @@ static int take_options(struct mosaic_client *c, const struct mosaic_client_opti
 	o->heartbeat_ms = o->heartbeat_ms ? o->heartbeat_ms : 30000;
 	o->max_message = o->max_message ? o->max_message : 4u << 20;
 	if (o->max_message > 15u << 20)
-		return err_set(error, MOSAIC_E_INVAL, "max_message: 15 MiB is the most");
+		return err_set(error, MOSAIC_E_INVAL, "max_message must be at most 15 MiB");
 	if (o->plugin_path)
 		c->plugin_path = mem_strdup(o->plugin_path);
 	id_own_address(ip);
@@ -132,7 +132,7 @@ static void end_loop(struct mosaic_client *c)
 int32_t mosaic_client_start(struct mosaic_client *c, struct mosaic_error *error)
 {
 	if (c->transport)
-		return err_set(error, MOSAIC_E_INVAL, "a client is started once");
+		return err_set(error, MOSAIC_E_INVAL, "the client has already been started");
 	int rc = memory_check(error);
 	if (rc == 0)
 		rc = host_loop_init(&c->loop, &c->logger, error);

@@ -98,7 +98,7 @@ static void asked(struct ask *a)
 	else if (x->take)
 		rc = x->take(a, x->error);
 	else if (!a->is_oneway && a->response->code != 0)
-		rc = err_set(x->error, MOSAIC_E_IO, "%s answered %d: %.*s", a->address,
+		rc = err_set(x->error, MOSAIC_E_IO, "%s responded with code %d: %.*s", a->address,
 			     a->response->code, SLICE_ARG(a->response->remark));
 	client_task_end(&x->task, rc);
 }

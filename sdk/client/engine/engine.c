@@ -8,16 +8,17 @@ static int read_namesrv(struct engine *e, const char *namesrv, struct mosaic_err
 	while (namesrv && *namesrv != '\0') {
 		size_t len = strcspn(namesrv, ";");
 		if (len > 0 && e->n_namesrv == ENGINE_NAMESRV_MAX)
-			return err_set(err, MOSAIC_E_INVAL, "more than %d NameServers",
+			return err_set(err, MOSAIC_E_INVAL,
+				       "too many NameServer addresses; the limit is %d",
 				       ENGINE_NAMESRV_MAX);
 		if (len >= ENGINE_ADDRESS_MAX)
-			return err_set(err, MOSAIC_E_INVAL, "a NameServer's address is too long");
+			return err_set(err, MOSAIC_E_INVAL, "a NameServer address is too long");
 		if (len > 0)
 			e->namesrv[e->n_namesrv++] = slice_dup(slice(namesrv, len));
 		namesrv += len + (namesrv[len] == ';');
 	}
 	if (e->n_namesrv == 0)
-		return err_set(err, MOSAIC_E_INVAL, "no NameServer is given");
+		return err_set(err, MOSAIC_E_INVAL, "no NameServer address is configured");
 	return 0;
 }
 

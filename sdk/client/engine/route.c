@@ -363,7 +363,8 @@ static void no_such_topic(struct route *r)
 		if (had && ask_next(r))
 			return;
 		if (is_doubted(r)) {
-			end(r, MOSAIC_E_NOTFOUND, "the topic has no such queues", false);
+			end(r, MOSAIC_E_NOTFOUND,
+			    "the topic's route has no queues for this operation", false);
 			return;
 		}
 		r->n_lost_from = r->n_again = 0;
@@ -375,17 +376,18 @@ static void no_such_topic(struct route *r)
 	}
 	r->n_writes = r->n_reads = 0;
 	r->body_hash = 0;
-	end(r, MOSAIC_E_NOTFOUND, "the topic has no route and brokers make none", had);
+	end(r, MOSAIC_E_NOTFOUND,
+	    "the topic has no route, and no broker creates topics automatically", had);
 }
 
 /* For who does not find the kind of queues that he waits for. */
 static const char *why_unserved(const struct route *r)
 {
 	if (r->n_writes == 0 && r->lacks_master)
-		return "there is no master to take messages now, only slaves";
+		return "no master is available to accept messages, only slaves";
 	if (r->n_writes == 0 && r->n_reads > 0)
-		return "the topic is read-only (its permission, or its brokers')";
-	return "no broker of the topic serves it now";
+		return "the topic is read-only; check the permissions of the topic and its brokers";
+	return "no broker is currently serving the topic";
 }
 
 static void answered(struct ask *a)
@@ -402,11 +404,11 @@ static void answered(struct ask *a)
 		if (route_read(r, a->answer, &is_changed))
 			end(r, MOSAIC_E_NOTFOUND, why_unserved(r), is_changed);
 		else
-			next_namesrv(r, "the NameServer's answer cannot be read");
+			next_namesrv(r, "the NameServer's response cannot be parsed");
 	} else if (a->response->code == RES_TOPIC_NOT_EXIST) {
 		no_such_topic(r);
 	} else {
-		next_namesrv(r, "the NameServer refused");
+		next_namesrv(r, "the NameServer refused the route request");
 	}
 	free(a);
 }
@@ -472,7 +474,7 @@ void route_get(struct engine *e, const char *topic, struct route_wait *wait)
 	struct route *r = route_peek(e, topic);
 	list_init(&wait->link);
 	if (e->is_closing) {
-		wait->done(wait, r, MOSAIC_E_CANCELED, "the client stops");
+		wait->done(wait, r, MOSAIC_E_CANCELED, "the client is shutting down");
 		return;
 	}
 	if (!r)
@@ -523,7 +525,7 @@ void routes_cancel(struct engine *e)
 	for (uint32_t pos = 0; (m = map_next(&e->routes, &pos));) {
 		struct route *r = m->value;
 		e->host->timer_stop(e->host, &r->again);
-		end(r, MOSAIC_E_CANCELED, "the client stops", false);
+		end(r, MOSAIC_E_CANCELED, "the client is shutting down", false);
 	}
 }
 

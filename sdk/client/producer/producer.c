@@ -27,9 +27,10 @@ static void take_defaults(struct mosaic_producer_options *o)
 static int check_options(const struct mosaic_producer_options *o, struct mosaic_error *error)
 {
 	if (o->group && !name_is_valid(o->group, PRODUCER_GROUP_MAX))
-		return err_set(error, MOSAIC_E_INVAL, "\"%s\" is no name of a group", o->group);
+		return err_set(error, MOSAIC_E_INVAL, "\"%s\" is not a valid group name", o->group);
 	if (o->compression > MOSAIC_COMPRESSION_ZSTD)
-		return err_set(error, MOSAIC_E_INVAL, "no such compression: %u", o->compression);
+		return err_set(error, MOSAIC_E_INVAL,
+			       "unknown compression type %u", o->compression);
 	return 0;
 }
 
@@ -71,7 +72,7 @@ static void begin_cancel(struct client_task *task)
 	struct mosaic_producer *p = task->data;
 	while (!list_empty(&p->sender.sends))
 		send_end(LIST_ENTRY(p->sender.sends.next, struct client_send, link),
-			 MOSAIC_E_CANCELED, "the producer stops");
+			 MOSAIC_E_CANCELED, "the producer is shutting down");
 	linger_cancel(&p->lingers);
 	requests_cancel(p);
 	producer_group_leave(&p->client->engine, &p->group);
@@ -129,7 +130,9 @@ static int producer_open(struct mosaic_producer *p, struct mosaic_error *error)
 		client_remove(p->client, &p->member);
 	}
 	check_close(p);
-	return err_set(error, rc, "a producer is made off the client's thread, while it runs");
+	return err_set(error, rc,
+		       "cannot create a producer: the client must be running, and the call must "
+		       "not come from the client's own thread");
 }
 
 int32_t mosaic_producer_create(struct mosaic_client *client,

@@ -51,7 +51,8 @@ static int take_answer(struct ask *a, struct mosaic_error *error)
 	if (x->producer->sender.tracer && region.len > 0)
 		trace_recalled(x->producer->sender.tracer, x->producer->group_name, x->topic,
 			       x->message_id, region, is_recalled);
-	return is_recalled ? 0 : err_set(error, MOSAIC_E_IO, "%s answered %d: %.*s", a->address,
+	return is_recalled ? 0 : err_set(error, MOSAIC_E_IO,
+					 "%s responded with code %d: %.*s", a->address,
 					 (int)h->code, SLICE_ARG(h->remark));
 }
 
@@ -62,7 +63,9 @@ int32_t mosaic_producer_recall(struct mosaic_producer *p, const char *topic,
 	if (!name_is_valid(topic, TOPIC_MAX) || !recall_handle ||
 	    strlen(recall_handle) >= HANDLE_MAX ||
 	    !read_handle(&x))
-		return err_set(error, MOSAIC_E_INVAL, "no topic, or no handle of a timer message");
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the topic is missing, or the recall handle is not that of a timer "
+			       "message");
 	int rc = client_route(p->client, topic, true, take_address, &x, error);
 	if (rc != 0)
 		return rc;

@@ -104,7 +104,7 @@ static void retry(struct client_send *s, int status, const char *why)
 	judge(e, s->to, FAILED_MS);
 	route_refresh(e, s->topic);
 	if (host_now_ns(e->host) >= s->due_ns) {
-		snprintf(over, sizeof(over), "the time is over, waiting for %s", s->to->name);
+		snprintf(over, sizeof(over), "timed out waiting for %s", s->to->name);
 		send_end(s, MOSAIC_E_TIMEOUT, over);
 		return;
 	}
@@ -212,7 +212,7 @@ static void answered(struct ask *a)
 	}
 	if (waits_for_broker(s))
 		return;
-	snprintf(why, sizeof(why), "%s answered %d: %.*s", a->address, a->response->code,
+	snprintf(why, sizeof(why), "%s responded with code %d: %.*s", a->address, a->response->code,
 		 SLICE_ARG(a->response->remark));
 	if (is_passing(a->response->code))
 		retry(s, MOSAIC_E_IO, why);
@@ -371,7 +371,7 @@ static void send_to(struct client_send *s, struct route *r, const struct route_q
 	if (address)
 		ask_broker(s, r, address);
 	else
-		retry(s, MOSAIC_E_CLOSED, "the queue's broker has no master now");
+		retry(s, MOSAIC_E_CLOSED, "the queue's broker currently has no master");
 }
 
 static void send_as_chosen(struct client_send *s, struct route *r)
@@ -382,7 +382,7 @@ static void send_as_chosen(struct client_send *s, struct route *r)
 	if (rc == 0)
 		send_to(s, r, q);
 	else
-		send_end(s, rc, why.text[0] ? why.text : "no broker of the topic takes messages");
+		send_end(s, rc, why.text[0] ? why.text : "no broker of the topic accepts messages");
 }
 
 static void routed(struct route_wait *wait, struct route *r, int status, const char *why)
@@ -404,7 +404,7 @@ static void routed(struct route_wait *wait, struct route *r, int status, const c
 		return;
 	}
 	route_refresh(s->sender->engine, s->topic);
-	send_end(s, MOSAIC_E_NOTFOUND, "there is no such queue that can be written to");
+	send_end(s, MOSAIC_E_NOTFOUND, "the selected queue does not exist or is not writable");
 }
 
 static void attempt(struct client_send *s, bool is_anew)
@@ -421,7 +421,7 @@ static void expired(struct mosaic_timer *timer)
 {
 	struct client_send *s = timer->data;
 	if (!ask_waits(&s->ask))
-		send_end(s, MOSAIC_E_TIMEOUT, "the time is over, waiting for a route");
+		send_end(s, MOSAIC_E_TIMEOUT, "timed out waiting for the topic's route");
 }
 
 void send_start(struct client_send *s)
@@ -434,7 +434,7 @@ void send_start(struct client_send *s)
 	s->due_ns = host_now_ns(e->host) + sender->timeout_ns;
 	s->deadline = (struct mosaic_timer){ .fire = expired, .data = s };
 	if (e->is_closing) {
-		send_end(s, MOSAIC_E_CANCELED, "the client stops");
+		send_end(s, MOSAIC_E_CANCELED, "the client is shutting down");
 		return;
 	}
 	e->host->timer_start(e->host, &s->deadline, sender->timeout_ns);

@@ -107,7 +107,7 @@ static void close_now(struct mosaic_timer *timer)
 	t->closing = NULL;
 	while (!list_empty(&t->sender.sends))
 		send_end(LIST_ENTRY(t->sender.sends.next, struct client_send, link),
-			 MOSAIC_E_CANCELED, "the producer stops");
+			 MOSAIC_E_CANCELED, "the producer is shutting down");
 	client_task_end(task, 0);
 }
 

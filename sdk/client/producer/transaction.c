@@ -140,8 +140,8 @@ int32_t mosaic_producer_send_transaction(struct mosaic_producer *p,
 	if (is_kept)
 		return 0;
 	snprintf(result->text, sizeof(result->text),
-		 "rolled back, and nothing was run: the half message is not stored as promised "
-		 "(%s answered %d)",
+		 "rolled back, local transaction not run: the half message's flush or "
+		 "replication is unconfirmed (%s, code %d)",
 		 result->broker, (int)result->broker_code);
 	return result->status = MOSAIC_E_CANCELED;
 }
@@ -386,12 +386,15 @@ int check_open(struct mosaic_producer *p, struct mosaic_error *error)
 	int os = thread_start(&t->thread, run_checks, t);
 	if (os != 0) {
 		free(t);
-		return err_set_os(error, MOSAIC_E_NOMEM, os, "cannot start the check thread");
+		return err_set_os(error, MOSAIC_E_NOMEM, os,
+				  "cannot start the transaction check thread");
 	}
 	p->check = t;
 	int rc = client_task_run(p->client, &begin);
 	if (rc == 0)
 		return 0;
 	check_close(p);
-	return err_set(error, rc, "a producer is made off the client's thread, while it runs");
+	return err_set(error, rc,
+		       "cannot create a producer: the client must be running, and the call must "
+		       "not come from the client's own thread");
 }
