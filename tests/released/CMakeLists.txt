@@ -1,67 +1,96 @@
-# Plugins and programs that were written for a release, built from its headers and run with today's
-# program and library. README.md.
+# Compatibility with released versions: see README.md.
 if(MOSAIC_SANITIZE)
 	return()
 endif()
 
-function(released_layout release)
-	set(dir ${CMAKE_CURRENT_SOURCE_DIR}/${release})
-	add_library(released_${release}_layout OBJECT layout.c)
-	target_include_directories(released_${release}_layout PRIVATE ${CMAKE_SOURCE_DIR}/sdk/include)
-	target_compile_definitions(released_${release}_layout PRIVATE
-		LAYOUT_PLUGINS="${dir}/layout_plugins.h" LAYOUT_CLIENT="${dir}/layout_client.h")
+set(current_headers ${CMAKE_SOURCE_DIR}/sdk/include)
+
+add_library(released_support STATIC command_line.c)
+target_link_libraries(released_support PUBLIC robust_support)
+
+# released_plugins(RELEASE VARIANT HEADERS)   builds the release's plugins into RELEASE/VARIANT and
+# appends their targets to `built`
+function(released_plugins release variant headers)
+	file(GLOB sources ${CMAKE_CURRENT_SOURCE_DIR}/${release}/plugins/*.c)
+	foreach(source ${sources})
+		get_filename_component(kind ${source} NAME_WE)
+		string(REPLACE balance lb prefix ${kind})
+		string(REPLACE replication repl prefix ${prefix})
+		set(target released_${release}_${variant}_${kind})
+		add_library(${target} MODULE ${source})
+		set_target_properties(${target} PROPERTIES PREFIX "" OUTPUT_NAME ${prefix}-released
+			LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${release}/${variant})
+		target_include_directories(${target} PRIVATE ${headers})
+		list(APPEND built ${target})
+	endforeach()
+	set(built ${built} PARENT_SCOPE)
 endfunction()
-released_layout(1.0) # of the plugin ABI; a release that has it brings its own folder
+
+# released_client(RELEASE VARIANT HEADERS LIBRARY)   builds the release's client program and appends
+# its target to `built`
+function(released_client release variant headers library)
+	set(target released_${release}_client_${variant})
+	add_executable(${target} ${release}/client.c)
+	target_include_directories(${target} BEFORE PRIVATE ${headers})
+	target_compile_options(${target} PRIVATE -Wno-conversion)
+	target_link_libraries(${target} PRIVATE ${library})
+	set_target_properties(${target} PROPERTIES SKIP_BUILD_RPATH ON)
+	set(built ${built} ${target} PARENT_SCOPE)
+endfunction()
+
+# released_stub(RELEASE)   a library with only the symbol names of the release. A program that is
+# linked to it is equivalent to a binary that was built for that release.
+function(released_stub release)
+	file(STRINGS ${release}/symbols symbols)
+	list(TRANSFORM symbols REPLACE "(.+)" "NAME(\\1)")
+	list(JOIN symbols "\n" symbols)
+	file(CONFIGURE OUTPUT ${release}/names.c CONTENT "${symbols}\n" @ONLY)
+	add_library(released_${release}_names SHARED ${CMAKE_CURRENT_BINARY_DIR}/${release}/names.c)
+	target_compile_options(released_${release}_names PRIVATE
+		"-DNAME(x)=__attribute__((visibility(\"default\"))) void x(void)\; void x(void) {}")
+	set_target_properties(released_${release}_names PROPERTIES OUTPUT_NAME mosaic SOVERSION 0
+		LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${release}/names)
+endfunction()
 
 function(released release)
 	set(dir ${CMAKE_CURRENT_SOURCE_DIR}/${release})
 	set(test released_${release})
-	set(built)
+	set(built ${test}_layout)
 
-	foreach(plugin store:store flush:flush balance:lb replication:repl transport:transport)
-		string(REGEX REPLACE "(.*):(.*)" "\\1;\\2" words ${plugin})
-		list(GET words 0 kind)
-		list(GET words 1 prefix)
-		add_library(${test}_${kind} MODULE ${dir}/plugins/${kind}.c)
-		set_target_properties(${test}_${kind} PROPERTIES PREFIX "" OUTPUT_NAME ${prefix}-released
-			LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${release}/plugins)
-		target_include_directories(${test}_${kind} PRIVATE ${dir}/include)
-		list(APPEND built ${test}_${kind})
-	endforeach()
+	released_plugins(${release} plugins ${dir}/include)
+	released_plugins(${release} rebuilt ${current_headers})
+	released_stub(${release})
+	released_client(${release} names ${dir}/include ${test}_names)
+	released_client(${release} relinked ${dir}/include mosaic_client)
+	released_client(${release} rebuilt ${current_headers} mosaic_client)
 
-	# A library that has only the names of the release's: who links to it knows no more than a program
-	# of that time.
-	file(STRINGS ${dir}/symbols symbols)
-	list(TRANSFORM symbols REPLACE "(.+)" "NAME(\\1)")
-	list(JOIN symbols "\n" symbols)
-	file(CONFIGURE OUTPUT ${release}/names.c CONTENT "${symbols}\n" @ONLY)
-	add_library(${test}_names SHARED ${CMAKE_CURRENT_BINARY_DIR}/${release}/names.c)
-	target_compile_options(${test}_names PRIVATE
-		"-DNAME(x)=__attribute__((visibility(\"default\"))) void x(void)\; void x(void) {}")
-	set_target_properties(${test}_names PROPERTIES OUTPUT_NAME mosaic SOVERSION 0
-		LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${release}/names)
+	add_library(${test}_layout OBJECT layout.c)
+	target_include_directories(${test}_layout PRIVATE ${current_headers})
+	target_compile_definitions(${test}_layout PRIVATE
+		LAYOUT_PLUGINS="${dir}/layout_plugins.h" LAYOUT_CLIENT="${dir}/layout_client.h")
 
-	foreach(library names relinked)
-		set(program ${test}_client_${library})
-		add_executable(${program} ${dir}/client.c)
-		target_include_directories(${program} PRIVATE ${dir}/include)
-		target_compile_options(${program} PRIVATE -Wno-conversion)
-		set_target_properties(${program} PROPERTIES SKIP_BUILD_RPATH ON)
-		list(APPEND built ${program})
-	endforeach()
-	target_link_libraries(${test}_client_names PRIVATE ${test}_names)
-	target_link_libraries(${test}_client_relinked PRIVATE mosaic_client)
-
-	released_layout(${release})
-	list(APPEND built released_${release}_layout released_1.0_layout)
-
-	mosaic_test(${test} test_released.c released LIBS robust_support)
+	mosaic_test(${test} test_released.c released LIBS released_support)
 	target_compile_definitions(${test} PRIVATE RELEASED_DIR="${dir}"
 		RELEASED_PLUGINS="${CMAKE_CURRENT_BINARY_DIR}/${release}/plugins"
+		RELEASED_PLUGINS_REBUILT="${CMAKE_CURRENT_BINARY_DIR}/${release}/rebuilt"
 		RELEASED_CLIENT="$<TARGET_FILE:${test}_client_names>"
-		RELEASED_CLIENT_RELINKED="$<TARGET_FILE:${test}_client_relinked>")
+		RELEASED_CLIENT_RELINKED="$<TARGET_FILE:${test}_client_relinked>"
+		RELEASED_CLIENT_REBUILT="$<TARGET_FILE:${test}_client_rebuilt>")
 	add_dependencies(${test} mosaic_program mosaic_client ${built})
 	mosaic_run(${test}_abi released COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/abi ${dir})
+	if(EXISTS ${dir}/events)
+		mosaic_run(${test}_events released COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/events ${dir})
+	endif()
 endfunction()
 
 released(9440054)
+released(8b4a849)
+# Replication kind 0.1 had other signatures. No broker ever ran such a plugin; it is only described.
+target_compile_options(released_9440054_rebuilt_replication PRIVATE -Wno-incompatible-pointer-types)
+
+mosaic_test(released_stores test_stores.c released LIBS released_support mosaic_client)
+target_compile_definitions(released_stores PRIVATE RELEASED_ROOT="${CMAKE_CURRENT_SOURCE_DIR}")
+# make_stores builds make_state.c for a release. It is compiled here so that it stays buildable.
+add_library(released_make_state OBJECT make_state.c)
+target_include_directories(released_make_state PRIVATE ${current_headers})
+add_dependencies(released_stores mosaic_program released_make_state)

@@ -1,10 +1,8 @@
 /*
- * Each member of the contract's structs lies where a release had it, and the structs that lie in
- * arrays, in others or in somebody's own memory have their size for ever. What breaks this does not
- * compile: plugins and programs of that release would read the wrong bytes. For 64 bits alone.
- *
- * Plugins first: mosaic/consumer.h has another use for one of their names.
+ * Checks a release's struct layouts against the current headers. The plugin structs come first:
+ * mosaic/consumer.h gives another meaning to mosaic_listener, the old name of one of them.
  */
+#include "layout.h"
 #include <mosaic/balance.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
@@ -12,12 +10,6 @@
 #include <mosaic/transport.h>
 
 #if UINTPTR_MAX == UINT64_MAX
-#define AT(type, member, at)                                                                       \
-	_Static_assert(offsetof(struct type, member) == (at), #type "." #member " has moved");
-#define LEAST(type, bytes)                                                                         \
-	_Static_assert(sizeof(struct type) >= (bytes), #type " has become smaller");
-#define FROZEN(type, bytes)                                                                        \
-	_Static_assert(sizeof(struct type) == (bytes), #type " never changes its size");
 #include LAYOUT_PLUGINS
 #include <mosaic/consumer.h>
 #include <mosaic/producer.h>

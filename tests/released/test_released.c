@@ -1,8 +1,8 @@
 /*
- * What was built, configured and stored with a release goes on with today's build. RELEASED_DIR is
- * the folder of the release; its files are described in README.md.
+ * Plugins, programs, configurations, command lines and requests of the release in RELEASED_DIR keep
+ * working with the current build. README.md describes the files of a release.
  */
-#include "robust/robust.h"
+#include "command_line.h"
 #include "support/shell.h"
 
 #include <dirent.h>
@@ -11,8 +11,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-
-#define MESSAGES 900
 
 /* ---- files ---- */
 
@@ -36,15 +34,15 @@ static char *read_file(const char *path)
 
 /* ---- a broker of today ---- */
 
-/* Sections of the broker; the plugins of the release are found beside today's. */
-static void start_broker(struct child *c, const char *sections)
+/* Starts a broker with these JSON members. It searches the directory `plugins` first. */
+static void start_broker(struct child *c, const char *plugins, const char *sections)
 {
 	char text[2048];
 	snprintf(text, sizeof(text),
 		 "{ \"plugins\": { \"path\": [\"%s\", \"%s/plugins\"] },\n"
 		 "  \"namesrv\": { \"listen\": \"127.0.0.1:0\", \"kvConfig\": \"kv.json\" },\n"
 		 "  \"broker\": { %s } }\n",
-		 RELEASED_PLUGINS, getenv("MOSAIC_BUILD"), sections);
+		 plugins, getenv("MOSAIC_BUILD"), sections);
 	child_config_text(c, text);
 	child_start(c);
 }
@@ -52,43 +50,37 @@ static void start_broker(struct child *c, const char *sections)
 #define TCP "\"transport\": { \"plugin\": \"transport-tcp\", \"listen\": \"127.0.0.1:0\" }"
 #define MEMORY "\"store\": { \"plugin\": \"store-memory\" }"
 
-/* Runs `mosaic LINE` with the NameServer's address for NAMESRV; its status. */
-static int run_line(const struct child *server, const char *line, char *text, size_t size)
-{
-	struct child c;
-	char words[512], namesrv[32];
-	const char *args[32] = { "mosaic" };
-	int n = 1;
-	snprintf(words, sizeof(words), "%s", line);
-	snprintf(namesrv, sizeof(namesrv), "127.0.0.1:%u", server->namesrv);
-	for (char *word = strtok(words, " \n"); word && n < 31; word = strtok(NULL, " \n"))
-		args[n++] = strcmp(word, "NAMESRV") == 0 ? namesrv : word;
-	child_init(&c);
-	int status = child_command(&c, text, size, args);
-	child_fini(&c);
-	return status;
-}
-
-static void run_well(const struct child *server, const char *line, char *text, size_t size)
-{
-	int status = run_line(server, line, text, size);
-	if (status != 0)
-		fail_msg("mosaic %s: status %d: %.600s", line, status, text);
-}
-
 /* ---- cases ---- */
 
-static void plugins_carry_messages(void **state)
+/* The release's filter plugin selects messages by the prefix of a property. */
+static void check_filter(const struct child *c)
+{
+	struct client client;
+	struct answer a;
+	client_open(&client, c->broker[0]);
+	client.props = "region\001us-east\002";
+	assert_int_equal(client_send_wait(&client, "Filtered", 0, "skipped", 7, NULL), 0);
+	client.props = "region\001eu-west\002";
+	assert_int_equal(client_send_wait(&client, "Filtered", 0, "selected", 8, NULL), 0);
+	client_call(&client, &a, 11, NULL, 0, "consumerGroup", "G", "topic", "Filtered", "queueId",
+		    "0", "queueOffset", "0", "maxMsgNums", "32", "sysFlag", "4", "commitOffset",
+		    "0", "suspendTimeoutMillis", "0", "subscription", "region:eu-", "subVersion",
+		    "0", "expressionType", "PREFIX", NULL);
+	assert_int_equal(a.code, 0);
+	assert_non_null(memmem(a.body, a.body_len, "selected", 8));
+	assert_null(memmem(a.body, a.body_len, "skipped", 7));
+	answer_free(&a);
+	client_close(&client);
+}
+
+static void carry_messages(const char *plugins, const char *sections)
 {
 	struct child c;
 	char text[8192];
-	(void)state;
 	child_init(&c);
-	start_broker(&c, "\"transport\": { \"plugin\": \"transport-released\", "
-			 "\"listen\": \"127.0.0.1:0\" },\n"
-			 "\"store\": { \"plugin\": \"store-released\" },\n"
-			 "\"flush\": { \"plugin\": \"flush-released\" },\n"
-			 "\"balance\": { \"plugin\": \"lb-released\", \"step\": 3 }");
+	start_broker(&c, plugins, sections);
+	if (strstr(sections, "filter-released"))
+		check_filter(&c);
 	run_well(&c, "produce T first second third --timeout 60 --namesrv NAMESRV", text,
 		 sizeof(text));
 	run_well(&c,
@@ -103,13 +95,24 @@ static void plugins_carry_messages(void **state)
 	child_fini(&c);
 }
 
+/* Each paragraph of the file configures one broker. */
+static void plugins_carry_messages(void **state)
+{
+	char *text = read_file(release_path("plugins/sections")), *paragraph = text;
+	for (char *end; (end = strstr(paragraph, "\n\n")); paragraph = end + 2) {
+		*end = '\0';
+		carry_messages(*state, paragraph);
+	}
+	carry_messages(*state, paragraph);
+	free(text);
+}
+
 static void a_replication_plugin_is_described(void **state)
 {
 	struct child none = { .pid = 0 };
-	char text[8192];
-	(void)state;
-	run_well(&none, "plugins describe repl-released --path " RELEASED_PLUGINS, text,
-		 sizeof(text));
+	char line[512], text[8192];
+	snprintf(line, sizeof(line), "plugins describe repl-released --path %s", (char *)*state);
+	run_well(&none, line, text, sizeof(text));
 	assert_non_null(strstr(text, "repl-released 1.0: Copies nothing"));
 }
 
@@ -127,21 +130,29 @@ static void the_library_exports_all_that_it_did(void **state)
 	free(names);
 }
 
+static void run_program(const char *program, const char *plugins)
+{
+	struct child c;
+	child_init(&c);
+	start_broker(&c, plugins, TCP ", " MEMORY ", \"transactions\": { \"firstCheck\": \"0s\" }");
+	if (!shell_run("LD_BIND_NOW=1 LD_LIBRARY_PATH='%s/sdk/client' '%s' 127.0.0.1:%u '%s'",
+		       getenv("MOSAIC_BUILD"), program, c.namesrv, plugins))
+		fail_msg("%s failed", program);
+	child_stop_slowly(&c);
+	child_fini(&c);
+}
+
 static void programs_run_with_todays_library(void **state)
 {
-	static const char *const programs[] = { RELEASED_CLIENT, RELEASED_CLIENT_RELINKED };
 	(void)state;
-	for (int i = 0; i < 2; i++) {
-		struct child c;
-		child_init(&c);
-		start_broker(&c, TCP ", " MEMORY);
-		if (!shell_run(
-			    "LD_BIND_NOW=1 LD_LIBRARY_PATH='%s/sdk/client' '%s' 127.0.0.1:%u '%s'",
-			    getenv("MOSAIC_BUILD"), programs[i], c.namesrv, RELEASED_PLUGINS))
-			fail_msg("%s has failed", programs[i]);
-		child_stop_slowly(&c);
-		child_fini(&c);
-	}
+	run_program(RELEASED_CLIENT, RELEASED_PLUGINS);
+	run_program(RELEASED_CLIENT_RELINKED, RELEASED_PLUGINS);
+}
+
+static void rebuilt_program_runs(void **state)
+{
+	(void)state;
+	run_program(RELEASED_CLIENT_REBUILT, RELEASED_PLUGINS_REBUILT);
 }
 
 /* NAME=VALUE as it was, or a path that is told in full now. */
@@ -191,6 +202,10 @@ static void check_configuration(struct child *c, const char *name)
 		free(rest);
 	}
 	child_config_text(c, config);
+	if (strstr(config, "SUMS")) /* the checksums of the current plugins */
+		assert_true(shell_run("sed -i \"s/SUMS/$(sha256sum '%s'/plugins/*.so | cut -c 1-64 "
+				      "| paste -sd , | sed 's/,/\",\"/g')/\" '%s/conf.json'",
+				      getenv("MOSAIC_BUILD"), c->dir));
 	snprintf(path, sizeof(path), "configs/%s.txt", name);
 	char *said = read_file(release_path(path));
 	assert_int_equal(sscanf(said, "exit status %d", &status), 1);
@@ -230,7 +245,7 @@ static void commands_end_with_the_same_status(void **state)
 	char text[65536], *table = read_file(release_path("commands")), *rest = table;
 	(void)state;
 	child_init(&c);
-	start_broker(&c, TCP ", " MEMORY);
+	start_broker(&c, RELEASED_PLUGINS, TCP ", " MEMORY);
 	for (char *line; (line = strsep(&rest, "\n")) && *line;) {
 		int status = run_line(&c, line + 2, text, sizeof(text));
 		if (status != atoi(line))
@@ -273,7 +288,7 @@ static void requests_are_answered(void **state)
 	int code, was;
 	(void)state;
 	child_init(&c);
-	start_broker(&c, TCP ", " MEMORY);
+	start_broker(&c, RELEASED_PLUGINS, TCP ", " MEMORY);
 	for (char *line; (line = strsep(&rest, "\n")) && *line;) {
 		assert_int_equal(sscanf(line, "%15s %d %d", role, &code, &was), 3);
 		int32_t now = ask(strcmp(role, "namesrv") == 0 ? c.namesrv : c.broker[0], code);
@@ -285,87 +300,23 @@ static void requests_are_answered(void **state)
 	free(table);
 }
 
-/* ---- stores: what make_stores has put into each ---- */
-
-static void check_messages(const struct child *c)
-{
-	char *text = malloc(1 << 20);
-	bool was_seen[MESSAGES] = { false };
-	run_well(c,
-		 "consume Plain --from first --count 900 --timeout 60 --format %b\\n "
-		 "--namesrv NAMESRV",
-		 text, 1 << 20);
-	char *rest = text;
-	for (int n = 0; n < MESSAGES; n++) {
-		const char *line = strsep(&rest, "\n");
-		int i = atoi(line);
-		assert_in_range(i, 0, MESSAGES - 1);
-		assert_false(was_seen[i]);
-		assert_int_equal(strlen(line), (size_t)snprintf(NULL, 0, "%d %0300d", i, 0));
-		was_seen[i] = true;
-	}
-	for (int i = 0; i < MESSAGES; i++)
-		if (!was_seen[i])
-			fail_msg("message %d is lost", i);
-	free(text);
-}
-
-static void a_store_opens_whole(void **state)
-{
-	const char *name = *state;
-	struct child c;
-	char text[65536], section[512];
-	child_init(&c);
-	/* -m: files are of today, so that none is old enough to go. */
-	assert_true(shell_run("mkdir '%s/store' && tar -C '%s/store' -m -xzf '%s/stores/%s.tar.gz'",
-			      c.dir, c.dir, RELEASED_DIR, name));
-	snprintf(section, sizeof(section),
-		 TCP ", \"indexSlots\": 100, \"indexEntries\": 2000, \"store\": { \"plugin\": "
-		     "\"store-%.*s\", "
-		     "\"dir\": \"store\", \"segment\": \"256KiB\", \"queueSegment\": 20000 }",
-		 (int)strcspn(name, "-"), name);
-	start_broker(&c, section);
-	check_messages(&c);
-	run_well(&c, "admin find Keyed --key needle --namesrv NAMESRV", text, sizeof(text));
-	assert_non_null(strstr(text, "with a key"));
-	run_well(&c, "consume Later --from first --count 5 --timeout 60 --namesrv NAMESRV", text,
-		 sizeof(text));
-	/* The group goes on behind the hundred that it has consumed. */
-	run_well(&c,
-		 "consume Plain --group readers --count 800 --timeout 60 --format <%b> "
-		 "--namesrv NAMESRV",
-		 text, sizeof(text));
-	assert_int_equal(run_line(&c,
-				  "consume Plain --group readers --count 1 --timeout 2 "
-				  "--namesrv NAMESRV",
-				  text, sizeof(text)),
-			 1);
-	run_well(&c, "produce Plain more --namesrv NAMESRV", text, sizeof(text));
-	child_stop_slowly(&c);
-	run_well(&c, "version", text, sizeof(text));
-	child_fini(&c);
-}
-
-#define STORE(name)                                                                                \
-	{                                                                                          \
-		"a_store_opens_whole/" name, a_store_opens_whole, NULL, NULL,                      \
-			(void *)(uintptr_t)name                                                    \
-	}
+#define WITH_PLUGINS(test, how, directory)                                                         \
+	{ #test "/" how, test, NULL, NULL, (void *)(uintptr_t)(directory) }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		cmocka_unit_test(plugins_carry_messages),
-		cmocka_unit_test(a_replication_plugin_is_described),
+		WITH_PLUGINS(plugins_carry_messages, "binary", RELEASED_PLUGINS),
+		WITH_PLUGINS(plugins_carry_messages, "rebuilt", RELEASED_PLUGINS_REBUILT),
+		WITH_PLUGINS(a_replication_plugin_is_described, "binary", RELEASED_PLUGINS),
+		WITH_PLUGINS(a_replication_plugin_is_described, "rebuilt",
+			     RELEASED_PLUGINS_REBUILT),
 		cmocka_unit_test(the_library_exports_all_that_it_did),
 		cmocka_unit_test(programs_run_with_todays_library),
+		cmocka_unit_test(rebuilt_program_runs),
 		cmocka_unit_test(configurations_mean_the_same),
 		cmocka_unit_test(commands_end_with_the_same_status),
 		cmocka_unit_test(requests_are_answered),
-		STORE("mmap-stopped"),
-		STORE("mmap-killed"),
-		STORE("uring-stopped"),
-		STORE("uring-killed"),
 	};
 	return cmocka_run_group_tests_name("released", tests, NULL, NULL);
 }

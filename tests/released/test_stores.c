@@ -1,0 +1,370 @@
+/*
+ * The stores of each release open with the current build, hold everything that make_stores put into
+ * them, and accept new work. README.md lists their contents.
+ */
+#include "command_line.h"
+#include "support/shell.h"
+#include <errno.h>
+#include <mosaic/consumer.h>
+#include <mosaic/producer.h>
+#include <net/if.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <time.h>
+#include <unistd.h>
+
+#define PLAIN_MESSAGES 900
+#define TEXT_BYTES (1 << 20)
+#define TIMEOUT_MS 30000
+/* The addresses that the replicas have stored. They are used only in a private network. */
+#define SLAVE_PORT 10911
+#define MASTER_PORT 10921
+
+/* Polls state for which the broker offers no notification. */
+#define AWAIT(condition)                                                                           \
+	for (int tries = 0; !(condition); tries++, usleep(20000))                                  \
+	assert_in_range(tries, 0, TIMEOUT_MS / 20)
+
+struct fixture {
+	const char *release, *name;
+	struct child namesrv, master, slave;
+	struct mosaic_client *client;
+	struct mosaic_producer *producer;
+	int64_t distant_ms;
+	char recall_handle[256], receipt[512], text[TEXT_BYTES];
+};
+
+/* ---- processes ---- */
+
+static void start_namesrv(struct fixture *f)
+{
+	child_config_text(&f->namesrv, "{ \"namesrv\": { \"listen\": \"127.0.0.1:0\" } }");
+	child_start(&f->namesrv);
+}
+
+/* Unpacks the fixture's archive with this suffix and starts a broker on it. */
+static void start_broker(struct fixture *f, struct child *c, const char *suffix, int port,
+			 const char *members)
+{
+	char config[1024];
+	assert_true(shell_run("cd '%s' && mkdir store && tar -C store --no-same-owner -m -xzf "
+			      "'%s/%s/stores/%s%s.tar.gz'",
+			      c->dir, RELEASED_ROOT, f->release, f->name, suffix));
+	/* Retention by age is off: the messages become older than any limit. */
+	snprintf(config, sizeof(config),
+		 "{ \"broker\": { %s \"namesrv\": [\"127.0.0.1:%u\"],\n"
+		 "  \"indexSlots\": 100, \"indexEntries\": 2000,\n"
+		 "  \"retention\": { \"time\": \"0s\" },\n"
+		 "  \"timers\": { \"precision\": \"10ms\", \"maxDelay\": \"87840h\" },\n"
+		 "  \"transactions\": { \"firstCheck\": \"0s\", \"checkInterval\": \"200ms\",\n"
+		 "    \"maxChecks\": 1000 },\n"
+		 "  \"transport\": { \"listen\": \"127.0.0.1:%d\" },\n"
+		 "  \"store\": { \"plugin\": \"store-%s\", \"dir\": \"store\",\n"
+		 "    \"segment\": \"256KiB\", \"queueSegment\": 20000 } } }\n",
+		 members, f->namesrv.namesrv, port, strstr(f->name, "uring") ? "uring" : "mmap");
+	child_config_text(c, config);
+	child_start(c);
+}
+
+static void run(struct fixture *f, const char *arguments)
+{
+	char line[512];
+	snprintf(line, sizeof(line), "%s --namesrv NAMESRV", arguments);
+	run_well(&f->namesrv, line, f->text, sizeof(f->text));
+}
+
+/* Returns a number from the response to GET_BROKER_RUNTIME_INFO. */
+static int64_t runtime_number(const struct child *c, const char *key)
+{
+	struct client client;
+	struct answer a;
+	client_open(&client, c->broker[0]);
+	assert_int_equal(client_call(&client, &a, 28, NULL, 0, NULL), 0);
+	json_t *body = json_loadb((const char *)a.body, a.body_len, 0, NULL);
+	const char *text = json_string_value(json_object_get(json_object_get(body, "table"), key));
+	int64_t number = text ? strtoll(text, NULL, 10) : -1;
+	json_decref(body);
+	answer_free(&a);
+	client_close(&client);
+	return number;
+}
+
+/* ---- what the stores of all releases hold ---- */
+
+static void check_plain_messages(struct fixture *f)
+{
+	bool was_seen[PLAIN_MESSAGES] = { false };
+	char *rest = f->text, expected[320];
+	run(f, "consume Plain --from first --count 900 --timeout 60 --format %b\\n");
+	for (int n = 0; n < PLAIN_MESSAGES; n++) {
+		const char *line = strsep(&rest, "\n");
+		long i = line ? strtol(line, NULL, 10) : -1;
+		assert_in_range(i, 0, PLAIN_MESSAGES - 1);
+		snprintf(expected, sizeof(expected), "%ld %0300d", i, 0);
+		assert_string_equal(line, expected);
+		assert_false(was_seen[i]);
+		was_seen[i] = true;
+	}
+}
+
+static void check_group_lag(struct fixture *f)
+{
+	run(f, "admin groups --json");
+	json_t *groups = json_loads(f->text, JSON_DISABLE_EOF_CHECK, NULL);
+	json_int_t lag = -1;
+	for (size_t i = 0; i < json_array_size(groups); i++) {
+		const json_t *group = json_array_get(groups, i);
+		const char *name = json_string_value(json_object_get(group, "group"));
+		if (name && strcmp(name, "readers") == 0)
+			lag = json_integer_value(json_object_get(group, "lag"));
+	}
+	json_decref(groups);
+	assert_int_equal(lag, PLAIN_MESSAGES - 100);
+}
+
+static void check_messages(struct fixture *f)
+{
+	check_plain_messages(f);
+	run(f, "admin find Keyed --key needle");
+	assert_non_null(strstr(f->text, "with a key"));
+	run(f, "consume Later --from first --count 5 --timeout 60");
+	check_group_lag(f);
+	run(f, "consume Plain --group readers --count 800 --timeout 60 --format %o");
+	run(f, "produce Plain more");
+}
+
+/* ---- timers, transactions and pop ---- */
+
+static int64_t wall_ms(void)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_REALTIME, &now);
+	return (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static void send_text(struct fixture *f, const char *topic, const char *body, int64_t deliver_ms)
+{
+	const struct mosaic_message m = { .struct_size = sizeof(m),
+					  .topic = topic,
+					  .body = { (const uint8_t *)body, strlen(body) },
+					  .deliver_ms = deliver_ms };
+	assert_int_equal(mosaic_producer_send(f->producer, &m, NULL), 0);
+}
+
+/* Timers are delivered in the order of their times. A recalled or repeated timer would therefore
+ * come before the new one. */
+static void check_timers(struct fixture *f)
+{
+	bool is_distant_due = wall_ms() >= f->distant_ms;
+	send_text(f, "Timers", "new", wall_ms() + 200);
+	if (is_distant_due) {
+		run(f, "consume Timers --from first --count 5 --timeout 60 --format %b,");
+		assert_string_equal(f->text, "delivered,pending-1,pending-2,distant,new,");
+		return;
+	}
+	run(f, "consume Timers --from first --count 4 --timeout 60 --format %b,");
+	assert_string_equal(f->text, "delivered,pending-1,pending-2,new,");
+	AWAIT(runtime_number(&f->master, "timerCongestNum") == 1);
+	assert_int_equal(mosaic_producer_recall(f->producer, "Timers", f->recall_handle, NULL), 0);
+}
+
+/* Commits whatever the broker asks about, so a transaction that was reopened shows in the topic. */
+static int32_t commit_transaction(void *data, const struct mosaic_received *half)
+{
+	(void)data, (void)half;
+	return MOSAIC_TRANSACTION_COMMIT;
+}
+
+static void check_transactions(struct fixture *f)
+{
+	AWAIT(runtime_number(&f->master, "mosaicOpenTransactions") == 0);
+	send_text(f, "Transactions", "new", 0);
+	run(f, "consume Transactions --from first --count 4 --timeout 60 --format %b,");
+	if (strcmp(f->text, "committed,open-2,open-1,new,") != 0)
+		assert_string_equal(f->text, "committed,open-1,open-2,new,");
+}
+
+/* Messages 1, 4 and 5 are unacknowledged, and 6 and 7 were never popped. */
+static void check_pops(struct fixture *f)
+{
+	const struct mosaic_popper_options options = { .struct_size = sizeof(options),
+						       .group = "poppers",
+						       .topic = "Popped" };
+	struct mosaic_popper *popper = NULL;
+	char seen[] = "--------";
+	assert_int_equal(runtime_number(&f->master, "mosaicPopUnacked"), 3);
+	assert_int_equal(mosaic_popper_create(f->client, &options, &popper, NULL), 0);
+	assert_int_equal(mosaic_popper_ack(popper, f->receipt, NULL), 0);
+	for (uint32_t n = 0, count = 0; n < 4; n += count) {
+		const struct mosaic_received *m = NULL;
+		assert_int_equal(mosaic_popper_receive(popper, TIMEOUT_MS, &m, &count), 0);
+		assert_true(count > 0);
+		for (uint32_t i = 0; i < count; i++) {
+			assert_in_range(m[i].queue_offset, 0, 7);
+			assert_int_equal(m[i].reconsume_times, m[i].queue_offset < 6);
+			seen[m[i].queue_offset] = (char)m[i].body.ptr[0];
+			assert_int_equal(mosaic_popper_ack(popper, m[i].receipt, NULL), 0);
+		}
+	}
+	assert_string_equal(seen, "-1---567");
+	assert_int_equal(runtime_number(&f->master, "mosaicPopUnacked"), 0);
+	mosaic_popper_destroy(&popper);
+}
+
+static void read_handles(struct fixture *f)
+{
+	char path[512], due[32] = "";
+	snprintf(path, sizeof(path), "%s/%s/stores/%s.handles", RELEASED_ROOT, f->release, f->name);
+	FILE *file = fopen(path, "r");
+	assert_non_null(file);
+	assert_int_equal(fscanf(file, "%31s %255s %511[^\n]", due, f->recall_handle, f->receipt),
+			 3);
+	fclose(file);
+	f->distant_ms = strtoll(due, NULL, 10);
+}
+
+static void check_deferred_state(struct fixture *f)
+{
+	char namesrv[32];
+	snprintf(namesrv, sizeof(namesrv), "127.0.0.1:%u", f->namesrv.namesrv);
+	const struct mosaic_client_options options = { .struct_size = sizeof(options),
+						       .namesrv = namesrv,
+						       .heartbeat_ms = 200 };
+	const struct mosaic_producer_options sending = { .struct_size = sizeof(sending),
+							 .group = "transactors",
+							 .timeout_ms = TIMEOUT_MS,
+							 .check = commit_transaction };
+	read_handles(f);
+	AWAIT(runtime_number(&f->master, "mosaicOpenTransactions") == 2);
+	assert_int_equal(mosaic_client_create(&options, &f->client, NULL), 0);
+	assert_int_equal(mosaic_client_start(f->client, NULL), 0);
+	assert_int_equal(mosaic_producer_create(f->client, &sending, &f->producer, NULL), 0);
+	check_timers(f);
+	check_transactions(f);
+	check_pops(f);
+	mosaic_client_destroy(&f->client);
+}
+
+/* ---- cases ---- */
+
+static void start_single(struct fixture *f)
+{
+	start_namesrv(f);
+	start_broker(f, &f->master, "", 0, "");
+	child_log_wait(&f->master, "event=nameserver_registered", "");
+}
+
+static void verify_stopped_store(struct fixture *f, const char *options)
+{
+	char line[256];
+	snprintf(line, sizeof(line), "store verify %s/store %s", f->master.dir, options);
+	run_well(&f->namesrv, line, f->text, sizeof(f->text));
+}
+
+static void messages_survive(void **state)
+{
+	struct fixture *f = *state;
+	start_single(f);
+	check_messages(f);
+	child_stop_slowly(&f->master);
+	verify_stopped_store(f, "");
+}
+
+static void deferred_state_continues(void **state)
+{
+	struct fixture *f = *state;
+	start_single(f);
+	check_messages(f);
+	check_deferred_state(f);
+	child_stop_slowly(&f->master);
+	verify_stopped_store(f, "");
+}
+
+/* Moves this process into a new network namespace that has only the loopback interface. */
+static void enter_private_network(void)
+{
+	static bool is_entered;
+	struct ifreq loopback = { .ifr_name = "lo", .ifr_flags = IFF_UP };
+	if (is_entered)
+		return;
+	if (unshare(CLONE_NEWNET) != 0 && unshare(CLONE_NEWUSER | CLONE_NEWNET) != 0)
+		case_skip("cannot create a network namespace: %s", strerror(errno));
+	int fd = socket(AF_INET, SOCK_DGRAM, 0);
+	assert_int_equal(ioctl(fd, SIOCSIFFLAGS, &loopback), 0);
+	close(fd);
+	is_entered = true;
+}
+
+/* Both brokers start with the roles that they had before the promotion. The stored roles win. */
+static void promoted_pair_continues(void **state)
+{
+	struct fixture *f = *state;
+	char against[128];
+	enter_private_network();
+	start_namesrv(f);
+	start_broker(f, &f->slave, "-slave", SLAVE_PORT,
+		     "\"replication\": { \"plugin\": \"repl-sync\" },");
+	start_broker(f, &f->master, "-master", MASTER_PORT,
+		     "\"replication\": { \"plugin\": \"repl-sync\" }, \"role\": \"slave\", "
+		     "\"id\": 1,");
+	AWAIT(runtime_number(&f->master, "mosaicReplicasInSync") == 1);
+	/* The term is the time of the promotion. A second promotion would set it to today. */
+	int64_t term = runtime_number(&f->master, "mosaicTerm");
+	assert_in_range(term, 1, wall_ms() - 86400000);
+	assert_int_equal(runtime_number(&f->slave, "mosaicTerm"), term);
+	child_log_wait(&f->master, "event=nameserver_registered", "");
+	check_messages(f);
+	check_deferred_state(f);
+	child_stop_slowly(&f->master);
+	child_stop_slowly(&f->slave);
+	assert_int_equal(child_log_count(&f->slave, "event=slave_has_parted", ""), 0);
+	snprintf(against, sizeof(against), "--against %s/store", f->slave.dir);
+	verify_stopped_store(f, against);
+}
+
+/* The initial state is the release and the archive name, as two consecutive strings. */
+static int set_up(void **state)
+{
+	struct fixture *f = calloc(1, sizeof(*f));
+	if (!f)
+		return -1;
+	f->release = *state;
+	f->name = f->release + strlen(f->release) + 1;
+	child_init(&f->namesrv);
+	child_init(&f->master);
+	child_init(&f->slave);
+	*state = f;
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	struct fixture *f = *state;
+	mosaic_client_destroy(&f->client);
+	child_fini(&f->slave);
+	child_fini(&f->master);
+	child_fini(&f->namesrv);
+	free(f);
+	return 0;
+}
+
+#define STORE(test, release, name)                                                                 \
+	{ #test "/" release "/" name, test, set_up, tear_down, (char[]){ release "\0" name } }
+#define STORES(test, release, prefix)                                                              \
+	STORE(test, release, prefix "mmap-stopped"), STORE(test, release, prefix "mmap-killed"),   \
+		STORE(test, release, prefix "uring-stopped"),                                      \
+		STORE(test, release, prefix "uring-killed")
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		STORES(messages_survive, "9440054", ""),
+		STORES(deferred_state_continues, "8b4a849", ""),
+		STORES(promoted_pair_continues, "8b4a849", "pair-"),
+	};
+	return cmocka_run_group_tests_name("released stores", tests, NULL, NULL);
+}
