@@ -19,4 +19,6 @@ lint_test(structs ${CMAKE_SOURCE_DIR})
 lint_test(exports ${CMAKE_BINARY_DIR})
 lint_test(globals ${CMAKE_BINARY_DIR})
 lint_test(circles ${CMAKE_BINARY_DIR})
+lint_test(linters --build ${CMAKE_BINARY_DIR})
+set_tests_properties(lint_linters PROPERTIES COST 10 TIMEOUT 1800) # long: start it first
 lint_test(selftest)

@@ -185,7 +185,7 @@ static int32_t stream_open(struct mosaic_store *s, const struct mosaic_stream_na
 	if (!stream)
 		return MOSAIC_E_NOMEM;
 	memset(stream, 0, sizeof(*stream));
-	strcpy(stream->topic, topic);
+	memcpy(stream->topic, topic, strlen(topic) + 1);
 	stream->store = s;
 	stream->kind = name->kind;
 	stream->queue_id = name->queue_id;
@@ -333,7 +333,7 @@ static struct store_document *document(struct mosaic_store *s, const char *name,
 	if (!d)
 		return NULL;
 	memcpy(d->name, name, len);
-	strcpy(d->name + len, suffix);
+	memcpy(d->name + len, suffix, strlen(suffix) + 1);
 	d->content = NULL;
 	d->next = s->documents;
 	s->documents = d;
