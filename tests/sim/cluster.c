@@ -2,7 +2,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/value.h"
-#include "disk.h"
+#include "memory.h"
 #include "sim/simheap.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -10,6 +10,7 @@
 
 #define NAMESRV_PORT 9876
 #define BROKER_PORT 10911
+#define BALLAST_BYTES (UINT64_C(1) << 40) /* counted as used on a full disk */
 
 extern const struct mosaic_plugin mosaic_plugin_transport_memory, mosaic_plugin_store_memory,
 	mosaic_plugin_flush_sync, mosaic_plugin_flush_async, mosaic_plugin_repl_sync,
@@ -128,18 +129,25 @@ static struct endpoint_config endpoint_of(struct member *m)
 					 .listen = m->address, .max_connections = 1000 };
 }
 
+static uint64_t keep_bytes_of(const struct member *m)
+{
+	const struct cluster_config *c = &m->cluster->config;
+	return m->index > 0 && c->slave_keep_bytes ? c->slave_keep_bytes : c->keep_bytes;
+}
+
 static int start_broker(struct member *m)
 {
 	struct cluster *c = m->cluster;
+	uint64_t memory_bytes = c->config.memory_bytes ? c->config.memory_bytes : UINT64_C(1) << 30;
 	struct broker_service_config config = {
 		.endpoint = endpoint_of(m),
 		.store = m->store,
 		.flush = m->flush,
 		.replication = m->replication,
 		.address = { .ip = { 10, 0, 0, (uint8_t)m->node->id }, .ip_len = 4 },
-		.retention = { .interval_ns = c->config.keep_bytes ? SECOND_NS : 0,
+		.retention = { .interval_ns = keep_bytes_of(m) ? SECOND_NS : 0,
 			       .pause_ns = 10 * MS_NS,
-			       .size_bytes = c->config.keep_bytes,
+			       .size_bytes = keep_bytes_of(m),
 			       .keep_unconsumed = !c->config.is_greedy },
 		.index = { .slots = 500, .entries = 2000 }, /* small: many are filled */
 		.settings = {
@@ -154,7 +162,7 @@ static int start_broker(struct member *m)
 			.tables.auto_create_group = true,
 			.tables.default_queues = MODEL_QUEUES,
 			.tables.permission = 6,
-			.messages.memory_bytes = UINT64_C(1) << 30,
+			.messages.memory_bytes = memory_bytes,
 			.messages.max_held_bytes = 1 << 20,
 			.messages.max_held_pulls = 1000,
 			.messages.max_parked_sends = 1000,
@@ -162,6 +170,8 @@ static int start_broker(struct member *m)
 			.messages.max_waiting_acks = 100000,
 			.tables.max_topics = 10000,
 			.tables.max_groups = 1000,
+			.pop = { .is_enabled = true, .max_leases = 100000,
+				 .max_group_leases = 100000 },
 			.timers = { .is_enabled = true, .may_recall = true, .max_pending = 100000,
 				    .max_delay_ms = 24 * 3600 * 1000, .most_near = 8 },
 		},
@@ -249,6 +259,20 @@ void member_lose_disk(struct member *m)
 	if (disk->destroy)
 		disk->destroy(disk);
 	*disk = (struct mosaic_disk){ 0 };
+}
+
+void member_set_disk_full(struct member *m, bool is_full)
+{
+	struct disk *disk = m->node->disk.state;
+	if (!disk || (disk->used >= BALLAST_BYTES) == is_full)
+		return;
+	sim_say(sim_of(m), "the disk of %s %s", m->node->name, is_full ? "is full" : "has space");
+	disk->used = is_full ? disk->used + BALLAST_BYTES : disk->used - BALLAST_BYTES;
+	if (is_full || !disk->user)
+		return;
+	struct sim_node *was = sim_enter(sim_of(m), m->node);
+	store_tell_room(disk->user);
+	sim_leave(sim_of(m), was);
 }
 
 static void on_stopped(struct mosaic_req *req)
@@ -372,7 +396,7 @@ void cluster_init(struct cluster *c, uint64_t seed, const struct cluster_config 
 		form_group(c);
 }
 
-void cluster_start(struct cluster *c)
+void cluster_start_servers(struct cluster *c)
 {
 	const struct cluster_config *config = &c->config;
 	struct sim *s = &c->sim;
@@ -384,6 +408,13 @@ void cluster_start(struct cluster *c)
 		c->model.nodes[i] = cluster_add_broker(c, i)->node;
 		member_start_in(&c->brokers[i], sim_below(s, SECOND_NS));
 	}
+}
+
+void cluster_start(struct cluster *c)
+{
+	const struct cluster_config *config = &c->config;
+	struct sim *s = &c->sim;
+	cluster_start_servers(c);
 	for (uint32_t i = 0; i < CLUSTER_CLIENTS; i++) {
 		char name[16];
 		struct client_config cc = { .transport = &config->plugins->transport,

@@ -56,6 +56,8 @@ struct cluster_config {
 	uint64_t keep_bytes; /* of the log; 0: all of it */
 	bool is_greedy;      /* and whether anybody has consumed what goes or not */
 	bool drifts;         /* clocks differ and run unevenly */
+	uint64_t slave_keep_bytes; /* if not 0, keep_bytes of all replicas but the first */
+	uint64_t memory_bytes;     /* of each machine; lagging consumers go to a slave. 0: 1 GiB */
 };
 
 struct cluster {
@@ -78,7 +80,9 @@ void cluster_init(struct cluster *c, uint64_t seed, const struct cluster_config 
 /* They are down. With `copies` the first n_brokers are the replicas of the group "b0". */
 struct member *cluster_add_namesrv(struct cluster *c);
 struct member *cluster_add_broker(struct cluster *c, uint32_t index);
-/* Adds all NameServers, brokers and clients, which start within a second. */
+/* Adds all NameServers and brokers, which start within a second. */
+void cluster_start_servers(struct cluster *c);
+/* Adds the same and the clients of simclient.h. */
 void cluster_start(struct cluster *c);
 void cluster_fini(struct cluster *c);
 
@@ -86,6 +90,8 @@ void member_start_in(struct member *m, uint64_t ns);
 void member_kill(struct member *m, uint32_t how); /* enum mosaic_disk_crash */
 void member_lose_disk(struct member *m);          /* it is killed, too */
 void member_stop(struct member *m);               /* properly; checks that nothing leaks */
+/* Fills or frees the broker's disk. On a full disk appends fail; metadata files are still saved. */
+void member_set_disk_full(struct member *m, bool is_full);
 struct mosaic_stream *member_log(const struct member *m); /* on its disk; NULL: none yet */
 bool cluster_is_up(const struct cluster *c);
 void cluster_run(struct cluster *c, uint64_t ns);

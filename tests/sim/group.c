@@ -74,6 +74,20 @@ void group_promote(struct cluster *c, const struct member *m)
 	client_promote(&c->clients[1], m->index);
 }
 
+struct member *group_find_master(struct cluster *c)
+{
+	struct member *master = NULL;
+	int64_t term = -1;
+	for (struct member *m = c->brokers; m < c->brokers + c->config.n_brokers; m++) {
+		const struct broker_service *b = serving(m);
+		if (b && is_master(b) && b->replication.roster.log_term > term) {
+			master = m;
+			term = b->replication.roster.log_term;
+		}
+	}
+	return master;
+}
+
 /* ---- in the end ---- */
 
 bool group_is_whole(const struct cluster *c)

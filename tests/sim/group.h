@@ -16,6 +16,8 @@ bool group_bears_power_cut(struct cluster *c, struct member *m);
 /* If it is a slave that has lost nothing it is told to lead, as by `mosaic promote --force`:
  * whatever its master does. */
 void group_promote(struct cluster *c, const struct member *m);
+/* Returns the serving master with the highest term, or NULL if no replica serves as master. */
+struct member *group_find_master(struct cluster *c);
 /* One is the master, and all others follow it. */
 bool group_is_whole(const struct cluster *c);
 /* When nothing is sent any more. C5, C8: all have the same log and the same epochs. */

@@ -7,9 +7,11 @@
 #include <getopt.h>
 #include <inttypes.h>
 #include <jansson.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static const char usage[] =
 	"usage: sim [options]\n"
@@ -19,11 +21,12 @@ static const char usage[] =
 	"  --seeds FILE      also the lines \"SCENARIO SEED\" of this file\n"
 	"  --twice           every run again, and its trace compared\n"
 	"  --mutants         the scenarios that must fail, until they do\n"
+	"  --rule TEXT       report only failures that begin with TEXT\n"
 	"  --verbose         every log line\n"
 	"  --list            the scenarios\n";
 
 struct options {
-	const char *scenario, *seeds;
+	const char *scenario, *seeds, *rule;
 	int64_t seed, runs;
 	bool twice, mutants, verbose;
 	struct cluster_plugins plugins;
@@ -34,10 +37,32 @@ struct totals {
 	uint64_t events, ok, refused, unknown, seen, commits;
 };
 
+/* Printed if an assertion of the product ends the process. */
+static char abort_report[160];
+
+static void report_abort(int number)
+{
+	(void)number;
+	(void)!write(STDOUT_FILENO, abort_report, strlen(abort_report));
+}
+
+static void run_seed(const struct options *o, const struct scenario *sc, uint64_t seed,
+		     bool verbose, bool quiet, struct scenario_result *result)
+{
+	struct scenario chosen = *sc;
+	if (o->rule)
+		chosen.rule = o->rule;
+	snprintf(abort_report, sizeof(abort_report),
+		 "FAILED: aborted\n  again with: sim --scenario %s --seed %" PRIu64
+		 " --runs 1 --verbose\n", sc->name, seed);
+	fflush(stdout);
+	scenario_run(&chosen, seed, &o->plugins, verbose, quiet, result);
+}
+
 static void run_one(struct options *o, const struct scenario *sc, uint64_t seed, struct totals *t)
 {
 	struct scenario_result r, again;
-	scenario_run(sc, seed, &o->plugins, o->verbose, false, &r);
+	run_seed(o, sc, seed, o->verbose, false, &r);
 	t->runs++;
 	t->events += r.n_events;
 	t->ok += r.n_ok;
@@ -53,7 +78,7 @@ static void run_one(struct options *o, const struct scenario *sc, uint64_t seed,
 	}
 	if (!o->twice)
 		return;
-	scenario_run(sc, seed, &o->plugins, false, true, &again);
+	run_seed(o, sc, seed, false, true, &again);
 	if (again.trace == r.trace && again.n_events == r.n_events)
 		return;
 	t->failed++;
@@ -77,7 +102,7 @@ static bool run_mutant(struct options *o, const struct scenario *sc)
 {
 	struct scenario_result r;
 	for (int64_t i = 0; i < o->runs; i++) {
-		scenario_run(sc, (uint64_t)(o->seed + i), &o->plugins, o->verbose, true, &r);
+		run_seed(o, sc, (uint64_t)(o->seed + i), o->verbose, true, &r);
 		if (!r.has_failed)
 			continue;
 		printf("%-14s found by seed %" PRId64 ": %s\n", sc->name, o->seed + i, r.failure);
@@ -157,6 +182,7 @@ int main(int argc, char **argv)
 						 { "seed", required_argument, NULL, 's' },
 						 { "runs", required_argument, NULL, 'n' },
 						 { "seeds", required_argument, NULL, 'f' },
+						 { "rule", required_argument, NULL, 'r' },
 						 { "twice", no_argument, NULL, 't' },
 						 { "mutants", no_argument, NULL, 'm' },
 						 { "verbose", no_argument, NULL, 'v' },
@@ -175,6 +201,8 @@ int main(int argc, char **argv)
 			bad = bad || num_parse_i64(slice_str(optarg), &o.runs) != 0;
 		else if (ch == 'f')
 			o.seeds = optarg;
+		else if (ch == 'r')
+			o.rule = optarg;
 		else if (ch == 't')
 			o.twice = true;
 		else if (ch == 'm')
@@ -188,6 +216,7 @@ int main(int argc, char **argv)
 	}
 	if (bad || optind != argc)
 		return fputs(usage, stderr), 2;
+	signal(SIGABRT, report_abort);
 	cluster_plugins_init(&o.plugins);
 	uint32_t failed = run_all(&o);
 	cluster_plugins_fini(&o.plugins);

@@ -57,16 +57,22 @@ void sim_say(struct sim *s, const char *format, ...)
 	say(s, "--", text);
 }
 
+bool sim_checks(const struct sim *s, const char *failure)
+{
+	return !s->only_rule || strncmp(failure, s->only_rule, strlen(s->only_rule)) == 0;
+}
+
 void sim_fail(struct sim *s, const char *format, ...)
 {
 	va_list args;
-	if (s->has_failed || (s->only_rule && strncmp(format, s->only_rule, strlen(s->only_rule))))
+	if (s->has_failed)
 		return;
-	s->has_failed = true;
 	va_start(args, format);
 	vsnprintf(s->failure, sizeof(s->failure), format, args);
 	va_end(args);
-	say(s, "FAILED", s->failure);
+	s->has_failed = sim_checks(s, s->failure);
+	if (s->has_failed)
+		say(s, "FAILED", s->failure);
 }
 
 void sim_print_lines(const struct sim *s)

@@ -106,6 +106,8 @@ void sim_run_until(struct sim *s, uint64_t until_ns);
 
 /* A line of the world's log; kept for the failure. */
 void sim_say(struct sim *s, const char *format, ...) PRINTF_LIKE(2, 3);
+/* Returns false if only_rule excludes a failure with this text. */
+bool sim_checks(const struct sim *s, const char *failure);
 /* The first failure counts; the run ends. */
 void sim_fail(struct sim *s, const char *format, ...) PRINTF_LIKE(2, 3);
 void sim_trace(struct sim *s, uint64_t value);
