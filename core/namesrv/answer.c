@@ -11,7 +11,8 @@ void namesrv_answer_out(struct namesrv *n, struct request *req)
 		LOG_ERROR(n->host, "answer_too_long", "code=%d bytes=%zu", req->header.code,
 			  n->out.len);
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "the answer of %zu bytes is larger than a frame", n->out.len);
+			     "the response of %zu bytes exceeds the maximum frame "
+			     "size", n->out.len);
 	} else {
 		reply_body(&req->ticket, RES_SUCCESS, buf_slice(&n->out));
 	}

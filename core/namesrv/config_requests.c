@@ -153,7 +153,8 @@ void on_update_config(void *service, struct request *req)
 			return;
 		}
 		if (!set_property(n, &changed, &delete_missing, name, value)) {
-			reply_remark(&req->ticket, RES_SYSTEM_ERROR, "%.*s cannot be \"%.*s\"",
+			reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+				     "invalid value for %.*s: \"%.*s\"",
 				     SLICE_ARG(name), SLICE_ARG(value));
 			return;
 		}

@@ -219,7 +219,7 @@ static const char *refusal(const struct kv *kv, struct mosaic_slice ns, uint64_t
 	if (kv->is_stopping)
 		return "the NameServer is stopping";
 	if (kv->n_queued >= KV_PENDING_MAX)
-		return "too many changes of the KV config wait for the disk";
+		return "too many KV config changes are waiting to be written to disk";
 	if (kv->pending_bytes + weight + (is_put ? kv->bytes : 0) > KV_BYTES_MAX)
 		return "the KV config is full";
 	if (is_put && map_count(&kv->namespaces) >= KV_NAMESPACES_MAX &&

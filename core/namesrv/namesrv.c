@@ -7,13 +7,14 @@
 
 static const struct mosaic_option options[] = {
 	{ "brokerExpiry", VALUE_MS, 0, AT(broker_expiry_ms), "120s", "1s", "24h", NULL,
-	  "A broker that is silent for so long is forgotten" },
+	  "Time without a heartbeat or registration after which a broker is removed from the "
+	  "routes" },
 	{ "scanInterval", VALUE_MS, 0, AT(scan_ms), "5s", "100ms", "1h", NULL,
-	  "How often silent brokers are looked for" },
+	  "Time between checks for expired brokers" },
 	{ "maxTopics", VALUE_INT32, 0, AT(max_topics), "500000", "1", "100000000", NULL,
-	  "Topics of all brokers together" },
+	  "Maximum number of topics across all brokers" },
 	{ "maxBrokers", VALUE_INT32, 0, AT(max_brokers), "10000", "1", "1000000", NULL,
-	  "Brokers that may register" },
+	  "Maximum number of registered brokers" },
 };
 const struct option_table namesrv_option_table = OPTION_TABLE(options);
 

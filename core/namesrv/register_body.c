@@ -41,7 +41,7 @@ static int set_filter_servers(struct register_body *body, const json_t *array,
 		return 0;
 	body->filter_servers = json_dumps(array, JSON_COMPACT);
 	if (!body->filter_servers)
-		return err_set(err, MOSAIC_E_NOMEM, "no memory for the filter server list");
+		return err_set(err, MOSAIC_E_NOMEM, "out of memory for the filter server list");
 	if (strlen(body->filter_servers) > FILTER_SERVERS_MAX)
 		return err_set(err, MOSAIC_E_LIMIT, "the filter server list is too long");
 	return 0;
@@ -51,7 +51,7 @@ static int alloc_topics(struct register_body *body, size_t n, struct mosaic_erro
 {
 	body->topics = calloc(n > 0 ? n : 1, sizeof(*body->topics));
 	if (!body->topics)
-		return err_set(err, MOSAIC_E_NOMEM, "no memory for %zu topics", n);
+		return err_set(err, MOSAIC_E_NOMEM, "out of memory for %zu topics", n);
 	return 0;
 }
 
@@ -92,7 +92,7 @@ static int decode_json(struct register_body *body, struct mosaic_slice bytes,
 	if (!body->json)
 		return MOSAIC_E_CORRUPT;
 	if (!json_is_object(body->json))
-		return err_set(err, MOSAIC_E_CORRUPT, "the body is no JSON object");
+		return err_set(err, MOSAIC_E_CORRUPT, "the request body is not a JSON object");
 	const json_t *wrapper = body->json;
 	if (sender_version >= VERSION_V3_0_11) {
 		wrapper = json_object_get(body->json, "topicConfigSerializeWrapper");
@@ -112,18 +112,21 @@ static int inflate_all(struct mosaic_slice in, uint8_t **out, size_t *out_len,
 	z_stream z = { .next_in = (Bytef *)(uintptr_t)in.ptr, .avail_in = (uInt)in.len };
 	int rc = 0, zrc = Z_OK;
 	if (inflateInit(&z) != Z_OK)
-		return err_set(err, MOSAIC_E_NOMEM, "no memory to inflate the body");
+		return err_set(err, MOSAIC_E_NOMEM,
+			       "out of memory while decompressing the request body");
 	do {
 		if (cap > REGISTER_INFLATED_MAX)
 			cap = REGISTER_INFLATED_MAX;
 		if (z.total_out == REGISTER_INFLATED_MAX) {
-			rc = err_set(err, MOSAIC_E_LIMIT, "the body inflates to more than %u bytes",
+			rc = err_set(err, MOSAIC_E_LIMIT,
+				     "the decompressed request body exceeds %u bytes",
 				     REGISTER_INFLATED_MAX);
 			break;
 		}
 		uint8_t *bigger = realloc(memory, cap);
 		if (!bigger) {
-			rc = err_set(err, MOSAIC_E_NOMEM, "no memory to inflate the body");
+			rc = err_set(err, MOSAIC_E_NOMEM,
+				     "out of memory while decompressing the request body");
 			break;
 		}
 		memory = bigger;
@@ -173,7 +176,8 @@ static int decode_topic_line(struct register_body *body, struct mosaic_slice lin
 	if (num_parse_i32(next_word(&line), &topic.read_queues) != 0 ||
 	    num_parse_i32(next_word(&line), &topic.write_queues) != 0 ||
 	    num_parse_i32(next_word(&line), &topic.perm) != 0)
-		return err_set(err, MOSAIC_E_CORRUPT, "a topic of the compressed body is damaged");
+		return err_set(err, MOSAIC_E_CORRUPT,
+			       "a topic entry in the compressed body is malformed");
 	return add_topic(body, &topic, err);
 }
 
@@ -181,7 +185,7 @@ static int decode_block_json(struct mosaic_slice *in, json_t **out, struct mosai
 {
 	struct mosaic_slice block;
 	if (!take_block(in, &block))
-		return err_set(err, MOSAIC_E_CORRUPT, "the compressed body is cut short");
+		return err_set(err, MOSAIC_E_CORRUPT, "the compressed body is truncated");
 	*out = json_read(block, err);
 	return *out ? 0 : MOSAIC_E_CORRUPT;
 }
@@ -222,16 +226,17 @@ static int decode_compressed(struct register_body *body, struct mosaic_slice byt
 	route_version_read(&body->version, json);
 	json_decref(json);
 	if (in.len < 4)
-		return err_set(err, MOSAIC_E_CORRUPT, "the compressed body is cut short");
+		return err_set(err, MOSAIC_E_CORRUPT, "the compressed body is truncated");
 	uint32_t n_topics = get_be32(in.ptr);
 	in = slice(in.ptr + 4, in.len - 4);
 	if (n_topics > in.len / 4)
-		return err_set(err, MOSAIC_E_CORRUPT, "the compressed body has no %u topics",
+		return err_set(err, MOSAIC_E_CORRUPT, "the compressed body is too short for the %u "
+			       "topics that it declares",
 			       n_topics);
 	rc = alloc_topics(body, n_topics, err);
 	for (uint32_t i = 0; rc == 0 && i < n_topics; i++) {
 		if (!take_block(&in, &line))
-			rc = err_set(err, MOSAIC_E_CORRUPT, "the compressed body is cut short");
+			rc = err_set(err, MOSAIC_E_CORRUPT, "the compressed body is truncated");
 		else
 			rc = decode_topic_line(body, line, err);
 	}

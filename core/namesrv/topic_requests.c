@@ -185,7 +185,9 @@ void on_register_topic(void *service, struct request *req)
 		peer_warn(req->ticket.peer, "topic_refused", "topics=%u limit=%u",
 			  map_count(&n->routes.topics), n->routes.max_topics);
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "%u topics are known of at most %u; a body has at most %d queue datas",
+			     "cannot register the topic: the NameServer has %u of at most %u "
+			     "topics (namesrv.maxTopics), and a request may contain at most %d "
+			     "queueDatas",
 			     map_count(&n->routes.topics), n->routes.max_topics, QUEUE_DATAS_MAX);
 	} else {
 		register_topic(n, topic, queues);

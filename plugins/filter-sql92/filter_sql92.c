@@ -20,8 +20,8 @@ struct sql92_options {
 static const struct mosaic_option options[] = {
 	{ "ignoreTrailingText", MOSAIC_T_BOOL, 0,
 	  offsetof(struct sql92_options, ignores_trailing_text), "false", NULL, NULL, NULL,
-	  "Ignores what follows a complete condition, as Apache's broker does, and does not refuse "
-	  "it: \"a = 1 b = 2\" means \"a = 1\", and \"a LIKE 'x'\" selects nothing" },
+	  "Ignores text after a complete condition, as Apache RocketMQ does, instead of rejecting "
+	  "it: \"a = 1 b = 2\" means \"a = 1\", and \"a LIKE 'x'\" matches nothing" },
 };
 
 struct mosaic_filter {
@@ -31,7 +31,7 @@ struct mosaic_filter {
 
 static int32_t no_memory(struct mosaic_error *error)
 {
-	snprintf(error->text, sizeof(error->text), "filter-sql92 has no memory");
+	snprintf(error->text, sizeof(error->text), "filter-sql92 is out of memory");
 	return error->code = MOSAIC_E_NOMEM;
 }
 
@@ -55,7 +55,8 @@ static int32_t sql_compile(struct mosaic_filter *filter, struct mosaic_compilati
 {
 	if (c->expression.len > EXPRESSION_MAX) {
 		snprintf(error->text, sizeof(error->text),
-			 "the condition has %zu bytes, and %d are allowed", c->expression.len,
+			 "the condition has %zu bytes, but at most %d are allowed",
+			 c->expression.len,
 			 EXPRESSION_MAX);
 		return error->code = MOSAIC_E_LIMIT;
 	}
@@ -100,5 +101,5 @@ static const struct mosaic_filter_ops ops = {
 MOSAIC_PLUGIN(MOSAIC_KIND_FILTER, MOSAIC_OPTIONS(struct sql92_options, options),
 	      .name = "filter-sql92", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "Selects messages by a condition in SQL92 over their properties",
+	      .summary = "Filters messages with an SQL92 condition on their properties",
 	      .ops = &ops);

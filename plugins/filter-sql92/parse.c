@@ -81,12 +81,12 @@ static void fail(struct parser *p, size_t at, const char *why)
 static const char *advice_for(uint8_t strange)
 {
 	switch (strange) {
-	case '"': return "strings stand in single quotes";
+	case '"': return "strings must be in single quotes";
 	case '!': return "write <> or NOT";
 	case '&':
 	case '|': return "write AND or OR";
-	case '/': return "there is no arithmetic, and a comment ends with */";
-	default: return "this character may stand in a string only";
+	case '/': return "arithmetic is not supported, and a comment must end with */";
+	default: return "this character is allowed only inside a string";
 	}
 }
 
@@ -294,7 +294,7 @@ static void parse_in(struct parser *p, struct operand left, bool is_not)
 static void parse_search(struct parser *p, enum op op, bool is_not)
 {
 	if (op == OP_CONTAINS && ++p->n_contains > CONTAINS_MAX)
-		fail(p, p->token.at, "more than " TEXT_OF(CONTAINS_MAX) " times CONTAINS");
+		fail(p, p->token.at, "more than " TEXT_OF(CONTAINS_MAX) " uses of CONTAINS");
 	advance(p);
 	emit_step(p, (struct step){ .op = op, .n = is_not, .value = parse_string(p) });
 }
@@ -374,8 +374,8 @@ int32_t sql_parse(struct mosaic_selector *program, struct mosaic_slice text,
 	advance(&p);
 	struct operand whole = parse_or(&p);
 	if (!ignores_trailing_text)
-		expect(&p, T_END, "expected a comparison, AND, OR or the end; there is no LIKE and "
-				  "no arithmetic (see the option ignoreTrailingText)");
+		expect(&p, T_END, "expected a comparison, AND, OR or the end; LIKE and arithmetic "
+		       "are not supported (see the option ignoreTrailingText)");
 	need_condition(&p, whole);
 	return p.has_failed ? MOSAIC_E_INVAL : 0;
 }

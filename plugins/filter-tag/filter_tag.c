@@ -44,13 +44,14 @@ static int32_t tag_compile(struct mosaic_filter *filter, struct mosaic_compilati
 		n++;
 	/* Separators alone are refused; blanks between them are tags that nothing matches. */
 	if (n == 0 && !memchr(text.ptr, ' ', text.len)) {
-		snprintf(error->text, sizeof(error->text), "there is no tag: write \"a || b\"");
+		snprintf(error->text, sizeof(error->text),
+			 "the expression has no tag: write tags as \"a || b\"");
 		return error->code = MOSAIC_E_INVAL;
 	}
 	c->bytes = n * sizeof(*tags) + text.len;
 	tags = filter->host->alloc(filter->host, c->bytes);
 	if (!tags) {
-		snprintf(error->text, sizeof(error->text), "no memory for %zu tags", n);
+		snprintf(error->text, sizeof(error->text), "out of memory for %zu tags", n);
 		return error->code = MOSAIC_E_NOMEM;
 	}
 	text.ptr = memcpy(tags + n, text.ptr, text.len);
@@ -94,4 +95,5 @@ static const struct mosaic_filter_ops ops = {
 
 MOSAIC_PLUGIN(MOSAIC_KIND_FILTER, .name = "filter-tag", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "Selects messages by their tag, without reading them", .ops = &ops);
+	      .summary = "Filters messages by tag, without reading them from the commit log",
+	      .ops = &ops);

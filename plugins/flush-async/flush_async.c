@@ -24,12 +24,13 @@ struct mosaic_flush {
 
 static const struct mosaic_option options[] = {
 	{ "interval", MOSAIC_T_DURATION, 0, offsetof(struct flush_async_options, interval_ns),
-	  "500ms", "1ms", "1h", NULL, "How often what has gathered is synced" },
+	  "500ms", "1ms", "1h", NULL, "Time between checks for unsynced data" },
 	{ "minBytes", MOSAIC_T_SIZE, 0, offsetof(struct flush_async_options, min_bytes), "16KiB",
-	  "0", "1GiB", NULL, "Less than this waits for more to gather" },
+	  "0", "1GiB", NULL,
+	  "Minimum amount of unsynced data that triggers a sync at the next check" },
 	{ "thorough", MOSAIC_T_DURATION, MOSAIC_O_EXPOSURE,
 	  offsetof(struct flush_async_options, thorough_ns), "10s", "1ms", "1h", NULL,
-	  "No message waits longer than this for its sync, however little has gathered" },
+	  "Maximum time that a message stays unsynced, even if less than minBytes is pending" },
 };
 
 /* Sleeps for an interval, or for less when the oldest byte is due before. */
@@ -106,5 +107,6 @@ static const struct mosaic_flush_ops ops = {
 MOSAIC_PLUGIN(MOSAIC_KIND_FLUSH, MOSAIC_OPTIONS(struct flush_async_options, options),
 	      .name = "flush-async", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "Messages are acknowledged at once and synced to disk in the background",
+	      .summary = "Acknowledges messages immediately and syncs them to disk in the "
+			 "background",
 	      .ops = &ops);

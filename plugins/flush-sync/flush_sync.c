@@ -40,5 +40,5 @@ static const struct mosaic_flush_ops ops = {
 
 MOSAIC_PLUGIN(MOSAIC_KIND_FLUSH, .name = "flush-sync", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "An acknowledgement waits until the message is on disk (group commit)",
+	      .summary = "Acknowledges a message only after it is synced to disk (group commit)",
 	      .caps = MOSAIC_FLUSH_CAP_GATES, .wants = MOSAIC_STORE_CAP_SYNC, .ops = &ops);

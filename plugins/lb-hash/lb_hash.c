@@ -81,5 +81,6 @@ static const struct mosaic_balance_ops ops = {
 
 MOSAIC_PLUGIN(MOSAIC_KIND_BALANCE, .name = "lb-hash", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "Messages with the same key to the same queue, as the Java client does",
+	      .summary = "Sends messages with the same key to the same queue, as the Java client "
+			 "does",
 	      .caps = MOSAIC_BALANCE_CAP_KEYED, .ops = &ops);

@@ -23,5 +23,6 @@ static const struct mosaic_balance_ops ops = {
 
 MOSAIC_PLUGIN(MOSAIC_KIND_BALANCE, .name = "lb-roundrobin", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "Messages to the queues in turn, queues to the members in equal ranges",
+	      .summary = "Sends messages to queues in round-robin order and divides queues evenly "
+	      "among consumers",
 	      .ops = &ops);

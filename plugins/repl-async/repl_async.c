@@ -10,7 +10,8 @@ struct repl_async_options {
 
 static const struct mosaic_option options[] = {
 	{ "silence", MOSAIC_T_DURATION, 0, offsetof(struct repl_async_options, silence_ns), "5s",
-	  "500ms", "10m", NULL, "A replica that says nothing for so long is taken for gone" },
+	  "500ms", "10m", NULL,
+	  "Time without any data from a replica after which it is considered disconnected" },
 };
 
 static int32_t async_create(const struct mosaic_host *host, const void *opts,
@@ -36,6 +37,7 @@ static const struct mosaic_replication_ops ops = {
 };
 
 MOSAIC_PLUGIN(.name = "repl-async", .version = "0.1.0", .vendor = "Mosaic", .license = "Apache-2.0",
-	      .summary = "Slaves copy the messages, and no acknowledgement waits for them",
+	      .summary = "Replicates messages to slaves in the background; acknowledgements do not "
+	      "wait for them",
 	      MOSAIC_KIND_REPLICATION, MOSAIC_OPTIONS(struct repl_async_options, options),
 	      .ops = &ops);

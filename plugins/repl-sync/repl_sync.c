@@ -3,7 +3,6 @@
  * nothing that a promoted slave may lack.
  */
 #include "replicator.h"
-#include <stdio.h>
 
 enum level { LEVEL_RECEIVED, LEVEL_DURABLE };
 enum without { WITHOUT_REFUSE, WITHOUT_GO_ON };
@@ -17,22 +16,24 @@ struct repl_sync_options {
 #define AT(member) offsetof(struct repl_sync_options, member)
 
 static const struct mosaic_option options[] = {
-	{ "acks", MOSAIC_T_INT, 0, AT(acks), "1", "0", "15", NULL,
-	  "So many slaves must have a message before it is acknowledged; 0 is refused: to wait "
-	  "for none, use repl-async" },
+	{ "acks", MOSAIC_T_INT, 0, AT(acks), "1", "1", "15", NULL,
+	  "Number of slaves that must have a message before it is acknowledged. To wait for none, "
+	  "use repl-async" },
 	{ "level", MOSAIC_T_CHOICE, 0, AT(level), "received", NULL, NULL, "received|durable",
-	  "What a slave must have done: received keeps a message when one machine is lost, durable "
-	  "when all lose their power at once" },
+	  "When a slave's copy counts: received protects against the loss of one machine; durable "
+	  "(synced to disk) also protects against a power failure of all machines" },
 	{ "withoutSlaves", MOSAIC_T_CHOICE, MOSAIC_O_EXPOSURE, AT(without), "refuse", NULL, NULL,
 	  "refuse|go-on",
-	  "With fewer slaves: refuse messages, or go on and acknowledge them without a copy" },
+	  "What happens when fewer than acks slaves are in sync: refuse rejects sends; go-on "
+	  "acknowledges them without waiting for replication" },
 	{ "timeout", MOSAIC_T_DURATION, 0, AT(timeout_ns), "2500ms", "10ms", "1m", NULL,
-	  "So long a sender waits for slaves before it hears FLUSH_SLAVE_TIMEOUT; Java's clients "
-	  "give up after 3s" },
+	  "Maximum time a send waits for slave acknowledgements before the broker responds with "
+	  "FLUSH_SLAVE_TIMEOUT. Java clients time out after 3s" },
 	{ "lag", MOSAIC_T_SIZE, 0, AT(lag), "256MiB", "64KiB", "1TiB", NULL,
-	  "A slave that lacks more does not count until it has caught up" },
+	  "A slave that is behind by more than this does not count toward acks until it has caught "
+	  "up" },
 	{ "silence", MOSAIC_T_DURATION, 0, AT(silence_ns), "5s", "500ms", "10m", NULL,
-	  "A replica that says nothing for so long is taken for gone" },
+	  "Time without any data from a replica after which it is considered disconnected" },
 };
 
 static int32_t sync_create(const struct mosaic_host *host, const void *opts,
@@ -44,12 +45,6 @@ static int32_t sync_create(const struct mosaic_host *host, const void *opts,
 					  .goes_on = o->without == WITHOUT_GO_ON,
 					  .ack_timeout_ns = o->timeout_ns, .lag_most = o->lag,
 					  .silence_ns = o->silence_ns };
-	if (o->acks == 0) {
-		snprintf(error->text, sizeof(error->text),
-			 "with acks 0 repl-sync would wait for nobody, as a SYNC_MASTER with "
-			 "inSyncReplicas 1 does: ask for a slave, or use repl-async");
-		return error->code = MOSAIC_E_INVAL;
-	}
 	return repl_create(host, &settings, out, error);
 }
 
@@ -68,7 +63,7 @@ static const struct mosaic_replication_ops ops = {
 
 MOSAIC_PLUGIN(.name = "repl-sync", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "An acknowledgement waits until slaves have the message too",
+	      .summary = "Acknowledges a message only after slaves have replicated it",
 	      MOSAIC_KIND_REPLICATION,
 	      .caps = MOSAIC_REPLICATION_CAP_ACKABLE | MOSAIC_REPLICATION_CAP_VISIBLE,
 	      MOSAIC_OPTIONS(struct repl_sync_options, options), .ops = &ops);

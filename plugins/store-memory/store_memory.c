@@ -29,7 +29,7 @@ static int32_t memory_create(const struct mosaic_host *host, const void *options
 {
 	struct mosaic_store *store = host->alloc(host, sizeof(*store));
 	if (!store) {
-		store_set_error(error, MOSAIC_E_NOMEM, "no memory for store-memory");
+		store_set_error(error, MOSAIC_E_NOMEM, "out of memory for store-memory");
 		return MOSAIC_E_NOMEM;
 	}
 	memset(store, 0, sizeof(*store));
@@ -62,11 +62,12 @@ static int32_t store_take_disk(struct mosaic_store *store, struct mosaic_error *
 	if (!disk)
 		disk = disk_create();
 	if (!disk) {
-		store_set_error(error, MOSAIC_E_NOMEM, "no memory for a disk");
+		store_set_error(error, MOSAIC_E_NOMEM, "out of memory for the in-memory disk");
 		return MOSAIC_E_NOMEM;
 	}
 	if (disk->user) {
-		store_set_error(error, MOSAIC_E_INVAL, "the disk is used by another store");
+		store_set_error(error, MOSAIC_E_INVAL,
+				"the in-memory disk is in use by another store");
 		return MOSAIC_E_INVAL;
 	}
 	store->owns_disk = !ext;
@@ -205,19 +206,19 @@ static const struct mosaic_store_ops ops = {
 
 static const struct mosaic_option options[] = {
 	{ "limit", MOSAIC_T_SIZE, 0, offsetof(struct memory_store_options, limit), "1GiB", "64KiB",
-	  NULL, NULL, "Most bytes of all streams together; beyond it sends are refused" },
+	  NULL, NULL, "Maximum total size of the stored data. Above it, sends are rejected" },
 	{ "segment", MOSAIC_T_SIZE, 0, offsetof(struct memory_store_options, segment_bytes),
 	  "16MiB", "4KiB", "1GiB", NULL,
-	  "Bytes per segment of the commit log; bounds the size of a message" },
+	  "Size of a commit log segment. A message cannot be larger than a segment" },
 	{ "queueSegment", MOSAIC_T_SIZE, 0,
 	  offsetof(struct memory_store_options, queue_segment_bytes), "20000", "20", "64MiB", NULL,
-	  "Bytes per segment of a consume queue, rounded up to a "
-	  "multiple of 20" },
+	  "Size of a consume queue segment, rounded up to a multiple of 20 bytes" },
 	{ "delay", MOSAIC_T_DURATION, 0, offsetof(struct memory_store_options, delay_ns), "0ms",
-	  NULL, "60s", NULL, "Syncs and documents take a drawn time up to this, as on a disk" },
+	  NULL, "60s", NULL,
+	  "Maximum random delay added to syncs and metadata operations, to simulate a disk" },
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_STORE, MOSAIC_OPTIONS(struct memory_store_options, options),
 	      .name = "store-memory", .version = MOSAIC_VERSION, .license = "Apache-2.0",
-	      .summary = "Keeps everything in memory: for tests and for data that may be lost",
+	      .summary = "Keeps all data in memory, for tests and for data that may be lost",
 	      .ops = &ops);

@@ -210,7 +210,7 @@ int32_t ram_truncate(struct mosaic_stream *s, uint64_t to, struct mosaic_req *re
 			op->upto = to;
 	if (!stream_cut(s, to))
 		s->store->host->log(s->store->host, MOSAIC_LOG_ERROR, "truncate_failed",
-				    "no memory to copy a pinned segment");
+				    "out of memory while copying a pinned segment");
 	store_tell_room(s->store);
 	return rc;
 }

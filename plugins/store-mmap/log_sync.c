@@ -71,7 +71,7 @@ static void sync_run(struct job *job)
 	if (sync->syncs_folder) {
 		int rc = io_sync_folder(job->store->dir_fd, LOG_FOLDER);
 		if (rc != 0)
-			job_fail(job, rc, "cannot sync the folder of the commit log");
+			job_fail(job, rc, "cannot sync the commit log directory");
 	}
 	uint64_t took = host->now_ns(host) - began;
 	sync->ns = sync->ns == 0 ? took : (sync->ns * 7 + took) / 8;

@@ -51,8 +51,9 @@ static int32_t mmap_check(struct log_stream *log)
 	((struct mmap_log *)log)->cannot_probe = rc != 0;
 	if (rc != 0)
 		store_log(log->stream.store, MOSAIC_LOG_WARN, "mincore_forbidden",
-			  "reason=\"%s\" text=\"reads take a detour over another thread: allow "
-			  "mincore, in a systemd unit by SystemCallFilter=mincore\"",
+			  "reason=\"%s\" text=\"the mincore system call is blocked, so reads go "
+			  "through a worker thread and are slower: allow it, for example with "
+			  "SystemCallFilter=mincore in the systemd unit\"",
 			  strerror(rc));
 	return 0;
 }
@@ -117,12 +118,13 @@ static const struct mosaic_option options[] = {
 	STORE_OPTIONS,
 	{ "prefault", MOSAIC_T_SIZE, 0, offsetof(struct store_options, prefault_bytes), "64MiB",
 	  "256KiB", "1GiB", NULL,
-	  "How far ahead of the writer at most pages are prepared; follows the rate of writes" },
+	  "Maximum amount of the commit log that is prefaulted ahead of the write position. The "
+	  "actual amount follows the write rate" },
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_STORE, MOSAIC_OPTIONS(struct store_options, options),
 	      .name = "store-mmap", .version = MOSAIC_VERSION, .license = "Apache-2.0",
-	      .summary = "RocketMQ's files: a mapped commit log, written consume queues",
+	      .summary = "Stores data in RocketMQ's file format, with a memory-mapped commit log",
 	      .caps = MOSAIC_STORE_CAP_SYNC | MOSAIC_STORE_CAP_CRASH | MOSAIC_STORE_CAP_PREALLOC |
 		      MOSAIC_STORE_CAP_ROCKETMQ | MOSAIC_CAP_THREADS,
 	      .ops = &ops);

@@ -59,7 +59,7 @@ void ulog_cut_done(struct log_stream *base, struct log_cut *cut)
 		close(log->cut_fd); /* somebody who reads has opened it meanwhile */
 	if (cut->job.status == 0 && log->cut_wants_page &&
 	    !ulog_tail_cut(log, cut->to, cut->page)) {
-		cut->job.what = "no memory for the end of the commit log";
+		cut->job.what = "out of memory for the commit log tail";
 		cut->job.os_errno = ENOMEM;
 		cut->job.status = MOSAIC_E_NOMEM;
 	}

@@ -169,7 +169,7 @@ static void write_waits(struct run_write *w, int32_t res)
 	w->waits = true;
 	if (!log->base.is_tight)
 		store_log(log->base.stream.store, MOSAIC_LOG_WARN, "disk_full",
-			  "cannot write the commit log: %s: tried again", strerror(-res));
+			  "cannot write the commit log: %s: retrying", strerror(-res));
 	log->base.is_tight = true;
 	clog_tell_room(&log->base, 0); /* who waits comes again and hears E_NOSPACE */
 	if (log->write_again.due_ns == 0)

@@ -153,7 +153,7 @@ static void create_run(struct job *job)
 		return;
 	struct uring_segment *segment = segment_create(store, ahead->start);
 	if (!segment)
-		job_fail(job, ENOMEM, "cannot make a segment of the commit log");
+		job_fail(job, ENOMEM, "cannot create a segment of the commit log");
 	if (!segment || !clog_place_file(job, ahead->start)) {
 		free(segment);
 		clog_drop_file(store, fd);
@@ -165,7 +165,7 @@ static void create_run(struct job *job)
 		char path[LOG_PATH_BYTES];
 		clog_path(path, ahead->start);
 		clog_unlink(store->dir_fd, path);
-		job_fail(job, rc, "cannot sync the folder of the commit log");
+		job_fail(job, rc, "cannot sync the commit log directory");
 		free(segment);
 		close(fd);
 		return;

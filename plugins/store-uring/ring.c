@@ -73,15 +73,15 @@ int ring_try(bool sqpoll)
 const char *ring_refusal(int os_errno, bool sqpoll)
 {
 	switch (os_errno) {
-	case ENOSYS: return "this kernel has none";
-	case EOPNOTSUPP: return "this kernel's cannot read and write files yet, Linux 5.6 can";
+	case ENOSYS: return "this kernel does not support it";
+	case EOPNOTSUPP: return "this kernel is too old; file reads and writes need Linux 5.6";
 	case EPERM:
 	case EACCES:
 		if (sqpoll)
-			return "it is forbidden here, or \"sqpoll\" is: before Linux 5.13 that "
-			       "needs the right CAP_SYS_NICE or CAP_SYS_ADMIN";
-		return "it is forbidden here, by sysctl kernel.io_uring_disabled or by the seccomp "
-		       "profile of a container or service";
+			return "it is blocked here, or \"sqpoll\" is not permitted: before Linux "
+			       "5.13, sqpoll needs CAP_SYS_NICE or CAP_SYS_ADMIN";
+		return "it is blocked by sysctl kernel.io_uring_disabled or by the seccomp profile "
+		       "of the container or service";
 	case ENOMEM: return "the limit of locked memory (ulimit -l) is too low";
 	default: return strerror(os_errno);
 	}
@@ -131,8 +131,8 @@ int32_t ring_watch(struct ring *ring, struct mosaic_store *store, struct mosaic_
 		error->code = rc;
 		snprintf(error->text, sizeof(error->text),
 			 rc == MOSAIC_E_UNSUPPORTED
-				 ? "store-uring needs a host that watches descriptors, which a "
-				   "simulated one does not: take another store"
+				 ? "store-uring needs a host that can poll file descriptors, which "
+				   "the simulator cannot: use another store"
 				 : "cannot watch an eventfd: raise the limit of open files");
 	}
 	return rc;
@@ -152,7 +152,7 @@ int ring_start(struct ring *ring, bool sqpoll)
 	ring->has_buffer = rc == 0;
 	if (rc != 0)
 		store_log(ring->store, MOSAIC_LOG_WARN, "ring_unregistered",
-			  "cannot register %zu bytes of buffers: %s: writes cost a little more; "
+			  "cannot register %zu bytes of buffers: %s: writes are slightly slower; "
 			  "raise the limit of locked memory (ulimit -l)",
 			  ring->buffer_bytes, strerror(-rc));
 	/* With the lock of the directory: when this process is killed, the kernel may go on with

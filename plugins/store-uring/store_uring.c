@@ -74,11 +74,11 @@ static void uring_stop(struct log_stream *log)
 /* ---- open ---- */
 
 #define NO_RING                                                                                   \
-	"store-uring cannot have an io_uring: %s: allow it, or take the plugin store-mmap, which " \
-	"opens the same directory"
+	"store-uring cannot set up io_uring: %s: enable io_uring, or use store-mmap, which can "  \
+	"open the same directory"
 #define NO_DIRECT                                                                                 \
-	"the file system of %s does not take O_DIRECT by pages of 4 KiB: give store-uring a "      \
-	"\"dir\" on another, or take the plugin store-mmap, which opens the same directory"
+	"the file system of %s does not support O_DIRECT with 4 KiB alignment: set \"dir\" to "   \
+	"another file system, or use store-mmap, which can open the same directory"
 
 /* Whether O_DIRECT needs more than our pages, as disks of large blocks may: asked where the kernel
  * can be asked (6.1), else what open() says has to do. */
@@ -263,16 +263,18 @@ static const struct mosaic_option options[] = {
 	STORE_OPTIONS,
 	{ "tail", MOSAIC_T_SIZE, 0, offsetof(struct store_options, tail_bytes), "32MiB", "4MiB",
 	  "512MiB", NULL,
-	  "Memory for the end of the commit log: what is not written yet, and what was last" },
+	  "Memory that buffers the tail of the commit log: data not yet written, and the most "
+	  "recently written data" },
 	{ "cache", MOSAIC_T_SIZE, 0, offsetof(struct store_options, cache_bytes), "64MiB", "1MiB",
-	  "64GiB", NULL, "Memory for older parts of the commit log that were read" },
+	  "64GiB", NULL, "Memory that caches older parts of the commit log after they are read" },
 	{ "sqpoll", MOSAIC_T_BOOL, 0, offsetof(struct store_options, uses_sqpoll), "false", NULL,
-	  NULL, NULL, "A thread of the kernel looks for work: fewer system calls, a core more" },
+	  NULL, NULL, "Uses a kernel thread to poll for I/O submissions, which saves system calls "
+	  "but occupies one more CPU core" },
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_STORE, MOSAIC_OPTIONS(struct store_options, options),
 	      .name = "store-uring", .version = MOSAIC_VERSION, .license = "Apache-2.0",
-	      .summary = "RocketMQ's files: a commit log by io_uring, written consume queues",
+	      .summary = "Stores data in RocketMQ's file format, using io_uring for the commit log",
 	      .caps = MOSAIC_STORE_CAP_SYNC | MOSAIC_STORE_CAP_PREALLOC | MOSAIC_STORE_CAP_DIRECT |
 		      MOSAIC_STORE_CAP_ROCKETMQ | MOSAIC_CAP_THREADS,
 	      .ops = &ops);

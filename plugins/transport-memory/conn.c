@@ -8,7 +8,7 @@
 
 static void flush_expired(struct mosaic_timer *timer)
 {
-	memory_conn_end(timer->data, MOSAIC_E_TIMEOUT, "the peer did not take the rest");
+	memory_conn_end(timer->data, MOSAIC_E_TIMEOUT, "the peer did not read the remaining data");
 }
 
 struct mosaic_conn *memory_conn_create(struct mosaic_transport *t, struct mosaic_net_end *end,

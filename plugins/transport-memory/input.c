@@ -39,7 +39,7 @@ static void run(struct mosaic_conn *c, struct frames_run *run)
 		memory_conn_end(c, rc, "bad frame length");
 	int kept = frames_end(run);
 	if (rc == MOSAIC_E_LIMIT || kept != 0)
-		memory_conn_end(c, MOSAIC_E_NOMEM, "no memory for a part of a frame");
+		memory_conn_end(c, MOSAIC_E_NOMEM, "out of memory for a partial frame");
 	if (c->state == MEMORY_OPEN)
 		c->events->burst_end(c->user, c);
 }
@@ -50,7 +50,7 @@ void memory_input(struct mosaic_conn *c, uint8_t *bytes, uint32_t len)
 		struct frames_run received = frames_begin(&c->frames, bytes, len);
 		run(c, &received);
 	} else if (c->state == MEMORY_OPEN && frames_keep(&c->frames, bytes, len) != 0) {
-		memory_conn_end(c, MOSAIC_E_NOMEM, "no memory for a part of a frame");
+		memory_conn_end(c, MOSAIC_E_NOMEM, "out of memory for a partial frame");
 	}
 }
 

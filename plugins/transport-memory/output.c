@@ -54,7 +54,7 @@ void memory_commit(struct mosaic_conn *c, uint32_t len)
 	if (!p || len == 0)
 		return;
 	if (len > p->size) { /* wrote beyond its room: memory cannot be trusted any more */
-		memory_conn_end(c, MOSAIC_E_INVAL, "commit beyond the room");
+		memory_conn_end(c, MOSAIC_E_INVAL, "commit exceeds the reserved buffer");
 		return;
 	}
 	c->room = NULL;

@@ -19,15 +19,15 @@
 
 static const struct mosaic_option options[] = {
 	{ "listen", MOSAIC_T_ADDRESS, 0, AT(listen), NULL, NULL, NULL, NULL,
-	  "Address to accept connections at; port 0 takes any free one" },
+	  "Address on which connections are accepted. Port 0 picks a free port" },
 	{ "highPending", MOSAIC_T_SIZE, 0, AT(high_pending), "1MiB", "4KiB", "1GiB", NULL,
-	  "Output not arrived above which nothing more is read from that peer" },
+	  "Undelivered output of a connection above which reading from that peer pauses" },
 	{ "maxPending", MOSAIC_T_SIZE, 0, AT(max_pending), "64MiB", "64KiB", "2GiB", NULL,
-	  "Output not arrived of one connection above which more is refused" },
+	  "Maximum undelivered output of a connection. Further output is rejected" },
 	{ "window", MOSAIC_T_SIZE, 0, AT(window), "64KiB", "1KiB", "16MiB", NULL,
-	  "Bytes of one connection that the network holds at a time" },
+	  "Maximum bytes in flight per connection in the simulated network" },
 	{ "idle", MOSAIC_T_DURATION, 0, AT(idle_ns), "120s", "0s", NULL, NULL,
-	  "A connection without a byte either way for this long is closed; 0s: never" },
+	  "Closes a connection after this long without traffic. 0s disables the timeout" },
 };
 
 void *memory_alloc(struct mosaic_transport *t, size_t size)
@@ -96,7 +96,7 @@ static int32_t transport_create(const struct mosaic_host *host, const void *opts
 				    "transport-memory needs a host with " MOSAIC_EXT_NETWORK
 				    " (the simulator); use transport-tcp to reach other processes");
 	if (!t)
-		return memory_error(error, MOSAIC_E_NOMEM, "no memory for a transport");
+		return memory_error(error, MOSAIC_E_NOMEM, "out of memory for the transport");
 	*t = (struct mosaic_transport){ .host = host };
 	t->network = network;
 	t->options = *(const struct memory_options *)opts;
@@ -166,10 +166,10 @@ static int32_t transport_listen(struct mosaic_transport *t, struct mosaic_listen
 				struct mosaic_error *error)
 {
 	if (t->close_req)
-		return memory_error(error, MOSAIC_E_CLOSED, "the transport closes");
+		return memory_error(error, MOSAIC_E_CLOSED, "the transport is closing");
 	struct memory_listener *l = memory_alloc(t, sizeof(*l));
 	if (!l)
-		return memory_error(error, MOSAIC_E_NOMEM, "no memory to listen");
+		return memory_error(error, MOSAIC_E_NOMEM, "out of memory for a listener");
 	l->transport = t;
 	l->api = api;
 	l->net = (struct mosaic_net_listener){ .address = api->address,
@@ -178,7 +178,7 @@ static int32_t transport_listen(struct mosaic_transport *t, struct mosaic_listen
 	int32_t rc = t->network->listen(t->network->ctx, &l->net);
 	if (rc < 0) {
 		memory_free(t, l);
-		return memory_error(error, rc, "cannot listen at %s", api->address);
+		return memory_error(error, rc, "cannot listen on %s", api->address);
 	}
 	link_init(&l->link);
 	link_move(&t->listeners, &l->link);
@@ -249,13 +249,13 @@ static void dial_timed_out(struct mosaic_timer *timer)
 static int32_t transport_connect(struct mosaic_transport *t, struct mosaic_connect *api)
 {
 	if (t->close_req)
-		return memory_error(api->error, MOSAIC_E_CLOSED, "the transport closes");
+		return memory_error(api->error, MOSAIC_E_CLOSED, "the transport is closing");
 	struct memory_dial *d = memory_alloc(t, sizeof(*d));
 	struct mosaic_conn *c = memory_conn_create(t, NULL, api->max_frame);
 	if (!d || !c) {
 		memory_free(t, d);
 		memory_free(t, c);
-		return memory_error(api->error, MOSAIC_E_NOMEM, "no memory to connect");
+		return memory_error(api->error, MOSAIC_E_NOMEM, "out of memory for a connection");
 	}
 	link_remove(&c->link); /* nobody's until it is connected */
 	d->transport = t;
@@ -270,7 +270,7 @@ static int32_t transport_connect(struct mosaic_transport *t, struct mosaic_conne
 	if (rc < 0) {
 		memory_free(t, c);
 		memory_free(t, d);
-		return memory_error(api->error, rc, "\"%s\" is no ip:port", api->address);
+		return memory_error(api->error, rc, "\"%s\" is not a valid ip:port", api->address);
 	}
 	link_init(&d->link);
 	link_move(&t->dials, &d->link);
@@ -291,10 +291,10 @@ static int32_t transport_close(struct mosaic_transport *t, struct mosaic_req *re
 						link)->api);
 	while (!link_alone(&t->dials))
 		dial_drop(CONTAINER(t->dials.next, struct memory_dial, link), MOSAIC_E_CANCELED,
-			  "the transport closes");
+			  "the transport is closing");
 	for (struct link *l = t->conns.next; l != &t->conns; l = l->next)
 		memory_conn_end(CONTAINER(l, struct mosaic_conn, link), MOSAIC_E_CANCELED,
-				"the transport closes");
+				"the transport is closing");
 	t->host->timer_stop(t->host, &t->idle_timer);
 	close_when_empty(t);
 	return MOSAIC_PENDING;
@@ -324,5 +324,5 @@ static const struct mosaic_transport_ops ops = {
 
 MOSAIC_PLUGIN(MOSAIC_KIND_TRANSPORT, MOSAIC_OPTIONS(struct memory_options, options),
 	      .name = "transport-memory", .version = MOSAIC_VERSION, .license = "Apache-2.0",
-	      .summary = "A network inside the process, for simulation",
+	      .summary = "An in-process network for simulation",
 	      .caps = MOSAIC_TRANSPORT_CAP_BYTES, .ops = &ops);

@@ -149,7 +149,7 @@ static void start(struct tcp_dial *d, const char *host)
 		if (rc != 0)
 			fail(d, MOSAIC_E_IO, uv_strerror(rc));
 	} else if (tcp_resolve(d->transport, host, &d->wait) != 0) {
-		fail(d, MOSAIC_E_NOMEM, "no thread to look the name up");
+		fail(d, MOSAIC_E_NOMEM, "cannot start a background task to resolve the host name");
 	}
 }
 
@@ -158,16 +158,17 @@ int32_t tcp_connect(struct mosaic_transport *t, struct mosaic_connect *api)
 	char host[256];
 	uint16_t port;
 	if (t->close_req)
-		return tcp_error(api->error, MOSAIC_E_CLOSED, 0, "the transport closes");
+		return tcp_error(api->error, MOSAIC_E_CLOSED, 0, "the transport is closing");
 	tcp_start(t);
 	if (tcp_address_split(api->address, host, sizeof(host), &port) != 0)
-		return tcp_error(api->error, MOSAIC_E_INVAL, 0, "\"%s\" is no host:port",
+		return tcp_error(api->error, MOSAIC_E_INVAL, 0, "\"%s\" is not a valid host:port",
 				 api->address ? api->address : "");
 	if (t->n_conns >= (uint64_t)t->options.max_connections)
-		return tcp_error(api->error, MOSAIC_E_LIMIT, 0, "maxConnections is reached");
+		return tcp_error(api->error, MOSAIC_E_LIMIT, 0,
+				 "the connection limit is reached (maxConnections)");
 	struct tcp_dial *d = tcp_alloc(t, sizeof(*d));
 	if (!d)
-		return tcp_error(api->error, MOSAIC_E_NOMEM, 0, "no memory to connect");
+		return tcp_error(api->error, MOSAIC_E_NOMEM, 0, "out of memory for a connection");
 	d->transport = t;
 	d->api = api;
 	d->timer = (struct mosaic_timer){ .fire = on_timeout, .data = d };
@@ -188,5 +189,5 @@ void tcp_cancel_dials(struct mosaic_transport *t)
 {
 	while (!link_alone(&t->dials))
 		fail(CONTAINER(t->dials.next, struct tcp_dial, link), MOSAIC_E_CANCELED,
-		     "the transport closes");
+		     "the transport is closing");
 }

@@ -33,15 +33,17 @@ static void out_of_memory(struct mosaic_conn *c)
 {
 	struct mosaic_transport *t = c->transport;
 	tcp_log_limited(t, MOSAIC_LOG_WARN, "frame_memory_full",
-			"peer=%s bytes=%llu text=\"closed: its frame does not fit\"", c->peer.text,
+			"peer=%s bytes=%llu text=\"connection closed: the memory for partially "
+			"received frames is exhausted (maxFrameMemory)\"", c->peer.text,
 			(unsigned long long)t->frame_room.used);
-	tcp_conn_end(c, MOSAIC_E_LIMIT, "no memory is left for parts of frames");
+	tcp_conn_end(c, MOSAIC_E_LIMIT, "out of memory for partial frames");
 }
 
 static void bad_length(struct mosaic_conn *c, int32_t len)
 {
 	tcp_log_limited(c->transport, MOSAIC_LOG_WARN, "bad_frame_length",
-			"peer=%s length=%d max=%u text=\"closed\"", c->peer.text, len,
+			"peer=%s length=%d max=%u text=\"connection closed: invalid frame length\"",
+			c->peer.text, len,
 			c->frames.max_frame - 4);
 	tcp_conn_end(c, MOSAIC_E_CORRUPT, "bad frame length");
 }
@@ -109,7 +111,8 @@ static int first_bytes(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len
 	int n = c->proxied ? TCP_PROXY_NONE : tcp_proxy_parse(bytes, len, &c->peer);
 	if (n == TCP_PROXY_BAD) {
 		tcp_log_limited(c->transport, MOSAIC_LOG_WARN, "bad_proxy_header",
-				"peer=%s text=\"closed\"", c->peer.text);
+				"peer=%s text=\"connection closed: invalid PROXY protocol header\"",
+				c->peer.text);
 		tcp_conn_end(c, MOSAIC_E_CORRUPT, "bad PROXY header");
 	}
 	if (n < 0)
@@ -120,7 +123,8 @@ static int first_bytes(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len
 		return n; /* the next byte decides */
 	if (bytes[n] == 0x16) { /* a TLS handshake record; as a length it would mean 369 MB */
 		tcp_log_limited(c->transport, MOSAIC_LOG_WARN, "tls_not_configured",
-				"peer=%s text=\"closed: it speaks TLS, this transport does not\"",
+				"peer=%s text=\"connection closed: the peer uses TLS, which this "
+				"transport does not support\"",
 				c->peer.text);
 		tcp_conn_end(c, MOSAIC_E_UNSUPPORTED, "TLS is not configured");
 		return TCP_PROXY_BAD;

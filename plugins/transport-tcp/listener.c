@@ -33,7 +33,8 @@ static bool is_for_files(int fd)
 static void tell_out(struct mosaic_transport *t)
 {
 	tcp_log_limited(t, MOSAIC_LOG_ERROR, "descriptors_out",
-			"connections=%u text=\"new ones are turned away: raise LimitNOFILE\"",
+			"connections=%u text=\"out of file descriptors, so new connections are "
+			"rejected: raise LimitNOFILE\"",
 			t->n_conns);
 }
 
@@ -44,7 +45,8 @@ static void admit(struct tcp_listener *l, int fd, const struct sockaddr *from)
 	tcp_address_set(&peer, from);
 	if (t->n_conns >= (uint64_t)t->options.max_connections) {
 		tcp_log_limited(t, MOSAIC_LOG_WARN, "connections_full",
-				"peer=%s maxConnections=%lld text=\"turned away\"", peer.text,
+				"peer=%s maxConnections=%lld text=\"connection rejected: the limit "
+				"is reached\"", peer.text,
 				(long long)t->options.max_connections);
 		close(fd);
 		return;
@@ -180,23 +182,24 @@ int32_t tcp_listen(struct mosaic_transport *t, struct mosaic_listen *api,
 	char host[256];
 	uint16_t port;
 	if (t->close_req)
-		return tcp_error(error, MOSAIC_E_CLOSED, 0, "the transport closes");
+		return tcp_error(error, MOSAIC_E_CLOSED, 0, "the transport is closing");
 	tcp_start(t);
 	if (tcp_address_split(api->address, host, sizeof(host), &port) != 0 ||
 	    tcp_address_numeric(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host, port,
 				&address) != 0)
 		return tcp_error(error, MOSAIC_E_INVAL, 0,
-				 "cannot listen at \"%s\": a numeric address and a port are needed",
+				 "cannot listen on \"%s\": a numeric IP address and a port are "
+				 "required",
 				 api->address ? api->address : "");
 	int fd = open_socket(&address);
 	if (fd < 0)
-		return tcp_error(error, MOSAIC_E_IO, -fd, "cannot listen at %s", api->address);
+		return tcp_error(error, MOSAIC_E_IO, -fd, "cannot listen on %s", api->address);
 	struct tcp_listener *l = tcp_alloc(t, sizeof(*l));
 	int rc = l ? uv_poll_init(t->loop, &l->poll, fd) : UV_ENOMEM;
 	if (rc != 0) {
 		tcp_free(t, l);
 		close(fd);
-		return tcp_error(error, MOSAIC_E_IO, -rc, "cannot listen at %s", api->address);
+		return tcp_error(error, MOSAIC_E_IO, -rc, "cannot listen on %s", api->address);
 	}
 	l->transport = t;
 	l->api = api;

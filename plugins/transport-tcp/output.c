@@ -172,7 +172,7 @@ void tcp_commit(struct mosaic_conn *c, uint32_t len)
 	if (len > c->room_len) { /* wrote beyond its room: memory cannot be trusted any more */
 		tcp_log(c->transport, MOSAIC_LOG_ERROR, "commit_too_long", "room=%u len=%u",
 			c->room_len, len);
-		tcp_conn_end(c, MOSAIC_E_INVAL, "commit beyond the room");
+		tcp_conn_end(c, MOSAIC_E_INVAL, "commit exceeds the reserved buffer");
 		return;
 	}
 	if (!extends_last(c, c->chunk))

@@ -22,17 +22,19 @@
 
 static const struct mosaic_option options[] = {
 	{ "listen", MOSAIC_T_ADDRESS, 0, AT(listen), NULL, NULL, NULL, NULL,
-	  "Address to accept connections at; port 0 takes any free one" },
+	  "Address on which connections are accepted. Port 0 picks a free port" },
 	{ "maxConnections", MOSAIC_T_INT, 0, AT(max_connections), "65536", "1", "1048576", NULL,
-	  "Connections at the same time, both directions; more are turned away" },
+	  "Maximum number of open connections, incoming and outgoing together. Further connections "
+	  "are rejected" },
 	{ "highPending", MOSAIC_T_SIZE, 0, AT(high_pending), "1MiB", "4KiB", "1GiB", NULL,
-	  "Unwritten output above which nothing more is read from that peer" },
+	  "Unsent output of a connection above which reading from that peer pauses" },
 	{ "maxPending", MOSAIC_T_SIZE, 0, AT(max_pending), "64MiB", "64KiB", "2GiB", NULL,
-	  "Unwritten output of one connection above which more is refused" },
+	  "Maximum unsent output of a connection. Further output is rejected" },
 	{ "maxFrameMemory", MOSAIC_T_SIZE, 0, AT(max_frame_memory), "256MiB", "1MiB", NULL, NULL,
-	  "Memory for frames that have arrived in part, all connections together" },
+	  "Maximum memory for partially received frames, across all connections" },
 	{ "idle", MOSAIC_T_DURATION, 0, AT(idle_ns), "120s", "0s", NULL, NULL,
-	  "A connection without a read or a write for this long is closed; 0s: never" },
+	  "Closes a connection after this long without a read or a write. 0s disables the "
+	  "timeout" },
 };
 
 void *tcp_alloc(struct mosaic_transport *t, size_t size)
@@ -125,21 +127,21 @@ static int32_t transport_create(const struct mosaic_host *host, const void *opts
 	const struct mosaic_ext_libuv *ext = host->extension(host, MOSAIC_EXT_LIBUV);
 	if (!ext)
 		return tcp_error(error, MOSAIC_E_UNSUPPORTED, 0,
-				 "this host has no " MOSAIC_EXT_LIBUV);
+				 "this host does not provide the extension " MOSAIC_EXT_LIBUV);
 	if (ext->uv_version >> 16 != UV_VERSION_MAJOR)
 		return tcp_error(error, MOSAIC_E_UNSUPPORTED, 0,
 				 "the host has libuv %u, this plugin was built with %u",
 				 ext->uv_version >> 16, (unsigned)UV_VERSION_MAJOR);
 	struct mosaic_transport *t = host->alloc(host, sizeof(*t));
 	if (!t)
-		return tcp_error(error, MOSAIC_E_NOMEM, 0, "no memory for a transport");
+		return tcp_error(error, MOSAIC_E_NOMEM, 0, "out of memory for the transport");
 	*t = (struct mosaic_transport){ .host = host, .loop = ext->loop };
 	t->options = *(const struct tcp_options *)opts;
 	t->frame_room = (struct frames_room){ .host = host, .limit = t->options.max_frame_memory };
 	t->read_buffer = host->alloc(host, READ_BYTES);
 	if (!t->read_buffer) {
 		host->free(host, t);
-		return tcp_error(error, MOSAIC_E_NOMEM, 0, "no memory for a transport");
+		return tcp_error(error, MOSAIC_E_NOMEM, 0, "out of memory for the transport");
 	}
 	link_init(&t->dirty);
 	t->turn = t->round = 1; /* a new connection was read in none */
@@ -178,7 +180,7 @@ static void end_all(struct link *head)
 {
 	while (!link_alone(head))
 		tcp_conn_end(CONTAINER(head->next, struct mosaic_conn, link), MOSAIC_E_CANCELED,
-			     "the transport closes");
+			     "the transport is closing");
 }
 
 static int32_t transport_close(struct mosaic_transport *t, struct mosaic_req *req)
@@ -228,6 +230,7 @@ static const struct mosaic_transport_ops ops = {
 MOSAIC_PLUGIN(MOSAIC_KIND_TRANSPORT, MOSAIC_OPTIONS(struct tcp_options, options),
 	      .name = "transport-tcp", .version = MOSAIC_VERSION, .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "TCP with one loop, one read and one write per turn and connection",
+	      .summary = "TCP transport that batches reads and writes per connection on one "
+			 "event loop",
 	      .caps = MOSAIC_TRANSPORT_CAP_REMOTE | MOSAIC_TRANSPORT_CAP_BYTES | MOSAIC_CAP_THREADS,
 	      .ops = &ops);

@@ -23,7 +23,7 @@ static void refused(const char *name)
 	assert_int_equal(mosaic_client_create(&options, &client, &error), 0);
 	assert_int_equal(mosaic_producer_create(client, &bad, &producer, &error), MOSAIC_E_FATAL);
 	assert_non_null(strstr(error.text, name));
-	assert_non_null(strstr(error.text, "loading it ended the process"));
+	assert_non_null(strstr(error.text, "while loading it"));
 	mosaic_client_destroy(&client);
 }
 

@@ -287,7 +287,7 @@ static void many_queues_are_found_again(void **state)
 		assert_int_equal(kit_close(&k), 0);
 	}
 	make_file(&k, "consumequeue/t77/0/00000000000000000000", QUEUE_SEGMENT + 20);
-	assert_refused(&k, MOSAIC_E_CORRUPT, "consumequeue/t77/0 has not 4000 bytes");
+	assert_refused(&k, MOSAIC_E_CORRUPT, "consumequeue/t77/0 does not have 4000 bytes");
 	kit_fini(&k);
 }
 
@@ -395,7 +395,7 @@ static void segments_of_another_size_are_refused(void **state)
 	assert_int_equal(kit_close(&k), 0);
 	unlink(path_of(&k, "commitlog/00000000000000065536"));
 	make_file(&k, "commitlog/00000000000000131072", SEGMENT);
-	assert_refused(&k, MOSAIC_E_CORRUPT, "does not follow the one before it");
+	assert_refused(&k, MOSAIC_E_CORRUPT, "does not follow the previous one");
 	kit_fini(&k);
 }
 
@@ -702,7 +702,7 @@ static void what_runs_out_for_a_moment_is_waited_for(void **state)
 		fault_set(&faults.openat, passing[i]);
 		kit_append(&k, kit_queue(&k, "T", 0), 3400);
 		while ((rc = k.ops->reserve(k.log, 512, &span)) != MOSAIC_E_AGAIN ||
-		       !loop_host_logged(&k.h, "cannot make a segment")) {
+		       !loop_host_logged(&k.h, "cannot create a segment")) {
 			if (rc == MOSAIC_E_LIMIT)
 				rc = k.ops->reserve(k.log, span.len, &span);
 			if (rc == 0)

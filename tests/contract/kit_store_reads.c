@@ -266,7 +266,8 @@ static void a_queue_that_cannot_be_read_is_told_of(void **state)
 	assert_int_equal(kit_close(&k), 0);
 	disk.queues_fail = 1;
 	assert_int_equal(kit_open(&k), MOSAIC_E_IO);
-	assert_non_null(strstr(k.error.text, "consumequeue/T/7: Input/output error: run `mosaic"));
+	assert_non_null(strstr(k.error.text, "consumequeue/T/7: Input/output error: stop the "
+			       "broker and run `mosaic"));
 	disk.queues_fail = 0;
 	kit_open_at(&k, BYTES);
 	stop(&k);

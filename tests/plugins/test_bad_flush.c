@@ -44,7 +44,7 @@ static void a_promise_before_its_sync_is_not_believed(void **state)
 	if (!strstr(text, "not yet known to be on disk"))
 		fail_msg("the first message: %s", text);
 	assert_int_not_equal(produce(&c, text, sizeof(text)), 0);
-	if (!strstr(text, "the plugin flush-early says that the log is durable"))
+	if (!strstr(text, "the plugin flush-early reported the commit log as durable"))
 		fail_msg("the second message: %s", text);
 	child_fini(&c);
 }

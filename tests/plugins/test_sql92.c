@@ -158,7 +158,7 @@ static void length_nesting_and_searches_have_limits(void **state)
 	assert_true(selects(repeated(&b, 7000, "n = 1 OR ", "")));
 	assert_true(selects(repeated(&b, 13000, "", "=TRUE")));
 	refused(repeated(&b, 8000, "n = 1 OR ", ""), "65536 are allowed");
-	refused(repeated(&b, 257, "s CONTAINS 'x' OR ", ""), "more than 256 times");
+	refused(repeated(&b, 257, "s CONTAINS 'x' OR ", ""), "more than 256 uses");
 
 	assert_true(sql_open(&s, slice_str(repeated(&b, 256, "s CONTAINS 'x' OR ", "")), false));
 	assert_false(sql_matches(&s, slice_str(repeated(&b, 10000, "s\1", ""))));

@@ -343,7 +343,7 @@ static void without_a_slave_it_goes_on_where_it_may(void **state)
 	child_kill(&p.slave);
 	await_answer(&p.master, 0);
 	load_send(&p.load, &p.master, 1000);
-	assert_true(child_log_count(&p.master, "replicas_missing", "without a copy") > 0);
+	assert_true(child_log_count(&p.master, "replicas_missing", "without being replicated") > 0);
 	load_check(&p.load, p.master.broker[0]);
 	child_start(&p.slave);
 	await_level(&p);

@@ -490,12 +490,12 @@ static void wrong_neighbours_are_refused_by_name(void **state)
 	replica_follow(slave, w->master, 0);
 	world_run(w, 3000);
 	assert_int_equal(slave->disk.end, 0);
-	assert_non_null(strstr(replica_row(slave, 0).why, "another group"));
+	assert_non_null(strstr(replica_row(slave, 0).why, "different broker name"));
 	slave->port.group = "group";
 	slave->port.replica = 1;
 	replica_follow(slave, w->master, 0);
 	world_run(w, 3000);
-	assert_non_null(strstr(replica_row(slave, 0).why, "the same number"));
+	assert_non_null(strstr(replica_row(slave, 0).why, "the same id"));
 	slave->port.replica = 2;
 	world_run(w, 3000);
 	world_check_equal(w);

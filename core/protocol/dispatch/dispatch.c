@@ -48,7 +48,8 @@ static void dispatch_refuse(const struct request_row *row, struct request *req, 
 			     "execute it from master broker.");
 	else
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
-			     "service not available now: a slave takes no messages");
+			     "service not available now: this broker is a slave and does not "
+			     "accept messages");
 }
 
 void dispatch_request(struct dispatch *d, struct request *req, uint32_t place)

@@ -19,7 +19,7 @@ bool call_begin(struct call_writer *cw, struct peer *peer, int32_t code, bool on
 		/* Nothing waits for the other side to read it: the transport has seen the end of
 		 * this connection and has not told it yet. Now the dialer makes another one. */
 		if (peer->ops->pending(peer->conn) == 0)
-			peer_close(peer, false, "the connection is ending");
+			peer_close(peer, false, "the connection is closing");
 		return false;
 	}
 	cw->peer = peer;
@@ -57,7 +57,7 @@ static bool is_unfit(const struct call *call)
 static void break_repeatable(struct peer *peer)
 {
 	if (list_empty(&peer->calls))
-		peer_close(peer, false, "left for another connection");
+		peer_close(peer, false, "replaced by another connection");
 	LIST_FOR(it, &peer->calls) {
 		struct call *call = LIST_ENTRY(it, struct call, link);
 		if (!call->may_repeat || call->status != 0)

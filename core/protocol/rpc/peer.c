@@ -23,7 +23,7 @@ bool peer_log_takes(struct peer_log *log, const struct mosaic_host *host)
 
 void peer_warn(struct peer *peer, const char *event, const char *format, ...)
 {
-	char line[512];
+	char line[1024];
 	va_list args;
 	if (peer->log && !peer_log_takes(peer->log, peer->host))
 		return;

@@ -90,7 +90,7 @@ bool reply_begin(struct reply *r, const struct ticket *to, int32_t code, uint32_
 	if (!memory) {
 		peer_warn(peer, "peer_does_not_read", "peer=%s pending=%llu", peer->address.text,
 			  (unsigned long long)peer->ops->pending(peer->conn));
-		peer_close(peer, false, "does not read its answers");
+		peer_close(peer, false, "the peer is not reading its responses");
 		return false;
 	}
 	r->peer = peer;
@@ -179,7 +179,7 @@ void reply_end_spans(struct reply *r, struct mosaic_out_span *first, uint32_t bo
 		if (peer->ops->send_span(peer->conn, first) != 0) {
 			/* The header promised more bytes: this stream of frames is broken. */
 			peer_warn(peer, "peer_does_not_read", "peer=%s", peer->address.text);
-			peer_close(peer, false, "does not read its answers");
+			peer_close(peer, false, "the peer is not reading its responses");
 			first->next = next;
 			release_all(first);
 			return;
@@ -250,7 +250,7 @@ void reply_as(const struct ticket *to, const struct header *answer)
 
 void reply_missing(const struct ticket *to, const char *field)
 {
-	reply_remark(to, RES_SYSTEM_ERROR, "the request has no valid field %s", field);
+	reply_remark(to, RES_SYSTEM_ERROR, "the request field %s is missing or invalid", field);
 }
 
 void reply_unsupported(const struct request *req)

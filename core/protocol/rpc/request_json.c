@@ -8,13 +8,14 @@ json_t *request_json(const struct request *req, uint32_t most)
 	json_t *body = NULL;
 	if (req->body.len > most) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "the body has %zu bytes, of code %d it has %u at most: split it",
+			     "the request body has %zu bytes, but request code %d allows at most "
+			     "%u: split the request",
 			     req->body.len, req->header.code, most);
 		return NULL;
 	}
 	body = json_read(req->body, &err);
 	if (!body)
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "the body cannot be read: %s",
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "cannot parse the request body: %s",
 			     err.text);
 	return body;
 }

@@ -85,7 +85,7 @@ static bool take_escape(struct lenient *r)
 	static const char letters[] = "bfFnrtv/'\"\\", means[] = "\b\f\f\n\r\t\v/'\"\\";
 	uint8_t c = r->at != r->end ? *r->at : 0;
 	if (c == 0)
-		return fail(r, "an escape");
+		return fail(r, "an escape sequence");
 	r->at++;
 	if (c == 'u')
 		return take_unit(r);
@@ -102,7 +102,7 @@ static bool take_escape(struct lenient *r)
 	}
 	const char *letter = strchr(letters, c);
 	if (!letter)
-		return fail(r, "an escape");
+		return fail(r, "an escape sequence");
 	put_char(r, (uint8_t)means[letter - letters]);
 	return true;
 }
@@ -264,7 +264,7 @@ static json_t *take_document(struct lenient *r)
 	peek(r);
 	if (r->at == r->end && (json_is_object(root) || json_is_array(root)))
 		return root;
-	fail(r, r->at == r->end ? "'[' or '{'" : "the end");
+	fail(r, r->at == r->end ? "'[' or '{'" : "the end of the input");
 	json_decref(root);
 	return NULL;
 }

@@ -25,7 +25,8 @@ static uint32_t checked(struct chooser *c, uint32_t index, uint64_t sequence, ui
 {
 	if (LIKELY(index < n_queues))
 		return index;
-	tell(c, "it chose queue %u of %u for a message: messages go to the queues in turn", index,
+	tell(c, "it chose queue %u of %u for a message, which is out of range: using round robin "
+	     "instead", index,
 	     n_queues);
 	return (uint32_t)(sequence % n_queues);
 }
@@ -39,7 +40,7 @@ uint32_t chooser_pick(struct chooser *c, struct mosaic_slice key, uint64_t seque
 static int refused(const struct chooser *c, int rc, struct mosaic_error *err)
 {
 	if (err && err->text[0] == '\0')
-		return err_set(err, rc, "%s refuses: %s", c->plugin, status_text(rc));
+		return err_set(err, rc, "plugin %s failed: %s", c->plugin, status_text(rc));
 	return rc;
 }
 
@@ -89,8 +90,8 @@ int chooser_share(struct chooser *c, const struct mosaic_sharing *sharing, uint3
 		if (LIKELY(owners[i] < sharing->n_members))
 			continue;
 		tell(c,
-		     "it gives queue %d of topic %s at broker %s to nobody: the queues of such a "
-		     "topic are shared in equal ranges",
+		     "it assigned queue %d of topic %s on broker %s to no consumer: the topic's "
+		     "queues are divided evenly instead",
 		     (int)q->id, q->topic, q->broker);
 		share_evenly(sharing->n_queues, sharing->n_members, owners);
 		break;

@@ -19,7 +19,7 @@ static const char *take_utf16(struct decoder *d, struct mosaic_slice in, bool is
 			break;
 		uint32_t low = is_pair ? unit_at(d, in.ptr + at + 2) : 0;
 		if ((c >= 0xdc00 && c < 0xe000) || (is_pair && (low < 0xdc00 || low >= 0xe000)))
-			return "it begins as UTF-16 and goes on as something else";
+			return "it starts as UTF-16 but contains invalid UTF-16: save it as UTF-8";
 		c = is_pair ? 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00) : c;
 		out->len += utf8_put(buf_room(out, 4), c);
 		at += is_pair ? 4 : 2;
@@ -27,7 +27,8 @@ static const char *take_utf16(struct decoder *d, struct mosaic_slice in, bool is
 	d->n_held = in.len - at;
 	if (d->n_held > 0)
 		memcpy(d->held, in.ptr + at, d->n_held);
-	return is_end && d->n_held > 0 ? "it is UTF-16 and ends within a character" : NULL;
+	return is_end && d->n_held > 0 ? "it is UTF-16 and ends in the middle of a "
+					 "character" : NULL;
 }
 
 static bool begins_with(struct mosaic_slice in, const char *mark, size_t len)

@@ -51,7 +51,7 @@ const char *status_text(int status)
 	case MOSAIC_OK:
 		return "no error";
 	case MOSAIC_PENDING:
-		return "under way";
+		return "in progress";
 	default:
 		return "unknown status";
 	}

@@ -15,7 +15,7 @@ static int sum_of(const char *file, char sum[SUM_DIGITS], struct mosaic_error *e
 	struct sha256_ctx hash;
 	struct stat st;
 	if (stat(file, &st) == 0 && !S_ISREG(st.st_mode)) /* a pipe or a device has no end */
-		return err_set(err, MOSAIC_E_INVAL, "%s: is no file", file);
+		return err_set(err, MOSAIC_E_INVAL, "%s: is not a regular file", file);
 	FILE *f = fopen(file, "rbe");
 	if (!f)
 		return err_set_os(err, MOSAIC_E_IO, errno, "%s", file);

@@ -24,7 +24,7 @@ static void load_namesrv(struct load *l, const json_t *object)
 				 "namesrv");
 	if (json_object_get(transport, "listen"))
 		problems_add(l->problems, "namesrv.transport.listen",
-			     "belongs into namesrv.listen");
+			     "is not allowed here: set namesrv.listen instead");
 	load_slot(l, &ns->transport, MOSAIC_TRANSPORT, true, transport, core_keys,
 		  "namesrv.transport");
 	load_pass_listen(&ns->transport, ns->listen);
@@ -37,7 +37,7 @@ static void load_brokers(struct load *l, const json_t *one, const json_t *many)
 	char path[PATH_BYTES];
 	if (one && many)
 		problems_add(l->problems, "brokers",
-			     "there is \"broker\" too: only one of the two");
+			     "cannot be combined with \"broker\": use only one of the two");
 	if (many && (!json_is_array(many) || n == 0 || n > CONFIG_BROKERS_MAX)) {
 		problems_add(l->problems, "brokers", "must be an array of 1 to %d brokers",
 			     CONFIG_BROKERS_MAX);
@@ -73,9 +73,11 @@ static void find_roles(struct load *l, bool has_namesrv, bool has_broker)
 			ASSERT(value_list_add(o, slice_str("broker"), l->config, NULL) == 0);
 	}
 	if (has_namesrv && !has_role(l->config, "namesrv"))
-		problems_add(l->problems, "namesrv", "is there, but not among the roles");
+		problems_add(l->problems, "namesrv",
+			     "is configured, but \"roles\" does not include it");
 	if (has_broker && !has_role(l->config, "broker"))
-		problems_add(l->problems, "broker", "is there, but not among the roles");
+		problems_add(l->problems, "broker",
+			     "is configured, but \"roles\" does not include it");
 }
 
 /* false: no plugin can be found anywhere, and each place for one would say so again. */
@@ -88,15 +90,17 @@ static bool find_folders(struct load *l)
 		path_at(at, sizeof(at), "plugins.path[%u]", i);
 		if (plugins_add_folder(l->plugins, path->items[i], &err) != 0)
 			problems_add(l->problems, at, "%s%s", err.text,
-				     strpbrk(path->items[i], "~$") ? ": only a shell reads ~ and $"
+				     strpbrk(path->items[i], "~$") ? ": ~ and $ are not expanded "
+				     "in the configuration file"
 								   : "");
 	}
 	plugins_add_default_folders(l->plugins);
 	if (!plugins_is_empty(l->plugins))
 		return true;
 	if (path->count == 0)
-		problems_add(l->problems, "plugins.path", "must name the folder of the plugins: "
-			     "neither plugins nor ../lib/mosaic/plugins is beside the program");
+		problems_add(l->problems, "plugins.path",
+			     "must specify the plugin directory: neither plugins nor "
+			     "../lib/mosaic/plugins exists next to the program");
 	return false;
 }
 
@@ -142,11 +146,11 @@ static void tell_no_json(const char *name, struct mosaic_slice text, const json_
 	struct slip slip = slip_find(text);
 	bool is_twice = json_error_code(why) == json_error_duplicate_key;
 	if (slip.what)
-		buf_printf(&problems->text, "%s:%u:%u: is no JSON: %s\n", name, slip.line,
+		buf_printf(&problems->text, "%s:%u:%u: invalid JSON: %s\n", name, slip.line,
 			   slip.column, slip.what);
 	else
-		buf_printf(&problems->text, "%s:%d:%d: is no JSON: %s%s\n", name, why->line,
-			   why->column, why->text, is_twice ? ": keep one of the two" : "");
+		buf_printf(&problems->text, "%s:%d:%d: invalid JSON: %s%s\n", name, why->line,
+			   why->column, why->text, is_twice ? ": remove one of the two" : "");
 	problems->count++;
 }
 

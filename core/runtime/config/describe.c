@@ -234,7 +234,7 @@ static json_t *broker_schema(struct plugins *plugins, const struct config_kinds 
 									       : NULL,
 						slot->summary));
 	}
-	json_t *filter = slot_schema(plugins, MOSAIC_FILTER, NULL, "selects messages");
+	json_t *filter = slot_schema(plugins, MOSAIC_FILTER, NULL, "filters messages");
 	json_object_set_new(properties, "filters",
 			    json_pack("{ssso}", "type", "array", "items", filter));
 	return closed_object(properties);
@@ -245,7 +245,8 @@ static json_t *namesrv_schema(struct plugins *plugins, const struct config_kinds
 	json_t *properties = table_properties(config_namesrv_table.options, config_namesrv_table.n);
 	add_parts(properties, &kinds->namesrv);
 	json_object_set_new(properties, "transport",
-			    slot_schema(plugins, MOSAIC_TRANSPORT, NULL, "carries frames"));
+			    slot_schema(plugins, MOSAIC_TRANSPORT, NULL,
+					"handles network connections"));
 	return closed_object(properties);
 }
 
@@ -266,7 +267,7 @@ void describe_schema(struct plugins *plugins, const struct config_kinds *kinds, 
 	schema = closed_object(properties);
 	json_object_set_new(schema, "$schema",
 			    json_string("https://json-schema.org/draft/2020-12/schema"));
-	json_object_set_new(schema, "title", json_string("Configuration of Mosaic"));
+	json_object_set_new(schema, "title", json_string("Mosaic configuration"));
 	json_object_set_new(schema, "$defs", json_pack("{so}", "broker",
 							 broker_schema(plugins, kinds)));
 	dump(schema, 2, out);

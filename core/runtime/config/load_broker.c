@@ -107,7 +107,8 @@ static void check_broker(struct load *l, const struct config_broker *b, const ch
 	if ((b->id == 0) == (b->is_slave != 0))
 		problems_add(l->problems, at, "%s",
 			     b->is_slave ? "a slave needs an \"id\" of 1 or more"
-					 : "a master has the id 0; else say \"role\": \"slave\"");
+					 : "a master must have id 0; for a slave, set \"role\": "
+					   "\"slave\"");
 	for (uint32_t i = 0; i < b->namesrv.count; i++) {
 		if (value_parse_address(b->namesrv.items[i], host, sizeof(host), &port) == 0)
 			continue;
@@ -210,8 +211,8 @@ static void check_slaves_port(struct load *l, const struct config_broker *b, con
 			      const char *where)
 {
 	if (b->replication.plugin && meets(b->listen, 1, other))
-		problems_add(l->problems, where, "%s is where slaves reach broker %s, the port "
-			     "behind its own: take another one", other, b->name);
+		problems_add(l->problems, where, "%s is the replication port of broker %s (its "
+			     "client port plus 1): use another port", other, b->name);
 }
 
 static void check_pair(struct load *l, const struct config_broker *a, uint32_t ia,
@@ -220,18 +221,20 @@ static void check_pair(struct load *l, const struct config_broker *a, uint32_t i
 	char path[PATH_BYTES], at[PATH_BYTES + 16];
 	path_at(path, sizeof(path), "brokers[%u]", ib);
 	if (strcmp(a->name, b->name) == 0 && a->id == b->id)
-		problems_add(l->problems, path, "has the name \"%s\" and the id %lld of "
-			     "brokers[%u]", b->name, (long long)b->id, ia);
+		problems_add(l->problems, path,
+			     "has the same name \"%s\" and id %lld as brokers[%u]",
+			     b->name, (long long)b->id, ia);
 	path_at(at, sizeof(at), "%s.transport", path);
 	if (meets(a->listen, 0, b->listen))
-		problems_add(l->problems, at, "listens at %s as brokers[%u] does", b->listen, ia);
+		problems_add(l->problems, at,
+			     "listens on %s, which brokers[%u] also uses", b->listen, ia);
 	check_slaves_port(l, a, b->listen, at);
 	check_slaves_port(l, b, a->listen, at);
 	path_at(at, sizeof(at), "%s.store", path);
 	if (same_options(&a->store, &b->store) &&
 	    (a->store.plugin->desc.caps & MOSAIC_STORE_CAP_CRASH) != 0)
 		problems_add(l->problems, at, "is the same as that of brokers[%u]: each broker "
-			     "needs files of its own", ia);
+			     "needs its own store directory", ia);
 }
 
 void load_check_brokers(struct load *l)
@@ -245,7 +248,7 @@ void load_check_brokers(struct load *l)
 		if (!meets(c->namesrv.listen, 0, c->brokers[i].listen))
 			continue;
 		problems_add(l->problems, "namesrv.listen",
-			     "is %s, where broker %s of this process listens too",
+			     "is %s, which broker %s in this process also listens on",
 			     c->namesrv.listen, c->brokers[i].name);
 		break;
 	}

@@ -22,8 +22,8 @@ static void check_type_is_free(struct load *l, const struct config_broker *b, ui
 		const struct loaded_plugin *other = b->filters[i].plugin;
 		if (!other || strcmp(other->ops.filter.type, plugin->ops.filter.type) != 0)
 			continue;
-		problems_add(l->problems, path, "expressions of the type %s are served by %s "
-			     "already: keep one of the two", other->ops.filter.type,
+		problems_add(l->problems, path, "expressions of type %s are already handled by %s: "
+			     "remove one of the two filters", other->ops.filter.type,
 			     other->desc.name);
 		return;
 	}
@@ -37,7 +37,7 @@ void load_filters(struct load *l, struct config_broker *b, json_t *given, const 
 	if (!json_is_array(list))
 		problems_add(l->problems, path, "must be an array: [{ \"plugin\": NAME }, ...]");
 	else if (json_array_size(list) > CONFIG_FILTERS_MAX)
-		problems_add(l->problems, path, "may name %d filters at most", CONFIG_FILTERS_MAX);
+		problems_add(l->problems, path, "must have at most %d filters", CONFIG_FILTERS_MAX);
 	b->n_filters = (uint32_t)json_array_size(list);
 	b->filters = mem_alloc((b->n_filters + 1) * sizeof(b->filters[0]));
 	for (uint32_t i = 0; i < b->n_filters; i++) {

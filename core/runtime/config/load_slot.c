@@ -10,12 +10,12 @@ void load_slot(struct load *l, struct plugin_instance *place, uint32_t kind,
 	const struct loaded_plugin *plugin;
 	struct mosaic_error err = ERR_INIT;
 	if (object && !json_is_object(object)) {
-		problems_add(l->problems, path, "must be an object with \"plugin\" in it");
+		problems_add(l->problems, path, "must be an object with a \"plugin\" key");
 		return;
 	}
 	if (!wanted) {
 		if (name)
-			problems_add(l->problems, path, "\"plugin\" must be a text");
+			problems_add(l->problems, path, "\"plugin\" must be a string");
 		else if (object)
 			problems_add(l->problems, path, "needs \"plugin\", the name of a plugin");
 		else if (is_needed)

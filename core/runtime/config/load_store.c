@@ -48,9 +48,9 @@ void load_store(struct load *l, struct config_broker *b, const json_t *object, c
 	b->store = (struct plugin_instance){ 0 };
 	bool is_alike =
 		(first.plugin->desc.caps & second->desc.caps & MOSAIC_STORE_CAP_ROCKETMQ) != 0;
-	snprintf(b->store_note, sizeof(b->store_note), "%s takes the place of %s%s: %s",
+	snprintf(b->store_note, sizeof(b->store_note), "%s is used instead of %s%s: %s",
 		 second->desc.name, first.plugin->desc.name,
-		 is_alike ? "" : ", whose files it does not read", err.text);
+		 is_alike ? "" : ", whose files it cannot read", err.text);
 	json_t *section = section_of(object, &first.plugin->desc, &second->desc);
 	load_slot(l, &b->store, MOSAIC_STORE, true, section, core_keys, path);
 	json_decref(section);

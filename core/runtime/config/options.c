@@ -13,7 +13,7 @@ static const char *json_word(const json_t *value)
 	switch (json_typeof(value)) {
 	case JSON_OBJECT: return "an object";
 	case JSON_ARRAY: return "an array";
-	case JSON_STRING: return "a text";
+	case JSON_STRING: return "a string";
 	case JSON_INTEGER:
 	case JSON_REAL: return "a number";
 	case JSON_TRUE:
@@ -33,15 +33,15 @@ static const char *type_mismatch(const struct mosaic_option *o, const json_t *va
 	case MOSAIC_T_SIZE:
 		return json_is_integer(value) || json_is_string(value)
 			       ? NULL
-			       : "a number of bytes or a text such as \"64KiB\"";
+			       : "a number of bytes or a string such as \"64KiB\"";
 	case MOSAIC_T_DURATION:
-		return json_is_string(value) ? NULL : "a text such as \"500ms\"";
+		return json_is_string(value) ? NULL : "a string such as \"500ms\"";
 	case VALUE_LIST:
-		return json_is_array(value) ? NULL : "an array of texts";
+		return json_is_array(value) ? NULL : "an array of strings";
 	case VALUE_OBJECT:
 		return NULL; /* the caller reads it */
 	default:
-		return json_is_string(value) ? NULL : "a text";
+		return json_is_string(value) ? NULL : "a string";
 	}
 }
 
@@ -88,7 +88,7 @@ static void set_list(const struct mosaic_option *o, const json_t *array, void *o
 		char at[PATH_BYTES];
 		path_at(at, sizeof(at), "%s[%zu]", path, index);
 		if (!json_is_string(item))
-			problems_add(problems, at, "must be a text, not %s", json_word(item));
+			problems_add(problems, at, "must be a string, not %s", json_word(item));
 		else if (value_list_add(o, slice_str(json_string_value(item)), options, &err) != 0)
 			problems_add(problems, at, "%s", err.text);
 	}
@@ -117,7 +117,8 @@ static void fill_one(const struct mosaic_option *o, const json_t *value, void *o
 	if (must)
 		problems_add(problems, path, "must be %s, not %s", must, json_word(value));
 	else if (word)
-		problems_add(problems, path, "must be a whole path: only a shell reads %s", word);
+		problems_add(problems, path, "must be a literal path: %s is not expanded in the "
+			     "configuration file", word);
 	else if (o->type == VALUE_LIST)
 		set_list(o, value, options, path, problems);
 	else if (o->type != VALUE_OBJECT && set_scalar(o, value, options, &err) != 0)
@@ -151,11 +152,11 @@ static void report_unknown(const struct option_group *groups, uint32_t n_groups,
 		buf_printf(&known, " %s", *also);
 	}
 	if (place)
-		problems_add(problems, path, "unknown here: set broker.%s instead", place);
+		problems_add(problems, path, "unknown option here: set broker.%s instead", place);
 	else if (near.name[0] != '\0')
 		problems_add(problems, path, "unknown%s", nearest_hint(&near, hint, sizeof(hint)));
 	else
-		problems_add(problems, path, "unknown: take it out; known here are:%s",
+		problems_add(problems, path, "unknown option: remove it; valid options here are:%s",
 			     buf_cstr(&known));
 	buf_free(&known);
 }

@@ -27,7 +27,8 @@ static void print_broker(const struct config_broker *b, struct buf *out)
 				   &b->balance, b->is_slave != 0, b->filters, b->n_filters };
 	buf_printf(out, "broker %s of %s, %s, id %lld\n", b->name, b->cluster,
 		   b->is_slave ? "slave" : "master", (long long)b->id);
-	buf_printf(out, "  %-12s %s; clients dial %s\n", "listen", b->listen, b->address.text);
+	buf_printf(out,
+		   "  %-12s %s; clients connect to %s\n", "listen", b->listen, b->address.text);
 	buf_printf(out, "  %-12s %s", "namesrv", b->namesrv.count == 0 ? "none" : "");
 	for (uint32_t i = 0; i < b->namesrv.count; i++)
 		buf_printf(out, "%s%s", i > 0 ? ", " : "", b->namesrv.items[i]);

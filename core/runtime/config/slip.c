@@ -60,11 +60,11 @@ static const char *other_format(const struct reader *r)
 	while (peek(&s, 0) >= 0 && !strchr("=:{\n", peek(&s, 0)))
 		step(&s);
 	if (peek(&s, 0) == '=')
-		return "this is a file of properties, as RocketMQ's broker.conf: `mosaic convert` "
-		       "makes a configuration of it";
+		return "this looks like a properties file such as RocketMQ's broker.conf: convert "
+		       "it with `mosaic convert`";
 	if (peek(&s, 0) == ':')
-		return "this may be YAML: a configuration of Mosaic begins with {, and its names "
-		       "stand in double quotes";
+		return "this looks like YAML: a Mosaic configuration is JSON, which begins with { "
+		       "and has keys in double quotes";
 	return NULL;
 }
 
@@ -75,11 +75,11 @@ static const char *take_string(struct reader *r)
 	step(r);
 	while (peek(r, 0) != '"') {
 		if (peek(r, 0) < 0 || peek(r, 0) == '\n' || peek(r, 0) == '\r')
-			return "the text in this line lacks its second double quote";
+			return "the string on this line has no closing double quote";
 		if (peek(r, 0) == '\t')
-			return "a tab inside a text is written \\t";
+			return "a tab inside a string must be written as \\t";
 		if (peek(r, 0) == '\\' && !strchr("\"\\/bfnrtu", peek(r, 1)))
-			return "a backslash inside a text is written twice: \\\\";
+			return "a backslash inside a string must be doubled: \\\\";
 		if (peek(r, 0) == '\\')
 			step(r);
 		step(r);
@@ -91,11 +91,11 @@ static const char *take_string(struct reader *r)
 static const char *take_number(struct reader *r)
 {
 	if (peek(r, 0) == '0' && isdigit(peek(r, 1)))
-		return "a number does not begin with 0";
+		return "a number must not have a leading 0";
 	while (isdigit(peek(r, 0)) || (peek(r, 0) > 0 && strchr("+-.eE", peek(r, 0))))
 		step(r);
 	if (isalpha(peek(r, 0)))
-		return "a value with a unit stands in double quotes: \"64MiB\"";
+		return "a value with a unit must be in double quotes: \"64MiB\"";
 	return NULL;
 }
 
@@ -114,8 +114,8 @@ static const char *take_word(struct reader *r)
 		return NULL;
 	}
 	return is_meant && is_short && r->last == COLON
-		       ? "this is written true or false"
-		       : "names and texts stand in double quotes";
+		       ? "a boolean must be written as true or false"
+		       : "keys and strings must be in double quotes";
 }
 
 /* What is missing before a value or an opening bracket. */
@@ -123,8 +123,8 @@ static const char *gap_before(const struct reader *r)
 {
 	if (r->last != VALUE && r->last != CLOSE)
 		return NULL;
-	return r->depth == 0 ? "the configuration has ended before this"
-			     : "a comma or a colon is missing before this";
+	return r->depth == 0 ? "unexpected text after the end of the configuration"
+			     : "a comma or a colon is missing before this position";
 }
 
 static const char *take_value(struct reader *r)
@@ -136,9 +136,10 @@ static const char *take_value(struct reader *r)
 	static const char *const blanks[] = { "\xc2\xa0", "\xe2\x80\x8b", "\xef\xbb\xbf",
 					      "\xe3\x80\x80", NULL };
 	if (begins_one_of(r, quotes))
-		return "texts stand in straight double quotes: \"\"";
+		return "strings must be in straight double quotes: \"\"";
 	if (begins_one_of(r, blanks))
-		return "there is an odd blank here, perhaps copied from a web page: write it again";
+		return "non-ASCII whitespace, perhaps copied from a web page: replace it with a "
+		       "normal space";
 	const char *gap = gap_before(r);
 	if (gap)
 		return gap;
@@ -153,13 +154,13 @@ static const char *take_sign(struct reader *r, enum token token)
 {
 	const char *what = token == OPEN ? gap_before(r) : NULL;
 	if (token != OPEN && r->last == COLON)
-		what = "a value is missing before this";
+		what = "a value is missing before this position";
 	else if (token == COMMA && r->last != VALUE && r->last != CLOSE)
-		what = "there is one comma too many";
+		what = "unexpected comma";
 	else if (token == CLOSE && r->depth == 0)
-		what = "this bracket closes none";
+		what = "this closing bracket has no opening bracket";
 	else if (token == CLOSE && r->depth <= 64 && (r->arrays & 1) != (peek(r, 0) == ']'))
-		what = "the open bracket is of another kind";
+		what = "this closing bracket does not match the opening bracket";
 	if (what)
 		return what;
 	if (token == OPEN)
@@ -177,9 +178,9 @@ static const char *take_token(struct reader *r)
 	enum token token = VALUE;
 	int c = peek(r, 0);
 	if (c == '#' || (c == '/' && (peek(r, 1) == '/' || peek(r, 1) == '*')))
-		return "JSON has no comments: take this one out";
+		return "JSON does not allow comments: remove this one";
 	if (c == '=')
-		return "name and value are joined by a colon";
+		return "a key and its value must be separated by a colon";
 	if (c == '{' || c == '[')
 		token = OPEN;
 	else if (c == '}' || c == ']')
@@ -189,7 +190,7 @@ static const char *take_token(struct reader *r)
 	else if (c == ':')
 		token = COLON;
 	if (token == COMMA)
-		r->comma = here(r, "there is a comma behind the last item: take it out");
+		r->comma = here(r, "trailing comma after the last item: remove it");
 	const char *what = token == VALUE ? take_value(r) : take_sign(r, token);
 	if (!what)
 		r->last = token;
@@ -216,6 +217,6 @@ struct slip slip_find(struct mosaic_slice text)
 			return r.comma;
 	}
 	if (r.last == NOTHING)
-		return here(&r, "the file is empty: {} takes all defaults");
+		return here(&r, "the file is empty: write {} to use all defaults");
 	return here(&r, r.depth > 0 ? "the file ends before its last bracket is closed" : NULL);
 }

@@ -6,77 +6,81 @@
 
 static const struct mosaic_option top[] = {
 	{ "roles", VALUE_LIST, 0, TOP(roles), NULL, NULL, NULL, "namesrv|broker",
-	  "What this process is; both, or what the file has sections for" },
-	{ "plugins", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Where plugins are found" },
-	{ "log", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "What is written to the log" },
-	{ "namesrv", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "The NameServer" },
-	{ "broker", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "The broker" },
+	  "Services that this process runs. By default, those that have a section in the file, or "
+	  "both if neither has one" },
+	{ "plugins", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Where plugins are loaded from" },
+	{ "log", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Logging" },
+	{ "namesrv", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "NameServer settings" },
+	{ "broker", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Broker settings" },
 	{ "brokers", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Several brokers in this process, each with a core thread and a log of its own" },
+	  "Array of brokers that run in this process, each with its own event loop thread and "
+	  "commit log. Use it instead of broker" },
 };
 
 static const struct mosaic_option plugins[] = {
 	{ "path", VALUE_LIST, 0, TOP(plugin_path), NULL, NULL, NULL, NULL,
-	  "Folders that are searched, in this order, before plugins beside the program and "
-	  "../lib/mosaic/plugins" },
+	  "Directories that are searched for plugins, in order, before the directories plugins and "
+	  "../lib/mosaic/plugins next to the program" },
 	{ "sha256", VALUE_LIST, 0, TOP(plugin_sums), NULL, NULL, NULL, NULL,
-	  "If it is there, only plugins with one of these sums are loaded, Mosaic's own too; each "
-	  "as sha256sum prints it, with or without the name" },
+	  "If set, only plugins with one of these SHA-256 checksums are loaded, including Mosaic's "
+	  "own. Each entry is a line of sha256sum output; the file name is optional" },
 };
 
 static const struct mosaic_option log_options[] = {
 	{ "level", MOSAIC_T_CHOICE, VALUE_LIVE, TOP(log_level), "info", NULL, NULL,
 	  "error|warn|info|debug",
-	  "The least important lines that are written" },
+	  "Minimum severity of the log lines that are written" },
 };
 
 static const struct mosaic_option namesrv[] = {
 	{ "listen", MOSAIC_T_ADDRESS, 0, NS(listen), "0.0.0.0:9876", NULL, NULL, NULL,
-	  "Address for brokers and clients" },
+	  "Address on which the NameServer accepts brokers and clients" },
 	{ "kvConfig", MOSAIC_T_STRING, MOSAIC_O_PATH, NS(kv_config),
 	  "mosaic-data/namesrv/kvConfig.json", NULL, NULL, NULL,
-	  "File of the KV configuration, the NameServer's only state on disk" },
-	{ "transport", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Plugin that carries frames" },
+	  "File that stores the KV configuration, which is the NameServer's only persistent "
+	  "state" },
+	{ "transport", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
+	  "Plugin that handles network connections" },
 };
 
 static const struct mosaic_option broker[] = {
 	{ "cluster", MOSAIC_T_STRING, 0, BR(cluster), "DefaultCluster", NULL, NULL, NULL,
 	  "Name of the cluster" },
 	{ "name", MOSAIC_T_STRING, 0, BR(name), "broker-a", NULL, NULL, NULL,
-	  "Name of the broker; master and slaves of one group share it" },
+	  "Broker name, shared by a master and its slaves" },
 	{ "role", MOSAIC_T_CHOICE, 0, BR(is_slave), "master", NULL, NULL, "master|slave",
-	  "Takes messages, or copies those of a master" },
+	  "A master accepts messages; a slave replicates them from its master" },
 	{ "id", MOSAIC_T_INT, 0, BR(id), "0", "0", "1000000", NULL,
-	  "0 for the master, 1 and more for slaves" },
+	  "Broker id: 0 for a master, 1 or higher for a slave" },
 	{ "address", MOSAIC_T_STRING, 0, BR(address_option), NULL, NULL, NULL, NULL,
-	  "IP address that clients dial, if they need another port \"ip:port\"; else the listening "
-	  "address or this machine's first one" },
+	  "Address advertised to clients: an IP address, or \"ip:port\" if they must use another "
+	  "port. By default, the listening address or this machine's first IP address" },
 	{ "vipPort", MOSAIC_T_BOOL, 0, BR(vip_port), "true", NULL, NULL, NULL,
-	  "Answers at the listening port less 2 as well, if that is free: Java clients of before "
-	  "4.5 and Apache's dashboard send there. Without this line it is left alone once it was "
-	  "the port of another broker" },
+	  "Also listens on the VIP channel port (the listening port minus 2) if it is free. Java "
+	  "clients older than 4.5 and the RocketMQ dashboard use it. Unless set explicitly, the "
+	  "port is not used once another broker has claimed it" },
 	{ "namesrv", VALUE_LIST, 0, BR(namesrv), NULL, NULL, NULL, NULL,
-	  "NameServers to register with, [] for none; else the one of this process or "
-	  "127.0.0.1:9876" },
-	{ "transport", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Plugin that carries frames" },
+	  "NameServers to register with, or [] for none. By default, the NameServer in this "
+	  "process, or else 127.0.0.1:9876" },
+	{ "transport", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
+	  "Plugin that handles network connections" },
 	{ "store", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Plugin that keeps the files; \"fallback\" in its section names another one, which takes "
-	  "its place where it cannot be used" },
+	  "Plugin that stores messages and metadata. The key \"fallback\" in this section names a "
+	  "store plugin to use if the first cannot run on this machine" },
 	{ "flush", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Plugin that decides when the log is synced" },
+	  "Plugin that decides when the commit log is synced to disk" },
 	{ "replication", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Plugin that copies the log between the brokers of a group: in a master's file and in "
-	  "those of its slaves" },
+	  "Plugin that replicates the commit log from a master to its slaves. Configure it on the "
+	  "master and on each slave" },
 	{ "balance", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Plugin that selects queues for messages that name none" },
+	  "Plugin that selects a queue for messages that do not specify one" },
 	{ "filters", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Array of the plugins that select messages for consumers, one for each type of "
-	  "expression" },
+	  "Array of plugins that filter messages for consumers, one per expression type" },
 };
 
 static const struct mosaic_option transport[] = {
 	{ "listen", MOSAIC_T_ADDRESS, 0, BR(listen), "0.0.0.0:10911", NULL, NULL, NULL,
-	  "Address for clients" },
+	  "Address on which the broker accepts client connections" },
 };
 
 const struct option_table config_top = OPTION_TABLE(top);
@@ -88,10 +92,10 @@ const struct option_table config_transport = OPTION_TABLE(transport);
 
 /* The store comes before flush: whether a flush plugin is needed depends on it. */
 const struct config_slot config_slots[] = {
-	{ "transport", MOSAIC_TRANSPORT, BR(transport), false, "carries frames" },
-	{ "store", MOSAIC_STORE, BR(store), false, "keeps the files" },
-	{ "flush", MOSAIC_FLUSH, BR(flush), false, "decides when the log is synced" },
-	{ "replication", MOSAIC_REPLICATION, BR(replication), true, "copies the log" },
+	{ "transport", MOSAIC_TRANSPORT, BR(transport), false, "handles network connections" },
+	{ "store", MOSAIC_STORE, BR(store), false, "stores messages and metadata" },
+	{ "flush", MOSAIC_FLUSH, BR(flush), false, "decides when the commit log is synced" },
+	{ "replication", MOSAIC_REPLICATION, BR(replication), true, "replicates the commit log" },
 	{ "balance", MOSAIC_BALANCE, BR(balance), false, "selects queues" },
 };
 const uint32_t config_n_slots = ARRAY_LEN(config_slots);

@@ -294,14 +294,15 @@ int host_loop_init(struct host_loop *loop, struct logger *logger, struct mosaic_
 	memset(loop, 0, sizeof(*loop));
 	loop->logger = logger;
 	if (seed(loop) != 0)
-		return err_set_os(err, MOSAIC_E_IO, errno, "no random seed");
+		return err_set_os(err, MOSAIC_E_IO, errno,
+				  "cannot get a random seed from the operating system");
 	int rc = uv_loop_init(&loop->uv);
 	if (rc != 0)
-		return err_set_os(err, MOSAIC_E_IO, -rc, "cannot make an event loop");
+		return err_set_os(err, MOSAIC_E_IO, -rc, "cannot create an event loop");
 	rc = wake_init(loop);
 	if (rc != 0) {
 		uv_loop_close(&loop->uv);
-		return err_set_os(err, MOSAIC_E_IO, rc, "cannot make an event descriptor");
+		return err_set_os(err, MOSAIC_E_IO, rc, "cannot create an event file descriptor");
 	}
 	uv_idle_init(&loop->uv, &loop->again);
 	uv_timer_init(&loop->uv, &loop->timer);

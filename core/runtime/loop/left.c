@@ -48,7 +48,8 @@ static void close_left(uv_handle_t *handle, void *arg)
 	if (!function || dladdr(function, &owner) == 0)
 		owner.dli_fname = NULL;
 	snprintf(text, sizeof(text),
-		 "type=%s owner=%s text=\"not closed before the end: a fault of its owner\"",
+		 "type=%s owner=%s text=\"a handle was still open at shutdown: this is a bug in "
+		 "its owner\"",
 		 uv_handle_type_name(handle->type), owner.dli_fname ? owner.dli_fname : "unknown");
 	logger_write(left->logger, left->wall_ms, MOSAIC_LOG_ERROR, NULL, "handle_left", text);
 	uv_close(handle, watcher ? watch_closed : NULL);

@@ -35,7 +35,8 @@ static int check_versions(const struct mosaic_plugin *p, const char *file, struc
 			       MOSAIC_ABI_MAJOR, MOSAIC_ABI_MINOR);
 	if (p->struct_size < DESC_BYTES_0_1)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: its descriptor has %u bytes, %zu are the least", file,
+			       "%s: its descriptor has %u bytes, but at least %zu are "
+			       "required", file,
 			       p->struct_size, DESC_BYTES_0_1);
 	if (p->abi_major != 0 && p->abi_minor_needed > MOSAIC_ABI_MINOR)
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
@@ -44,7 +45,8 @@ static int check_versions(const struct mosaic_plugin *p, const char *file, struc
 			       MOSAIC_ABI_MINOR);
 	const struct kind *kind = kind_of(p->kind);
 	if (!kind)
-		return err_set(err, MOSAIC_E_UNSUPPORTED, "%s: is of kind %u, unknown to this host",
+		return err_set(err, MOSAIC_E_UNSUPPORTED, "%s: has plugin kind %u, which this "
+			       "version of Mosaic does not support",
 			       file, p->kind);
 	if (!is_taken(p->kind_major, kind->major, p->kind_minor_needed, kind->last_0))
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
@@ -57,7 +59,8 @@ static int check_versions(const struct mosaic_plugin *p, const char *file, struc
 			       kind->name, p->kind_major, p->kind_minor_needed, kind->major,
 			       kind->minor);
 	if (p->struct_size >= sizeof(*p) && p->n_needs > 0 && (!p->needs || p->n_needs > NEEDS_MAX))
-		return err_set(err, MOSAIC_E_INVAL, "%s: its table of needs is not usable (%u)",
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s: its table of requirements is invalid (%u entries)",
 			       file, p->n_needs);
 	if (p->flags != 0)
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
@@ -82,7 +85,8 @@ static int check_identity(const struct mosaic_plugin *p, const char *file, const
 				       texts[i].what);
 	if (name && strcmp(name, p->name) != 0)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: calls itself \"%s\": its file must be called %s.so", file,
+			       "%s: declares the name \"%s\", so its file must be named "
+			       "%s.so", file,
 			       p->name, p->name);
 	return 0;
 }
@@ -125,8 +129,8 @@ static int copy_ops(struct loaded_plugin *out, const char *file, struct mosaic_e
 		return err_set(err, MOSAIC_E_INVAL, "%s: has no table of operations", file);
 	memcpy(&bytes, out->desc.ops, sizeof(bytes));
 	if (bytes == 0)
-		return err_set(err, MOSAIC_E_INVAL, "%s: its table of operations does not say its "
-			       "size: .struct_size = sizeof(ops) is missing", file);
+		return err_set(err, MOSAIC_E_INVAL, "%s: its table of operations has no size: set "
+			       ".struct_size = sizeof(ops)", file);
 	memset(&out->ops, 0, sizeof(out->ops));
 	memcpy(ours, out->desc.ops, bytes < kind->ops_bytes ? bytes : kind->ops_bytes);
 	for (uint32_t i = 0; i < kind->n_members; i++)

@@ -28,21 +28,22 @@ static int check_option(const struct mosaic_plugin *p, const struct mosaic_optio
 		return err_set(err, MOSAIC_E_INVAL, "%s: no option may be called \"plugin\"", file);
 	if (bytes == 0)
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
-			       "%s: option %s is of type %u, unknown "
-			       "here",
+			       "%s: option %s has type %u, which this version of Mosaic does not "
+			       "support",
 			       file, o->name, o->type);
 	if ((o->flags & ~(uint32_t)OPTION_FLAGS) != 0)
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
 			       "%s: option %s sets flags that this host does not know (0x%x)", file,
 			       o->name, o->flags & ~(uint32_t)OPTION_FLAGS);
 	if (o->offset > p->options_size || bytes > p->options_size - o->offset)
-		return err_set(err, MOSAIC_E_INVAL, "%s: option %s lies outside of its struct",
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s: the offset of option %s is outside the options struct",
 			       file, o->name);
 	if (o->type == MOSAIC_T_CHOICE && !o->choices)
 		return err_set(err, MOSAIC_E_INVAL, "%s: option %s has no choices", file, o->name);
 	for (const struct mosaic_option *other = p->options; other < o; other++)
 		if (strcmp(other->name, o->name) == 0)
-			return err_set(err, MOSAIC_E_INVAL, "%s: option %s is there twice", file,
+			return err_set(err, MOSAIC_E_INVAL, "%s: option %s is declared twice", file,
 				       o->name);
 	return 0;
 }
@@ -90,8 +91,8 @@ int plugin_adopt_options(struct loaded_plugin *plugin, const char *file, struct 
 	if (!p->options || p->n_options > OPTIONS_MAX || p->options_size > OPTIONS_BYTES_MAX ||
 	    bytes < ROW_BYTES || bytes > ROW_BYTES_MAX || bytes % sizeof(void *) != 0)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: its option table is not usable (%u rows of %zu bytes for %u "
-			       "bytes of options)",
+			       "%s: its option table is invalid (%u rows of %zu bytes for %u bytes "
+			       "of options)",
 			       file, p->n_options, bytes, p->options_size);
 	fit_rows(plugin, bytes);
 	for (uint32_t i = 0; i < p->n_options; i++) {

@@ -38,11 +38,12 @@ static void check_caps(const struct composition *c, const struct plugin_instance
 		if ((caps & bit) == 0 || offers(other, bit))
 			continue;
 		if (!name)
-			problems_add(problems, where, "%s needs something this host does not know "
-				     "(bit %u)", desc->name, i);
+			problems_add(problems, where, "%s requires a capability that this version "
+				     "of Mosaic does not know (bit %u)", desc->name, i);
 		else
-			problems_add(problems, where, "%s needs %s of the %s (%s), and %s does not "
-				     "offer it", desc->name, name, plugin_kind_name(of),
+			problems_add(problems, where,
+				     "%s requires the capability %s of the %s plugin (%s), which "
+				     "%s does not offer", desc->name, name, plugin_kind_name(of),
 				     plugin_cap_text(of, bit), other_name);
 	}
 }
@@ -53,12 +54,14 @@ static void check_replication(const struct composition *c, const char *where,
 {
 	const struct mosaic_plugin *desc = &c->replication->plugin->desc;
 	if (desc->kind_major == 0 && desc->kind_minor < 2)
-		problems_add(problems, where, "%s was built for replication 0.%u, which no broker "
-			     "runs: build it anew with the headers of this release", desc->name,
+		problems_add(problems, where,
+			     "%s was built for replication interface 0.%u, which is not supported: "
+			     "rebuild it with the headers of this release", desc->name,
 			     desc->kind_minor);
 	if (is_there(c->transport) && !offers(c->transport, MOSAIC_TRANSPORT_CAP_BYTES))
-		problems_add(problems, where, "%s needs a transport that carries plain bytes, and "
-			     "%s does not", desc->name, c->transport->plugin->desc.name);
+		problems_add(problems, where,
+			     "%s requires a transport that supports raw byte streams, and %s does "
+			     "not", desc->name, c->transport->plugin->desc.name);
 }
 
 static void check_needs(const struct composition *c, const struct plugin_instance *who,
@@ -70,10 +73,11 @@ static void check_needs(const struct composition *c, const struct plugin_instanc
 		const struct mosaic_need *need = &desc->needs[i];
 		const char *kind = plugin_kind_name(need->kind);
 		if (!kind)
-			problems_add(problems, where, "%s needs a plugin of a kind that this host "
-				     "does not know (%u)", desc->name, need->kind);
+			problems_add(problems, where, "%s requires a plugin kind that this version "
+				     "of Mosaic does not know (%u)", desc->name, need->kind);
 		else if (need->caps == 0 && !is_there(neighbour(c, need->kind)))
-			problems_add(problems, where, "%s needs a %s plugin, and there is none",
+			problems_add(problems, where,
+				     "%s requires a %s plugin, but none is configured",
 				     desc->name, kind);
 		else
 			check_caps(c, who, need->kind, need->caps, where, problems);

@@ -68,8 +68,8 @@ static void look(struct mosaic_timer *timer)
 			continue;
 		e->was_named = true;
 		LOG_WARN(g->host, "plugin_is_silent",
-			 "waits_for=%s request=%s seconds=%u text=\"it goes on when the plugin "
-			 "answers\"",
+			 "waits_for=%s request=%s seconds=%u text=\"the plugin has not completed "
+			 "this request; the broker continues when it does\"",
 			 e->who->desc.name, e->what, (unsigned)((now - e->since_ns) / SECOND_NS));
 	}
 	if (!list_empty(&g->asked))
@@ -117,9 +117,12 @@ static uint64_t log_end_of(const struct guard *store)
 static void judge_sync(struct guard *g, struct mosaic_sync *sync)
 {
 	if (sync->req.status == 0 && (g->has_failed_sync || sync->upto > log_end_of(g->store))) {
-		guard_tell(g, g->store->plugin, true, "says that it has synced up to %llu, %s",
+		guard_tell(g, g->store->plugin, true,
+			   "reported a successful sync up to offset %llu, %s",
 			   (unsigned long long)sync->upto,
-			   g->has_failed_sync ? "after a sync has failed" : "beyond the log's end");
+			   g->has_failed_sync ? "after an earlier sync had "
+						"failed" : "which is beyond the "
+			   "end of the commit log");
 		sync->req.status = MOSAIC_E_FATAL;
 	}
 	if (sync->req.status != 0)
@@ -132,7 +135,7 @@ static void judge_save(struct errand *e, const struct mosaic_doc *doc)
 {
 	if (hash_crc32(doc->content, doc->len) != e->content_crc)
 		guard_tell(e->guard, e->who, false,
-			   "has changed the content of %s, which was only lent", doc->name);
+			   "modified the content of %s, which it had only borrowed", doc->name);
 }
 
 static void finish(struct errand *e)
@@ -156,17 +159,16 @@ static void answered(struct mosaic_req *copy)
 	struct guard *g = e->guard;
 	if (!g->host->on_core(g->host)) {
 		guard_tell(g, e->who, false,
-			   "ran done() of %s on a thread of its own: host->complete is "
-			   "the way back",
+			   "called done() of %s on its own thread instead of using host->complete",
 			   e->what);
 		g->host->post(g->host, copy);
 	} else if (e->state == CALLED) {
-		guard_tell(g, e->who, false, "answered %s inside the call", e->what);
+		guard_tell(g, e->who, false, "completed %s before the call had returned", e->what);
 		e->state = INSIDE;
 	} else if (e->state == ASKED) {
 		finish(e);
 	} else {
-		guard_tell(g, e->who, true, "answered %s twice", e->what);
+		guard_tell(g, e->who, true, "completed %s twice", e->what);
 	}
 }
 

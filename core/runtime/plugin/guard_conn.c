@@ -34,9 +34,9 @@ static bool is_heard(struct guard_conn *c, const struct mosaic_conn *conn, const
 {
 	struct guard *g = &c->owner->guard;
 	if (!g->host->on_core(g->host))
-		guard_tell(g, g->plugin, false, "runs %s on another thread than the core's", event);
+		guard_tell(g, g->plugin, false, "called %s outside the core thread", event);
 	else if (c->is_closed || (c->real != conn && !c->is_dialing))
-		guard_tell(g, g->plugin, false, "runs %s of a connection that is closed", event);
+		guard_tell(g, g->plugin, false, "called %s on a closed connection", event);
 	else
 		return true;
 	return false;
@@ -54,9 +54,9 @@ static void on_frame(void *user, struct mosaic_conn *conn, uint8_t *frame, uint3
 		c->events->frame(c->user, guard_conn_handle(c), frame, len);
 		return;
 	}
-	guard_tell(g, g->plugin, false, "gives a frame of %u bytes, and max_frame is %u", len,
+	guard_tell(g, g->plugin, false, "delivered a frame of %u bytes, but max_frame is %u", len,
 		   c->max_frame);
-	conn_close(guard_conn_handle(c), 0, "a frame has a wrong length");
+	conn_close(guard_conn_handle(c), 0, "invalid frame length");
 }
 
 static void on_bytes(void *user, struct mosaic_conn *conn, uint8_t *bytes, uint32_t len)
@@ -64,7 +64,8 @@ static void on_bytes(void *user, struct mosaic_conn *conn, uint8_t *bytes, uint3
 	struct guard_conn *c = user;
 	struct guard *g = &c->owner->guard;
 	if (c->max_frame != 0)
-		guard_tell(g, g->plugin, false, "gives plain bytes where frames belong");
+		guard_tell(g, g->plugin, false,
+			   "delivered raw bytes on a connection that expects frames");
 	else if (is_heard(c, conn, "bytes()"))
 		c->events->bytes(c->user, guard_conn_handle(c), bytes, len);
 }
@@ -108,7 +109,7 @@ static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, cons
 		tell_closed(c, status, why);
 		return;
 	}
-	guard_tell(g, g->plugin, false, "runs closed() inside a call of the core");
+	guard_tell(g, g->plugin, false, "called closed() from inside a call by the core");
 	c->real = NULL;
 	c->is_closed = true;
 	c->late = (struct mosaic_req){ .done = closed_late, .data = c, .status = status };

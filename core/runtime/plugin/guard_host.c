@@ -14,7 +14,7 @@ static const struct mosaic_host *core_host(const struct mosaic_host *api, const 
 	struct guard *g = of_api(api);
 	if (LIKELY(g->host->on_core(g->host)) || !g->is_running)
 		return g->host;
-	guard_tell(g, g->plugin, true, "calls host->%s on another thread than the core's",
+	guard_tell(g, g->plugin, true, "called host->%s outside the core thread",
 		   function);
 	return NULL;
 }
@@ -64,12 +64,12 @@ static void watermark(const struct mosaic_host *api, uint32_t which, uint64_t up
 	struct guard *g = of_api(api);
 	uint64_t synced = atomic_load_explicit(&g->synced, memory_order_relaxed);
 	if (!is_its_own(g, which))
-		guard_tell(g, g->plugin, false, "publishes a watermark that is not its own (%u)",
+		guard_tell(g, g->plugin, false, "published a watermark that it does not own (%u)",
 			   which);
 	else if (upto > synced)
 		guard_tell(g, g->plugin, true,
-			   "says that the log is durable up to offset %llu, and no sync "
-			   "has covered more than %llu",
+			   "reported the commit log as durable up to offset %llu, but it is synced "
+			   "only up to %llu",
 			   (unsigned long long)upto, (unsigned long long)synced);
 	else
 		g->host->watermark(g->host, which, upto);
@@ -81,7 +81,8 @@ static void promise(const struct mosaic_host *api, uint32_t which, uint32_t stat
 	if (is_its_own(g, which) && state <= MOSAIC_PROMISE_BROKEN)
 		g->host->promise(g->host, which, state);
 	else
-		guard_tell(g, g->plugin, false, "may not say that promise %u is in state %u", which,
+		guard_tell(g, g->plugin, false, "is not allowed to set guarantee %u to state %u "
+			   "with host->promise", which,
 			   state);
 }
 

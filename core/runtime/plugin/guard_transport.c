@@ -30,7 +30,8 @@ static struct mosaic_address sound_address(struct guard *g, const struct mosaic_
 	struct mosaic_address a = peer ? *peer : (struct mosaic_address){ .ip_len = 0 };
 	a.text[sizeof(a.text) - 1] = '\0';
 	if (a.ip_len != 4 && a.ip_len != 16) {
-		guard_tell(g, g->plugin, false, "gives an address with an ip_len of %u", a.ip_len);
+		guard_tell(g, g->plugin, false,
+			   "returned an address with an invalid ip_len of %u", a.ip_len);
 		a.ip_len = 4;
 	}
 	return a;
@@ -42,7 +43,7 @@ static int32_t accepted(void *user, struct mosaic_conn *conn, const struct mosai
 	struct guard_listener *l = user;
 	struct guard *g = &l->owner->guard;
 	if (!g->host->on_core(g->host)) {
-		guard_tell(g, g->plugin, false, "accepts on another thread than the core's");
+		guard_tell(g, g->plugin, false, "accepted a connection outside the core thread");
 		return MOSAIC_E_INVAL;
 	}
 	struct mosaic_address from = sound_address(g, peer);
@@ -146,7 +147,7 @@ static void closed(struct mosaic_req *req)
 		if (!c->real)
 			continue;
 		guard_tell(&g->guard, g->guard.plugin, false,
-			   "ends close() before closed() of a connection");
+			   "completed close() before calling closed() for every connection");
 		guard_conn_events.closed(c, c->real, MOSAIC_E_CANCELED, NULL);
 	}
 	g->cores_close->status = req->status;
@@ -163,7 +164,7 @@ static int32_t close_all(struct mosaic_transport *transport, struct mosaic_req *
 	int32_t rc = errand_asked(given, REAL(g)->close(g->guard.instance, given));
 	g->n_calls--;
 	if (rc < 0) {
-		guard_tell(&g->guard, g->guard.plugin, false, "refuses to close (%d)", rc);
+		guard_tell(&g->guard, g->guard.plugin, false, "failed to close (status %d)", rc);
 		g->closing.status = rc;
 		g->guard.host->post(g->guard.host, &g->closing);
 	}

@@ -47,32 +47,32 @@ static const struct kind_member filter_members[] = {
 };
 
 static const struct kind_cap store_caps[] = {
-	{ MOSAIC_STORE_CAP_SYNC, "SYNC", "what was synced survives power loss" },
-	{ MOSAIC_STORE_CAP_CRASH, "CRASH", "what was committed survives kill -9" },
-	{ MOSAIC_STORE_CAP_PIN, "PIN", "reads lend memory of the store" },
-	{ MOSAIC_STORE_CAP_TRUNCATE, "TRUNCATE", "the log can be cut back" },
+	{ MOSAIC_STORE_CAP_SYNC, "SYNC", "synced data survives power loss" },
+	{ MOSAIC_STORE_CAP_CRASH, "CRASH", "written data survives kill -9" },
+	{ MOSAIC_STORE_CAP_PIN, "PIN", "zero-copy reads" },
+	{ MOSAIC_STORE_CAP_TRUNCATE, "TRUNCATE", "the commit log can be truncated" },
 	{ MOSAIC_STORE_CAP_TRIM, "TRIM", "old segments can be deleted" },
-	{ MOSAIC_STORE_CAP_ROCKETMQ, "ROCKETMQ", "files as RocketMQ has them" },
-	{ MOSAIC_STORE_CAP_PREALLOC, "PREALLOC", "a full disk is met before bytes are lent" },
+	{ MOSAIC_STORE_CAP_ROCKETMQ, "ROCKETMQ", "RocketMQ-compatible file format" },
+	{ MOSAIC_STORE_CAP_PREALLOC, "PREALLOC", "disk space is allocated before it is written" },
 	{ MOSAIC_STORE_CAP_DIRECT, "DIRECT", "bypasses the page cache" },
 };
 
 static const struct kind_cap flush_caps[] = {
-	{ MOSAIC_FLUSH_CAP_GATES, "GATES", "acknowledgements wait for the disk" },
+	{ MOSAIC_FLUSH_CAP_GATES, "GATES", "acknowledgements wait for a flush" },
 };
 
 static const struct kind_cap replication_caps[] = {
-	{ MOSAIC_REPLICATION_CAP_ACKABLE, "ACKABLE", "acknowledgements wait for another node" },
-	{ MOSAIC_REPLICATION_CAP_VISIBLE, "VISIBLE", "consumers read only what other nodes have" },
+	{ MOSAIC_REPLICATION_CAP_ACKABLE, "ACKABLE", "acknowledgements wait for another replica" },
+	{ MOSAIC_REPLICATION_CAP_VISIBLE, "VISIBLE", "consumers see only replicated messages" },
 };
 
 static const struct kind_cap balance_caps[] = {
-	{ MOSAIC_BALANCE_CAP_KEYED, "KEYED", "one key stays on one queue" },
+	{ MOSAIC_BALANCE_CAP_KEYED, "KEYED", "messages with the same key go to the same queue" },
 };
 
 static const struct kind_cap transport_caps[] = {
-	{ MOSAIC_TRANSPORT_CAP_REMOTE, "REMOTE", "reaches other machines" },
-	{ MOSAIC_TRANSPORT_CAP_BYTES, "BYTES", "carries plain bytes too" },
+	{ MOSAIC_TRANSPORT_CAP_REMOTE, "REMOTE", "connects to other machines" },
+	{ MOSAIC_TRANSPORT_CAP_BYTES, "BYTES", "supports raw byte streams" },
 };
 
 /* Operations that are required anyway: plugins of 0.x may ask for these bits. */
@@ -109,7 +109,8 @@ const char *plugin_kind_name(uint32_t kind)
 
 static const struct kind_cap *find_cap(uint32_t kind, uint64_t bit)
 {
-	static const struct kind_cap threads = { MOSAIC_CAP_THREADS, "THREADS", "owns threads" };
+	static const struct kind_cap threads = { MOSAIC_CAP_THREADS, "THREADS",
+						 "runs its own threads" };
 	const struct kind *k = kind_of(kind);
 	for (uint32_t i = 0; k && i < k->n_caps; i++)
 		if (k->caps[i].bit == bit)

@@ -50,11 +50,13 @@ static const lt_dlvtable vtable = {
 static int loader_init(struct mosaic_error *err)
 {
 	if (lt_dlinit() != 0)
-		return err_set(err, MOSAIC_E_FATAL, "cannot start the loader: %s", lt_dlerror());
+		return err_set(err, MOSAIC_E_FATAL,
+			       "cannot initialize the plugin loader: %s", lt_dlerror());
 	if (lt_dlloader_find(OUR_LOADER))
 		return 0;
 	if (lt_dlloader_add(&vtable) != 0)
-		return err_set(err, MOSAIC_E_FATAL, "cannot add the loader: %s", lt_dlerror());
+		return err_set(err, MOSAIC_E_FATAL,
+			       "cannot register the plugin loader: %s", lt_dlerror());
 	free(lt_dlloader_remove(STOCK_LOADER)); /* libltdl made it and forgets it here */
 	return 0;
 }
@@ -70,17 +72,17 @@ static int check_place(const char *file, struct stat *st, struct mosaic_error *e
 		rc = err_set_os(err, errno == ENOENT ? MOSAIC_E_NOTFOUND : MOSAIC_E_IO, errno, "%s",
 				file);
 	else if (!S_ISREG(st->st_mode))
-		rc = err_set(err, MOSAIC_E_INVAL, "%s: is no file", file);
+		rc = err_set(err, MOSAIC_E_INVAL, "%s: is not a regular file", file);
 	else if ((st->st_mode & S_IWOTH) != 0)
 		rc = err_set(err, MOSAIC_E_INVAL,
-			     "%s: everybody may write this file, so it is not loaded (chmod o-w "
-			     "helps)", file);
+			     "%s: not loaded because the file is world-writable: run chmod o-w on "
+			     "it", file);
 	else if (stat(folder[0] ? folder : "/", &dir) != 0)
 		rc = err_set_os(err, MOSAIC_E_IO, errno, "%s", folder);
 	else if ((dir.st_mode & S_IWOTH) != 0)
 		rc = err_set(err, MOSAIC_E_INVAL,
-			     "%s: everybody may write its folder, so it is not loaded (chmod o-w "
-			     "%s helps)", file, folder);
+			     "%s: not loaded because its directory is world-writable: run chmod "
+			     "o-w %s", file, folder);
 	free(folder);
 	return rc;
 }
@@ -116,11 +118,13 @@ static int check_complete(const char *file, const struct stat *st, struct mosaic
 	uint64_t needed = bytes_needed(fd);
 	close(fd);
 	if (needed == 0)
-		return err_set(err, MOSAIC_E_INVAL, "%s: is no shared object of this machine",
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s: is not a shared object for this machine's architecture",
 			       file);
 	if (needed > (uint64_t)st->st_size)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: is truncated: it has %lld bytes, its headers speak of more",
+			       "%s: is truncated: it has %lld bytes, fewer than its ELF headers "
+			       "specify",
 			       file, (long long)st->st_size);
 	return 0;
 }
@@ -130,7 +134,7 @@ int loader_open(const char *file, const struct mosaic_plugin **out, struct mosai
 	struct stat st;
 	const char *why;
 	if (file[0] != '/')
-		return err_set(err, MOSAIC_E_INVAL, "%s: is no absolute path", file);
+		return err_set(err, MOSAIC_E_INVAL, "%s: is not an absolute path", file);
 	int rc = check_place(file, &st, err);
 	if (rc == 0)
 		rc = check_complete(file, &st, err);
@@ -149,6 +153,6 @@ int loader_open(const char *file, const struct mosaic_plugin **out, struct mosai
 	*out = lt_dlsym(handle, "mosaic_plugin");
 	if (!*out)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: is no plugin: it does not export mosaic_plugin", file);
+			       "%s: is not a plugin: it does not export mosaic_plugin", file);
 	return 0;
 }

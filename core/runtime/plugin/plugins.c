@@ -62,7 +62,8 @@ void plugins_destroy(struct plugins **plugins)
 int plugins_add_folder(struct plugins *p, const char *folder, struct mosaic_error *err)
 {
 	if (p->n_folders == FOLDERS_MAX)
-		return err_set(err, MOSAIC_E_LIMIT, "%s: there are more than %d plugin folders",
+		return err_set(err, MOSAIC_E_LIMIT,
+			       "%s: more than %d plugin directories are configured",
 			       folder, FOLDERS_MAX);
 	char *real = realpath(folder, NULL);
 	if (!real)
@@ -207,9 +208,9 @@ static int not_found(struct plugins *p, const char *name, struct mosaic_error *e
 	for (uint32_t i = 0; i < p->n_folders; i++)
 		buf_printf(&where, "%s%s", i > 0 ? ", " : "", p->folders[i]);
 	err_set(err, MOSAIC_E_NOTFOUND, "there is no plugin \"%s\" in %s%s", name,
-		where.len > 0 ? buf_cstr(&where) : "any folder, because none is configured",
+		where.len > 0 ? buf_cstr(&where) : "any directory, because none is configured",
 		near.name[0] ? nearest_hint(&near, hint, sizeof(hint))
-			     : "; `mosaic plugins list` names those that there are");
+			     : "; run `mosaic plugins list` to see the available plugins");
 	buf_free(&where);
 	return MOSAIC_E_NOTFOUND;
 }
@@ -220,7 +221,8 @@ static int find_any(struct plugins *p, const char *name, const struct loaded_plu
 	char path[PATH_MAX];
 	if (!name_is_valid(name))
 		return err_set(err, MOSAIC_E_INVAL,
-			       "\"%s\" is no name of a plugin: small letters, digits and dashes",
+			       "\"%s\" is not a valid plugin name: use lowercase letters, digits "
+			       "and dashes",
 			       name);
 	*out = map_get(&p->loaded, slice_str(name));
 	if (*out)
@@ -243,7 +245,8 @@ int plugins_find(struct plugins *p, const char *name, uint32_t kind,
 	if (rc != 0)
 		return rc;
 	if (kind != 0 && (*out)->desc.kind != kind)
-		return err_set(err, MOSAIC_E_INVAL, "%s is a %s plugin, here belongs a %s plugin",
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s is a %s plugin, but a %s plugin is required here",
 			       name, plugin_kind_name((*out)->desc.kind), plugin_kind_name(kind));
 	return 0;
 }

@@ -89,10 +89,12 @@ static int judge(const char *what, const struct buf *in, int status, struct buf 
 	if (in->len >= sizeof(verdict))
 		memcpy(&verdict, in->data, sizeof(verdict));
 	if (WIFSIGNALED(status))
-		return err_set(err, MOSAIC_E_FATAL, "%s: loading it ended the process: %s", what,
+		return err_set(err, MOSAIC_E_FATAL,
+			       "%s: the process crashed while loading it: %s", what,
 			       strsignal(WTERMSIG(status)));
 	if (!verdict.is_complete || WEXITSTATUS(status) != 0)
-		return err_set(err, MOSAIC_E_FATAL, "%s: loading it ended the process (exit %d)",
+		return err_set(err, MOSAIC_E_FATAL,
+			       "%s: the process exited while loading it (exit %d)",
 			       what, WEXITSTATUS(status));
 	struct mosaic_slice rest = slice(in->data + sizeof(verdict), in->len - sizeof(verdict));
 	if (verdict.rc != 0)
@@ -106,7 +108,7 @@ int probe_run(const char *what, probe_fn fn, void *ctx, struct buf *out, struct 
 	struct buf in = BUF_INIT;
 	int ends[2], rc;
 	if (pipe(ends) != 0)
-		return err_set_os(err, MOSAIC_E_IO, errno, "cannot make a pipe");
+		return err_set_os(err, MOSAIC_E_IO, errno, "cannot create a pipe");
 	pid_t pid = fork();
 	if (pid < 0) {
 		rc = err_set_os(err, MOSAIC_E_IO, errno, "cannot start a process");
@@ -125,7 +127,7 @@ int probe_run(const char *what, probe_fn fn, void *ctx, struct buf *out, struct 
 		kill(pid, SIGKILL);
 	int status = reap(pid);
 	if (rc != 0)
-		err_set(err, rc, "%s: loading it did not come to an end", what);
+		err_set(err, rc, "%s: timed out while loading it", what);
 	else
 		rc = judge(what, &in, status, out, err);
 	buf_free(&in);

@@ -20,7 +20,7 @@ void problems_add(struct problems *problems, const char *where, const char *form
 	va_list args;
 	va_start(args, format);
 	if (vasprintf(&text, format, args) < 0)
-		text = mem_strdup("(no memory for the message)");
+		text = mem_strdup("(out of memory while formatting the message)");
 	va_end(args);
 	if (problems->file && line > 0)
 		buf_printf(out, "%s:%u: ", problems->file, line);

@@ -180,9 +180,9 @@ static void set_short(struct mosaic_replication *r, int is_short, uint32_t wante
 	repl_log(r, is_short ? MOSAIC_LOG_WARN : MOSAIC_LOG_INFO,
 		 is_short ? "replicas_missing" : "replicas_enough",
 		 "wanted=%u have=%u: %s", wanted, r->n_counted,
-		 refuses    ? "messages are refused until there are enough"
-		 : is_short ? "messages are acknowledged without a copy elsewhere"
-			    : "messages are acknowledged when they are copied");
+		 refuses    ? "sends are rejected until enough slaves are in sync"
+		 : is_short ? "messages are acknowledged without being replicated"
+			    : "messages are acknowledged after they are replicated");
 	r->port->changed(r->port->ctx);
 }
 

@@ -64,8 +64,9 @@ void repl_master_is(struct mosaic_replication *r, uint32_t state, const char *wh
 		return;
 	repl_log(r, state == MOSAIC_REPLICA_STUCK ? MOSAIC_LOG_ERROR : MOSAIC_LOG_INFO, "master",
 		 "address=%s end=%llu text=\"%s\"", r->address, (unsigned long long)r->end,
-		 state == MOSAIC_REPLICA_LEVEL	  ? "this log is level with it"
-		 : state == MOSAIC_REPLICA_BEHIND ? "this log follows it"
+		 state == MOSAIC_REPLICA_LEVEL	  ? "this slave is in sync: this log is level with "
+						    "the master's"
+		 : state == MOSAIC_REPLICA_BEHIND ? "this slave is catching up with its master"
 						  : why);
 }
 
@@ -111,7 +112,7 @@ static void dialled(struct mosaic_req *req)
 	if (is_wanted)
 		repl_link_greet(l);
 	else
-		r->port->conn_close(l->conn, 0, "not wanted any more");
+		r->port->conn_close(l->conn, 0, "the connection is no longer needed");
 }
 
 static void dial(struct mosaic_replication *r)
@@ -123,7 +124,7 @@ static void dial(struct mosaic_replication *r)
 	};
 	struct repl_link *l = r->host->alloc(r->host, sizeof(*l));
 	if (!l) {
-		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "no memory is left");
+		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "out of memory");
 		return;
 	}
 	memset(l, 0, sizeof(*l));
@@ -138,7 +139,7 @@ static void dial(struct mosaic_replication *r)
 	r->follower.master.level_ns = repl_now(r);
 	if (r->port->connect(r->port->ctx, &l->connect) >= 0)
 		return;
-	repl_master_fails(r, MOSAIC_REPLICA_STUCK, "the master's address cannot be used");
+	repl_master_fails(r, MOSAIC_REPLICA_STUCK, "the master's address is invalid");
 	repl_link_free(l);
 }
 
@@ -163,7 +164,7 @@ void repl_follower_start(struct mosaic_replication *r)
 	if (r->address[0])
 		dial(r);
 	else
-		repl_master_is(r, MOSAIC_REPLICA_AWAY, "nobody is master now");
+		repl_master_is(r, MOSAIC_REPLICA_AWAY, "there is currently no master");
 }
 
 static void look_for_delay(struct mosaic_replication *r, uint64_t now)
@@ -177,10 +178,10 @@ static void look_for_delay(struct mosaic_replication *r, uint64_t now)
 		return;
 	f->was_overdue = 1;
 	repl_log(r, MOSAIC_LOG_WARN, "slave_behind",
-		 "address=%s end=%llu why=\"%s\" text=\"for a minute this slave has not had all "
-		 "that its master has\"",
+		 "address=%s end=%llu why=\"%s\" text=\"this slave has been behind its master for "
+		 "a minute\"",
 		 r->address, (unsigned long long)r->end,
-		 f->master.why[0] ? f->master.why : "it is still copying");
+		 f->master.why[0] ? f->master.why : "it is still catching up");
 }
 
 void repl_follower_tick(struct mosaic_replication *r, uint64_t now)
@@ -190,7 +191,7 @@ void repl_follower_tick(struct mosaic_replication *r, uint64_t now)
 		look_for_delay(r, now);
 	if (f->link && f->link->state != REPL_LINK_DIALING && !f->link->is_paused &&
 	    now - f->master.level_ns > repl_silence(r, f->link->is_classic))
-		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "the master is silent");
+		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "the master is not responding");
 	else if (f->link && f->link->is_classic && f->link->state == REPL_LINK_COPYING)
 		repl_link_send_have(f->link); /* it hears nothing else while there is nothing new */
 }

@@ -21,8 +21,9 @@ static void greet_classic(struct repl_link *l)
 	l->state = REPL_LINK_COPYING;
 	if (log.n_epochs > 0) {
 		repl_master_fails(r, MOSAIC_REPLICA_STUCK,
-				  "this log has epochs, which a master of RocketMQ does not know: "
-				  "set it aside to copy from there");
+				  "this commit log has epochs, which an Apache RocketMQ master "
+				  "does not support: start with an empty store to replicate from "
+				  "it");
 		return;
 	}
 	r->end = log.end > 0 ? log.end : r->master_begin;
@@ -63,15 +64,15 @@ void repl_link_greet(struct repl_link *l)
 	if (room)
 		r->port->commit(l->conn, repl_put_hello(room, &hello));
 	else
-		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "no room for a greeting");
+		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "no buffer space for the handshake");
 }
 
 static const char *objection(const struct mosaic_replication *r, const struct repl_welcome *w)
 {
 	if (!(w->flags & REPL_IS_MASTER) && !(r->flags & MOSAIC_ROLE_FROM_SLAVE))
-		return "it is no master";
+		return "the peer is not a master";
 	if (w->epoch < known_epoch(r))
-		return "it is no master any more: there is a newer one";
+		return "the peer is no longer the master: a newer master exists";
 	return NULL;
 }
 
@@ -91,7 +92,7 @@ static void on_welcome(struct repl_link *l, uint32_t len)
 	struct mosaic_epoch epochs[REPL_EPOCHS_MOST];
 	struct repl_welcome w;
 	if (!repl_get_welcome(l->input, len, &w, epochs)) {
-		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "it speaks another protocol");
+		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "the peer uses a different protocol");
 		return;
 	}
 	const char *why = objection(r, &w);
@@ -119,7 +120,7 @@ static void on_welcome(struct repl_link *l, uint32_t len)
 		repl_master_is(r, m.at == w.end ? MOSAIC_REPLICA_LEVEL : MOSAIC_REPLICA_BEHIND,
 			       "");
 	} else if (m.step == REPL_DONE) {
-		repl_link_drop(l, "there is no more");
+		repl_link_drop(l, "there is nothing more to copy");
 		repl_master_is(r, MOSAIC_REPLICA_LEVEL, "");
 	} else if (m.step == REPL_STUCK) {
 		repl_master_fails(r, MOSAIC_REPLICA_STUCK, m.why);
@@ -172,7 +173,7 @@ static uint32_t take_message(struct repl_link *l, const uint8_t *bytes, uint32_t
 		return n;
 	want = expected(l);
 	if (want == 0)
-		repl_master_fails(l->r, MOSAIC_REPLICA_AWAY, "it speaks another protocol");
+		repl_master_fails(l->r, MOSAIC_REPLICA_AWAY, "the peer uses a different protocol");
 	else if (l->n_input == want)
 		on_message(l, want);
 	return n;
@@ -199,7 +200,7 @@ void repl_link_bytes(void *user, struct mosaic_conn *conn, uint8_t *bytes, uint3
 		return;
 	l->rest = r->host->alloc(r->host, len - used);
 	if (!l->rest) {
-		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "no memory is left");
+		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "out of memory");
 		return;
 	}
 	memcpy(l->rest, bytes + used, len - used);

@@ -115,7 +115,8 @@ uint32_t repl_link_take_log(struct repl_link *l, const uint8_t *bytes, uint32_t 
 		char why[128];
 		snprintf(why, sizeof(why), "%s at offset %llu (status %d)",
 			 taken == MOSAIC_E_NOSPACE ? "the disk is full"
-						   : "the log does not take the master's bytes",
+						   : "cannot append the master's data to the "
+						     "commit log",
 			 (unsigned long long)r->end, (int)taken);
 		repl_master_fails(r, MOSAIC_REPLICA_STUCK, why);
 		return 0;
@@ -166,7 +167,7 @@ void repl_link_on_head(struct repl_link *l)
 	struct mosaic_replica *m = &r->follower.master;
 	if (!fits(l)) {
 		repl_master_fails(r, MOSAIC_REPLICA_AWAY,
-				  "the master sends what does not fit to this log");
+				  "the master sent data that does not continue this commit log");
 		return;
 	}
 	l->left = l->head.len;
@@ -199,7 +200,7 @@ static void resume(struct mosaic_req *req)
 	else
 		f->awaits_room = 0;
 	if (req == &f->add && req->status < 0 && !r->closing && !f->has_ended)
-		repl_master_fails(r, MOSAIC_REPLICA_STUCK, "the list of epochs cannot be written");
+		repl_master_fails(r, MOSAIC_REPLICA_STUCK, "cannot write the epoch file");
 	else if (l && l->rest) {
 		uint32_t used = repl_link_take(l, l->rest, l->rest_bytes);
 		l->rest_bytes -= used;

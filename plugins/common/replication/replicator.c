@@ -96,7 +96,7 @@ int32_t repl_open(struct mosaic_replication *r, const struct mosaic_replication_
 	r->listener = (struct mosaic_listen){ .user = r, .accepted = repl_sender_accept };
 	if (rc != 0) {
 		error->code = rc;
-		snprintf(error->text, sizeof(error->text), "role %u with flags %u is not known",
+		snprintf(error->text, sizeof(error->text), "unknown role %u with flags %u",
 			 role->role, role->flags);
 		return rc;
 	}
@@ -126,8 +126,8 @@ int32_t repl_role_changed(struct mosaic_replication *r, const struct mosaic_repl
 		return rc;
 	if (r->follower.has_ended)
 		return 0; /* another instance takes the role */
-	repl_follower_stop(r, "another role");
-	repl_senders_end(r, "another role");
+	repl_follower_stop(r, "the broker's role changed");
+	repl_senders_end(r, "the broker's role changed");
 	repl_peers_forget(r);
 	take_role(r, role);
 	return 0;
@@ -152,7 +152,7 @@ void repl_end_when_copied(struct mosaic_replication *r)
 		return;
 	r->is_ending = 1;
 	r->host->timer_stop(r->host, &r->tick);
-	repl_senders_end(r, "the broker stops");
+	repl_senders_end(r, "the broker is shutting down");
 	repl_settle(r);
 }
 
@@ -163,7 +163,7 @@ int32_t repl_close(struct mosaic_replication *r, struct mosaic_req *req)
 	r->rest_until_ns = repl_now(r) + REST_NS;
 	if (r->is_open)
 		r->port->unlisten(r->port->ctx, &r->listener);
-	repl_follower_stop(r, "the broker stops");
+	repl_follower_stop(r, "the broker is shutting down");
 	repl_end_when_copied(r);
 	return MOSAIC_PENDING;
 }

@@ -49,30 +49,31 @@ struct repl_meeting repl_meet(const struct repl_history *own, const struct repl_
 	if (own->end == 0 && own->n_epochs == 0)
 		return (struct repl_meeting){ REPL_FOLLOW, master->begin, "" };
 	if (own->end == 0)
-		return (struct repl_meeting){ REPL_ANEW, 0, "nothing was written here" };
+		return (struct repl_meeting){ REPL_ANEW, 0, "this commit log is empty" };
 	if (is_outlived(own, master))
 		return (struct repl_meeting){ REPL_ANEW, own->end,
-					      "the master has deleted what comes next" };
+					      "the master has already deleted the data that this "
+					      "slave needs next" };
 	uint64_t shared = repl_shared(own, master);
 	if (shared >= own->end && has_idle_epochs(own, master))
-		return (struct repl_meeting){ REPL_CUT, own->end, "nothing was written here in the "
-								  "last epochs" };
+		return (struct repl_meeting){ REPL_CUT, own->end,
+					      "this commit log has no data in its latest epochs" };
 	if (shared >= own->end)
 		return (struct repl_meeting){ REPL_FOLLOW, own->end, "" };
 	if ((flags & MOSAIC_ROLE_FROM_SLAVE) && shared == master->end)
 		return (struct repl_meeting){ REPL_DONE, own->end, "" };
 	if (shared == 0 && !may_forget)
 		return (struct repl_meeting){ REPL_STUCK, 0,
-					      "the two logs have nothing in common" };
+					      "the two commit logs have no data in common" };
 	if (shared < promised && !may_forget)
 		return (struct repl_meeting){ REPL_STUCK, shared,
-					      "messages that may have been acknowledged are here "
-					      "and not at the master" };
+					      "this slave has possibly acknowledged messages that "
+					      "the master lacks" };
 	if (shared <= own->begin)
-		return (struct repl_meeting){ REPL_ANEW, 0, "all that is kept here is of another "
-							    "history" };
-	return (struct repl_meeting){ REPL_CUT, shared, "the master has another history from there "
-							"on" };
+		return (struct repl_meeting){ REPL_ANEW, 0, "all data retained here has diverged "
+					      "from the master" };
+	return (struct repl_meeting){ REPL_CUT, shared,
+				      "the commit log diverges from the master's at this offset" };
 }
 
 uint64_t repl_common_end(const uint64_t *ends, uint32_t n, uint32_t wanted)

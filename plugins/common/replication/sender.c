@@ -155,8 +155,9 @@ static void read_failed(struct repl_sender *s, struct repl_slot *slot, int32_t s
 	s->owed = NULL;
 	int is_damaged = status == MOSAIC_E_CORRUPT || status == MOSAIC_E_LOST;
 	snprintf(why, sizeof(why),
-		 is_damaged ? "a message at offset %llu is damaged, which is not copied (status %d)"
-			    : "the log cannot be read at offset %llu (status %d)",
+		 is_damaged ? "the message at offset %llu is damaged and cannot be replicated "
+			      "(status %d)"
+			    : "cannot read the commit log at offset %llu (status %d)",
 		 (unsigned long long)slot->read.offset, (int)status);
 	if (s->state == REPL_SENDER_ENDING)
 		return;
@@ -248,7 +249,7 @@ void repl_senders_tick(struct mosaic_replication *r, uint64_t now)
 		if (s->state == REPL_SENDER_ENDING)
 			continue;
 		if (now - s->heard_ns > repl_silence(r, s->is_classic))
-			repl_sender_end(s, "it is silent");
+			repl_sender_end(s, "the replica is not responding");
 		else if (s->state == REPL_SENDER_COPYING && !s->owed &&
 			 (now - s->sent_ns >= r->settings.silence_ns / REPL_TICKS ||
 			  s->told_visible != r->visible))

@@ -28,15 +28,16 @@ static const char *objection(const struct repl_sender *s, const struct repl_hell
 {
 	const struct mosaic_replication_port *port = s->r->port;
 	if (strcmp(hello->group, port->group) != 0)
-		return "this broker is of another group: compare brokerName and the address";
+		return "the master has a different broker name: check brokerName and the address";
 	if (hello->replica == 0 || hello->replica >= REPL_MACHINE)
-		return "the number of a replica is between 1 and 2^63";
+		return "a replica id must be between 1 and 2^63";
 	if (hello->replica == port->replica)
-		return "two replicas have the same number: give each one of its own";
+		return "two replicas have the same id: give each a unique id";
 	if (hello->segment_bytes != log->segment_bytes)
-		return "the segments of the two logs have different sizes: configure the same";
+		return "the two commit logs have different segment sizes: set the same "
+		       "store.segment on both";
 	if (s->r->role == MOSAIC_ROLE_MASTER && hello->epoch > s->r->epoch)
-		return "this broker is no master any more: there is a newer one";
+		return "this broker is no longer the master: a newer master exists";
 	return NULL;
 }
 
@@ -51,7 +52,7 @@ static int takes_place(struct repl_sender *s, struct repl_peer *peer)
 	    repl_now(s->r) - old->heard_ns < s->r->settings.silence_ns / 2)
 		return 0;
 	old->peer = NULL;
-	repl_sender_end(old, "the replica has connected again");
+	repl_sender_end(old, "the replica has reconnected");
 	return 1;
 }
 
@@ -73,13 +74,13 @@ static void greet(struct repl_sender *s, const struct repl_hello *hello)
 	const char *why = objection(s, hello, &log);
 	struct repl_peer *peer = why ? NULL : repl_peer_of(r, hello->replica);
 	if (!why && !peer)
-		why = "there are too many replicas of this group";
+		why = "too many replicas have this broker name";
 	if (!why && !takes_place(s, peer))
-		why = "a replica with this number is connected from another machine: give each one "
-		      "of its own";
+		why = "a replica with this id is already connected from another machine: give each "
+			"a unique id";
 	uint8_t *room = why ? NULL : r->port->reserve(s->conn, REPL_WELCOME_MOST);
 	if (!room) {
-		refuse(s, why ? why : "no room for an answer");
+		refuse(s, why ? why : "no buffer space for the handshake response");
 		return;
 	}
 	struct repl_welcome welcome = {
@@ -137,11 +138,11 @@ static void on_have(struct repl_sender *s, const struct repl_have *have)
 {
 	if (have->epoch != s->r->epoch || !is_possible(s, have)) {
 		repl_log(s->r, MOSAIC_LOG_ERROR, "replica_wrong",
-			 "address=%s received=%llu sent=%llu end=%llu epoch=%u: its log is not a "
-			 "copy of this one; set it aside to copy anew",
+			 "address=%s received=%llu sent=%llu end=%llu epoch=%u: the slave's commit "
+			 "log is not a copy of this one; restart the slave with an empty store",
 			 s->address.text, (unsigned long long)have->received,
 			 (unsigned long long)s->at, (unsigned long long)s->r->end, have->epoch);
-		repl_sender_end(s, "its log is not a copy of this one");
+		repl_sender_end(s, "the slave's commit log is not a copy of this one");
 		return;
 	}
 	if (s->state == REPL_SENDER_MEETING) {
@@ -179,11 +180,11 @@ static void on_message(struct repl_sender *s, uint32_t len)
 		if (repl_get_hello(s->input, len, &hello))
 			greet(s, &hello);
 		else
-			repl_sender_end(s, "it speaks another protocol");
+			repl_sender_end(s, "the peer uses a different protocol");
 	} else if (repl_get_have(s->input, &have)) {
 		on_have(s, &have);
 	} else {
-		repl_sender_end(s, "it says what cannot be");
+		repl_sender_end(s, "the replica sent an invalid progress report");
 	}
 }
 
@@ -207,7 +208,7 @@ static void on_bytes(void *user, struct mosaic_conn *conn, uint8_t *bytes, uint3
 		}
 		want = expected(s);
 		if (want == 0)
-			repl_sender_end(s, "it speaks another protocol");
+			repl_sender_end(s, "the peer uses a different protocol");
 		else if (s->n_input == want)
 			on_message(s, want);
 	}

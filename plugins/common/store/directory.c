@@ -50,8 +50,8 @@ static int32_t find_dir(struct mosaic_store *store)
 		if (rc != 0)
 			return store_refuse(
 				store, MOSAIC_E_IO, rc,
-				"cannot make the directory %s: %s: make it, or name another "
-				"one as \"dir\"",
+				"cannot create the directory %s: %s: create it, or set \"dir\" to "
+				"another directory",
 				dir, strerror(rc));
 		store->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	}
@@ -59,10 +59,10 @@ static int32_t find_dir(struct mosaic_store *store)
 		return 0;
 	if (errno == ENOTDIR)
 		return store_refuse(store, MOSAIC_E_INVAL, errno,
-				    "%s is not a directory: name one as \"dir\"", dir);
+				    "%s is not a directory: set \"dir\" to a directory", dir);
 	return store_refuse(store, MOSAIC_E_IO, errno, "cannot open the directory %s: %s%s", dir,
 			    strerror(errno),
-			    errno == EACCES ? ": the user of this process needs rights on it" : "");
+			    errno == EACCES ? ": give the user of this process access to it" : "");
 }
 
 /* The process that has the directory, by what it wrote there; "": unknown. */
@@ -105,8 +105,8 @@ static int32_t take_lock(struct mosaic_store *store)
 	int fd = io_open(store->dir_fd, LOCK_FILE, O_RDWR | O_CREAT);
 	if (fd < 0)
 		return store_refuse(store, MOSAIC_E_IO, -fd,
-				    "cannot open %s/" LOCK_FILE ": %s: the user of this process "
-				    "needs to write there",
+				    "cannot open %s/" LOCK_FILE
+				    ": %s: the user of this process needs write access",
 				    dir, strerror(-fd));
 	int os_errno = lock_patiently(store, fd, &lock);
 	if (os_errno == 0) {
@@ -129,9 +129,10 @@ static int32_t take_lock(struct mosaic_store *store)
 	else
 		read_owner(store, owner);
 	return store_refuse(store, MOSAIC_E_IO, os_errno,
-			    "%s is in use by process %s: stop that broker, or give this one "
-			    "another \"dir\"",
-			    dir, owner[0] ? owner : "(unknown; see fuser on the file lock)");
+			    "%s is in use by process %s: stop that broker, or set a different "
+			    "\"dir\" for this one",
+			    dir, owner[0] ? owner : "(unknown; run fuser on the store's lock "
+						    "file)");
 }
 
 static int32_t mark_used(struct mosaic_store *store)
@@ -155,7 +156,7 @@ void directory_mark_broken(struct job *job)
 {
 	int rc = io_write_file(job->store->dir_fd, BROKEN_FILE, "", 0, false);
 	if (rc != 0)
-		job_fail(job, rc, "cannot make the file " BROKEN_FILE);
+		job_fail(job, rc, "cannot create the file " BROKEN_FILE);
 }
 
 static int32_t find_streams(struct mosaic_store *store)
@@ -222,7 +223,7 @@ void directory_close(struct job *job)
 	if (!store->is_broken && store->is_saved && is_clean) {
 		int rc = io_sync_folder(store->dir_fd, LOG_FOLDER);
 		if (rc != 0 && rc != ENOENT) /* names that may be lost: no clean stop */
-			job_fail(job, rc, "cannot sync the folder of the commit log");
+			job_fail(job, rc, "cannot sync the commit log directory");
 		else if (unlinkat(store->dir_fd, ABORT_FILE, 0) != 0 && errno != ENOENT)
 			job_fail(job, errno, "cannot remove the file " ABORT_FILE);
 		rc = io_sync_folder(store->dir_fd, ".");

@@ -63,7 +63,7 @@ static void load_run(struct job *job)
 	char name[PATH_MAX], backup[BESIDE_BYTES];
 	int rc = follow_links(job->store->dir_fd, d->doc->name, name);
 	if (rc != 0) {
-		job_fail(job, rc, "cannot follow the link of a document");
+		job_fail(job, rc, "cannot follow the symbolic link to a metadata file");
 		return;
 	}
 	snprintf(backup, sizeof(backup), "%s.bak", name);
@@ -77,7 +77,7 @@ static void load_run(struct job *job)
 			free(d->content);
 			d->content = NULL;
 		} else if (rc != ENOENT) {
-			job_fail(job, rc, "cannot read a document");
+			job_fail(job, rc, "cannot read a metadata file");
 			return;
 		}
 	}
@@ -119,7 +119,7 @@ static void save_run(struct job *job)
 	char name[PATH_MAX], fresh[BESIDE_BYTES];
 	int rc = follow_links(dir_fd, doc->name, name);
 	if (rc != 0) {
-		job_fail(job, rc, "cannot follow the link of a document");
+		job_fail(job, rc, "cannot follow the symbolic link to a metadata file");
 		return;
 	}
 	snprintf(fresh, sizeof(fresh), "%s.tmp", name);
@@ -131,7 +131,7 @@ static void save_run(struct job *job)
 	if (rc == 0 && renameat(dir_fd, fresh, dir_fd, name) != 0)
 		rc = errno;
 	if (rc != 0) {
-		job_fail(job, rc, "cannot save a document");
+		job_fail(job, rc, "cannot save a metadata file");
 		unlinkat(dir_fd, fresh, 0);
 		return;
 	}
@@ -139,7 +139,7 @@ static void save_run(struct job *job)
 		return;
 	rc = io_sync_folder_of(dir_fd, name);
 	if (rc != 0)
-		job_fail(job, rc, "cannot sync the folder of a document");
+		job_fail(job, rc, "cannot sync the directory of a metadata file");
 }
 
 static void doc_done(struct job *job)

@@ -145,9 +145,9 @@ static void truncate_run(struct job *job)
 		file->fd = io_open(job->store->dir_fd, path, O_RDWR | O_CREAT);
 	}
 	if (file->fd < 0)
-		job_fail(job, -file->fd, "cannot make the index file");
+		job_fail(job, -file->fd, "cannot create the index file");
 	else if (ftruncate(file->fd, (off_t)j->offset) != 0)
-		job_fail(job, errno, "cannot size the index file");
+		job_fail(job, errno, "cannot resize the index file");
 }
 
 int32_t ifile_truncate(struct ifile *file, uint64_t to, struct mosaic_req *req)
@@ -198,7 +198,7 @@ static void sync_run(struct job *job)
 	if (rc == 0)
 		rc = io_sync_folder(job->store->dir_fd, ".");
 	if (rc != 0)
-		job_fail(job, rc, "cannot sync the folder of the index file");
+		job_fail(job, rc, "cannot sync the index directory");
 }
 
 int32_t ifile_sync(struct ifile *file, struct mosaic_sync *req)

@@ -53,7 +53,7 @@ int clog_make_file(struct job *job, int flags)
 	int fd = folder ? io_open(folder->fd, NEW_SEGMENT, flags)
 			: io_open(store->dir_fd, store->segment_tmp, flags);
 	if (fd < 0) {
-		job_fail(job, -fd, "cannot make a segment of the commit log");
+		job_fail(job, -fd, "cannot create a segment of the commit log");
 		return -1;
 	}
 	int rc = io_allocate(fd, store->options.segment_bytes);
@@ -79,7 +79,7 @@ bool clog_place_file(struct job *job, uint64_t start)
 	else if (rc == 0 && renameat(dir_fd, job->store->segment_tmp, dir_fd, path) != 0)
 		rc = errno;
 	if (rc != 0)
-		job_fail(job, rc, "cannot name a segment of the commit log");
+		job_fail(job, rc, "cannot rename a new segment of the commit log");
 	return rc == 0;
 }
 
@@ -122,7 +122,7 @@ bool clog_delete_end(struct job *job, uint64_t from, uint64_t upto)
 		}
 		rc = io_sync_folder(dir_fd, LOG_FOLDER);
 		if (rc != 0 && rc != ENOENT) {
-			job_fail(job, rc, "cannot sync the folder of the commit log");
+			job_fail(job, rc, "cannot sync the commit log directory");
 			return false;
 		}
 	}
@@ -144,7 +144,7 @@ void clog_write_again(struct job *job, uint64_t from, uint64_t upto)
 		if (rc == 0)
 			rc = io_sync(fd, false);
 		if (rc != 0)
-			job_fail(job, rc, "cannot write the end of the commit log again");
+			job_fail(job, rc, "cannot rewrite the end of the commit log");
 		if (fd >= 0)
 			close(fd);
 	}

@@ -29,10 +29,10 @@ static int32_t check_segment(struct mosaic_store *store, const char *path, int f
 		return 1;
 	}
 	return store_refuse(store, MOSAIC_E_CORRUPT, 0,
-			    "%s/%s has %" PRIu64 " bytes, but \"segment\" is %" PRIu64
-			    ": set \"segment\" to the size that wrote this directory "
-			    "(mappedFileSizeCommitLog), or restore the file (made "
-			    "longer with zeros it keeps what it has: truncate -s)",
+			    "%s/%s has %" PRIu64 " bytes, but \"segment\" is %" PRIu64 ": set "
+			    "\"segment\" to the size with which this store was written "
+			    "(mappedFileSizeCommitLog), or restore the file (extending it with "
+			    "truncate -s keeps its data)",
 			    store->options.dir, path, (uint64_t)st.st_size,
 			    store->options.segment_bytes);
 }
@@ -59,11 +59,11 @@ static int32_t find_segment(struct mosaic_store *store, uint64_t start, bool is_
 static int32_t refuse_gap(struct mosaic_store *store, uint64_t start)
 {
 	return store_refuse(store, MOSAIC_E_CORRUPT, 0,
-			    "%s/" LOG_FOLDER " has a segment at %" PRIu64
-			    " that does not follow the one before it with \"segment\" = %" PRIu64
-			    ": the size is another, the other files are on another disk (name "
-			    "all folders in \"commitLog\"), or they "
-			    "are lost: then `mosaic store repair DIR` goes on without them",
+			    "%s/" LOG_FOLDER " has a segment at %" PRIu64 " that does not follow "
+			    "the previous one with \"segment\" = %" PRIu64 ". Either the segment "
+			    "size is wrong, or files are on another disk (list all directories in "
+			    "\"commitLog\"), or they are lost (run `mosaic store repair DIR` to "
+			    "continue without them)",
 			    store->options.dir, start, store->options.segment_bytes);
 }
 

@@ -46,9 +46,11 @@ static int link_file(const struct mosaic_store *store, const char *file, uint64_
 
 static int32_t refuse_folder(struct mosaic_store *store, const char *path, int os_errno)
 {
-	return store_refuse(store, MOSAIC_E_IO, os_errno, "cannot use %s of \"commitLog\": %s%s",
+	return store_refuse(store, MOSAIC_E_IO, os_errno,
+			    "cannot use the \"commitLog\" directory %s: %s%s",
 			    path, strerror(os_errno),
-			    os_errno == ENOENT ? ": mount its disk, or make it if it is new" : "");
+			    os_errno == ENOENT ? ": mount its disk, or create the directory if it "
+						 "is new" : "");
 }
 
 static int32_t link_folder(struct mosaic_store *store, const struct log_folder *folder)
@@ -63,9 +65,9 @@ static int32_t link_folder(struct mosaic_store *store, const struct log_folder *
 	free(starts.at);
 	if (rc == EEXIST)
 		return store_refuse(store, MOSAIC_E_CORRUPT, 0,
-				    "%s/" LOG_FOLDER " has another file of the same name as %s: "
-				    "take away the one that does not count, or correct "
-				    "\"commitLog\"", store->options.dir, file);
+				    "%s/" LOG_FOLDER
+				    " has another file of the same name as %s: remove the obsolete "
+				    "one, or correct \"commitLog\"", store->options.dir, file);
 	return rc == 0 ? 0 : refuse_folder(store, folder->path, rc);
 }
 
@@ -98,9 +100,9 @@ static int32_t check_links(struct mosaic_store *store)
 		clog_path(link, starts.at[i]);
 		if (faccessat(store->dir_fd, link, F_OK, 0) != 0)
 			status = store_refuse(store, MOSAIC_E_IO, errno,
-					      "the link %s/%s leads to no file: mount its disk, or "
-					      "name its folder in \"commitLog\". If the file is "
-					      "lost, delete the link", store->options.dir, link);
+					      "the symbolic link %s/%s is broken: mount its disk, "
+					      "or list its directory in \"commitLog\". If the file "
+					      "is lost, delete the link", store->options.dir, link);
 	}
 	free(starts.at);
 	return status;
@@ -115,7 +117,8 @@ static int32_t open_folder(struct mosaic_store *store, const char *name, size_t 
 	char path[PATH_MAX];
 	if (folders->n == LOG_FOLDERS_MAX)
 		return store_refuse(store, MOSAIC_E_INVAL, 0,
-				    "\"commitLog\" names more than %d folders", LOG_FOLDERS_MAX);
+				    "\"commitLog\" lists more than %d directories",
+				    LOG_FOLDERS_MAX);
 	snprintf(path, sizeof(path), "%.*s/", (int)len, name);
 	bool is_new = faccessat(store->dir_fd, "checkpoint", F_OK, 0) != 0;
 	int rc = is_new ? io_make_folders(AT_FDCWD, path, true) : 0;
@@ -128,8 +131,8 @@ static int32_t open_folder(struct mosaic_store *store, const char *name, size_t 
 		return refuse_folder(store, path, errno);
 	if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
 		return store_refuse(store, MOSAIC_E_IO, errno,
-				    "%s of \"commitLog\" is named twice, or in use by another "
-				    "broker: give each its own", path);
+				    "the \"commitLog\" directory %s is listed twice or in use by "
+				    "another broker: give each broker its own", path);
 	return 0;
 }
 

@@ -45,8 +45,9 @@ static int fill_gap(struct mosaic_store *store, uint64_t start)
 		rc = io_sync_folder(store->dir_fd, LOG_FOLDER);
 	if (rc == 0)
 		store_log(store, MOSAIC_LOG_ERROR, "log_file_missing",
-			  "file=%s/%s text=\"its messages are skipped; an empty file has its "
-			  "place. If you find it, stop the broker and put it back\"",
+			  "file=%s/%s text=\"a commit log file is missing and was replaced by an "
+			  "empty one; its messages are skipped. If you find the file, stop the "
+			  "broker and restore it\"",
 			  store->options.dir, path);
 	return rc;
 }

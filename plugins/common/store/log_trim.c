@@ -92,7 +92,7 @@ static void trim_run(struct job *job)
 	}
 	rc = io_sync_folder(job->store->dir_fd, LOG_FOLDER);
 	if (rc != 0)
-		job_fail(job, rc, "cannot sync the folder of the commit log");
+		job_fail(job, rc, "cannot sync the commit log directory");
 }
 
 static void trim_done(struct job *job)

@@ -135,8 +135,9 @@ void lost_tell(struct mosaic_store *store, int32_t verdict, const struct lost *l
 		  verdict == MOSAIC_E_LOST ? "log_unreadable" : "disk_unreadable",
 		  "file=%s/%s at=%" PRIu64 " bytes=%u reason=\"%s\" text=\"%s\"",
 		  store->options.dir, path, lost->offset, lost->len,
-		  lost->os_errno != 0 ? strerror(lost->os_errno) : "the file ends before",
+		  lost->os_errno != 0 ? strerror(lost->os_errno) : "unexpected end of file",
 		  verdict == MOSAIC_E_LOST
-			  ? "the messages in it are skipped; replace the disk"
-			  : "no other place of the log can be read: consumers wait for the disk");
+			  ? "the messages in this range are skipped; replace the disk"
+			  : "no part of the commit log is readable: consumers retry until the disk "
+			    "recovers");
 }

@@ -18,7 +18,7 @@
 
 /* For whoever has to do with a file that cannot be read. */
 #define QUEUE_REMEDY                                                                              \
-	"run `mosaic store repair DIR` while no broker runs: the queue is made again from the log"
+	"stop the broker and run `mosaic store repair DIR` to rebuild the queue from the commit log"
 
 /* What RocketMQ puts into units of a file that come before its first message. */
 extern const uint8_t cqueue_filler[QUEUE_UNIT];

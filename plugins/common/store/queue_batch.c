@@ -15,7 +15,7 @@ static void sync_folder(struct job *job, const char *path)
 {
 	int rc = io_sync_folder(job->store->dir_fd, path);
 	if (rc != 0 && rc != ENOENT)
-		job_fail(job, rc, "cannot sync a folder of consume queues");
+		job_fail(job, rc, "cannot sync a consume queue directory");
 }
 
 static bool is_first_of_topic(const struct queue_batch *batch, uint32_t index)
@@ -84,7 +84,7 @@ void batch_write_again(struct job *job)
 				continue;
 			int rc = fd < 0 ? -fd : io_write_again(fd, at - start, end - start);
 			if (rc != 0)
-				job_fail(job, rc, "cannot write a consume queue again");
+				job_fail(job, rc, "cannot rewrite a consume queue");
 			if (fd >= 0)
 				close(fd);
 		}

@@ -49,7 +49,7 @@ static void cut_run(struct job *job)
 		cqueue_folder(path, cut->queue);
 		int rc = io_sync_folder(store->dir_fd, path);
 		if (rc != 0 && rc != ENOENT) {
-			job_fail(job, rc, "cannot sync the folder of a truncated consume queue");
+			job_fail(job, rc, "cannot sync the directory of a truncated consume queue");
 			return;
 		}
 	}
@@ -70,7 +70,7 @@ static void cut_run(struct job *job)
 	cqueue_folder(path, cut->queue);
 	rc = io_sync_folder(store->dir_fd, path); /* a deleted file must not come back */
 	if (rc != 0 && rc != ENOENT)
-		job_fail(job, rc, "cannot sync the folder of a truncated consume queue");
+		job_fail(job, rc, "cannot sync the directory of a truncated consume queue");
 }
 
 static void cut_done(struct job *job)

@@ -97,10 +97,11 @@ static void tell_unreadable(struct mosaic_store *store, const struct queue_cold 
 		return;
 	cqueue_path(path, cold->queue, cold->start);
 	store_log(store, MOSAIC_LOG_ERROR, "queue_unreadable",
-		  "file=%s/%s reason=\"%s\" text=\"consumers of this queue wait. If it stays so, "
+		  "file=%s/%s reason=\"%s\" text=\"consumers of this queue are blocked. If the "
+		  "error persists, "
 		  QUEUE_REMEDY "\"",
 		  store->options.dir, path,
-		  cold->os_errno != 0 ? strerror(cold->os_errno) : "the file ends before");
+		  cold->os_errno != 0 ? strerror(cold->os_errno) : "unexpected end of file");
 }
 
 static void cold_done(struct mosaic_req *req)

@@ -52,10 +52,10 @@ static void refuse_size(struct queue_scan *s)
 	if (s->finder->status == 0)
 		s->finder->status = store_refuse(
 			store, MOSAIC_E_CORRUPT, 0,
-			"a file in %s/" QUEUE_FOLDER "/%s/%s has not %" PRIu64 " bytes: set "
-			"\"queueSegment\" to the size that wrote this directory "
-			"(mappedFileSizeConsumeQueue), or move the folder " QUEUE_FOLDER
-			" away and it is built again",
+			"a file in %s/" QUEUE_FOLDER "/%s/%s does not have %" PRIu64 " bytes: set "
+				"\"queueSegment\" to the size with which this store was written "
+				"(mappedFileSizeConsumeQueue), or move the directory " QUEUE_FOLDER
+			" away to have it rebuilt",
 			store->options.dir, s->topic, s->id, store->options.queue_segment_bytes);
 	pthread_mutex_unlock(&s->finder->mutex);
 }
@@ -65,7 +65,8 @@ void scan_refuse_memory(struct finder *f)
 {
 	if (f->status == 0)
 		f->status = store_refuse(f->store, MOSAIC_E_NOMEM, 0,
-					 "no memory for the queues of %s", f->store->options.dir);
+					 "out of memory for the queues of %s",
+					 f->store->options.dir);
 }
 
 /* ---- one queue ---- */

@@ -105,7 +105,7 @@ void store_log(struct mosaic_store *store, uint32_t level, const char *event, co
 void store_tell_waiting(struct mosaic_store *store, const struct job *job)
 {
 	if (store_may_tell(store, &store->waits_told_ns))
-		store_log(store, MOSAIC_LOG_WARN, "store_waits", "%s: %s: tried again", job->what,
+		store_log(store, MOSAIC_LOG_WARN, "store_waits", "%s: %s: retrying", job->what,
 			  strerror(job->os_errno));
 }
 
@@ -124,8 +124,8 @@ void store_fail(struct mosaic_store *store, int32_t code, int os_errno, const ch
 	struct mosaic_error error = { .struct_size = sizeof(error), .code = code,
 				      .os_errno = os_errno };
 	snprintf(error.text, sizeof(error.text),
-		 "%s: %s/%s: %s: check the disk, then start again; what was acknowledged before is "
-		 "kept as it is",
+		 "%s: %s/%s: %s: check the disk, then restart the broker; previously acknowledged "
+		 "messages are left unchanged",
 		 what, store->options.dir, object, strerror(os_errno));
 	store->is_broken = true;
 	store->fail_job = (struct job){ .store = store, .run = directory_mark_broken,

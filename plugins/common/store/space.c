@@ -37,7 +37,7 @@ static void space_run(struct job *job)
 		rc = clog_statfs(job->store, &fs);
 	}
 	if (rc != 0) {
-		job_fail(job, rc, "cannot ask how full the disk is");
+		job_fail(job, rc, "cannot query the disk usage");
 		return;
 	}
 	measure(&of_log, &fs);

@@ -20,7 +20,7 @@ int32_t store_create(const struct mosaic_host *host, const struct log_engine *en
 {
 	struct mosaic_store *store = calloc(1, sizeof(*store));
 	int32_t code = MOSAIC_E_NOMEM;
-	const char *text = "no memory for the store";
+	const char *text = "out of memory for the store";
 	if (store) {
 		store->host = host;
 		store->engine = engine;
@@ -38,7 +38,7 @@ int32_t store_create(const struct mosaic_host *host, const struct log_engine *en
 			return 0;
 		}
 		code = MOSAIC_E_INVAL;
-		text = is_whole ? "\"dir\" must name a folder"
+		text = is_whole ? "\"dir\" must specify a directory"
 				: "\"segment\" must be a multiple of 4096 bytes";
 	}
 	free(store);

@@ -257,7 +257,8 @@ int32_t doc_save(struct mosaic_store *store, struct mosaic_doc *doc);
 	  NULL,                                                                                    \
 	  NULL,                                                                                    \
 	  NULL,                                                                                    \
-	  "Directory of all files of this broker; made when it is not there" },                    \
+	  "Directory for all files of this broker. It is created if it does not "                  \
+	  "exist" },                                                                               \
 		{ "commitLog",                                                                     \
 		  MOSAIC_T_STRING,                                                                 \
 		  MOSAIC_O_PATH,                                                                   \
@@ -266,8 +267,8 @@ int32_t doc_save(struct mosaic_store *store, struct mosaic_doc *doc);
 		  NULL,                                                                            \
 		  NULL,                                                                            \
 		  NULL,                                                                            \
-		  "Folder of the commit log, or several with commas between "                      \
-		  "them (storePathCommitLog); without it commitlog in dir" },                      \
+		  "Directory of the commit log, or several separated by commas "                   \
+		  "(storePathCommitLog). By default, commitlog inside dir" },                      \
 		{ "segment",                                                                       \
 		  MOSAIC_T_SIZE,                                                                   \
 		  0,                                                                               \
@@ -276,8 +277,9 @@ int32_t doc_save(struct mosaic_store *store, struct mosaic_doc *doc);
 		  "4KiB",                                                                          \
 		  "64GiB",                                                                         \
 		  NULL,                                                                            \
-		  "Bytes per segment of the commit log, a multiple of 4096 "                       \
-		  "(mappedFileSizeCommitLog); bounds the size of a message" },                     \
+		  "Size of a commit log segment file, a multiple of 4096 bytes "                   \
+		  "(mappedFileSizeCommitLog). A message cannot be larger than a "                  \
+		  "segment" },                                                                     \
 		{ "queueSegment",                                                                  \
 		  MOSAIC_T_SIZE,                                                                   \
 		  0,                                                                               \
@@ -286,13 +288,14 @@ int32_t doc_save(struct mosaic_store *store, struct mosaic_doc *doc);
 		  "20",                                                                            \
 		  "1GiB",                                                                          \
 		  NULL,                                                                            \
-		  "Bytes per file of a consume queue, rounded up to a "                            \
-		  "multiple of 20 (mappedFileSizeConsumeQueue)" },                                 \
+		  "Size of a consume queue file, rounded up to a multiple of 20 bytes "            \
+		  "(mappedFileSizeConsumeQueue)" },                                                \
 	{                                                                                          \
 		"coldRead", MOSAIC_T_SIZE, 0, offsetof(struct store_options, cold_read_rate),      \
 			"64MiB", "0", "64GiB", NULL,                                               \
-			"Bytes a second that are read from the disk for those far behind while "   \
-			"messages are written, at least three times what is written; 0: no bound"  \
+			"Maximum bytes per second read from disk for lagging consumers while "     \
+			"messages are being written. The limit is raised to at least three times " \
+			"the write rate. 0 means no limit"                                         \
 	}
 
 #endif

@@ -65,7 +65,7 @@ static void worker_run(struct job *job)
 		if (!job->waits_out || !io_passes(job->os_errno))
 			return;
 		if (n % TELL_TRIES == 0)
-			store_log(job->store, MOSAIC_LOG_WARN, "store_waits", "%s: %s: tried again",
+			store_log(job->store, MOSAIC_LOG_WARN, "store_waits", "%s: %s: retrying",
 				  job->what, strerror(job->os_errno));
 		worker_rest(AGAIN_NS);
 		job->status = job->os_errno = 0;

@@ -102,12 +102,12 @@ static void a_queue_that_is_left_to_nobody_is_shared_all_the_same(void **state)
 	struct chooser c = chooser(&counting);
 	assert_int_equal(share(&c, owners, NULL), 0);
 	assert_memory_equal(owners, even, sizeof(even));
-	assert_non_null(strstr(said, "bad_plugin plugin=lb-wrong text=\"it gives queue 4 of topic "
-				     "T at broker B to nobody"));
+	assert_non_null(strstr(said, "bad_plugin plugin=lb-wrong text=\"it assigned queue 4 of "
+			       "topic T on broker B to no consumer"));
 	c = chooser(&seeing);
 	assert_int_equal(share(&c, owners, NULL), 0);
 	assert_memory_equal(owners, even, sizeof(even));
-	assert_non_null(strstr(said, "it gives queue 2 of topic T"));
+	assert_non_null(strstr(said, "it assigned queue 2 of topic T"));
 	assert_int_equal(share(&c, owners, NULL), 0);
 	assert_int_equal(n_said, 1);
 }
@@ -142,7 +142,7 @@ static void a_refusal_has_a_reason(void **state)
 	(void)state;
 	struct chooser c = chooser(&ops);
 	assert_int_equal(share(&c, owners, &err), MOSAIC_E_DENIED);
-	assert_string_equal(err.text, "lb-wrong refuses: not allowed");
+	assert_string_equal(err.text, "plugin lb-wrong failed: not allowed");
 	assert_int_equal(n_said, 0);
 }
 

@@ -64,9 +64,9 @@ static void what_cannot_be_read_is_named(void **state)
 	} cases[] = { { "\xff\xfe\0\0a\0\0\0", 8, "UTF-32" },
 		      { "a\0b\0c\0", 6, "without a byte-order mark" },
 		      { "\0a\0b", 4, "without a byte-order mark" },
-		      { "\xff\xfe" "a", 3, "ends within a character" },
-		      { "\xff\xfe\x55\xdf", 4, "goes on as something else" },
-		      { "\xff\xfe\x3c\xd8" "a\0", 6, "goes on as something else" } };
+		      { "\xff\xfe" "a", 3, "ends in the middle of a character" },
+		      { "\xff\xfe\x55\xdf", 4, "contains invalid UTF-16" },
+		      { "\xff\xfe\x3c\xd8" "a\0", 6, "contains invalid UTF-16" } };
 	(void)state;
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct buf out = BUF_INIT;

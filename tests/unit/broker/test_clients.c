@@ -245,11 +245,11 @@ static void a_client_without_an_id_is_none(void **state)
 	fake_conn_request(c, REQ_HEART_BEAT, slice_str("{\"producerDataSet\":[{\"groupName\":"
 						       "\"P\"}]}"), NULL);
 	struct fake_frame f = rig_answer(&r, c);
-	assert_remark(&f, 1, "the request has no valid field clientID");
+	assert_remark(&f, 1, "the request field clientID is missing or invalid");
 	assert_int_equal(r.broker->tables.clients->n_members, 0);
 	fake_conn_request(c, REQ_UNREGISTER_CLIENT, NO_BODY, "producerGroup", "P", NULL);
 	f = rig_answer(&r, c);
-	assert_remark(&f, 1, "the request has no valid field clientID");
+	assert_remark(&f, 1, "the request field clientID is missing or invalid");
 	rig_close(&r);
 }
 

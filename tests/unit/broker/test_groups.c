@@ -111,7 +111,7 @@ static void a_list_that_would_hold_up_the_others_is_refused(void **state)
 	fake_conn_request(c, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, buf_slice(&body), NULL);
 	struct fake_frame f = rig_wait(&r, c);
 	assert_int_equal(f.header.code, RES_SYSTEM_ERROR);
-	assert_non_null(memmem(f.header.remark.ptr, f.header.remark.len, "split it", 8));
+	assert_non_null(memmem(f.header.remark.ptr, f.header.remark.len, "split the", 9));
 	buf_free(&body);
 	rig_close(&r);
 }

@@ -116,8 +116,8 @@ static void pulls_go_over_all_pieces_and_wait_at_the_last(void **state)
 
 	t.is_silent[A] = true;
 	f = ask(&t, C, REQ_PULL_MESSAGE, 0);
-	assert_remark(&f, RES_SYSTEM_ERROR, "logical queue 5 of the static topic S: a piece of it "
-					    "is on a, whose master cannot be reached");
+	assert_remark(&f, RES_SYSTEM_ERROR, "logical queue 5 of the static topic S: part of the "
+		      "queue is on broker a, whose master cannot be reached");
 	rig_post_pull(waits, "S", 5, 202, "*", 20000);
 	rig_post_pull(waits, "S", 5, 0, "*", 20000);
 	trio_step(&t, 10);

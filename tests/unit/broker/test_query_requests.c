@@ -111,10 +111,10 @@ static void fields_are_needed(void **state)
 	struct mosaic_conn *c = start(&r);
 	fake_conn_request(c, REQ_QUERY_MESSAGE, NO_BODY, "topic", "T", "key", "k", NULL);
 	struct fake_frame f = rig_answer(&r, c);
-	assert_remark(&f, 1, "the request has no valid field maxNum");
+	assert_remark(&f, 1, "the request field maxNum is missing or invalid");
 	fake_conn_request(c, REQ_VIEW_MESSAGE_BY_ID, NO_BODY, "topic", "T", NULL);
 	f = rig_answer(&r, c);
-	assert_remark(&f, 1, "the request has no valid field offset");
+	assert_remark(&f, 1, "the request field offset is missing or invalid");
 	rig_close(&r);
 }
 

@@ -250,8 +250,8 @@ static void a_store_that_cannot_be_used_gives_way_to_its_fallback(void **state)
 	assert_string_equal(c->brokers[0].store.plugin->desc.name, "store-memory");
 	config_print(c, &out);
 	assert_non_null(strstr(buf_cstr(&out),
-			       "note: store-memory takes the place of store-mmap, whose files it "
-			       "does not read: not on this machine"));
+			       "note: store-memory is used instead of store-mmap, whose files it "
+			       "cannot read: not on this machine"));
 	assert_non_null(strstr(buf_cstr(&out), "survives: nothing"));
 	buf_free(&out);
 }
@@ -303,18 +303,18 @@ static void every_problem_is_told_with_line_and_path(void **state)
 		"c.json:3: plugin: unknown, did you mean \"plugins\"?\n"
 		"c.json:2: log.level: must be one of error|warn|info|debug, not \"loud\"\n"
 		"c.json:5: broker.nmae: unknown, did you mean \"name\"?\n"
-		"c.json:6: broker.topicQueues: must be an integer, not a text\n"
+		"c.json:6: broker.topicQueues: must be an integer, not a string\n"
 		"c.json:7: broker.maxMessage: must be a size such as \"64KiB\" or 65536, not "
 		"\"4MB\"\n"
 		"c.json:8: broker.autoCreateTopic: must be true or false, not a number\n"
-		"c.json:9: broker.namesrv[1]: must be a text, not a number\n"
+		"c.json:9: broker.namesrv[1]: must be a string, not a number\n"
 		"c.json:12: broker.store.segmnt: unknown, did you mean \"segment\"?\n"
 		"c.json:13: broker.store.segment: must be at least 1MiB, not 1KiB\n"
 		"c.json:14: broker.flush: there is no plugin \"flush-synk\" in /, %s, did you mean "
 		"\"flush-sync\"?\n"
 		"c.json:15: broker.replication: needs \"token\": A word that lets you in\n"
-		"c.json:16: broker.balance: store-mmap is a store plugin, here belongs a balance "
-		"plugin\n"
+		"c.json:16: broker.balance: store-mmap is a store plugin, but a balance plugin is "
+		"required here\n"
 		"c.json:10: broker.address: must be an IP address or \"ip:port\", not \"my-host\"\n"
 		"c.json:9: broker.namesrv[0]: must be \"host:port\", not \"a\"\n",
 		own) > 0);
@@ -344,12 +344,13 @@ static void text_that_is_no_json_names_line_and_column(void **state)
 {
 	struct fixture *f = *state;
 	assert_problems(f, "{\n  \"roles\": [,]\n}",
-			"c.json:2:13: is no JSON: there is one comma too many\n");
+			"c.json:2:13: invalid JSON: unexpected comma\n");
 	assert_problems(f, "{ \"broker\": {}, \"broker\": {} }",
-			"c.json:1:24: is no JSON: duplicate object key near '\"broker\"': "
-			"keep one of the two\n");
+			"c.json:1:24: invalid JSON: duplicate object key near '\"broker\"': remove "
+			"one of the two\n");
 	assert_problems(f, "[]", "c.json: must be an object, not an array\n");
-	assert_problems(f, "", "c.json:1:1: is no JSON: the file is empty: {} takes all "
+	assert_problems(f, "",
+			"c.json:1:1: invalid JSON: the file is empty: write {} to use all "
 			"defaults\n");
 }
 
@@ -361,20 +362,20 @@ static void shapes_that_make_no_sense_are_refused(void **state)
 	assert_problems(f, "{ \"broker\": [] }",
 			"c.json:1: broker: must be an object, not an array\n");
 	assert_problems(f, "{ \"broker\": { \"store\": \"store-mmap\" } }",
-			"c.json:1: broker.store: must be an object with \"plugin\" in it\n");
+			"c.json:1: broker.store: must be an object with a \"plugin\" key\n");
 	assert_problems(f, "{ \"broker\": { \"store\": { \"plugin\": 5 } } }",
-			"c.json:1: broker.store: \"plugin\" must be a text\n");
+			"c.json:1: broker.store: \"plugin\" must be a string\n");
 	assert_problems(f, "{ \"broker\": { \"replication\": { } } }",
 			"c.json:1: broker.replication: needs \"plugin\", the name of a plugin\n");
 	assert_problems(f, "{ \"roles\": [\"namesrv\"], \"broker\": {} }",
-			"c.json:1: broker: is there, but not among the roles\n");
+			"c.json:1: broker: is configured, but \"roles\" does not include it\n");
 	assert_problems(f, "{ \"namesrv\": { \"transport\": { \"listen\": \"0.0.0.0:1\" } } }",
-			"c.json:1: namesrv.transport.listen: belongs into namesrv.listen\n");
+			"c.json:1: namesrv.transport.listen: is not allowed here: set "
+			"namesrv.listen instead\n");
 	assert_problems(f, "{ \"broker\": { \"name\": \"a b\", \"id\": 1 } }",
-			"c.json:1: broker.name: must be 1 to 127 letters, digits and any of "
-			"-_.%|, not "
-			"\"a b\"\n"
-			"c.json:1: broker.id: a master has the id 0; else say \"role\": "
+			"c.json:1: broker.name: must be 1 to 127 letters, digits and any of -_.%|, "
+			"not \"a b\"\n"
+			"c.json:1: broker.id: a master must have id 0; for a slave, set \"role\": "
 			"\"slave\"\n");
 	assert_problems(f, "{ \"plugins\": { \"path\": [\"/no/such\"] }, \"namesrv\": {} }",
 			"c.json:1: plugins.path[0]: /no/such: No such file or directory\n");
@@ -385,9 +386,9 @@ static void contradictions_between_plugins_are_refused(void **state)
 	struct fixture *f = *state;
 	assert_problems(f, "{ \"broker\": { \"store\": { \"plugin\": \"store-memory\" },\n"
 			   "  \"flush\": { \"plugin\": \"flush-sync\" } } }",
-			"c.json:2: broker.flush: flush-sync needs SYNC of the store (what was "
-			"synced "
-			"survives power loss), and store-memory does not offer it\n");
+			"c.json:2: broker.flush: flush-sync requires the capability SYNC of the "
+			"store plugin (synced data survives power loss), which store-memory does "
+			"not offer\n");
 	assert_problems(f, "{ \"broker\": { \"role\": \"slave\", \"id\": 1 } }",
 			"c.json:1: broker: a slave needs a replication plugin to get its messages "
 			"from "
@@ -400,20 +401,19 @@ static void brokers_of_one_process_must_not_share(void **state)
 	assert_problems(f, "{ \"namesrv\": { \"listen\": \"0.0.0.0:10911\" },\n"
 			   "  \"brokers\": [ {},\n"
 			   "    {} ] }",
-			"c.json:3: brokers[1]: has the name \"broker-a\" and the id 0 of "
+			"c.json:3: brokers[1]: has the same name \"broker-a\" and id 0 as "
 			"brokers[0]\n"
-			"c.json:3: brokers[1].transport: listens at 0.0.0.0:10911 as brokers[0] "
-			"does\n"
+			"c.json:3: brokers[1].transport: listens on 0.0.0.0:10911, which "
+			"brokers[0] also uses\n"
 			"c.json:3: brokers[1].store: is the same as that of brokers[0]: each "
-			"broker "
-			"needs files of its own\n"
-			"c.json:1: namesrv.listen: is 0.0.0.0:10911, where broker broker-a of this "
-			"process listens too\n");
+			"broker needs its own store directory\n"
+			"c.json:1: namesrv.listen: is 0.0.0.0:10911, which broker broker-a in this "
+			"process also listens on\n");
 	assert_problems(f, "{ \"brokers\": [ {},\n" /* 0.0.0.0 is every address */
 			   "  { \"name\": \"b\", \"store\": { \"dir\": \"b\" },\n"
 			   "    \"transport\": { \"listen\": \"127.0.0.1:10911\" } } ] }",
-			"c.json:3: brokers[1].transport: listens at 127.0.0.1:10911 as brokers[0] "
-			"does\n");
+			"c.json:3: brokers[1].transport: listens on 127.0.0.1:10911, which "
+			"brokers[0] also uses\n");
 	load(f, "{ \"brokers\": [ { \"transport\": { \"listen\": \"0.0.0.0:0\" } },\n"
 		"  { \"name\": \"b\", \"transport\": { \"listen\": \"0.0.0.0:0\" },\n"
 		"    \"store\": { \"dir\": \"other\" } } ] }");
@@ -462,7 +462,7 @@ static void print_says_what_an_ack_survives_and_hides_secrets(void **state)
 	config_print(f->config, &out);
 	assert_string_equal(buf_cstr(&out),
 		"broker broker-a of DefaultCluster, master, id 0\n"
-		"  listen       0.0.0.0:10911; clients dial 10.0.0.1:10911\n"
+		"  listen       0.0.0.0:10911; clients connect to 10.0.0.1:10911\n"
 		"  namesrv      127.0.0.1:9876\n"
 		"  transport    transport-tcp 0.0.1: listen=0.0.0.0:10911\n"
 		"  store        store-mmap 0.0.1: dir=mosaic-data, segment=1GiB\n"

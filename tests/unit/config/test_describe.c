@@ -24,9 +24,9 @@ static void text_has_everything_that_a_reader_needs(void **state)
 		"ABI      1.0, needs at least 1.0\n"
 		"license  none\n"
 		"file     (built in)\n"
-		"offers   ACKABLE (acknowledgements wait for another node)\n"
-		"needs    TRUNCATE (the log can be cut back)\n"
-		"\noptions\n"
+		"offers   ACKABLE (acknowledgements wait for another replica)\n"
+		"needs    TRUNCATE (the commit log can be truncated)\n\n"
+		"options\n"
 		"  token            string, required, secret\n"
 		"                   A word that lets you in\n");
 	buf_free(&out);

@@ -180,7 +180,7 @@ static void the_config_is_bounded(void **state)
 	for (int i = 0; i < 1002; i++)
 		fake_conn_request(f.c, REQ_DELETE_KV_CONFIG, NO_BODY, "namespace", "NS", "key", "x",
 				  NULL);
-	assert_true(fake_host_logged(&f.host, "too many changes of the KV config wait"));
+	assert_true(fake_host_logged(&f.host, "too many KV config changes are waiting"));
 	fixture_saved(&f, 0);
 	fixture_saved(&f, 0);
 	free(value);

@@ -139,7 +139,7 @@ static void rows_of_options_may_be_longer(void **state)
 	plugin_instance_free(&place);
 	plugin_release(&loaded);
 	plugin.option_bytes = 56;
-	assert_refused(&plugin, "its option table is not usable (2 rows of 56 bytes");
+	assert_refused(&plugin, "its option table is invalid (2 rows of 56 bytes");
 }
 
 static void either_pair_of_a_balancer_must_be_whole(void **state)
@@ -160,7 +160,7 @@ static void either_pair_of_a_balancer_must_be_whole(void **state)
 	ops.choose = NULL;
 	assert_refused(&plugin, "lacks the operation pick, which every balance needs");
 	ops.struct_size = 0;
-	assert_refused(&plugin, ".struct_size = sizeof(ops) is missing");
+	assert_refused(&plugin, "set .struct_size = sizeof(ops)");
 }
 
 static void a_table_of_needs_is_looked_at(void **state)
@@ -169,7 +169,7 @@ static void a_table_of_needs_is_looked_at(void **state)
 	(void)state;
 	plugin.struct_size = sizeof(plugin);
 	plugin.n_needs = 1;
-	assert_refused(&plugin, "its table of needs is not usable");
+	assert_refused(&plugin, "its table of requirements is invalid");
 }
 
 int main(void)

@@ -110,12 +110,14 @@ static void all_unmet_needs_are_told_at_once(void **state)
 	compose_check(&s.composition, "broker", &problems);
 	assert_int_equal(problems.count, 4);
 	assert_string_equal(problems_text(&problems),
-		"broker.store: plain needs something this host does not know (bit 3)\n"
-		"broker.flush: strict needs SYNC of the store (what was synced survives power "
-		"loss), and plain does not offer it\n"
-		"broker.replication: copier needs TRUNCATE of the store (the log can be cut back), "
-		"and plain does not offer it\n"
-		"broker.replication: copier needs something this host does not know (bit 40)\n");
+		"broker.store: plain requires a capability that this version of Mosaic does not "
+		"know (bit 3)\n"
+		"broker.flush: strict requires the capability SYNC of the store plugin (synced "
+		"data survives power loss), which plain does not offer\n"
+		"broker.replication: copier requires the capability TRUNCATE of the store plugin "
+		"(the commit log can be truncated), which plain does not offer\n"
+		"broker.replication: copier requires a capability that this version of Mosaic does "
+		"not know (bit 40)\n");
 	problems_free(&problems);
 }
 
@@ -140,11 +142,11 @@ static void needs_name_the_kind_that_they_are_about(void **state)
 	compose_check(&s.composition, "broker", &problems);
 	assert_string_equal(
 		problems_text(&problems),
-		"broker.balance: picky needs BYTES of the transport (carries plain bytes "
-		"too), and pipe does not offer it\n"
-		"broker.balance: picky needs a flush plugin, and there is none\n"
-		"broker.balance: picky needs a plugin of a kind that this host does not know "
-		"(50)\n");
+		"broker.balance: picky requires the capability BYTES of the transport plugin "
+		"(supports raw byte streams), which pipe does not offer\n"
+		"broker.balance: picky requires a flush plugin, but none is configured\n"
+		"broker.balance: picky requires a plugin kind that this version of Mosaic does not "
+		"know (50)\n");
 	problems_free(&problems);
 }
 
@@ -176,10 +178,10 @@ static void replication_needs_a_host_and_a_transport_that_can(void **state)
 	s.plugins[MOSAIC_REPLICATION].desc.kind_minor = 1;
 	compose_check(&s.composition, "broker", &problems);
 	assert_string_equal(problems_text(&problems),
-		"broker.replication: copier was built for replication 0.1, which no broker runs: "
-		"build it anew with the headers of this release\n"
-		"broker.replication: copier needs a transport that carries plain bytes, and frames "
-		"does not\n");
+		"broker.replication: copier was built for replication interface 0.1, which is not "
+		"supported: rebuild it with the headers of this release\n"
+		"broker.replication: copier requires a transport that supports raw byte streams, "
+		"and frames does not\n");
 	problems_free(&problems);
 }
 

@@ -207,9 +207,9 @@ static void a_second_answer_is_told_and_ends_the_writing(void **state)
 	memset(&f->open, 0xee, sizeof(f->open)); /* who asked has forgotten it */
 	real->last->done(real->last);
 	assert_int_equal(f->n_done, 1);
-	assert_said(f, "bad_plugin text=\"the plugin store-wrong answered open twice\"");
+	assert_said(f, "bad_plugin text=\"the plugin store-wrong completed open twice\"");
 	assert_true(f->host.failed);
-	assert_string_equal(f->host.failure.text, "the plugin store-wrong answered open twice");
+	assert_string_equal(f->host.failure.text, "the plugin store-wrong completed open twice");
 }
 
 static void an_answer_inside_the_call_arrives_later(void **state)
@@ -219,7 +219,7 @@ static void an_answer_inside_the_call_arrives_later(void **state)
 	assert_int_equal(f->n_done, 0);
 	fake_host_run(&f->host);
 	assert_int_equal(f->n_done, 1);
-	assert_said(f, "the plugin store-wrong answered open inside the call");
+	assert_said(f, "the plugin store-wrong completed open before the call had returned");
 	assert_false(f->host.failed);
 }
 
@@ -264,7 +264,7 @@ static void requests_about_a_stream_are_copies_too(void **state)
 	fake_host_run(&f->host);
 	real->last->done(real->last);
 	assert_int_equal(f->n_done, 1);
-	assert_said(f, "the plugin store-wrong answered truncate twice");
+	assert_said(f, "the plugin store-wrong completed truncate twice");
 }
 
 /* A full disk is no fault of a plugin. */
@@ -297,7 +297,7 @@ static void an_answer_on_another_thread_is_brought_home(void **state)
 	assert_int_equal(f->n_done, 0);
 	fake_host_run(&f->host);
 	assert_int_equal(f->n_done, 1);
-	assert_said(f, "the plugin store-wrong ran done() of open on a thread of its own");
+	assert_said(f, "the plugin store-wrong called done() of open on its own thread");
 }
 
 /* ---- watermarks ---- */
@@ -333,8 +333,8 @@ static void durable_is_what_a_sync_has_covered(void **state)
 	assert_int_equal(f->host.upto[MOSAIC_DURABLE], 200);
 	assert_true(f->host.failed);
 	assert_string_equal(f->host.failure.text,
-			    "the plugin flush-wrong says that the log is durable up to offset 201, "
-			    "and no sync has covered more than 200");
+			    "the plugin flush-wrong reported the commit log as durable up to "
+			    "offset 201, but it is synced only up to 200");
 }
 
 static void a_sync_that_failed_covers_nothing(void **state)
@@ -361,7 +361,7 @@ static void a_store_that_answers_a_sync_twice_is_named(void **state)
 	asked_for->req.done(&asked_for->req);
 	asked_for->req.done(&asked_for->req);
 	assert_int_equal(((struct mosaic_flush *)f->flush_guard.instance)->n_synced, 1);
-	assert_string_equal(f->host.failure.text, "the plugin store-wrong answered sync twice");
+	assert_string_equal(f->host.failure.text, "the plugin store-wrong completed sync twice");
 }
 
 static void a_store_has_no_watermark(void **state)
@@ -370,7 +370,7 @@ static void a_store_has_no_watermark(void **state)
 	const struct mosaic_host *theirs = &f->guard.api;
 	theirs->watermark(theirs, MOSAIC_DURABLE, 1);
 	assert_int_equal(f->host.upto[MOSAIC_DURABLE], 0);
-	assert_said(f, "the plugin store-wrong publishes a watermark that is not its own");
+	assert_said(f, "the plugin store-wrong published a watermark that it does not own");
 }
 
 static void ends_at_200(struct mosaic_stream *stream, struct mosaic_stream_info *info)
@@ -408,7 +408,8 @@ static void a_sync_beyond_the_end_is_not_believed(void **state)
 	f->flush_ops->open(f->flush, &core_port, NULL);
 	assert_int_equal(sync_answered(f, 0, 200), 0);
 	assert_int_equal(sync_answered(f, 0, 201), MOSAIC_E_FATAL);
-	assert_said(f, "store-wrong says that it has synced up to 201, beyond the log's end");
+	assert_said(f, "store-wrong reported a successful sync up to offset 201, which is beyond "
+		    "the end of the commit log");
 	assert_true(f->host.failed);
 }
 
@@ -418,7 +419,7 @@ static void no_sync_counts_after_one_has_failed(void **state)
 	f->flush_ops->open(f->flush, &core_port, NULL);
 	assert_int_equal(sync_answered(f, MOSAIC_E_IO, 200), MOSAIC_E_IO);
 	assert_int_equal(sync_answered(f, 0, 200), MOSAIC_E_FATAL);
-	assert_said(f, "after a sync has failed");
+	assert_said(f, "after an earlier sync had failed");
 }
 
 static void a_timer_from_another_thread_is_not_started(void **state)
@@ -428,7 +429,7 @@ static void a_timer_from_another_thread_is_not_started(void **state)
 	f->host.host.on_core = not_on_core;
 	f->guard.api.timer_start(&f->guard.api, &timer, 1);
 	assert_int_equal(fake_host_timers(&f->host), 0);
-	assert_said(f, "store-wrong calls host->timer_start on another thread");
+	assert_said(f, "store-wrong called host->timer_start outside the core thread");
 	assert_true(f->host.failed);
 }
 
@@ -436,7 +437,7 @@ static void a_promise_has_three_states(void **state)
 {
 	struct fixture *f = *state;
 	f->flush_guard.api.promise(&f->flush_guard.api, MOSAIC_DURABLE, 3);
-	assert_said(f, "flush-wrong may not say that promise 0 is in state 3");
+	assert_said(f, "flush-wrong is not allowed to set guarantee 0 to state 3");
 }
 
 static int32_t encrypt_in_place(struct mosaic_store *s, struct mosaic_doc *doc)
@@ -454,7 +455,7 @@ static void who_changes_a_lent_document_is_named(void **state)
 	f->ops->doc_save(f->store, &doc);
 	fake_host_run(&f->host);
 	assert_ptr_equal(doc.content, text);
-	assert_said(f, "store-wrong has changed the content of x.json");
+	assert_said(f, "store-wrong modified the content of x.json");
 }
 
 int main(void)

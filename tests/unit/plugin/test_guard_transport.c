@@ -93,7 +93,7 @@ static void nothing_is_heard_after_closed(void **state)
 	}
 	assert_int_equal(f->n_frames, 1);
 	assert_int_equal(f->n_closed, 201);
-	assert_said(f, "runs closed() of a connection that is closed");
+	assert_said(f, "called closed() on a closed connection");
 }
 
 static void closed_inside_a_call_comes_later(void **state)
@@ -105,7 +105,7 @@ static void closed_inside_a_call_comes_later(void **state)
 	assert_null(f->ops->reserve(f->handle, 1));
 	fake_host_run(&f->host);
 	assert_int_equal(f->n_closed, 1);
-	assert_said(f, "runs closed() inside a call of the core");
+	assert_said(f, "called closed() from inside a call by the core");
 }
 
 static void a_frame_that_is_too_long_closes(void **state)
@@ -115,7 +115,7 @@ static void a_frame_that_is_too_long_closes(void **state)
 	fake_host_run(&f->host);
 	assert_int_equal(f->n_frames, 0);
 	assert_int_equal(f->n_closed, 1);
-	assert_said(f, "gives a frame of 60 bytes, and max_frame is 50");
+	assert_said(f, "delivered a frame of 60 bytes, but max_frame is 50");
 }
 
 static int32_t not_on_core(const struct mosaic_host *host)
@@ -131,14 +131,14 @@ static void another_thread_does_not_reach_the_core(void **state)
 	give(&f->conn, 10);
 	assert_int_equal(f->n_frames, 0);
 	assert_true(idle_accept(&f->real, &f->conn, 4) < 0);
-	assert_said(f, "runs frame() on another thread");
+	assert_said(f, "called frame() outside the core thread");
 }
 
 static void an_address_is_made_sound(void **state)
 {
 	struct fixture *f = *state;
 	idle_accept(&f->real, &f->conn, 200);
-	assert_said(f, "gives an address with an ip_len of 200");
+	assert_said(f, "returned an address with an invalid ip_len of 200");
 }
 
 static void a_dial_ends_once_and_never_with_a_dead_connection(void **state)
@@ -154,7 +154,7 @@ static void a_dial_ends_once_and_never_with_a_dead_connection(void **state)
 	given->req.done(&given->req);
 	assert_int_equal(f->n_done, 1);
 	assert_int_equal(req.req.status, MOSAIC_E_CLOSED);
-	assert_said(f, "answered connect twice");
+	assert_said(f, "completed connect twice");
 }
 
 static void no_connection_outlives_close(void **state)
@@ -165,7 +165,7 @@ static void no_connection_outlives_close(void **state)
 	fake_host_run(&f->host);
 	assert_int_equal(f->n_closed, 1);
 	assert_int_equal(f->n_done, 1);
-	assert_said(f, "ends close() before closed() of a connection");
+	assert_said(f, "completed close() before calling closed() for every connection");
 }
 
 int main(void)

@@ -66,23 +66,25 @@ static void every_bad_plugin_is_refused_with_its_reason(void **state)
 		{ "wrong-kind-major", "built for balance interface 7.2, this host has 1.0: the "
 				      "major "
 				      "versions differ" },
-		{ "wrong-kind", "is of kind 77, unknown to this host" },
+		{ "wrong-kind",
+		  "has plugin kind 77, which this version of Mosaic does not support" },
 		{ "newer-needed", "needs a host with plugin ABI 1.40, this one has 1.0" },
 		{ "newer-kind-needed", "needs a host with balance interface 1.50, this one has "
 				       "1.0" },
-		{ "no-symbol", "is no plugin: it does not export mosaic_plugin" },
+		{ "no-symbol", "is not a plugin: it does not export mosaic_plugin" },
 		{ "undefined", "undefined symbol: mosaic_test_nowhere" },
 		{ "lacks-operation", "lacks the operation allocate, which every balance needs" },
-		{ "wrong-name", "calls itself \"something-else\": its file must be called "
-				"something-else.so" },
+		{ "wrong-name", "declares the name \"something-else\", so its file must be named "
+		  "something-else.so" },
 		{ "no-license", "its descriptor has no license" },
 		{ "unknown-flags", "sets flags that this host does not know (0x10)" },
 		{ "bad-default", "the default of option number must be at most 10, not 12" },
-		{ "outside-option", "option number lies outside of its struct" },
-		{ "unknown-type", "option number is of type 99, unknown here" },
-		{ "crashes", "loading it ended the process: Aborted" },
-		{ "exits", "loading it ended the process (exit 7)" },
-		{ "exits-well", "loading it ended the process (exit 1)" },
+		{ "outside-option", "the offset of option number is outside the options struct" },
+		{ "unknown-type",
+		  "option number has type 99, which this version of Mosaic does not support" },
+		{ "crashes", "the process crashed while loading it: Aborted" },
+		{ "exits", "the process exited while loading it (exit 7)" },
+		{ "exits-well", "the process exited while loading it (exit 1)" },
 	};
 	struct fixture *f = *state;
 	char file[600];
@@ -103,13 +105,14 @@ static void truncated_file_is_refused_at_every_length(void **state)
 	assert_int_equal(stat(good, &st), 0);
 	snprintf(file, sizeof(file), "%s/good.so", f->folder);
 	copy_good(f, file, 0);
-	assert_refused(f, file, "is no shared object of this machine");
+	assert_refused(f, file, "is not a shared object for this machine");
 	copy_good(f, file, 40);
-	assert_refused(f, file, "is no shared object of this machine");
+	assert_refused(f, file, "is not a shared object for this machine");
 	copy_good(f, file, 100);
 	assert_refused(f, file, "is truncated");
 	copy_good(f, file, 4096);
-	assert_refused(f, file, "is truncated: it has 4096 bytes, its headers speak of more");
+	assert_refused(f, file,
+		       "is truncated: it has 4096 bytes, fewer than its ELF headers specify");
 }
 
 static void text_file_is_refused(void **state)
@@ -121,7 +124,7 @@ static void text_file_is_refused(void **state)
 	for (int i = 0; i < 100; i++)
 		fputs("this is no shared object\n", out);
 	fclose(out);
-	assert_refused(f, file, "is no shared object of this machine");
+	assert_refused(f, file, "is not a shared object for this machine");
 }
 
 static void file_or_folder_that_everybody_may_write_is_refused(void **state)
@@ -131,10 +134,10 @@ static void file_or_folder_that_everybody_may_write_is_refused(void **state)
 	snprintf(file, sizeof(file), "%s/good.so", f->folder);
 	copy_good(f, file, -1);
 	assert_int_equal(chmod(file, 0666), 0);
-	assert_refused(f, file, "everybody may write this file, so it is not loaded");
+	assert_refused(f, file, "not loaded because the file is world-writable");
 	assert_int_equal(chmod(file, 0644), 0);
 	assert_int_equal(chmod(f->folder, 01777), 0);
-	assert_refused(f, file, "everybody may write its folder, so it is not loaded");
+	assert_refused(f, file, "not loaded because its directory is world-writable");
 	assert_int_equal(chmod(f->folder, 0755), 0);
 	struct mosaic_error err = ERR_INIT;
 	const struct loaded_plugin *plugin;
@@ -171,15 +174,16 @@ static void wrong_kind_and_unknown_names_are_explained(void **state)
 	struct mosaic_error err = ERR_INIT;
 	const struct loaded_plugin *plugin;
 	assert_int_equal(plugins_find(f->plugins, "good", 0, &plugin, &err), MOSAIC_E_NOTFOUND);
-	assert_non_null(strstr(err.text, "any folder, because none is configured"));
+	assert_non_null(strstr(err.text, "any directory, because none is configured"));
 	assert_int_equal(plugins_add_folder(f->plugins, f->bad, &err), 0);
 	assert_int_equal(plugins_find(f->plugins, "good", MOSAIC_STORE, &plugin, &err),
 			 MOSAIC_E_INVAL);
-	assert_string_equal(err.text, "good is a balance plugin, here belongs a store plugin");
+	assert_string_equal(err.text,
+			    "good is a balance plugin, but a store plugin is required here");
 	assert_int_equal(plugins_find(f->plugins, "god", 0, &plugin, &err), MOSAIC_E_NOTFOUND);
 	assert_non_null(strstr(err.text, "did you mean \"good\"?"));
 	assert_int_equal(plugins_find(f->plugins, "../good", 0, &plugin, &err), MOSAIC_E_INVAL);
-	assert_non_null(strstr(err.text, "is no name of a plugin"));
+	assert_non_null(strstr(err.text, "is not a valid plugin name"));
 	assert_int_equal(plugins_add_folder(f->plugins, "/no/such/folder", &err),
 			 MOSAIC_E_NOTFOUND);
 	assert_string_equal(err.text, "/no/such/folder: No such file or directory");

@@ -55,9 +55,9 @@ static void survives_a_constructor_that_crashes_or_exits(void **state)
 	struct buf out = BUF_INIT;
 	(void)state;
 	assert_int_equal(probe("crashes", &out, &err), MOSAIC_E_FATAL);
-	assert_string_equal(err.text, "crashes: loading it ended the process: Aborted");
+	assert_string_equal(err.text, "crashes: the process crashed while loading it: Aborted");
 	assert_int_equal(probe("exits", &out, &err), MOSAIC_E_FATAL);
-	assert_string_equal(err.text, "exits: loading it ended the process (exit 7)");
+	assert_string_equal(err.text, "exits: the process exited while loading it (exit 7)");
 	buf_free(&out);
 }
 
