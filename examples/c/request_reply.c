@@ -10,7 +10,7 @@ static int32_t answer(void *producer, const struct mosaic_received *requests, ui
 	/* A reply that fails is not tried later: who asked has stopped waiting by then. */
 	for (*consumed = 0; *consumed < count; ++*consumed)
 		if (mosaic_producer_reply(producer, &requests[*consumed], body, NULL) != 0)
-			fputs("a reply has not arrived\n", stderr);
+			fputs("a reply could not be delivered\n", stderr);
 	sem_post(&done);
 	return MOSAIC_CONSUMED;
 }

@@ -23,7 +23,7 @@ struct options {
 
 static const struct mosaic_option options[] = {
 	{ "zone", MOSAIC_T_STRING, 0, offsetof(struct options, zone), "", NULL, NULL, NULL,
-	  "Where this program runs: its messages go to brokers there" },
+	  "Zone of this process; messages are sent to brokers in the same zone" },
 };
 
 struct mosaic_balance {
@@ -119,4 +119,4 @@ static const struct mosaic_balance_ops ops = {
 
 MOSAIC_PLUGIN(MOSAIC_KIND_BALANCE, MOSAIC_OPTIONS(struct options, options), .name = "lb-zone",
 	      .version = "1.0.0", .vendor = "Mosaic", .license = "Apache-2.0",
-	      .summary = "Messages and their readers stay in their zone", .ops = &ops);
+	      .summary = "Keeps producers and consumers on brokers in their own zone", .ops = &ops);

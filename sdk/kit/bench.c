@@ -30,8 +30,8 @@ static void of_store(const struct trial *t)
 		store_append(&s, s.log, 1000, 1);
 		store_sync(&s, s.log, store_end(&s, s.log));
 	}
-	printf("append %.2f ns/byte, read %.2f ns/byte (both with looking at each byte), "
-	       "sync of 1000 bytes %.1f us",
+	printf("append %.2f ns/byte, read %.2f ns/byte (both touch every byte), sync of 1000 bytes "
+	       "%.1f us",
 	       (appended - begin) / (double)bytes, (was_read - appended) / (double)bytes,
 	       (now_ns() - first_sync) / SYNCS / 1000);
 	store_finish(&s);
@@ -53,7 +53,7 @@ static void of_balance(const struct trial *t)
 	struct mosaic_balance *balance;
 	uint32_t index;
 	if (ops->create(mosaic_kit_host(kit), t->options, &balance, &error) < 0)
-		trial_broken("it does not start: %s", error.text);
+		trial_broken("the plugin failed to start: %s", error.text);
 	double begin = now_ns();
 	for (choice.sequence = 0; choice.sequence < ROUNDS; choice.sequence++) {
 		if (ops->choose)
@@ -61,7 +61,7 @@ static void of_balance(const struct trial *t)
 		else
 			ops->pick(balance, choice.key, choice.sequence, 8);
 	}
-	printf("a queue of 8 for a message %.1f ns", (now_ns() - begin) / ROUNDS);
+	printf("choosing one of 8 queues for a message: %.1f ns", (now_ns() - begin) / ROUNDS);
 	ops->destroy(balance);
 	trial_end(kit);
 }
@@ -70,7 +70,8 @@ static void of_filter(const struct trial *t)
 {
 	double begin = now_ns();
 	matches_of_filter(t, ROUNDS);
-	printf("its example with a message of 8 properties %.1f ns", (now_ns() - begin) / ROUNDS);
+	printf("matching the example expression against a message with 8 properties: %.1f ns",
+	       (now_ns() - begin) / ROUNDS);
 }
 
 static void of_transport(const struct trial *t)
@@ -81,7 +82,7 @@ static void of_transport(const struct trial *t)
 	for (int i = 1; i <= ROUNDS; i++)
 		if (!side_send(&p.client, 100) || i % 500 == 0)
 			pair_settle(&p);
-	printf("a frame of 100 bytes %.0f ns of processor time, at both ends together",
+	printf("one 100-byte frame: %.0f ns of CPU time, both ends combined",
 	       (double)(clock() - begin) * 1e9 / CLOCKS_PER_SEC / p.server.n_frames);
 	pair_finish(&p);
 }
@@ -97,10 +98,10 @@ static void of_kind(const struct trial *t)
 	else if (t->plugin->desc.kind == MOSAIC_FILTER)
 		of_filter(t);
 	else
-		trial_skip("a flush plugin does nothing that takes time");
+		trial_skip("there is no benchmark for flush plugins");
 }
 
 const struct rule bench_rules[] = {
-	{ "BENCH", "how long it takes", "", of_kind },
+	{ "BENCH", "performance", "", of_kind },
 	{ NULL, NULL, NULL, NULL },
 };

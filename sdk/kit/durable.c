@@ -105,11 +105,12 @@ void durable_check(const char *what)
 {
 	if (wanted && !durable_is_unseen()) {
 		if (n_syncs == 0)
-			trial_broken("%s ends with 0, and no fsync(), fdatasync() or msync() has",
+			trial_broken("%s succeeded without a successful fsync(), fdatasync() or "
+				     "msync()",
 				     what);
 		/* Bytes that are in no file as they came are encrypted or compressed. */
 		if (nftw(".", has_mark, 16, FTW_PHYS) == 1)
-			trial_broken("%s ends with 0, and its bytes are in a file that was not "
+			trial_broken("%s succeeded, but its bytes are in a file that was not "
 				     "synced after they were written", what);
 	}
 	wanted = 0;
@@ -125,5 +126,5 @@ void durable_check_document(void)
 {
 	durable_check("doc_save()");
 	if (n_marks > 0 && n_folder_syncs == 0 && nftw(".", is_document, 16, FTW_PHYS) == 1)
-		trial_broken("doc_save() ends with 0, and its new file's folder is not synced");
+		trial_broken("doc_save() succeeded without syncing the directory of the new file");
 }

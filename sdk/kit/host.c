@@ -83,7 +83,7 @@ static int32_t on_core(const struct mosaic_host *host)
 static struct mosaic_kit *self_on_core(const struct mosaic_host *host)
 {
 	if (!on_core(host))
-		blame(self(host), "calls a [core] function of the host on another thread");
+		blame(self(host), "called a [core] host function from another thread");
 	return self(host);
 }
 
@@ -132,7 +132,8 @@ static void timer_start(const struct mosaic_host *host, struct mosaic_timer *tim
 	struct mosaic_kit *k = self(host);
 	timer_stop(host, timer);
 	if (!timer->fire || k->n_timers == TIMERS_MAX) {
-		blame(k, timer->fire ? "starts 256 timers" : "starts a timer without fire()");
+		blame(k, timer->fire ? "started 256 timers, the kit's "
+				       "limit" : "started a timer without a fire() callback");
 		return;
 	}
 	timer->due_ns = now(host) + delay_ns;
@@ -160,7 +161,7 @@ static void post(const struct mosaic_host *host, struct mosaic_req *req)
 	while (other && other != req)
 		other = other->next;
 	if (other) {
-		blame_for(k, "BASE-03", "completes a request twice");
+		blame_for(k, "BASE-03", "completed a request twice");
 	} else {
 		req->next = NULL;
 		*k->posted_tail = req;
@@ -219,7 +220,7 @@ static void release(const struct mosaic_host *host, void *block)
 		uintptr_t timer = (uintptr_t)k->timers[i].timer;
 		if (timer >= (uintptr_t)block && timer < (uintptr_t)block + head->size) {
 			if (k->timers[i].timer->due_ns == k->timers[i].at_ns)
-				blame(k, "frees a timer that runs");
+				blame(k, "freed a running timer");
 			timer_take(k, i--);
 		}
 	}
@@ -228,7 +229,7 @@ static void release(const struct mosaic_host *host, void *block)
 	k->n_bytes -= head->size;
 	pthread_mutex_unlock(&k->mutex);
 	if (((uint8_t *)block)[head->size] != FILLING)
-		blame(k, "writes behind a block of host->alloc()");
+		blame(k, "wrote past the end of a host->alloc() block");
 	memset(block, FILLING, head->size);
 	__asm__ volatile("" : : "r"(block) : "memory"); /* or the compiler leaves the filling out */
 	free(head);
@@ -247,18 +248,18 @@ static void watermark(const struct mosaic_host *host, uint32_t which, uint64_t u
 	struct mosaic_kit *k = self(host);
 	pthread_mutex_lock(&k->mutex);
 	if (which >= WATERMARKS)
-		blame(k, "publishes a watermark that there is not");
+		blame(k, "published an unknown watermark");
 	else if (upto > k->upto[which])
 		k->upto[which] = upto;
 	else if (upto < k->upto[which] && which == MOSAIC_DURABLE)
-		blame_for(k, "FLUSH-01", "publishes a watermark below the one before");
+		blame_for(k, "FLUSH-01", "published a watermark lower than the previous one");
 	pthread_mutex_unlock(&k->mutex);
 }
 
 static void promise(const struct mosaic_host *host, uint32_t which, uint32_t state)
 {
 	if (which >= WATERMARKS || state > MOSAIC_PROMISE_BROKEN)
-		blame(self(host), "speaks of a promise that there is not");
+		blame(self(host), "passed an unknown watermark or state to promise()");
 }
 
 static void fail(const struct mosaic_host *host, const struct mosaic_error *error)
@@ -268,7 +269,7 @@ static void fail(const struct mosaic_host *host, const struct mosaic_error *erro
 	pthread_mutex_lock(&k->mutex);
 	k->n_failures++;
 	if (!memchr(error->text, 0, sizeof(error->text)) || !error->text[0])
-		blame(k, "calls fail() without a text");
+		blame(k, "called fail() without an error text");
 	pthread_mutex_unlock(&k->mutex);
 }
 

@@ -27,20 +27,21 @@
 static const char usage[] =
 	"usage: mosaic-plugin-kit [--seed N] [--faults] [--kill] [--bench] [--tap | --junit]\n"
 	"                         [--option NAME=VALUE]... FILE.so\n"
-	"       mosaic-plugin-kit --rules\n\n"
-	"Tries each rule of the plugin's kind in a process of its own.\n\n"
-	"--seed N    the order of events that is drawn from N, and no other\n"
-	"--faults    also lives in which the n-th write or sync of a file fails\n"
-	"--kill      kills a store 30 times, at moments that are drawn\n"
-	"--bench     also how long its functions take\n"
-	"--tap       the result for a program, in the Test Anything Protocol\n"
-	"--junit     the same as JUnit's XML\n"
-	"--option    as in the configuration; paths are relative to a folder of the trial\n"
-	"--rules     what every rule means, as a page of Markdown\n\n"
-	"Status: 0 all rules that could be tried are kept, 1 one is broken or the plugin cannot "
-	"be\n"
-	"loaded, 77 none could be tried here. MOSAIC_KIT_LOG=1 in the environment prints its "
-	"log.\n";
+	"       mosaic-plugin-kit --rules\n"
+	"\n"
+	"Tests a plugin against the rules for its kind. Each rule runs in a separate process.\n"
+	"\n"
+	"--seed N    test only the event order generated from seed N\n"
+	"--faults    also test with injected failures of each file write and sync\n"
+	"--kill      also kill a store plugin 30 times at random moments\n"
+	"--bench     also measure the speed of the plugin's functions\n"
+	"--tap       print the results in the Test Anything Protocol (TAP)\n"
+	"--junit     print the results as JUnit XML\n"
+	"--option    set a plugin option; paths are relative to the test's temporary directory\n"
+	"--rules     print the description of every rule as Markdown\n"
+	"\n"
+	"Exit status: 0 no rule is broken; 1 a rule is broken or the plugin cannot be\n"
+	"loaded; 77 all rules were skipped. Set MOSAIC_KIT_LOG=1 to print the plugin's log.\n";
 
 struct kit_arguments {
 	uint64_t seed; /* 0: several */
@@ -82,13 +83,13 @@ static void judge(int status, struct trial_outcome *o)
 {
 	o->verdict = BROKEN;
 	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM) {
-		snprintf(o->why, sizeof(o->why), "it does not come to an end");
+		snprintf(o->why, sizeof(o->why), "the test timed out");
 	} else if (WIFSIGNALED(status)) {
-		snprintf(o->why, sizeof(o->why), "it ends the process: %s",
+		snprintf(o->why, sizeof(o->why), "the plugin terminated the process: %s",
 			 strsignal(WTERMSIG(status)));
 	} else {
 		strcpy(o->rule, RULE_PROCESS);
-		snprintf(o->why, sizeof(o->why), "it ends the process with status %d",
+		snprintf(o->why, sizeof(o->why), "the plugin exited the process with status %d",
 			 WEXITSTATUS(status));
 	}
 }
@@ -147,7 +148,7 @@ static void hand_over(const struct rule **rules, struct trial_outcome *outcomes,
 			if (outcomes[own].verdict != BROKEN)
 				outcomes[own] = *o;
 			*o = (struct trial_outcome){ .verdict = SKIPPED };
-			snprintf(o->why, sizeof(o->why), "mend %s first", rules[own]->id);
+			snprintf(o->why, sizeof(o->why), "fix %s first", rules[own]->id);
 		}
 }
 
@@ -226,7 +227,7 @@ static int parse(int argc, char **argv, struct kit_arguments *args, char **given
 		case 's':
 			args->seed = strtoull(optarg, &rest, 10);
 			if (*rest || args->seed == 0)
-				return complain("--seed must be a number of at least 1", optarg);
+				return complain("--seed must be an integer of 1 or more", optarg);
 			break;
 		case 'f':
 			args->has_faults = true;
@@ -253,11 +254,11 @@ static int parse(int argc, char **argv, struct kit_arguments *args, char **given
 			fputs(usage, stdout);
 			exit(0);
 		default:
-			return complain("--help says what there is", NULL);
+			return complain("invalid command line; run with --help for usage", NULL);
 		}
 	}
 	if (argc - optind != 1)
-		return complain("name one plugin: FILE.so", NULL);
+		return complain("expected exactly one plugin file (FILE.so)", NULL);
 	args->file = argv[optind];
 	return 0;
 }
@@ -279,14 +280,13 @@ int main(int argc, char **argv)
 		return 1;
 	}
 	if (!rules_of(plugin->desc.kind)) {
-		complain("there are no rules yet for the kind",
+		complain("no rules are defined for this plugin kind",
 			 plugin_kind_name(plugin->desc.kind));
 		return TRIAL_SKIPPED;
 	}
 	if (plugin->is_of_0) { /* hosts take it, and know that its 0 may mean MOSAIC_PENDING */
-		complain("built for version 0 of the interface; the rules are those of version 1: "
-			 "build it "
-			 "with today's headers",
+		complain("the plugin was built for interface version 0, but the rules apply to "
+			 "version 1; rebuild it with the current headers",
 			 NULL);
 		return TRIAL_SKIPPED;
 	}

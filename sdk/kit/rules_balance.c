@@ -66,7 +66,7 @@ static void start(struct balance_trial *p, const struct trial *t, uint64_t seed)
 	p->kit = trial_kit(&other);
 	p->ops = &t->plugin->ops.balance;
 	if (p->ops->create(mosaic_kit_host(p->kit), t->options, &p->balance, &error) != 0)
-		trial_broken("it does not start: %s", error.text);
+		trial_broken("the plugin failed to start: %s", error.text);
 	make_group(p);
 }
 
@@ -142,15 +142,15 @@ static void same_input_same_answer(const struct trial *t)
 		_exit(0);
 	}
 	if (other < 0 || waitpid(other, NULL, 0) != other)
-		trial_skip("no process can be made");
+		trial_skip("cannot create a child process");
 	start(&here, t, t->seed);
 	memcpy(&there, &here, sizeof(there));
 	for (uint32_t i = 0; i < QUESTIONS; i++) {
 		uint32_t ours = ask(&here, i);
 		if (memcmp(&here, &there, sizeof(here)) != 0)
-			trial_broken("it changes the queues or members that it is shown");
+			trial_broken("the plugin modified the queues or members passed to it");
 		if (ours != theirs[i])
-			trial_broken("two processes answer the same input differently");
+			trial_broken("two processes returned different results for the same input");
 	}
 	finish(&here);
 }
@@ -165,7 +165,8 @@ static void look_at_choices(struct balance_trial *p, uint32_t n)
 		p->queues[i % n].waiting = drawn % 1000;
 		uint32_t index = choose(p, n, key, drawn >> i % 64);
 		if (index >= n && index != REFUSED)
-			trial_broken("of %u queues it chooses the one with index %u", n, index);
+			trial_broken("given %u queues, the plugin chose the out-of-range index %u",
+				     n, index);
 	}
 	for (uint32_t i = 0; i < n; i++)
 		p->queues[i].waiting = MOSAIC_WAITING_UNKNOWN;
@@ -187,15 +188,18 @@ static void every_queue_has_one_owner(const struct trial *t)
 				if (owners[i] >= m)
 					trial_broken(
 						"%u queues, %u members: queue %u is %s", n, m, i,
-						owners[i] == UINT32_MAX ? "nobody's"
-									: "a member's that there "
-									  "is not");
+						owners[i] == UINT32_MAX ? "unassigned"
+									:
+										"assigned to a "
+										"nonexistent "
+										"member");
 			if (owners[n < QUEUES ? n : 0] != UINT32_MAX && n < QUEUES)
-				trial_broken("it writes behind the owners of %u queues", n);
+				trial_broken("the plugin wrote past the end of the owners array "
+					     "for %u queues", n);
 		}
 	}
 	if (!has_shared)
-		trial_broken("share() never says who owns a queue");
+		trial_broken("share() never assigned a queue");
 	finish(&p);
 }
 
@@ -218,7 +222,8 @@ static void nothing_is_allocated(const struct trial *t)
 		share(&p, n, 1 + n % MEMBERS, owners);
 	}
 	if (effects(&p) != before)
-		trial_broken("it allocates or writes while it chooses or shares");
+		trial_broken("the plugin allocated memory or wrote output while choosing or "
+			     "assigning queues");
 	finish(&p);
 }
 
@@ -226,14 +231,15 @@ static void a_key_keeps_its_queue(const struct trial *t)
 {
 	struct balance_trial p;
 	if (!(t->plugin->desc.caps & MOSAIC_BALANCE_CAP_KEYED))
-		trial_skip("it does not promise to keep a key on one queue");
+		trial_skip("the plugin does not declare MOSAIC_BALANCE_CAP_KEYED");
 	start(&p, t, t->seed);
 	for (uint32_t n = 1; n <= QUEUES; n = next_count(n)) {
 		uint32_t first = choose(&p, n, p.names[n - 1], 0);
 		for (uint32_t i = 1; i < 64; i++) {
 			p.queues[i % n].waiting = mosaic_kit_draw(p.kit, 100000);
 			if (choose(&p, n, p.names[n - 1], UINT64_MAX >> i) != first)
-				trial_broken("one key gets two of the same %u queues", n);
+				trial_broken("the same key was mapped to two different queues out "
+					     "of the same %u", n);
 		}
 	}
 	finish(&p);
@@ -251,20 +257,21 @@ void life_of_balance(const struct trial *t, struct mosaic_kit *kit)
 }
 
 const struct rule balance_rules[] = {
-	{ "BAL-01", "the same input gives the same answer",
-	  "In every process and at any time. Members of a group share queues out without talking, "
-	  "each by itself: who draws a number or looks at the clock comes to another result than "
-	  "his neighbour, and a queue is read twice or never.",
+	{ "BAL-01", "the same input gives the same result",
+	  "This must hold in every process and at any time. Each member of a consumer group "
+	  "computes the queue assignment independently. If the result depends on random numbers or "
+	  "the clock, members disagree, and a queue is consumed twice or not at all.",
 	  same_input_same_answer },
-	{ "BAL-02", "every queue is given to exactly one member, and a message to a queue that is",
-	  "Whatever the numbers of queues and members, more members than queues included. A queue "
-	  "without an owner is never read.",
+	{ "BAL-02", "every queue has exactly one owner, and every message gets an existing queue",
+	  "This must hold for any number of queues and members, including more members than "
+	  "queues. A queue without an owner is never consumed.",
 	  every_queue_has_one_owner },
-	{ "BAL-03", "choosing and sharing allocate nothing",
-	  "They run for every message, on any thread, in clients too.", nothing_is_allocated },
-	{ "BAL-04", "a key keeps its queue",
-	  "With MOSAIC_BALANCE_CAP_KEYED, as long as the queues are the same, however full they "
-	  "are: the order of the messages of a key rests on it.",
+	{ "BAL-03", "choosing and assigning queues do not allocate memory",
+	  "These functions run for every message, on any thread, and also in clients.",
+	  nothing_is_allocated },
+	{ "BAL-04", "a key always maps to the same queue",
+	  "This applies with MOSAIC_BALANCE_CAP_KEYED, as long as the set of queues is unchanged "
+	  "and regardless of their backlog. Per-key message order depends on it.",
 	  a_key_keeps_its_queue },
 	{ NULL, NULL, NULL, NULL },
 };

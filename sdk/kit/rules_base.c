@@ -28,7 +28,7 @@ static void live(const struct trial *t, struct mosaic_kit *kit)
 		life_of_filter(t, kit);
 		break;
 	default:
-		trial_skip("there is no life for this kind");
+		trial_skip("the kit has no lifecycle test for this plugin kind");
 	}
 }
 
@@ -67,7 +67,7 @@ static void a_call_that_fails_is_an_error(const struct trial *t)
 {
 	bool writes = fail_each(t, FAULT_WRITE), syncs = fail_each(t, FAULT_SYNC);
 	if (!writes && !syncs)
-		trial_skip("it writes and syncs no file through the C library");
+		trial_skip("the plugin does not write or sync files through the C library");
 }
 
 /* What is wrong in it is found by what all trials share. */
@@ -90,42 +90,42 @@ static void the_process_is_left_alone(const struct trial *t)
 	a_plain_life(t);
 	fflush(NULL);
 	if (lseek(printed, 0, SEEK_END) > 0)
-		trial_broken("it prints: host->log() is the way to the operator");
+		trial_broken("the plugin printed output; use host->log() instead");
 	for (int number = 1; number <= SIGSYS; number++)
 		if (sigaction(number, NULL, &after) == 0 &&
 		    after.sa_handler != before[number].sa_handler)
-			trial_broken("it sets a handler for signal %d", number);
+			trial_broken("the plugin installed a handler for signal %d", number);
 }
 
 const struct rule base_rules[] = {
-	{ "BASE-01", "when memory is out it answers an error, and leaves nothing behind",
-	  "Tried by lives in which the first, the second, the third ... host->alloc() answers "
-	  "NULL. "
-	  "All that was allocated is freed when destroy() has returned, or create() has failed.",
+	{ "BASE-01", "allocation failures return an error and leak nothing",
+	  "The kit runs the plugin's lifecycle repeatedly, making the first, second, third ... "
+	  "host->alloc() call return NULL. All memory must be freed once destroy() has returned or "
+	  "create() has failed.",
 	  memory_that_is_out_is_an_error },
-	{ "BASE-03", "a request ends exactly once",
-	  "After MOSAIC_PENDING done() runs once, later, on the core's thread; after any other "
-	  "answer never. What the request points at stays as it is. Every trial watches over "
-	  "this: the host has freed a request when it ends a second time.",
+	{ "BASE-03", "a request completes exactly once",
+	  "If a call returns MOSAIC_PENDING, done() runs exactly once, later, on the core thread. "
+	  "After any other result it never runs. The plugin must not modify the request's input "
+	  "data. Every test checks this rule, because the host frees a request after its first "
+	  "completion.",
 	  a_plain_life },
-	{ "BASE-04", "the host is used as its table says",
-	  "[core] functions only on the core's thread, no watermark of another kind, no byte "
-	  "behind a block. After destroy() no timer, watch, work or request is left. Every trial "
-	  "watches over this.",
+	{ "BASE-04", "the host API is used as documented",
+	  "Call [core] functions only on the core thread, publish only the watermarks of your "
+	  "plugin kind, and do not write past an allocated block. No timer, watch, work item or "
+	  "request may remain after destroy(). Every test checks this rule.",
 	  a_plain_life },
-	{ "BASE-05", "the process is left alone",
-	  "A plugin does not exit, print or set signal handlers: the process is a broker's, or "
-	  "that of somebody's program.",
+	{ "BASE-05", "the plugin does not interfere with the process",
+	  "A plugin must not exit, print or install signal handlers: the process belongs to the "
+	  "broker or to a client application.",
 	  the_process_is_left_alone },
 	{ NULL, NULL, NULL, NULL },
 };
 
 const struct rule fault_rules[] = {
-	{ "BASE-02", "a write or a sync that fails is an error, and no end",
-	  "Tried with --faults, by lives in which the n-th write, then the n-th sync of a file "
-	  "fails "
-	  "with EIO: requests end, what can be read is what was written, and close() and destroy() "
-	  "do their work.",
+	{ "BASE-02", "a failed write or sync is reported as an error, without a crash or hang",
+	  "With --faults, the kit runs the plugin's lifecycle repeatedly, failing the n-th file "
+	  "write, then the n-th sync, with EIO. Requests must still complete, readable data must "
+	  "match what was written, and close() and destroy() must still work.",
 	  a_call_that_fails_is_an_error },
 	{ NULL, NULL, NULL, NULL },
 };

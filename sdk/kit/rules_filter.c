@@ -46,7 +46,7 @@ static bool begin(struct filter_trial *p, const struct trial *t, struct mosaic_k
 static void start(struct filter_trial *p, const struct trial *t)
 {
 	if (!begin(p, t, trial_kit(t)))
-		trial_broken("it does not start: %s", p->error.text);
+		trial_broken("the plugin failed to start: %s", p->error.text);
 }
 
 static void finish(struct filter_trial *p)
@@ -66,7 +66,7 @@ static struct mosaic_compilation compile_example(struct filter_trial *p, const v
 {
 	struct mosaic_compilation c;
 	if (!compile(p, slice(text, p->example.len), &c))
-		trial_broken("it refuses its own example: %s", p->error.text);
+		trial_broken("the plugin rejected its own example expression: %s", p->error.text);
 	return c;
 }
 
@@ -111,7 +111,7 @@ static uint8_t *fenced(struct mosaic_slice text)
 	size_t page = (size_t)sysconf(_SC_PAGESIZE), len = (text.len / page + 1) * page;
 	uint8_t *at = mmap(NULL, len + page, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
 	if (at == MAP_FAILED || mprotect(at, len, PROT_READ | PROT_WRITE) != 0)
-		trial_skip("there is no memory for an expression");
+		trial_skip("cannot allocate memory for an expression");
 	return memcpy(at + len - text.len, text.ptr, text.len);
 }
 
@@ -123,7 +123,7 @@ static void try_expression(struct filter_trial *p, struct mosaic_slice text)
 			selects(p, &c, n);
 		p->ops->release(p->filter, c.selector);
 	} else if (p->error.text[0] == '\0') {
-		trial_broken("it refuses an expression and does not say why");
+		trial_broken("the plugin rejected an expression without an error text");
 	}
 }
 
@@ -161,7 +161,8 @@ static void same_message_same_answer(const struct trial *t)
 	for (uint32_t n = 0; n < MESSAGES; n++) {
 		struct mosaic_compilation fresh = compile_example(&p, p.example.ptr);
 		if (selects(&p, &old, n) != selects(&p, &fresh, n))
-			trial_broken("after %u messages a selector disagrees with a new one", n);
+			trial_broken("after %u messages, a selector gives a different result than "
+				     "a newly compiled one", n);
 		p.ops->release(p.filter, fresh.selector);
 	}
 	p.ops->release(p.filter, old.selector);
@@ -177,7 +178,7 @@ static void matching_allocates_nothing(const struct trial *t)
 	for (uint32_t n = 0; n < MESSAGES; n++)
 		selects(&p, &c, n);
 	if (mosaic_kit_allocs(p.kit) != before)
-		trial_broken("it allocates while it matches");
+		trial_broken("the plugin allocated memory while matching");
 	p.ops->release(p.filter, c.selector);
 	finish(&p);
 }
@@ -192,7 +193,8 @@ static void the_expression_is_only_borrowed(const struct trial *t)
 	memset(text, '?', p.example.len);
 	for (uint32_t n = 0; n < MESSAGES; n++)
 		if (selects(&p, &kept, n) != selects(&p, &gone, n))
-			trial_broken("its answers change when the expression's memory is reused");
+			trial_broken("match results changed when the expression's memory was "
+				     "reused");
 	p.ops->release(p.filter, kept.selector);
 	p.ops->release(p.filter, gone.selector);
 	finish(&p);
@@ -230,7 +232,7 @@ static void a_selector_says_its_size(const struct trial *t)
 	struct mosaic_compilation c = compile_example(&p, p.example.ptr);
 	uint64_t after = mosaic_kit_bytes(p.kit);
 	if (c.bytes > 0 && before + c.bytes < after)
-		trial_broken("a selector says that it has %llu bytes, and holds %llu",
+		trial_broken("a selector reports %llu bytes but holds %llu",
 			     (unsigned long long)c.bytes, (unsigned long long)(after - before));
 	p.ops->release(p.filter, c.selector);
 	p.ops->release(p.filter, first.selector);
@@ -242,7 +244,7 @@ void matches_of_filter(const struct trial *t, uint32_t n)
 	struct filter_trial p;
 	struct buf bytes = BUF_INIT;
 	if (!t->plugin->ops.filter.match)
-		trial_skip("it looks at no message");
+		trial_skip("the plugin has no match()");
 	start(&p, t);
 	struct mosaic_compilation c = compile_example(&p, p.example.ptr);
 	for (struct mosaic_candidate m = message(&p, 7, &bytes); n > 0; n--, m.cost = 0)
@@ -253,25 +255,29 @@ void matches_of_filter(const struct trial *t, uint32_t n)
 }
 
 const struct rule filter_rules[] = {
-	{ "FIL-01", "any bytes are compiled, or refused with a reason",
-	  "Expressions come from clients. Tried with the example cut at each place, with odd bytes "
-	  "in it, and with each of its bytes repeated 60,000 times. No NUL follows an expression.",
+	{ "FIL-01", "any input is either compiled or rejected with a reason",
+	  "Expressions are untrusted client input and are not NUL-terminated. The kit tests the "
+	  "example expression truncated at every position, with unusual bytes inserted, and with "
+	  "each byte repeated 60,000 times.",
 	  any_bytes_are_taken_or_refused },
-	{ "FIL-02", "the same expression and message give the same answer",
-	  "A selector serves all consumers with this expression, and may be asked about a message "
-	  "more than once. One that remembers earlier messages makes consumers miss some.",
+	{ "FIL-02", "the same expression and message give the same result",
+	  "All consumers with the same expression share one selector, and it may be called more "
+	  "than once for a message. A selector that keeps state between messages makes consumers "
+	  "miss messages.",
 	  same_message_same_answer },
-	{ "FIL-03", "matching allocates nothing",
-	  "It runs for every message and has no way to fail. compile() allocates what it needs.",
+	{ "FIL-03", "matching does not allocate memory",
+	  "match() runs for every message and cannot report an error. Allocate what it needs in "
+	  "compile().",
 	  matching_allocates_nothing },
-	{ "FIL-04", "a selector does not point into its expression",
-	  "The expression lies in a request, whose memory is reused. That holds for tags too.",
+	{ "FIL-04", "a selector keeps no pointers into its expression",
+	  "The expression is part of a request whose memory is reused. This also applies to tags.",
 	  the_expression_is_only_borrowed },
-	{ "FIL-05", "an expression that is released or refused leaves no memory behind",
-	  "A client whose expression is refused sends it again and again.",
+	{ "FIL-05", "a released or rejected expression leaks no memory",
+	  "A client resends a rejected expression indefinitely, so any leak accumulates.",
 	  a_refusal_leaves_nothing },
-	{ "FIL-06", "a selector holds no more memory than it says",
-	  "If compile() sets `bytes`. By these the host bounds what clients can make it keep.",
+	{ "FIL-06", "a selector holds no more memory than it reports",
+	  "This applies if compile() sets `bytes`. The host uses that value to limit the memory "
+	  "that clients can make it hold.",
 	  a_selector_says_its_size },
 	{ NULL, NULL, NULL, NULL },
 };

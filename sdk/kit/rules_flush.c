@@ -24,13 +24,14 @@ static int32_t log_sync(void *ctx, struct mosaic_sync *sync)
 	struct flush_trial *l = ctx;
 	const struct mosaic_host *host = mosaic_kit_host(l->kit);
 	if (!host->on_core(host))
-		trial_breaks(RULE_HOST, "it asks for a sync on another thread than the core's");
+		trial_breaks(RULE_HOST, "the plugin requested a sync from outside the core thread");
 	if (l->has_failed)
-		trial_breaks("FLUSH-02", "it asks for a sync after one has failed");
+		trial_breaks("FLUSH-02", "the plugin requested a sync after one had failed");
 	if (l->sync)
-		trial_breaks("FLUSH-03", "it asks for a sync while another one is under way");
+		trial_breaks("FLUSH-03",
+			     "the plugin requested a sync while another was in progress");
 	if (sync->upto > l->end)
-		trial_broken("it asks for a sync up to %llu, and the log ends at %llu",
+		trial_broken("the plugin requested a sync up to %llu, but the log ends at %llu",
 			     (unsigned long long)sync->upto, (unsigned long long)l->end);
 	if (l->n_refuse > 0) {
 		l->n_refuse--;
@@ -50,8 +51,8 @@ static void look(struct flush_trial *l)
 	uint64_t durable = mosaic_kit_watermark(l->kit, MOSAIC_DURABLE);
 	if (durable > l->synced)
 		trial_breaks(l->has_failed ? "FLUSH-02" : "FLUSH-01",
-			     "it says that the log is durable up to %llu, and syncs have covered "
-			     "%llu",
+			     "the plugin reported the log as durable up to %llu, but syncs covered "
+			     "only %llu",
 			     (unsigned long long)durable, (unsigned long long)l->synced);
 }
 
@@ -66,7 +67,7 @@ static void start(struct flush_trial *l, const struct trial *t)
 	};
 	if (l->ops->create(mosaic_kit_host(l->kit), t->options, &l->flush, &error) != 0 ||
 	    l->ops->open(l->flush, &l->port, &error) != 0)
-		trial_broken("it does not start: %s", error.text);
+		trial_broken("the plugin failed to start: %s", error.text);
 }
 
 static void append(struct flush_trial *l, uint64_t bytes)
@@ -80,7 +81,7 @@ static void append(struct flush_trial *l, uint64_t bytes)
 static void await_sync(struct flush_trial *l)
 {
 	if (!l->sync && !mosaic_kit_until(l->kit, &l->is_asked))
-		trial_broken("%llu bytes wait for a sync that it never asks for",
+		trial_broken("the plugin never requested a sync for %llu pending bytes",
 			     (unsigned long long)(l->end - l->synced));
 }
 
@@ -106,7 +107,7 @@ static int32_t end_life(struct flush_trial *l)
 	if (l->sync && !l->has_failed) {
 		trial_pass(l->kit, HOUR_NS);
 		if (rc != MOSAIC_PENDING || l->n_closed > 0)
-			trial_breaks("FLUSH-04", "close() does not wait for a sync under way");
+			trial_breaks("FLUSH-04", "close() did not wait for the sync in progress");
 	}
 	while (rc == MOSAIC_PENDING && l->n_closed == 0 && l->synced < l->end && !l->has_failed) {
 		await_sync(l);
@@ -116,7 +117,7 @@ static int32_t end_life(struct flush_trial *l)
 	if (rc == MOSAIC_PENDING)
 		rc = trial_wait(l->kit, "close()", &l->closing, &l->n_closed);
 	if (rc == 0 && l->synced < l->end)
-		trial_breaks("FLUSH-04", "close() ends well, and %llu bytes were never synced",
+		trial_breaks("FLUSH-04", "close() succeeded, but %llu bytes were never synced",
 			     (unsigned long long)(l->end - l->synced));
 	look(l);
 	l->ops->destroy(l->flush);
@@ -155,7 +156,8 @@ static void only_what_was_synced_is_durable(const struct trial *t)
 	trial_pass(l.kit, 1000000);
 	if (mosaic_kit_watermark(l.kit, MOSAIC_DURABLE) != l.end)
 		trial_broken(
-			"all is synced, and it says that the log is durable up to %llu of %llu",
+			"everything is synced, but the plugin reports the log as durable only up "
+			"to %llu of %llu",
 			(unsigned long long)mosaic_kit_watermark(l.kit, MOSAIC_DURABLE),
 			(unsigned long long)l.end);
 	finish(&l);
@@ -169,7 +171,8 @@ static void fail_a_sync(const struct trial *t, int32_t status, bool at_once)
 	append(&l, 100000);
 	await_sync(&l); /* also after a refusal for the moment */
 	if (mosaic_kit_failures(l.kit) > 0)
-		trial_broken("it gives up because the store has no room for a sync (E_AGAIN)");
+		trial_broken("the plugin treated MOSAIC_E_AGAIN from a sync as a failure instead "
+			     "of retrying");
 	l.refusal = at_once ? status : 0;
 	answer(&l, 0);
 	append(&l, 100000);
@@ -182,11 +185,11 @@ static void fail_a_sync(const struct trial *t, int32_t status, bool at_once)
 	append(&l, 100000);
 	trial_pass(l.kit, HOUR_NS);
 	if (mosaic_kit_watermark(l.kit, MOSAIC_DURABLE) != durable)
-		trial_broken("the watermark moves although a sync has failed");
+		trial_broken("the watermark advanced after a failed sync");
 	if (mosaic_kit_failures(l.kit) == 0)
-		trial_broken("a sync has failed, and it does not call host->fail()");
+		trial_broken("the plugin did not call host->fail() after a failed sync");
 	if (finish(&l) == 0)
-		trial_broken("close() ends with 0 although a sync has failed");
+		trial_broken("close() succeeded after a failed sync");
 }
 
 static void a_failed_sync_is_final(const struct trial *t)
@@ -210,7 +213,7 @@ static void one_sync_covers_what_came_meanwhile(const struct trial *t)
 		answer(&l, 0);
 		await_sync(&l);
 		if (l.sync->upto != l.end)
-			trial_broken("the log ends at %llu, and the next sync covers only %llu",
+			trial_broken("the log ends at %llu, but the next sync covers only %llu",
 				     (unsigned long long)l.end, (unsigned long long)l.sync->upto);
 	}
 	answer(&l, 0);
@@ -229,7 +232,7 @@ static void close_syncs_the_rest(const struct trial *t)
 		if (moment > 2)
 			append(&l, 1);
 		if (finish(&l) != 0)
-			trial_broken("close() fails, and nothing has failed before");
+			trial_broken("close() failed although no earlier operation had failed");
 	}
 	struct flush_trial l;
 	start(&l, t);
@@ -258,25 +261,24 @@ void life_of_flush(const struct trial *t, struct mosaic_kit *kit)
 }
 
 const struct rule flush_rules[] = {
-	{ "FLUSH-01", "what no sync has covered is not durable",
-	  "The watermark DURABLE only grows, and never passes the end of a sync that completed "
-	  "with "
-	  "0, however far the log has grown while that ran. In the end it reaches all that was "
-	  "appended. One byte too much, and an acknowledged message is lost with the power.",
+	{ "FLUSH-01", "only synced data is reported as durable",
+	  "The DURABLE watermark never decreases and never passes the end of a successful sync, "
+	  "even if the log grew during that sync. It must eventually reach the end of the log. If "
+	  "it is even one byte too high, a power failure can lose an acknowledged message.",
 	  only_what_was_synced_is_durable },
 	{ "FLUSH-02", "a failed sync is final",
-	  "After it the watermark stays for ever, host->fail() is called, no further sync is asked "
-	  "for and close() ends with an error: the kernel takes pages that it could not write for "
-	  "written, and the next sync would say 0. E_AGAIN is no failure: the store has no room "
-	  "for the request now, and is asked again.",
+	  "After a failed sync, the watermark never advances, the plugin calls host->fail() and "
+	  "requests no further sync, and close() returns an error. The kernel marks pages that it "
+	  "failed to write as clean, so a later sync would wrongly succeed. E_AGAIN is not a "
+	  "failure: the store is temporarily busy, and the plugin must retry.",
 	  a_failed_sync_is_final },
-	{ "FLUSH-03", "one sync at a time, and the next one covers all that came meanwhile",
-	  "That is group commit: a disk that needs a millisecond still confirms a hundred thousand "
-	  "messages in a second.",
+	{ "FLUSH-03", "one sync runs at a time, and the next covers everything appended meanwhile",
+	  "This is group commit: a disk that takes a millisecond per sync can still confirm "
+	  "100,000 messages per second.",
 	  one_sync_covers_what_came_meanwhile },
-	{ "FLUSH-04", "close() syncs what is left",
-	  "It ends when the sync that is under way and that of the rest have ended, so that a "
-	  "broker that is stopped keeps everything, whatever the policy.",
+	{ "FLUSH-04", "close() syncs the remaining data",
+	  "close() completes only after the sync in progress and a final sync of the remaining "
+	  "data, so a clean shutdown loses nothing under any flush policy.",
 	  close_syncs_the_rest },
 	{ NULL, NULL, NULL, NULL },
 };

@@ -20,9 +20,11 @@ static void commit_a_part(struct store *s)
 	memset(room.ptr, store_byte(end, 1), 10);
 	s->ops->commit(s->log, 1);
 	if (store_end(s, s->log) != end + 1)
-		trial_broken("a stream grows by what was reserved, not by what was committed");
+		trial_broken("the stream grew by the reserved length instead of the committed "
+			     "length");
 	if (store_read(s, s->log, end, 100, &read) != 0 || read.len != 1)
-		trial_broken("a read across the end does not give just the bytes before it");
+		trial_broken("a read across the end of the stream did not return exactly the bytes "
+			     "before the end");
 	s->ops->unpin(s->log, &read);
 }
 
@@ -36,7 +38,7 @@ static void committed_is_readable_at_once(const struct trial *t)
 		uint64_t at = store_end(&s, s.log);
 		store_append(&s, s.log, 1 + mosaic_kit_draw(s.kit, 900), 1);
 		if (s.ops->read(s.log, at, 1, &read) != 0)
-			trial_broken("a byte cannot be read right after its commit()");
+			trial_broken("a byte cannot be read immediately after its commit()");
 		s.ops->unpin(s.log, &read);
 		store_append(&s, queue, 20, 2);
 		commit_a_part(&s);
@@ -45,7 +47,7 @@ static void committed_is_readable_at_once(const struct trial *t)
 	store_check(&s, queue, 0, 300 * 20, 2);
 	struct mosaic_read read;
 	if (store_read(&s, s.log, store_end(&s, s.log), 1, &read) != MOSAIC_E_NOTFOUND)
-		trial_broken("a read at the end is not answered MOSAIC_E_NOTFOUND");
+		trial_broken("a read at the end of the stream did not return MOSAIC_E_NOTFOUND");
 	store_finish(&s);
 }
 
@@ -79,7 +81,7 @@ static void a_sync_covers_what_it_was_asked_for(const struct trial *t)
 		bool crosses = i == 3 && s.segment <= SMALL_SEGMENT;
 		append_marked(&s, t, s.log, crosses ? s.segment : i % 2 ? 5000 : 40, 1);
 		if (store_sync(&s, s.log, store_end(&s, s.log)) != 0)
-			trial_broken("a sync fails, and no call of the system did");
+			trial_broken("a sync failed although no system call failed");
 		durable_check("sync()");
 	}
 	store_truncate(&s, s.log, 1000); /* what was durable there is no more */
@@ -89,10 +91,10 @@ static void a_sync_covers_what_it_was_asked_for(const struct trial *t)
 	for (uint8_t id = 2; id < 4; id++)
 		append_marked(&s, t, store_queue(&s, "T", id), 200, id);
 	if (store_sync_queues(&s) != 0)
-		trial_broken("sync_queues() fails, and no call of the system did");
+		trial_broken("sync_queues() failed although no system call failed");
 	durable_check("sync_queues()");
 	if (store_sync(&s, s.log, store_end(&s, s.log) + 1) != MOSAIC_E_INVAL)
-		trial_broken("a sync beyond the end is not answered MOSAIC_E_INVAL");
+		trial_broken("a sync beyond the end of the stream did not return MOSAIC_E_INVAL");
 	append_marked(&s, t, s.log, 5000, 9);
 	store_finish(&s);
 	durable_check("close()");
@@ -111,9 +113,9 @@ static void next_done(struct mosaic_req *req)
 {
 	struct in_order *o = req->data;
 	if (req < &o->syncs[o->n_done].req)
-		trial_breaks(RULE_REQUESTS, "it ends a sync twice");
+		trial_breaks(RULE_REQUESTS, "the plugin completed a sync twice");
 	if (req != &o->syncs[o->n_done].req)
-		trial_broken("sync %u ends before sync %u, which was asked for less",
+		trial_broken("sync %u completed before sync %u, which requested a lower offset",
 			     (uint32_t)((struct mosaic_sync *)(void *)req - o->syncs), o->n_done);
 	o->is_all = ++o->n_done == SYNCS;
 }
@@ -129,12 +131,12 @@ static void syncs_end_in_order(const struct trial *t)
 						   .upto = store_end(&s, s.log) };
 		int32_t rc = s.ops->sync(s.log, &o.syncs[i]);
 		if (rc < 0)
-			trial_broken("sync %d of %d is refused with %d", i + 1, SYNCS, rc);
+			trial_broken("sync %d of %d was rejected with status %d", i + 1, SYNCS, rc);
 		if (rc == 0) /* done already: before all others */
 			next_done(&o.syncs[i].req);
 	}
 	if (!mosaic_kit_until(s.kit, &o.is_all))
-		trial_broken("%u of %d syncs never end", SYNCS - o.n_done, SYNCS);
+		trial_broken("%u of %d syncs never completed", SYNCS - o.n_done, SYNCS);
 	store_finish(&s);
 }
 
@@ -145,7 +147,7 @@ static bool fail_once(const struct trial *t, enum fault what)
 	store_open(&s, t, 0);
 	store_append(&s, s.log, 5000, 1);
 	if (store_sync(&s, s.log, 5000) != 0)
-		trial_broken("a sync fails, and no call of the system did");
+		trial_broken("a sync failed although no system call failed");
 	faults_set_all(what, 1);
 	uint64_t before = faults_seen(what);
 	bool is_synced = store_try_append(&s, s.log, 5000, 1) == 0 &&
@@ -154,7 +156,7 @@ static bool fail_once(const struct trial *t, enum fault what)
 	if (is_synced) {
 		/* A write may have been one of zeros ahead; then the bytes are there. */
 		if (what == FAULT_SYNC && faults_seen(what) > before && !durable_is_unseen())
-			trial_broken("a sync ends with 0, and the system has answered EIO");
+			trial_broken("a sync succeeded although the system call returned EIO");
 		store_close(&s);
 		trial_end(s.kit);
 		store_open(&s, t, 10000);
@@ -165,13 +167,14 @@ static bool fail_once(const struct trial *t, enum fault what)
 	for (int i = 0; i < 3; i++) {
 		if (store_try_append(&s, s.log, 5000, 1) == 0 &&
 		    store_sync(&s, s.log, store_end(&s, s.log)) >= 0)
-			trial_broken("a sync has failed, and a later one ends with 0");
+			trial_broken("a later sync succeeded after a sync had failed");
 	}
 	if (store_sync(&s, s.log, 10000) >= 0)
-		trial_broken("a sync has failed, and the same one ends with 0 the next time");
+		trial_broken("a failed sync succeeded when it was repeated");
 	store_close(&s);
 	if (mosaic_kit_failures(s.kit) != 1)
-		trial_broken("a sync has failed, and host->fail() is called %u times",
+		trial_broken("after a failed sync, host->fail() was called %u times instead of "
+			     "once",
 			     mosaic_kit_failures(s.kit));
 	trial_end(s.kit);
 	store_open(&s, t, 5000);
@@ -184,9 +187,10 @@ static bool fail_once(const struct trial *t, enum fault what)
 static void a_failure_is_final(const struct trial *t)
 {
 	if (!survives_power(t))
-		trial_skip("it does not promise to survive a power cut");
+		trial_skip("the plugin does not claim to survive a power failure");
 	if (!fail_once(t, FAULT_SYNC))
-		trial_skip("its syncs do not pass the C library, so none can be made to fail");
+		trial_skip("the plugin does not sync through the C library, so failures cannot be "
+			   "injected");
 	fail_once(t, FAULT_WRITE);
 }
 
@@ -216,7 +220,7 @@ static void a_kill_takes_nothing_that_was_promised(const struct trial *t)
 	uint64_t caps = t->plugin->desc.caps;
 	struct store s;
 	if (!store_lasts(t))
-		trial_skip("it does not promise to keep anything when the process ends");
+		trial_skip("the plugin does not keep data across restarts");
 	struct kit_progress *p =
 		mmap(NULL, sizeof(*p), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	pid_t child = fork();
@@ -224,9 +228,9 @@ static void a_kill_takes_nothing_that_was_promised(const struct trial *t)
 	if (child == 0)
 		live_and_die(t, p);
 	if (child < 0 || waitpid(child, &status, 0) != child)
-		trial_skip("no process can be made");
+		trial_skip("cannot create a child process");
 	if (!WIFSIGNALED(status) || WTERMSIG(status) != SIGKILL)
-		trial_broken("it ends the process");
+		trial_broken("the plugin terminated the process");
 	uint64_t kept = caps & MOSAIC_STORE_CAP_CRASH ? p->committed : p->synced;
 	store_open(&s, t, kept);
 	if (s.was_clean)
@@ -235,7 +239,7 @@ static void a_kill_takes_nothing_that_was_promised(const struct trial *t)
 	store_finish(&s);
 	store_open(&s, t, kept);
 	if (!s.was_clean)
-		trial_broken("was_clean is 0 after a close() that ended well");
+		trial_broken("was_clean is 0 after a successful close()");
 	store_check(&s, s.log, 0, kept, 1);
 	store_finish(&s);
 }
@@ -264,15 +268,15 @@ static void what_is_cut_stays_away(const struct trial *t)
 	store_append(&s, queue, 2000, 1);
 	if (store_sync(&s, s.log, end) != 0 || store_sync_queues(&s) != 0 ||
 	    store_truncate(&s, queue, 400) != 0)
-		trial_broken("streams cannot be synced and cut");
+		trial_broken("syncing and truncating the streams failed");
 	store_has(&s, queue, 0, 400, 1);
 	if (store_truncate(&s, s.log, end + 1) != MOSAIC_E_INVAL)
-		trial_broken("a cut beyond the end is not answered MOSAIC_E_INVAL");
+		trial_broken("truncate() beyond the end did not return MOSAIC_E_INVAL");
 	if (store_truncate(&s, s.log, 20000) != 0 || store_end(&s, s.log) != 20000)
-		trial_broken("a log that is cut at 20000 ends at %llu",
+		trial_broken("a log truncated at 20000 ends at %llu",
 			     (unsigned long long)store_end(&s, s.log));
 	if (store_read(&s, s.log, 20000, 1, &read) != MOSAIC_E_NOTFOUND)
-		trial_broken("bytes behind the cut can be read");
+		trial_broken("bytes beyond the truncation point are still readable");
 	store_append(&s, s.log, 100, 2);
 	store_check(&s, s.log, 0, 20000, 1);
 	store_check(&s, s.log, 20000, 20100, 2);
@@ -281,11 +285,11 @@ static void what_is_cut_stays_away(const struct trial *t)
 		return;
 	s.kit = trial_kit(t);
 	if (store_try_open(&s, t) != 0)
-		trial_broken("it does not open again: %s", s.error.text);
+		trial_broken("the store failed to reopen: %s", s.error.text);
 	struct mosaic_stream_name name = { .kind = MOSAIC_COMMIT_LOG };
 	s.ops->stream_open(s.store, &name, &s.log);
 	if (!store_is_zero(&s, s.log, 20100, end) || !store_is_zero(&s, s.log, end - 100, end))
-		trial_broken("bytes that were cut are there again after a restart");
+		trial_broken("truncated bytes reappeared after a restart");
 	store_has(&s, store_queue(&s, "T", 0), 0, 400, 1);
 	store_finish(&s);
 }
@@ -294,7 +298,7 @@ static void look_at_pinned(const struct mosaic_read *read, const char *after)
 {
 	for (uint32_t i = 0; i < read->len; i++)
 		if (read->ptr[i] != store_byte(read->offset + i, 1))
-			trial_broken("pinned bytes change after %s", after);
+			trial_broken("pinned bytes changed after %s", after);
 }
 
 static void pinned_bytes_stay(const struct trial *t)
@@ -310,7 +314,7 @@ static void pinned_bytes_stay(const struct trial *t)
 	store_append(&s, queue, 12000, 1);
 	if (store_read(&s, s.log, 4000, 4000, &log) != 0 ||
 	    store_read(&s, queue, 0, 200, &unit) != 0)
-		trial_broken("what was committed cannot be read");
+		trial_broken("committed bytes cannot be read");
 	if (store_trim(&s, s.log, s.segment) != 0 || store_trim(&s, queue, 8000) != 0)
 		trial_broken("a stream with pinned bytes cannot be trimmed");
 	store_append(&s, s.log, s.segment * 2, 2); /* where memory is used again */
@@ -340,7 +344,8 @@ static void saves_keep_their_order(struct store *s)
 		trial_expect(&docs[i].req, &n_done[i]);
 		int32_t rc = s->ops->doc_save(s->store, &docs[i]);
 		if (rc < 0)
-			trial_broken("doc_save() is refused (%d) while another one goes on", rc);
+			trial_broken("doc_save() was rejected (%d) while another save was in "
+				     "progress", rc);
 		n_done[i] += rc == 0;
 	}
 	store_load(s, "many", "7", NULL);
@@ -376,19 +381,20 @@ static void documents_are_replaced_whole(const struct trial *t)
 	store_open(&s, t, 0);
 	store_load(&s, "config/x.json", NULL, NULL);
 	if (store_save(&s, "config/x.json", "first", 0) != 0)
-		trial_broken("a document cannot be saved");
+		trial_broken("doc_save() failed");
 	store_load(&s, "config/x.json", "first", &held);
 	if (store_save(&s, "config/x.json", "the second", MOSAIC_DOC_BACKUP) != 0)
-		trial_broken("a document cannot be saved twice");
+		trial_broken("a second doc_save() of the same file failed");
 	if (held.len != 5 || memcmp(held.content, "first", 5) != 0)
-		trial_broken("a loaded document changes before doc_release()");
+		trial_broken("a loaded metadata file changed before doc_release()");
 	s.ops->doc_release(s.store, &held);
 	store_load(&s, "config/x.json", "the second", NULL);
 	store_load(&s, "config/x.json.bak", "first", NULL);
 	store_save(&s, "config/x.json", "", 0);
 	store_load(&s, "config/x.json", "first", &held);
 	if (!(held.flags & MOSAIC_DOC_IS_BACKUP))
-		trial_broken("it gives the backup of an empty document, and does not say so");
+		trial_broken("the plugin returned the backup of an empty metadata file without "
+			     "setting MOSAIC_DOC_IS_BACKUP");
 	s.ops->doc_release(s.store, &held);
 	saves_keep_their_order(&s);
 	if (!store_reopen(&s, t))
@@ -418,83 +424,87 @@ void life_of_store(const struct trial *t, struct mosaic_kit *kit)
 }
 
 const struct rule store_rules[] = {
-	{ "STORE-01", "what is committed can be read at once",
-	  "A read never waits for a write: a consumer that waits for a message gets it in the same "
-	  "turn in which it came.",
+	{ "STORE-01", "committed data is readable immediately",
+	  "A read never waits for a write, so a long-polling consumer receives a message in the "
+	  "event-loop iteration in which it arrived.",
 	  committed_is_readable_at_once },
-	{ "STORE-02", "a sync covers what it was asked for",
-	  "It ends with 0 when all bytes below `upto` survive a power cut, and says up to where; "
-	  "bytes that there are not cannot be synced. An acknowledgement rests on this number. "
-	  "With MOSAIC_STORE_CAP_SYNC the kit looks for the bytes in what the C library is asked "
-	  "to sync, also at sync_queues() and close(); not where io_uring or a socket is in use.",
+	{ "STORE-02", "a sync covers the requested range",
+	  "A sync succeeds only when all bytes below `upto` would survive a power failure, and it "
+	  "reports the offset that it reached. Bytes beyond the end of the stream cannot be "
+	  "synced. Acknowledgements depend on the reported offset. With MOSAIC_STORE_CAP_SYNC, the "
+	  "kit checks that the bytes were synced through the C library, also for sync_queues() and "
+	  "close(). It skips that check if the plugin uses io_uring or a socket.",
 	  a_sync_covers_what_it_was_asked_for },
-	{ "STORE-03", "syncs end in order of what they were asked for",
-	  "One may cover many. The host keeps a list of them and takes it from the front.",
+	{ "STORE-03", "syncs complete in offset order",
+	  "One disk sync may complete several requests. The host keeps pending syncs in a FIFO "
+	  "list.",
 	  syncs_end_in_order },
 	{ "STORE-04", "a failure is final",
-	  "After a failed write or sync nothing above it ever counts as durable: every later sync "
-	  "fails, and host->fail() is called once. The kernel may have dropped the pages, and "
-	  "would say 0 the next time.",
+	  "After a failed write or sync, no later data may be reported as durable: every later "
+	  "sync fails, and host->fail() is called once. The kernel may have dropped the dirty "
+	  "pages, so a later sync would wrongly succeed.",
 	  a_failure_is_final },
-	{ "STORE-05", "kill -9 takes nothing that was promised",
-	  "What was synced is there when the store is opened again, and with "
-	  "MOSAIC_STORE_CAP_CRASH all that was committed to the log. `was_clean` tells the host "
-	  "whether it has to look.",
+	{ "STORE-05", "kill -9 loses no guaranteed data",
+	  "After a reopen, the store contains all synced data and, with MOSAIC_STORE_CAP_CRASH, "
+	  "everything committed to the log. `was_clean` tells the host whether recovery is needed.",
 	  a_kill_takes_nothing_that_was_promised },
 	{ "STORE-06", "a reservation never spans two segments",
-	  "When less is left than is asked for, reserve() answers MOSAIC_E_LIMIT and says how "
-	  "much; "
-	  "the host fills that and comes again. Apache's files are made so.",
+	  "If the segment has less space left than requested, reserve() returns MOSAIC_E_LIMIT and "
+	  "the remaining size. The host pads that space and retries. Apache RocketMQ's file format "
+	  "requires this.",
 	  no_room_spans_two_segments },
-	{ "STORE-07", "what is cut stays away",
-	  "After truncate() bytes above the new end cannot be read, and are zeros when the store "
-	  "is "
-	  "opened again: a recovery would take them for messages.",
+	{ "STORE-07", "truncated data does not reappear",
+	  "After truncate(), bytes beyond the new end cannot be read, and they are zero after a "
+	  "reopen. Otherwise recovery would treat them as messages.",
 	  what_is_cut_stays_away },
-	{ "STORE-08", "pinned bytes stay as they are until unpin()",
-	  "Whatever trim(), stream_drop() and close() do meanwhile: the answer to a consumer may "
-	  "wait in a socket while its segment is deleted.",
+	{ "STORE-08", "pinned bytes stay valid and unchanged until unpin()",
+	  "This holds across trim(), stream_drop() and close(): a response to a consumer may still "
+	  "be queued on a socket when its segment is deleted.",
 	  pinned_bytes_stay },
-	{ "STORE-09", "a document is replaced as a whole",
-	  "Who loads it has the old one or the new one, and keeps it until doc_release(). With "
-	  "MOSAIC_DOC_BACKUP the old one is NAME.bak then, and stands in for an empty one. "
-	  "Saves keep their order, and one that breaks off leaves the old text.",
+	{ "STORE-09", "a metadata file is replaced atomically",
+	  "A load returns either the old or the new content, which stays valid until "
+	  "doc_release(). With MOSAIC_DOC_BACKUP, the old content becomes NAME.bak and is used if "
+	  "the file is empty. Saves are applied in order, and an interrupted save leaves the old "
+	  "content.",
 	  documents_are_replaced_whole },
-	{ "STORE-10", "streams are kept apart, and found again",
-	  "Each name has bytes of its own, and the name is only lent. A store that keeps "
-	  "anything names each queue by stream_at() when it is opened again, with its true end. "
-	  "An unknown kind of stream is MOSAIC_E_UNSUPPORTED.",
+	{ "STORE-10", "streams are independent and are found again after a reopen",
+	  "Each name identifies a separate stream. The name is borrowed, so the plugin must copy "
+	  "it. After a reopen, a persistent store lists every queue through stream_at(), with its "
+	  "correct end. An unknown stream kind returns MOSAIC_E_UNSUPPORTED.",
 	  streams_are_kept_apart_and_found_again },
-	{ "STORE-11", "a trim takes whole segments below, and no more",
-	  "Never the segment with the end. `begin` says what is left, also after a restart. One "
-	  "segment too many is messages that nobody has consumed.",
+	{ "STORE-11", "trim() removes only whole segments below the given offset",
+	  "It never removes the segment that contains the end of the stream. `begin` reports the "
+	  "first remaining offset, also after a restart. Removing one segment too many loses "
+	  "unconsumed messages.",
 	  a_trim_takes_whole_segments_below },
-	{ "STORE-12", "a dropped stream is gone",
-	  "Its name gives an empty one, and its neighbours stay: a topic that is made again does "
-	  "not have the messages of the one that was deleted.",
+	{ "STORE-12", "a dropped stream is deleted",
+	  "Opening its name again gives an empty stream, and other streams are unaffected. A "
+	  "re-created topic must not contain the messages of the deleted one.",
 	  a_dropped_stream_is_gone },
-	{ "STORE-13", "an empty stream can start anywhere",
-	  "Also above 4 GiB; one that has bytes cannot. A new slave begins where its master's "
-	  "log does.",
+	{ "STORE-13", "an empty stream can start at any offset",
+	  "This includes offsets above 4 GiB. start_at() must reject a non-empty stream. A new "
+	  "slave starts at an offset of its master's log.",
 	  an_empty_stream_can_start_anywhere },
-	{ "STORE-14", "close() ends after all other requests",
-	  "Also after room(), with an error if need be: the host frees them when the store is "
-	  "closed.",
+	{ "STORE-14", "close() completes after all other requests",
+	  "This includes room() requests, which may complete with an error. The host frees all "
+	  "requests once the store is closed.",
 	  close_ends_after_all_requests },
-	{ "STORE-15", "an index is written anywhere",
-	  "If the store has write(): below the size that truncate() gave it; what was never "
-	  "written is zero.",
+	{ "STORE-15", "an index supports random writes",
+	  "This applies if the store implements write(). Any offset below the size set by "
+	  "truncate() is writable, and unwritten bytes read as zero.",
 	  an_index_is_written_anywhere },
-	{ "STORE-16", "space() tells of the disk and of the oldest segment",
-	  "If the store has it. The host deletes messages by these numbers.",
+	{ "STORE-16", "space() reports disk usage and the time of the oldest segment",
+	  "This applies if the store implements space(). Retention deletes messages based on these "
+	  "values.",
 	  space_is_told },
-	{ "STORE-17", "a folder has one user",
-	  "open() takes a lock, and tells a second process why it cannot: two brokers in one log "
-	  "destroy it.",
+	{ "STORE-17", "only one process can open a store directory",
+	  "open() takes a lock and fails with an explanation in a second process. Two brokers "
+	  "writing to one log would corrupt it.",
 	  a_folder_has_one_user },
-	{ "STORE-18", "read_scattered() gives what read() gives",
-	  "If the store has it. The host asks for the records of more than 100 timers at once, and "
-	  "takes one that comes short or with other bytes for damaged.",
+	{ "STORE-18", "read_scattered() returns the same bytes as read()",
+	  "This applies if the store implements read_scattered(). The host reads the records of "
+	  "more than 100 timer messages at once, and treats a short or different result as a "
+	  "damaged record.",
 	  scattered_reads_are_reads },
 	{ NULL, NULL, NULL, NULL },
 };

@@ -16,7 +16,7 @@ static uint32_t times_found(struct store *s, const struct mosaic_stream_name *wa
 	uint32_t n = 0;
 	for (uint32_t i = 0; i < s->n_streams; i++) {
 		if (s->ops->stream_at(s->store, i, &name) != 0)
-			trial_broken("open() counts %u streams, and stream_at(%u) fails",
+			trial_broken("open() reported %u streams, but stream_at(%u) failed",
 				     s->n_streams, i);
 		n += name.kind == wanted->kind && name.queue_id == wanted->queue_id &&
 		     strcmp(name.topic, wanted->topic) == 0;
@@ -39,7 +39,7 @@ void streams_are_kept_apart_and_found_again(const struct trial *t)
 	store_open(&s, t, 0);
 	store_append(&s, s.log, 100, 1);
 	if (s.ops->stream_open(s.store, &unknown, &none) != MOSAIC_E_UNSUPPORTED)
-		trial_broken("an unknown kind of stream is not answered MOSAIC_E_UNSUPPORTED");
+		trial_broken("opening an unknown stream kind did not return MOSAIC_E_UNSUPPORTED");
 	for (uint8_t i = 0; i < ARRAY_LEN(queues); i++) {
 		char topic[32]; /* only lent */
 		struct mosaic_stream *queue =
@@ -52,7 +52,7 @@ void streams_are_kept_apart_and_found_again(const struct trial *t)
 		return;
 	for (size_t i = 0; i < ARRAY_LEN(queues); i++)
 		if (times_found(&s, &queues[i]) != 1)
-			trial_broken("stream_at() does not name queue %d of %s once",
+			trial_broken("stream_at() did not list queue %d of %s exactly once",
 				     queues[i].queue_id, queues[i].topic);
 	look_at_queues(&s);
 	store_finish(&s);
@@ -64,7 +64,7 @@ static void trim_and_look(struct store *s, struct mosaic_stream *stream, uint64_
 	s->ops->stream_info(stream, &was);
 	uint64_t limit = below < was.end ? below : was.end;
 	if (store_trim(s, stream, below) != 0)
-		trial_broken("trim() fails");
+		trial_broken("trim() failed");
 	store_has(s, stream, limit - limit % was.segment_bytes, was.end, 1);
 }
 
@@ -96,7 +96,7 @@ void a_dropped_stream_is_gone(const struct trial *t)
 	for (int32_t id = 0; id < 2; id++)
 		store_append(&s, store_queue(&s, "T", id), 2000, 1);
 	if (store_sync_queues(&s) != 0 || store_drop(&s, store_queue(&s, "T", 0)) != 0)
-		trial_broken("a queue cannot be synced and dropped");
+		trial_broken("syncing and dropping a queue failed");
 	store_has(&s, store_queue(&s, "T", 0), 0, 0, 1);
 	store_append(&s, store_queue(&s, "T", 0), 60, 2);
 	store_has(&s, store_queue(&s, "T", 1), 0, 2000, 1);
@@ -114,11 +114,11 @@ void an_empty_stream_can_start_anywhere(const struct trial *t)
 	uint64_t far = ((UINT64_C(1) << 33) / s.segment + 1) * s.segment, unit = 20 * 1000003;
 	struct mosaic_stream *queue = store_queue(&s, "T", 0);
 	if (s.ops->start_at(s.log, far) != 0 || s.ops->start_at(queue, unit) != 0)
-		trial_broken("start_at() refuses an empty stream");
+		trial_broken("start_at() rejected an empty stream");
 	store_append(&s, s.log, 3000, 1);
 	store_append(&s, queue, 200, 1);
 	if (s.ops->start_at(queue, 2 * unit) >= 0)
-		trial_broken("start_at() takes a stream that has bytes");
+		trial_broken("start_at() accepted a non-empty stream");
 	store_has(&s, s.log, far, far + 3000, 1);
 	store_has(&s, queue, unit, unit + 200, 1);
 	if (!store_reopen(&s, t))
@@ -148,10 +148,10 @@ void close_ends_after_all_requests(const struct trial *t)
 	rc[2] = s.ops->room(s.log, &room);
 	if (s.ops->close(s.store, &closing) == MOSAIC_PENDING &&
 	    !mosaic_kit_until(s.kit, &n_closed))
-		trial_breaks(RULE_REQUESTS, "close() answers MOSAIC_PENDING and never ends");
+		trial_breaks(RULE_REQUESTS, "close() returned MOSAIC_PENDING and never completed");
 	for (size_t i = 0; i < ARRAY_LEN(rc); i++)
 		if (rc[i] == MOSAIC_PENDING && n_done[i] == 0)
-			trial_broken("close() has ended, and an earlier %s has not", names[i]);
+			trial_broken("close() completed before an earlier %s", names[i]);
 	s.ops->destroy(s.store);
 	trial_end(s.kit);
 }
@@ -172,7 +172,7 @@ static struct mosaic_stream *open_index(struct store *s)
 	struct mosaic_stream_name name = { .kind = MOSAIC_INDEX, .topic = "20260102030405006" };
 	struct mosaic_stream *index;
 	if (s->ops->stream_open(s->store, &name, &index) != 0)
-		trial_broken("it has write(), and opens no index");
+		trial_broken("the plugin implements write() but cannot open an index stream");
 	return index;
 }
 
@@ -181,19 +181,19 @@ void an_index_is_written_anywhere(const struct trial *t)
 	enum { SIZE = 100000 };
 	struct store s;
 	if (!t->plugin->ops.store.write)
-		trial_skip("it has no write()");
+		trial_skip("the plugin has no write()");
 	store_open(&s, t, 0);
 	struct mosaic_stream *index = open_index(&s);
 	if (store_truncate(&s, index, SIZE) != 0 || store_end(&s, index) != SIZE)
-		trial_broken("truncate() does not give an index its size");
+		trial_broken("truncate() did not set the size of an index");
 	if (write_at(&s, index, 4000, 1) != 0 || write_at(&s, index, 4050, 2) != 0)
-		trial_broken("write() fails");
+		trial_broken("write() failed");
 	if (write_at(&s, index, SIZE - 99, 1) >= 0)
-		trial_broken("write() takes bytes beyond the size");
+		trial_broken("write() accepted bytes beyond the size of the index");
 	store_check(&s, index, 4000, 4050, 1);
 	store_check(&s, index, 4050, 4150, 2);
 	if (!store_is_zero(&s, index, 4150, SIZE))
-		trial_broken("what was never written is not zero");
+		trial_broken("unwritten bytes are not zero");
 	if (!store_reopen(&s, t))
 		return;
 	store_check(&s, open_index(&s), 4050, 4150, 2);
@@ -206,18 +206,20 @@ void space_is_told(const struct trial *t)
 	struct store s;
 	uint32_t n_done;
 	if (!t->plugin->ops.store.space)
-		trial_skip("it has no space()");
+		trial_skip("the plugin has no space()");
 	store_open(&s, t, 0);
 	store_append(&s, s.log, 5000, 1);
 	store_sync(&s, s.log, 5000);
 	trial_expect(&space.req, &n_done);
 	if (trial_ended(s.kit, "space()", s.ops->space(s.store, &space), &space.req, &n_done) != 0)
-		trial_broken("space() fails");
+		trial_broken("space() failed");
 	if (space.total == 0 || space.used > space.total)
-		trial_broken("%llu of %llu bytes are used", (unsigned long long)space.used,
+		trial_broken("space() reported an impossible usage: %llu of %llu bytes",
+			     (unsigned long long)space.used,
 			     (unsigned long long)space.total);
 	if (space.oldest_ms < UINT64_C(1000000000000) || space.oldest_ms > UINT64_C(9000000000000))
-		trial_broken("oldest_ms is %llu: no milliseconds since 1970",
+		trial_broken("oldest_ms is %llu, which is not a plausible time in milliseconds "
+			     "since 1970",
 			     (unsigned long long)space.oldest_ms);
 	store_finish(&s);
 }
@@ -228,10 +230,10 @@ void a_folder_has_one_user(const struct trial *t)
 	int go[2], status;
 	char nothing;
 	if (!store_lasts(t))
-		trial_skip("it keeps nothing when the process ends");
+		trial_skip("the plugin does not keep data across restarts");
 	pid_t second = pipe(go) == 0 ? fork() : -1; /* before the first has threads */
 	if (second < 0)
-		trial_skip("no process can be made");
+		trial_skip("cannot create a child process");
 	if (second == 0) {
 		close(go[1]);
 		if (read(go[0], &nothing, 1) != 1)
@@ -241,7 +243,8 @@ void a_folder_has_one_user(const struct trial *t)
 	}
 	store_open(&s, t, 0);
 	if (write(go[1], "", 1) != 1 || waitpid(second, &status, 0) != second || status != 0)
-		trial_broken("a second process that opens the folder is not refused with a reason");
+		trial_broken("a second process that opened the directory was not rejected with an "
+			     "error text");
 	store_finish(&s);
 }
 
@@ -251,7 +254,7 @@ static void compare_with_read(struct store *s, uint64_t offset, uint32_t len,
 	struct mosaic_read plain;
 	if (store_read(s, s->log, offset, len, &plain) != 0 || got->offset != offset ||
 	    got->len != plain.len || memcmp(got->ptr, plain.ptr, plain.len) != 0)
-		trial_broken("the two differ about %u bytes at %llu", len,
+		trial_broken("read_scattered() and read() differ for %u bytes at offset %llu", len,
 			     (unsigned long long)offset);
 	s->ops->unpin(s->log, &plain);
 }
@@ -265,7 +268,7 @@ void scattered_reads_are_reads(const struct trial *t)
 	int32_t rc[N + 1];
 	struct store s;
 	if (!t->plugin->ops.store.read_scattered)
-		trial_skip("it has no read_scattered()");
+		trial_skip("the plugin has no read_scattered()");
 	store_open(&s, t, 0);
 	store_append(&s, s.log, N * STEP, 1);
 	if (store_lasts(t)) /* so that they may be cold */
@@ -279,7 +282,8 @@ void scattered_reads_are_reads(const struct trial *t)
 		if (rc[i] == MOSAIC_PENDING)
 			rc[i] = trial_wait(s.kit, what, &reads[i].req, &n_done[i]);
 		if (rc[i] != (i < N ? 0 : MOSAIC_E_NOTFOUND))
-			trial_broken("at %d of %d bytes it ends with %d", (int)i * STEP, N * STEP,
+			trial_broken("a read at offset %d of %d bytes completed with status %d",
+				     (int)i * STEP, N * STEP,
 				     rc[i]);
 	}
 	for (uint64_t i = 0; i < N; i++) {

@@ -18,14 +18,14 @@ static void trickle(struct pair *p, struct side *s, struct buf *bytes, uint32_t 
 		struct mosaic_slice piece = slice(bytes->data + at, len);
 		bool is_span = by_spans && mosaic_kit_draw(s->kit, 2) == 0;
 		PAIR_AWAIT(p, !s->conn || (is_span ? side_span(s, piece) : side_write(s, piece)),
-			   "it takes no output, though the peer reads");
+			   "the plugin accepts no output although the peer is reading");
 		if (most == 1 || mosaic_kit_draw(s->kit, 4) == 0) {
 			side_turn(&p->client);
 			side_turn(&p->server);
 		}
 	}
 	if (!s->conn)
-		trial_broken("a connection closes, and nothing was wrong with it");
+		trial_broken("a healthy connection was closed");
 	buf_free(bytes);
 	pair_settle(p);
 }
@@ -45,7 +45,7 @@ static void frames_arrive_whole(const struct trial *t)
 		side_make_frame(from, 300000, &bytes);
 		side_make_frame(from, 1, &bytes);
 		trickle(&p, from, &bytes, 2 * PIECE, false);
-		PAIR_AWAIT(&p, !to->owes_burst_end, "no burst_end() follows the frames");
+		PAIR_AWAIT(&p, !to->owes_burst_end, "burst_end() was not called after the frames");
 	}
 	pair_finish(&p);
 }
@@ -61,7 +61,7 @@ static void close_inside_frame(struct side *s)
 static void await_both_closed(struct pair *p)
 {
 	PAIR_AWAIT(p, p->client.n_closed > 0 && p->server.n_closed > 0,
-		   "a connection has ended, and closed() does not run at both ends");
+		   "a connection ended, but closed() was not called at both ends");
 }
 
 static void closed_runs_once_and_last(const struct trial *t)
@@ -83,7 +83,7 @@ static void closed_runs_once_and_last(const struct trial *t)
 	p.server.refuses = true;
 	if (pair_connect(&p) == 0)
 		side_send(&p.client, 20);
-	PAIR_AWAIT(&p, !p.client.conn, "a connection that the core has refused stays open");
+	PAIR_AWAIT(&p, !p.client.conn, "a connection rejected by the core stayed open");
 	pair_finish(&p);
 }
 
@@ -96,7 +96,7 @@ static void output_leaves_in_order(const struct trial *t)
 		for (int i = 0; i < 4; i++)
 			side_make_frame(&p.server, PIECE, &bytes);
 		trickle(&p, &p.server, &bytes, PIECE / 4, true);
-		PAIR_AWAIT(&p, p.server.n_spans == 0, "a span has arrived, and is not released");
+		PAIR_AWAIT(&p, p.server.n_spans == 0, "a span was delivered but never released");
 		struct side *ends = who_ends ? &p.client : &p.server;
 		side_make_frame(&p.server, PIECE, &bytes);
 		for (int i = 0; i < 10; i++)
@@ -118,7 +118,8 @@ static void fill(struct side *s, bool (*give)(struct side *s, struct mosaic_slic
 		had = s->sent.len;
 		while (give(s, buf_slice(&frame)))
 			if (s->sent.len > OUTPUT_MOST)
-				trial_broken("it takes %u MiB for a peer that does not read",
+				trial_broken("the plugin buffered %u MiB for a peer that is not "
+					     "reading",
 					     OUTPUT_MOST >> 20);
 	}
 	buf_free(&frame);
@@ -129,7 +130,8 @@ static void must_have_room(struct side *s)
 	if (s->n_frames == 1)
 		return; /* it may look only when it has read */
 	if (s->ops->pending(s->conn) > s->high_pending || !side_send(s, PIECE))
-		trial_broken("it reads requests of a peer whose answers pile up");
+		trial_broken("the plugin keeps reading requests from a peer whose responses are "
+			     "backing up");
 }
 
 /* Known if the plugin calls its option as ours do. */
@@ -148,7 +150,7 @@ static void output_is_bounded(const struct trial *t)
 	fill(s, side_write);
 	fill(s, side_span);
 	if (!s->conn)
-		trial_broken("it closes a connection whose output is full");
+		trial_broken("the plugin closed a connection because its output buffer was full");
 	s->high_pending = high_pending(t);
 	s->on_frame = must_have_room;
 	for (int i = 0; i < 2; i++) {
@@ -159,11 +161,12 @@ static void output_is_bounded(const struct trial *t)
 	while (side_send(s, PIECE))
 		;
 	if (s->conn && s->ops->pending(s->conn) == 0)
-		trial_broken("it refuses output, and pending() is 0");
+		trial_broken("the plugin rejected output although pending() is 0");
 	s->n_writable = 0;
 	pair_settle(&p);
-	PAIR_AWAIT(&p, s->n_writable > 0, "output was refused and has left: no writable() follows");
-	PAIR_AWAIT(&p, s->conn && s->ops->pending(s->conn) == 0, "pending() never gets 0");
+	PAIR_AWAIT(&p, s->n_writable > 0,
+		   "writable() was not called after a full output buffer had drained");
+	PAIR_AWAIT(&p, s->conn && s->ops->pending(s->conn) == 0, "pending() never returned to 0");
 	pair_finish(&p);
 }
 
@@ -181,9 +184,10 @@ static void a_wrong_length_closes(const struct trial *t)
 		pair_settle(&p);
 		side_write(from, slice(wrong, i < 2 ? MOST + 1 : 4));
 		PAIR_AWAIT(&p, to->n_closed > 0 || to->n_frames > 1,
-			   "a wrong length word does not close the connection");
+			   "an invalid length prefix did not close the connection");
 		if (to->n_frames > 1)
-			trial_broken("max_frame is %d, and it takes the length word %u",
+			trial_broken("max_frame is %d, but the plugin accepted the length prefix "
+				     "%u",
 				     MOST, lengths[i / 2]);
 		pair_finish(&p);
 	}
@@ -200,9 +204,10 @@ static void a_turn_writes_once(const struct trial *t)
 	pair_settle(&p);
 	uint64_t n = faults_seen(FAULT_SEND) - before;
 	if (n == 0)
-		trial_skip("it writes to no socket through the C library");
+		trial_skip("the plugin does not write to sockets through the C library");
 	if (n > ANSWERS / 10)
-		trial_broken("%d small answers of one turn leave with %llu writes", ANSWERS,
+		trial_broken("%d small responses from one event-loop iteration took %llu writes",
+			     ANSWERS,
 			     (unsigned long long)n);
 	pair_finish(&p);
 }
@@ -213,17 +218,18 @@ static void plain_bytes_come_as_they_are(const struct trial *t)
 	struct buf bytes = BUF_INIT;
 	struct pair p;
 	if (!(t->plugin->desc.caps & MOSAIC_TRANSPORT_CAP_BYTES))
-		trial_skip("it carries frames only");
+		trial_skip("the plugin does not declare MOSAIC_TRANSPORT_CAP_BYTES");
 	pair_listen(&p, t, 0);
 	if (pair_connect(&p) != 0)
-		trial_broken("it cannot reach its own listener: %s", p.error.text);
-	PAIR_AWAIT(&p, p.server.conn, "a silent connection is not told to the listener");
+		trial_broken("the plugin cannot connect to its own listener: %s", p.error.text);
+	PAIR_AWAIT(&p, p.server.conn,
+		   "a connection that has sent no data was not reported to the listener");
 	side_write(&p.server, slice_str("x"));
 	pair_settle(&p);
 	buf_append(&bytes, no_frame, sizeof(no_frame));
 	side_make_frame(&p.client, 200000, &bytes);
 	trickle(&p, &p.client, &bytes, PIECE, false);
-	PAIR_AWAIT(&p, !p.server.owes_burst_end, "no burst_end() follows the bytes");
+	PAIR_AWAIT(&p, !p.server.owes_burst_end, "burst_end() was not called after the bytes");
 	pair_finish(&p);
 }
 
@@ -238,9 +244,9 @@ static void a_pause_holds_back(const struct trial *t)
 {
 	bool has_bytes = t->plugin->desc.caps & MOSAIC_TRANSPORT_CAP_BYTES;
 	if (!t->plugin->ops.transport.pause && has_bytes)
-		trial_broken("it says MOSAIC_TRANSPORT_CAP_BYTES, and has no pause()");
+		trial_broken("the plugin declares MOSAIC_TRANSPORT_CAP_BYTES but has no pause()");
 	if (!t->plugin->ops.transport.pause)
-		trial_skip("it has no pause()");
+		trial_skip("the plugin has no pause()");
 	for (int is_plain = 0; is_plain <= (int)has_bytes; is_plain++) {
 		struct pair p;
 		pair_open(&p, t, is_plain ? 0 : FRAME_MOST);
@@ -249,7 +255,7 @@ static void a_pause_holds_back(const struct trial *t)
 			pause_now(&p.server);
 		for (int i = 0; i < 5; i++)
 			side_send(&p.client, 20);
-		PAIR_AWAIT(&p, p.server.is_paused, "what was sent never arrives");
+		PAIR_AWAIT(&p, p.server.is_paused, "sent data never arrived");
 		pair_linger(&p);
 		p.server.ops->pause(p.server.conn, 0);
 		p.server.is_paused = false;
@@ -280,10 +286,10 @@ static void listening_and_dialing_say_what_is(const struct trial *t)
 		second.address = p.address;
 		second.reserved = NULL;
 		if (ops->listen(p.client.transport, &second, &p.error) >= 0 || !p.error.text[0])
-			trial_broken("listen() at a port in use does not fail with a reason");
+			trial_broken("listen() on a port in use did not fail with an error text");
 		ops->unlisten(p.server.transport, &p.listener);
 		if (!side_send(&p.client, 20))
-			trial_broken("unlisten() ends a connection");
+			trial_broken("unlisten() closed an established connection");
 		pair_settle(&p);
 		rc = ops->listen(p.client.transport, &second, &p.error);
 		if (rc != 0 && i == TRIES)
@@ -293,7 +299,8 @@ static void listening_and_dialing_say_what_is(const struct trial *t)
 	pair_listen(&p, t, FRAME_MOST);
 	snprintf(p.address, sizeof(p.address), "127.0.0.1:%u", deaf_port());
 	if (pair_connect(&p) >= 0 || (p.connect.req.status < 0 && !p.error.text[0]))
-		trial_broken("connect() to where nobody listens does not fail with a reason");
+		trial_broken("connect() to a port without a listener did not fail with an error "
+			     "text");
 	pair_finish(&p);
 }
 
@@ -317,52 +324,59 @@ static void closing_leaves_nothing(const struct trial *t)
 	pair_dial(&p);
 	side_close(&p, &p.client);
 	if (p.n_connected == 0)
-		trial_broken("close() has ended, and an earlier connect() has not");
+		trial_broken("close() completed before an earlier connect()");
 	pair_finish(&p);
 }
 
 const struct rule transport_rules[] = {
-	{ "TRANS-01", "frames arrive whole and in order",
-	  "However their bytes were cut on the way, in both directions. burst_end() follows "
-	  "them: only then the host syncs what they brought and wakes consumers.",
+	{ "TRANS-01", "frames arrive complete and in order",
+	  "This holds in both directions, however the bytes were fragmented in transit. "
+	  "burst_end() must follow the frames: only then does the host sync their messages and "
+	  "wake consumers.",
 	  frames_arrive_whole },
-	{ "TRANS-02", "closed() runs once, last, and never inside a call",
-	  "At both ends, whoever has ended the connection, and with a reason. The host frees all "
-	  "that it has of the connection there. One that accepted() has refused is closed "
-	  "without any event.",
+	{ "TRANS-02",
+	  "closed() is called once, as the last event, and never from inside a call to the plugin",
+	  "It is called at both ends, with a reason, whichever side closed the connection. The "
+	  "host frees its connection state in closed(). A connection rejected by accepted() is "
+	  "closed without further events.",
 	  closed_runs_once_and_last },
-	{ "TRANS-03", "bytes and spans leave in order, and a span is released once",
-	  "When its bytes are needed no more, and before closed() at the latest; never one that "
-	  "was refused. A span is pinned memory of a store, which is used again after release().",
+	{ "TRANS-03", "bytes and spans are sent in order, and each span is released once",
+	  "Release a span when its bytes are no longer needed, and before closed() at the latest. "
+	  "Never release a rejected span. A span is pinned store memory, which is reused after "
+	  "release().",
 	  output_leaves_in_order },
-	{ "TRANS-04", "a peer that does not read costs bounded memory",
-	  "Above a bound reserve() and send_span() refuse, and before that nothing more is read "
-	  "from this peer. pending() says what waits; writable() follows when it has left, and "
-	  "nothing that was taken is lost.",
+	{ "TRANS-04", "a peer that does not read uses bounded memory",
+	  "As output accumulates, the plugin first stops reading from the peer; above a limit, "
+	  "reserve() and send_span() reject more. pending() returns the amount of queued output, "
+	  "and writable() is called once it has drained. Accepted output is never lost.",
 	  output_is_bounded },
-	{ "TRANS-05", "a wrong length word closes the connection",
-	  "Zero, negative, or more than max_frame with the word itself; at once, without waiting "
-	  "for the rest. A frame of exactly max_frame is given.",
+	{ "TRANS-05", "an invalid length prefix closes the connection",
+	  "A length is invalid if it is zero or negative, or if the frame including the prefix "
+	  "exceeds max_frame. Close the connection immediately, without waiting for the rest. A "
+	  "frame of exactly max_frame bytes is delivered.",
 	  a_wrong_length_closes },
-	{ "TRANS-06", "the output of a turn leaves together",
-	  "A write for each answer would cost more than all else that a broker does for a "
+	{ "TRANS-06", "output from one event-loop iteration is batched",
+	  "One write per response would cost more than all the other work that a broker does for a "
 	  "message.",
 	  a_turn_writes_once },
-	{ "TRANS-07", "without frames all bytes come as they are",
-	  "With MOSAIC_TRANSPORT_CAP_BYTES and a max_frame of 0. Such a connection is told at "
-	  "once, since its listener may speak first. Replication runs on it.",
+	{ "TRANS-07", "in unframed mode, bytes are delivered unchanged",
+	  "This applies with MOSAIC_TRANSPORT_CAP_BYTES and a max_frame of 0. Such a connection is "
+	  "reported immediately, because the listening side may send first. Replication uses this "
+	  "mode.",
 	  plain_bytes_come_as_they_are },
-	{ "TRANS-08", "a paused connection gives nothing, and loses nothing",
-	  "Not even the rest of the same read. It goes on in a later turn, without new bytes "
-	  "from the peer. So a slave with a slow disk holds its master back.",
+	{ "TRANS-08", "a paused connection delivers nothing and loses nothing",
+	  "Even the rest of the current read is held back. After the pause, delivery resumes in a "
+	  "later event-loop iteration without needing new bytes from the peer. A slave with a slow "
+	  "disk uses this to apply backpressure to its master.",
 	  a_pause_holds_back },
-	{ "TRANS-09", "listen() and connect() say what has come of them",
-	  "The port that was bound and the address of the peer, or an error with a text. After "
-	  "unlisten() the port is free, and connections stay.",
+	{ "TRANS-09", "listen() and connect() report their results",
+	  "They report the bound port and the peer's address, or an error with a text. After "
+	  "unlisten(), the port is free and established connections stay open.",
 	  listening_and_dialing_say_what_is },
-	{ "TRANS-10", "closing leaves nothing behind",
-	  "conn_close() with flush sends what waits first. The transport's close() ends after "
-	  "each closed() and each connect(): then the host frees what they would touch.",
+	{ "TRANS-10", "closing releases everything",
+	  "conn_close() with flush sends queued output first. The transport's close() completes "
+	  "after every closed() call and every connect(), because the host then frees the state "
+	  "that they use.",
 	  closing_leaves_nothing },
 	{ NULL, NULL, NULL, NULL },
 };

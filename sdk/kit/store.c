@@ -30,14 +30,14 @@ void store_open(struct store *s, const struct trial *t, uint64_t end)
 	*s = (struct store){ .kit = trial_kit(t) };
 	int32_t rc = store_try_open(s, t);
 	if (rc == MOSAIC_E_UNSUPPORTED)
-		trial_skip("it cannot work here: %s", s->error.text);
+		trial_skip("the plugin is not supported on this system: %s", s->error.text);
 	if (rc < 0)
-		trial_broken("it does not open (%d): %s", rc, s->error.text);
+		trial_broken("the store failed to open (%d): %s", rc, s->error.text);
 	if (s->ops->stream_open(s->store, &name, &s->log) < 0)
-		trial_broken("it has no commit log");
+		trial_broken("the store cannot open the commit log stream");
 	rc = store_truncate(s, s->log, end);
 	if (rc < 0)
-		trial_broken("it is told that the log ends at %llu, and answers %d",
+		trial_broken("setting the end of the log to %llu failed with status %d",
 			     (unsigned long long)end, rc);
 	s->ops->stream_info(s->log, &info);
 	s->segment = info.segment_bytes;
@@ -57,8 +57,8 @@ void store_finish(struct store *s)
 {
 	int32_t rc = store_close(s);
 	if (rc != 0 || mosaic_kit_failures(s->kit) > 0)
-		trial_broken("close() ends with %d, after %u calls of host->fail(), and nothing "
-			     "had failed",
+		trial_broken("close() completed with status %d after %u calls to host->fail(), "
+			     "although no operation had failed",
 			     rc, mosaic_kit_failures(s->kit));
 	trial_end(s->kit);
 }
@@ -80,7 +80,8 @@ bool store_reopen(struct store *s, const struct trial *t)
 void store_needs_small_segments(const struct store *s)
 {
 	if (s->segment > SMALL_SEGMENT)
-		trial_skip("its segments have %llu MiB: make them smaller by --option",
+		trial_skip("segments of %llu MiB are too large for this test; reduce them with "
+			   "--option",
 			   (unsigned long long)s->segment >> 20);
 }
 
@@ -90,7 +91,7 @@ struct mosaic_stream *store_queue(struct store *s, const char *topic, int32_t id
 	struct mosaic_stream *first, *again;
 	if (s->ops->stream_open(s->store, &name, &first) < 0 ||
 	    s->ops->stream_open(s->store, &name, &again) < 0 || first != again)
-		trial_broken("the same name does not give the same stream");
+		trial_broken("opening the same name twice did not return the same stream");
 	return first;
 }
 
@@ -121,8 +122,8 @@ static void look_at_room(uint64_t left, uint32_t wanted, int32_t rc, const struc
 {
 	bool is_too_much = wanted > left;
 	if ((rc == MOSAIC_E_LIMIT) != is_too_much || (is_too_much && room->len != left))
-		trial_broken("%llu bytes are left of the segment, %u are asked for, and reserve() "
-			     "answers %d with %u bytes",
+		trial_broken("with %llu bytes left in the segment and %u requested, reserve() "
+			     "returned status %d and %u bytes",
 			     (unsigned long long)left, wanted, rc, room->len);
 }
 
@@ -147,7 +148,7 @@ int32_t store_try_append(struct store *s, struct mosaic_stream *stream, uint64_t
 		if (rc < 0)
 			return rc;
 		if (room.len < part)
-			trial_broken("reserve() gives less than it was asked for");
+			trial_broken("reserve() returned less space than requested");
 		for (uint32_t i = 0; i < part; i++)
 			room.ptr[i] = store_byte(at + i, salt);
 		s->ops->commit(stream, part);
@@ -162,7 +163,7 @@ void store_append(struct store *s, struct mosaic_stream *stream, uint64_t len, u
 	uint64_t end = store_end(s, stream) + len;
 	int32_t rc = store_try_append(s, stream, len, salt);
 	if (rc != 0)
-		trial_broken("it takes no more bytes at offset %llu (%d)",
+		trial_broken("appending failed at offset %llu (%d)",
 			     (unsigned long long)store_end(s, stream), rc);
 	if (store_end(s, stream) != end)
 		trial_broken("a stream ends at %llu after bytes up to %llu were committed",
@@ -190,12 +191,13 @@ void store_check(struct store *s, struct mosaic_stream *stream, uint64_t from, u
 			trial_broken("bytes at %llu cannot be read (%d)", (unsigned long long)from,
 				     rc);
 		if (read.len == 0 || read.len > want || read.offset != from)
-			trial_broken("a read of %u bytes at %llu gives %u bytes at %llu", want,
+			trial_broken("a read of %u bytes at %llu returned %u bytes at %llu", want,
 				     (unsigned long long)from, read.len,
 				     (unsigned long long)read.offset);
 		for (uint32_t i = 0; i < read.len; i++)
 			if (read.ptr[i] != store_byte(from + i, salt))
-				trial_broken("the byte at %llu is another one than was written",
+				trial_broken("the byte at %llu differs from the byte that was "
+					     "written",
 					     (unsigned long long)from + i);
 		from += read.len;
 		s->ops->unpin(stream, &read);
@@ -209,11 +211,11 @@ void store_has(struct store *s, struct mosaic_stream *stream, uint64_t begin, ui
 	struct mosaic_read read;
 	s->ops->stream_info(stream, &info);
 	if (info.begin != begin || info.end != end)
-		trial_broken("a stream must reach from %llu to %llu, and does from %llu to %llu",
+		trial_broken("a stream should span %llu to %llu, but spans %llu to %llu",
 			     (unsigned long long)begin, (unsigned long long)end,
 			     (unsigned long long)info.begin, (unsigned long long)info.end);
 	if (begin > 0 && store_read(s, stream, begin - 20, 20, &read) != MOSAIC_E_NOTFOUND)
-		trial_broken("a read below `begin` is not answered MOSAIC_E_NOTFOUND");
+		trial_broken("a read below `begin` did not return MOSAIC_E_NOTFOUND");
 	store_check(s, stream, begin, end, salt);
 }
 
@@ -237,7 +239,8 @@ int32_t store_sync(struct store *s, struct mosaic_stream *stream, uint64_t upto)
 	trial_expect(&sync.req, &n_done);
 	int32_t rc = trial_ended(s->kit, "sync()", s->ops->sync(stream, &sync), &sync.req, &n_done);
 	if (rc == 0 && (sync.upto < upto || sync.upto > store_end(s, stream)))
-		trial_breaks("STORE-02", "a sync up to %llu of %llu bytes says that it covers %llu",
+		trial_breaks("STORE-02",
+			     "a sync up to %llu of %llu bytes reported that it covers %llu",
 			     (unsigned long long)upto, (unsigned long long)store_end(s, stream),
 			     (unsigned long long)sync.upto);
 	return rc;
@@ -290,7 +293,7 @@ int32_t store_save(struct store *s, const char *name, const char *text, uint32_t
 	int32_t rc = trial_ended(s->kit, "doc_save()", s->ops->doc_save(s->store, &doc), &doc.req,
 				 &n_done);
 	if (strcmp(lent, text) != 0)
-		trial_breaks(RULE_REQUESTS, "doc_save() changes the caller's content");
+		trial_breaks(RULE_REQUESTS, "doc_save() modified the caller's content");
 	explicit_bzero(lent, strlen(text));
 	free(lent);
 	return rc;
@@ -306,7 +309,8 @@ void store_load(struct store *s, const char *name, const char *text, struct mosa
 	if (!text && rc == MOSAIC_E_NOTFOUND)
 		return;
 	if (rc != 0 || !text || doc.len != strlen(text) || memcmp(doc.content, text, doc.len) != 0)
-		trial_broken("document %s is not what was saved last (%d)", name, rc);
+		trial_broken("metadata file %s does not have the last saved content (%d)",
+			     name, rc);
 	if (held)
 		*held = doc;
 	else

@@ -16,18 +16,19 @@ static struct side *hears(void *user, struct mosaic_conn *conn, const char *even
 {
 	struct side *s = user;
 	if (!s->host.on_core(&s->host))
-		trial_breaks(RULE_HOST, "%s runs on another thread than the core's", event);
+		trial_breaks(RULE_HOST, "%s was called from outside the core thread", event);
 	if (s->n_closed > 0)
-		trial_breaks("TRANS-02", "%s runs after closed()", event);
+		trial_breaks("TRANS-02", "%s was called after closed()", event);
 	if (conn != s->conn)
-		trial_breaks("TRANS-02", "%s runs for a connection that the core has not", event);
+		trial_breaks("TRANS-02",
+			     "%s was called for a connection unknown to the core", event);
 	return s;
 }
 
 static void take(struct side *s, const uint8_t *bytes, uint32_t len)
 {
 	if (s->is_paused)
-		trial_breaks("TRANS-08", "a connection that is paused gives more");
+		trial_breaks("TRANS-08", "a paused connection delivered more data");
 	buf_append(&s->got, bytes, len);
 	s->owes_burst_end = true;
 }
@@ -64,10 +65,11 @@ static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, cons
 	struct side *s = hears(user, conn, "closed()");
 	(void)status;
 	if (!s->is_turning || !why)
-		trial_breaks("TRANS-02", "closed() runs %s",
-			     why ? "inside a call of the core" : "without a reason");
+		trial_breaks("TRANS-02", "closed() was called %s",
+			     why ? "from inside a call to the plugin" : "without a reason");
 	if (s->n_spans > 0)
-		trial_breaks("TRANS-03", "closed() runs before release() of %u spans", s->n_spans);
+		trial_breaks("TRANS-03",
+			     "closed() was called before release() of %u spans", s->n_spans);
 	s->conn = NULL;
 	s->n_closed++;
 }
@@ -84,7 +86,8 @@ static const struct mosaic_conn_events events = {
 static void look_at_address(const struct mosaic_address *a)
 {
 	if ((a->ip_len != 4 && a->ip_len != 16) || !memchr(a->text, 0, sizeof(a->text)))
-		trial_breaks("TRANS-09", "an address has an ip_len of %u, or a text without an end",
+		trial_breaks("TRANS-09",
+			     "an address has an invalid ip_len (%u) or an unterminated text",
 			     a->ip_len);
 }
 
@@ -105,7 +108,8 @@ static void on_connected(struct mosaic_req *req)
 {
 	struct pair *p = req->data;
 	if (p->n_connected++ > 0 || !p->client.is_turning)
-		trial_breaks(RULE_REQUESTS, "connect() ends twice, or inside a call of the core");
+		trial_breaks(RULE_REQUESTS,
+			     "connect() completed twice, or from inside a call to the plugin");
 	if (req->status != 0)
 		return;
 	look_at_address(&p->connect.peer);
@@ -146,10 +150,10 @@ static void await_arrival(struct pair *p, struct side *from, struct side *to)
 {
 	while (to->got.len < from->sent.len && to->n_closed == 0) {
 		size_t had = to->got.len;
-		PAIR_AWAIT(p, to->got.len > had || to->n_closed > 0, "what was sent never arrives");
+		PAIR_AWAIT(p, to->got.len > had || to->n_closed > 0, "sent data never arrived");
 	}
 	if (!slice_eq(buf_slice(&to->got), buf_slice(&from->sent)))
-		trial_broken("%zu bytes were sent, and the %zu that arrive are not the same",
+		trial_broken("%zu bytes were sent, but the %zu bytes received differ from them",
 			     from->sent.len, to->got.len);
 	buf_clear(&from->sent);
 	buf_clear(&to->got);
@@ -200,9 +204,10 @@ static void on_release(struct mosaic_out_span *span)
 {
 	struct side *s = span->data;
 	if (!s)
-		trial_breaks("TRANS-03", "release() runs twice, or for a span that was refused");
+		trial_breaks("TRANS-03", "release() was called twice, or for a rejected span");
 	if (memcmp(span + 1, (uint8_t *)(span + 1) + span->len, span->len) != 0)
-		trial_breaks("TRANS-03", "it changes a span, whose bytes are a store's");
+		trial_breaks("TRANS-03",
+			     "the plugin modified a span, whose bytes belong to the store");
 	memset(span + 1, 0xff, span->len); /* the store uses its memory again */
 	span->data = NULL;
 	s->n_spans--;
@@ -245,10 +250,10 @@ static bool side_create(struct pair *p, struct side *s, const struct trial *t,
 	s->libuv = (struct mosaic_ext_libuv){ sizeof(s->libuv), uv_version(), &s->loop };
 	network_init(&s->network, s == &p->server ? &p->client.network : &p->server.network);
 	if (uv_loop_init(&s->loop) != 0)
-		trial_skip("no loop can be made");
+		trial_skip("cannot create an event loop");
 	int32_t rc = s->ops->create(&s->host, t->options, &made, &p->error);
 	if (rc == MOSAIC_E_UNSUPPORTED)
-		trial_skip("it cannot work here: %s", p->error.text);
+		trial_skip("the plugin is not supported on this system: %s", p->error.text);
 	s->transport = rc == 0 ? made : NULL;
 	return rc == 0;
 }
@@ -271,7 +276,7 @@ static bool try_listen(struct pair *p, const struct trial *t, struct mosaic_kit 
 	    p->server.ops->listen(p->server.transport, &p->listener, &p->error) != 0)
 		return false;
 	if (p->listener.port == 0)
-		trial_breaks("TRANS-09", "listen() does not say which port it has bound");
+		trial_breaks("TRANS-09", "listen() did not report the bound port");
 	own_address(p->address, sizeof(p->address), p->listener.port);
 	return true;
 }
@@ -279,7 +284,7 @@ static bool try_listen(struct pair *p, const struct trial *t, struct mosaic_kit 
 void pair_listen(struct pair *p, const struct trial *t, uint32_t max_frame)
 {
 	if (!try_listen(p, t, trial_kit(t), trial_kit(t), max_frame))
-		trial_broken("it does not listen: %s", p->error.text);
+		trial_broken("the plugin failed to listen: %s", p->error.text);
 }
 
 int32_t pair_dial(struct pair *p)
@@ -302,7 +307,7 @@ int32_t pair_dial(struct pair *p)
 int32_t pair_connect(struct pair *p)
 {
 	int32_t rc = pair_dial(p);
-	PAIR_AWAIT(p, p->n_connected > 0, "connect() answers MOSAIC_PENDING and never ends");
+	PAIR_AWAIT(p, p->n_connected > 0, "connect() returned MOSAIC_PENDING and never completed");
 	return rc == MOSAIC_PENDING ? p->connect.req.status : rc;
 }
 
@@ -310,7 +315,7 @@ void pair_open(struct pair *p, const struct trial *t, uint32_t max_frame)
 {
 	pair_listen(p, t, max_frame);
 	if (pair_connect(p) != 0 || !side_send(&p->client, 20))
-		trial_broken("it cannot talk to its own listener: %s", p->error.text);
+		trial_broken("the plugin cannot send to its own listener: %s", p->error.text);
 	pair_settle(p);
 	p->server.n_frames = 0;
 }
@@ -323,10 +328,11 @@ void side_close(struct pair *p, struct side *s)
 		return;
 	trial_expect(&req, &n_done);
 	int32_t rc = trial_asked("close()", s->ops->close(s->transport, &req), &n_done);
-	PAIR_AWAIT(p, rc != MOSAIC_PENDING || n_done > 0, "close() never ends");
+	PAIR_AWAIT(p, rc != MOSAIC_PENDING || n_done > 0, "close() never completed");
 	if (rc < 0 || s->conn)
 		trial_breaks("TRANS-10", "close() %s",
-			     rc < 0 ? "is refused" : "ends, and a connection is not closed()");
+			     rc < 0 ? "was rejected"
+				    : "completed without calling closed() for a connection");
 	s->ops->destroy(s->transport);
 	s->transport = NULL;
 	uv_loop_close(&s->loop);
@@ -348,7 +354,7 @@ void life_of_transport(const struct trial *t, struct mosaic_kit *kit)
 	if (try_listen(&p, t, t->seed % 2 ? kit : other, t->seed % 2 ? other : kit, 1000) &&
 	    pair_connect(&p) == 0 && side_send(&p.client, 20)) {
 		PAIR_AWAIT(&p, p.server.n_frames > 0 || p.client.n_closed > 0,
-			   "a frame does not arrive, and its connection is not closed");
+			   "a frame was not delivered, and its connection was not closed");
 		side_send(&p.server, 20);
 		side_turn(&p.server);
 		side_turn(&p.client);

@@ -66,7 +66,7 @@ struct mosaic_kit *trial_kit(const struct trial *t)
 	uint32_t clock = needs_real_time(t) ? MOSAIC_KIT_REAL : MOSAIC_KIT_VIRTUAL;
 	struct mosaic_kit *kit = mosaic_kit_create(t->seed, clock);
 	if (!kit)
-		trial_skip("no memory is left");
+		trial_skip("out of memory");
 	return kit;
 }
 
@@ -79,11 +79,13 @@ void trial_look(struct mosaic_kit *kit)
 {
 	const char *fault = mosaic_kit_fault(kit);
 	if (fault)
-		trial_breaks(mosaic_kit_fault_rule(kit), "it %s", fault);
+		trial_breaks(mosaic_kit_fault_rule(kit), "the plugin %s", fault);
 	bool has_durable = current->plugin->desc.kind == MOSAIC_FLUSH;
 	for (uint32_t w = has_durable ? MOSAIC_ACKABLE : MOSAIC_DURABLE; w <= MOSAIC_VISIBLE; w++)
 		if (mosaic_kit_watermark(kit, w) > 0)
-			trial_breaks(RULE_HOST, "it publishes a watermark that is not its own");
+			trial_breaks(RULE_HOST,
+				     "the plugin published a watermark that belongs to another "
+				     "plugin kind");
 }
 
 void trial_end(struct mosaic_kit *kit)
@@ -95,10 +97,11 @@ void trial_end_under(struct mosaic_kit *kit, const char *leak_rule)
 {
 	trial_look(kit);
 	if (!mosaic_kit_is_idle(kit))
-		trial_breaks(RULE_HOST, "destroy() leaves a timer, a watch, a work or a request");
+		trial_breaks(RULE_HOST,
+			     "destroy() left a timer, watch, work item or request behind");
 	int64_t n_left = mosaic_kit_destroy(kit);
 	if (n_left != 0)
-		trial_breaks(leak_rule, "%lld blocks of host->alloc() are never freed",
+		trial_breaks(leak_rule, "%lld host->alloc() blocks were never freed",
 			     (long long)n_left);
 }
 
@@ -107,9 +110,10 @@ static void counted(struct mosaic_req *req)
 	bool is_main = gettid() == getpid();
 	const struct mosaic_host *host = is_main && awaited ? mosaic_kit_host(awaited) : NULL;
 	if (!is_main || (host && !host->on_core(host)))
-		trial_breaks(RULE_REQUESTS, "it runs done() on another thread than the core's");
+		trial_breaks(RULE_REQUESTS,
+			     "the plugin called done() from outside the core thread");
 	if (++*(uint32_t *)req->data > 1)
-		trial_breaks(RULE_REQUESTS, "it ends a request twice");
+		trial_breaks(RULE_REQUESTS, "the plugin completed a request twice");
 }
 
 void trial_expect(struct mosaic_req *req, uint32_t *n_done)
@@ -121,7 +125,7 @@ void trial_expect(struct mosaic_req *req, uint32_t *n_done)
 int32_t trial_asked(const char *what, int32_t rc, const uint32_t *n_done)
 {
 	if (*n_done > 0)
-		trial_breaks(RULE_REQUESTS, "%s calls done() before it returns", what);
+		trial_breaks(RULE_REQUESTS, "%s called done() before returning", what);
 	return rc;
 }
 
@@ -132,7 +136,8 @@ int32_t trial_ended(struct mosaic_kit *kit, const char *what, int32_t rc,
 		return trial_wait(kit, what, req, n_done);
 	mosaic_kit_advance(kit, 0);
 	if (*n_done > 0)
-		trial_breaks(RULE_REQUESTS, "%s answers %d, not MOSAIC_PENDING, and done() runs",
+		trial_breaks(RULE_REQUESTS,
+			     "%s returned %d instead of MOSAIC_PENDING, but done() was called",
 			     what, rc);
 	return rc;
 }
@@ -142,7 +147,7 @@ int32_t trial_wait(struct mosaic_kit *kit, const char *what, const struct mosaic
 {
 	awaited = kit;
 	if (!mosaic_kit_until(kit, n_done))
-		trial_breaks(RULE_REQUESTS, "%s answers MOSAIC_PENDING and never ends", what);
+		trial_breaks(RULE_REQUESTS, "%s returned MOSAIC_PENDING and never completed", what);
 	awaited = NULL;
 	mosaic_kit_advance(kit, 0); /* a second answer would come now */
 	trial_look(kit);

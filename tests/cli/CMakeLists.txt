@@ -40,12 +40,12 @@ mosaic_run(cli_requests unit
 
 # Each mistake is named, and what to do instead.
 cli_test(usage "usage: mosaic COMMAND.*mosaic produce Hello" help)
-cli_test(usage_file "mosaic run: one FILE, please: .b. is a second one.Run 'mosaic run --help" run a b)
+cli_test(usage_file "mosaic run: expected one FILE, but got the extra argument .b..Run 'mosaic run --help" run a b)
 cli_test(usage_level "mosaic run: --log-level must be error, warn, info or debug, not .loud"
 	run --log-level loud)
 cli_test(usage_option "mosaic check: unrecognized option .--bogus'.Run 'mosaic check --help' for usage"
 	check --bogus)
-cli_test(usage_verb "mosaic plugins: say one of: list, describe NAME, new KIND" plugins lst)
+cli_test(usage_verb "mosaic plugins: expected one of: list, describe NAME, new KIND" plugins lst)
 cli_test(usage_namesrv "mosaic produce: --namesrv must be HOST:PORT, not .nowhere"
 	produce T x --namesrv nowhere)
 cli_test(usage_count "mosaic consume: --count must be 1 or more, not .0" consume T --count 0)

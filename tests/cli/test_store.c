@@ -184,7 +184,7 @@ static void a_flipped_bit_costs_the_message_that_it_hits(void **state)
 	peek(&w, "commitlog/00000000000000000000", 95, &byte, 1);
 	byte ^= 0x10;
 	poke(&w, "commitlog/00000000000000000000", 95, &byte, 1);
-	expect(&w, "verify", 1, "the body does not fit to its checksum");
+	expect(&w, "verify", 1, "the body does not match its checksum");
 	expect(&w, "verify", 1, "offset 0 of queue 0 of topic StA");
 	expect(&w, "verify --json", 1, "\"offset\":0");
 	expect(&w, "repair", 0, "Repaired");
@@ -204,7 +204,7 @@ static void a_damaged_frame_costs_what_it_covered(void **state)
 		skip();
 	poke(&w, "commitlog/00000000000000000000", 300, "garbage where a record begins", 29);
 	poke(&w, "commitlog/00000000000000000000", 0, "\xff\xff\xff\xff", 4);
-	expect(&w, "verify", 1, "are no whole record");
+	expect(&w, "verify", 1, "are not a valid record");
 	expect(&w, "repair", 0, "Repaired");
 	expect(&w, "verify", 0, "all is well");
 	world_fini(&w);
@@ -220,7 +220,7 @@ static void a_torn_end_is_cut_off(void **state)
 	poke(&w, "commitlog/00000000000000032768", 33688 - 32768,
 	     "\0\0\1\15\xda\xa3\x20\xa7half", 12);
 	expect(&w, "verify", 1, "at 920");
-	expect(&w, "repair", 0, "the torn end is cut off");
+	expect(&w, "repair", 0, "the incomplete tail was truncated");
 	expect(&w, "verify", 0, "51 records");
 	same_as_vector(&w, "commitlog/00000000000000032768", "commitlog/00000000000000032768");
 	world_fini(&w);
@@ -256,7 +256,7 @@ static void queues_are_made_again_as_they_were(void **state)
 	poke(&w, st1_queues[3], 40, "a unit that is none!", 20);
 	poke(&w, st1_queues[0], 0, "a unit that is none!", 20);
 	expect(&w, "verify", 1, "consumequeue/StA/1");
-	expect(&w, "repair", 0, "made again from the log");
+	expect(&w, "repair", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "all is well");
 	for (size_t i = 0; i < sizeof(st1_queues) / sizeof(st1_queues[0]); i++)
 		same_as_vector(&w, st1_queues[i], st1_queues[i]);
@@ -279,7 +279,7 @@ static void a_repair_that_is_killed_takes_no_queue_away(void **state)
 	assert_true(system(command) != 0);
 	peek(&w, st1_queues[3], 0, after, sizeof(after));
 	assert_memory_equal(after, before, sizeof(before));
-	expect(&w, "repair", 0, "made again from the log");
+	expect(&w, "repair", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "all is well");
 	same_as_vector(&w, st1_queues[3], st1_queues[3]);
 	world_fini(&w);
@@ -357,8 +357,8 @@ static void the_index_is_made_again_as_it_was(void **state)
 	if (!world_init(&w, "st1"))
 		skip();
 	poke(&w, "index/20261122163906368", 44, "\0\0\0\7", 4);
-	expect(&w, "verify", 1, "a slot does not lead to the newest entry");
-	expect(&w, "repair --index 50:60", 0, "made again from the log");
+	expect(&w, "verify", 1, "a hash slot does not point to the newest entry");
+	expect(&w, "repair --index 50:60", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "2 index files");
 	/* Their names are those of their first records now. */
 	assert_int_equal(run(&w, "inspect --json"), 0);
@@ -388,7 +388,7 @@ static void an_entry_of_the_index_that_leads_to_itself_ends_its_chain(void **sta
 	poke(&w, "index/20261122163906368", prev_at, "\0\0\0\1", 4);
 	expect(&w, "verify --index 50:60", 0, "all is well");
 	poke(&w, "index/20261122163906368", prev_at, "\0\0\0\2", 4);
-	expect(&w, "verify --index 50:60", 1, "a chain of entries is broken");
+	expect(&w, "verify --index 50:60", 1, "a hash chain is broken");
 	world_fini(&w);
 }
 
@@ -417,10 +417,10 @@ static void documents_come_back_from_their_backups(void **state)
 	snprintf(path, sizeof(path), "%s/config/topics.json", w.dir);
 	assert_int_equal(truncate(path, 100), 0);
 	poke(&w, "checkpoint", 0, "\x7f garbage", 9);
-	expect(&w, "verify", 1, "config/topics.json: the document is not JSON");
-	expect(&w, "verify", 1, "checkpoint: a time in it lies in the future");
+	expect(&w, "verify", 1, "config/topics.json: the metadata file is not valid JSON");
+	expect(&w, "verify", 1, "checkpoint: the file contains a future or invalid timestamp");
 	expect(&w, "repair", 0,
-	       "it is config/topics.json.broken now: the next start takes its backup");
+	       "renamed to config/topics.json.broken; the next start uses its backup");
 	expect(&w, "verify", 0, "all is well");
 	assert_int_equal(access(path, F_OK), -1);
 	same_as_vector(&w, "config/topics.json.bak", "config/topics.json.bak");
@@ -457,7 +457,7 @@ static void topics_that_nobody_knows_are_told_of(void **state)
 	if (!world_init(&w, "st1"))
 		skip();
 	scratch_remove_below(w.dir, "config");
-	expect(&w, "verify", 0, "it does not name the topic StA");
+	expect(&w, "verify", 0, "topic StA has stored messages but is not listed");
 	expect(&w, "verify", 0, "all is well");
 	world_fini(&w);
 }
@@ -480,8 +480,8 @@ static void a_cut_segment_does_not_cut_the_other(void **state)
 	scratch_remove_below(w.dir, "commitlog/00000000000000032768");
 	scratch_remove_below(w.dir, "checkpoint"); /* that file is lost, not elsewhere */
 	make_file(&w, "commitlog/00000000000000000000", 4096);
-	expect(&w, "verify", 1, "00000000000000000000: the segment has 4096 bytes");
-	expect(&w, "repair", 0, "the segment has its size again");
+	expect(&w, "verify", 1, "00000000000000000000: the segment is 4096 bytes");
+	expect(&w, "repair", 0, "the segment was restored to its full size");
 	assert_int_equal(size_of(&w, "commitlog/00000000000000000000"), 16384);
 	same_as_vector(&w, "commitlog/00000000000000016384", "commitlog/00000000000000016384");
 	world_fini(&w);
@@ -499,7 +499,7 @@ static void what_a_topic_no_longer_keeps_is_no_damage(void **state)
 		 "cp /dev/null %020d && truncate -s %ld 0*", w.dir,
 		 (int)size_of(&w, st1_queues[3]), (long)size_of(&w, st1_queues[3]));
 	assert_int_equal(system(command), 0);
-	expect(&w, "verify", 1, "18 records of the log");
+	expect(&w, "verify", 1, "18 commit log records");
 	snprintf(command, sizeof(command), "sed -i 's/\"attributes\": *{}/\"attributes\":"
 		 "{\"reserve.time\":\"1\"}/' %s/config/topics.json", w.dir);
 	assert_int_equal(system(command), 0);
@@ -521,7 +521,7 @@ static void queues_of_two_topics_that_were_swapped_are_made_again(void **state)
 	poke(&w, st1_queues[0], 0, b, sizeof(b));
 	poke(&w, st1_queues[3], 0, a, sizeof(a));
 	expect(&w, "verify", 1, "point to no record of this queue");
-	expect(&w, "repair", 0, "made again from the log");
+	expect(&w, "repair", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "all is well");
 	world_fini(&w);
 }
@@ -537,9 +537,9 @@ static void a_queue_file_that_has_grown_does_not_speak_for_the_others(void **sta
 	if (!world_init(&w, "st1"))
 		skip();
 	make_file(&w, st1_queues[3], HUGE_BYTES);
-	expect(&w, "verify", 1, "StA/0/00000000000000000000: the file has 68719476736 bytes");
+	expect(&w, "verify", 1, "StA/0/00000000000000000000: the file is 68719476736 bytes");
 	assert_null(strstr(w.output, "consumequeue/StA/1"));
-	expect(&w, "repair", 0, "made again from the log");
+	expect(&w, "repair", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "all is well");
 	same_as_vector(&w, st1_queues[3], st1_queues[3]);
 	world_fini(&w);
@@ -560,8 +560,8 @@ static void holes_are_not_read(void **state)
 	make_file(&w, "consumequeue/StA/0/09223372036854775800", 2000);
 	poke(&w, "consumequeue/StA/0/09223372036854775800", 0, "?", 1);
 	expect(&w, "inspect", 0, "commit log: 0 to ");
-	expect(&w, "verify", 1, "the segment has 68719476736 bytes");
-	expect(&w, "repair", 0, "the segment has its size again");
+	expect(&w, "verify", 1, "the segment is 68719476736 bytes");
+	expect(&w, "repair", 0, "the segment was restored to its full size");
 	expect(&w, "verify", 0, "all is well");
 	make_file(&w, last, 0);
 	make_file(&w, last, 64 << 20);
@@ -569,7 +569,7 @@ static void holes_are_not_read(void **state)
 	scratch_remove_below(w.dir, "commitlog/00000000000000000000");
 	scratch_remove_below(w.dir, "commitlog/00000000000000016384");
 	poke(&w, last, 32 << 20, "?", 1);
-	expect(&w, "repair", 0, "the torn end is cut off");
+	expect(&w, "repair", 0, "the incomplete tail was truncated");
 	assert_int_equal(stat(path, &st), 0);
 	assert_true(st.st_blocks < (1 << 20) / 512);
 	world_fini(&w);
@@ -592,7 +592,7 @@ static void what_is_no_file_is_told_of(void **state)
 		assert_int_equal(mkfifo(path, 0644), 0);
 	}
 	expect(&w, "inspect", 0, "commit log: 0 to ");
-	expect(&w, "verify", 1, "it does not have 4096 bytes");
+	expect(&w, "verify", 1, "the file is not 4096 bytes long");
 	expect(&w, "repair", 1, "checkpoint: could not be written");
 	world_fini(&w);
 
@@ -602,17 +602,17 @@ static void what_is_no_file_is_told_of(void **state)
 	assert_int_equal(rename(path, outside), 0);
 	assert_int_equal(symlink("../elsewhere", path), 0);
 	poke(&w, "elsewhere", 200, "????", 4);
-	expect(&w, "verify", 1, "are no whole record");
+	expect(&w, "verify", 1, "are not a valid record");
 	expect(&w, "repair", 1, "it is a symbolic link");
 	poke(&w, "elsewhere", 200, "????", 4);
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(symlink("00000000000000016384", path), 0); /* to itself */
-	expect(&w, "verify", 1, "it cannot be looked at: Too many levels");
-	expect(&w, "inspect", 0, "cannot be looked at");
+	expect(&w, "verify", 1, "cannot be accessed: Too many levels");
+	expect(&w, "inspect", 0, "cannot be accessed");
 	assert_int_equal(unlink(path), 0);
 	assert_int_equal(mkdir(path, 0755), 0);
-	expect(&w, "verify", 1, "it is no regular file");
-	expect(&w, "repair", 1, "it is no regular file");
+	expect(&w, "verify", 1, "it is not a regular file");
+	expect(&w, "repair", 1, "it is not a regular file");
 	world_fini(&w);
 }
 
@@ -625,7 +625,7 @@ static void a_unit_that_points_around_all_numbers_is_wrong(void **state)
 		skip();
 	poke(&w, st1_queues[3], 40, "\xff\xff\xff\xff\x10\0\x20\0\xf0\0\0\0", 12);
 	expect(&w, "verify", 1, "point to no record of this queue");
-	expect(&w, "repair", 0, "made again from the log");
+	expect(&w, "repair", 0, "rebuilt from the commit log");
 	same_as_vector(&w, st1_queues[3], st1_queues[3]);
 	world_fini(&w);
 }
@@ -665,8 +665,9 @@ static void what_the_disk_cannot_read_is_named_and_healed(void **state)
 	       "commitlog/00000000000000016384 at 4096: the disk cannot read 4096 bytes");
 	expect(&w, "verify --index 50:60", 1, "StA/1/00000000000000000000 at 0: the disk cannot");
 	expect(&w, "verify --index 50:60", 1, "index/20261122163906368 at 0: the disk cannot");
-	expect(&w, "verify", 1, "config/topics.json: it cannot be read: Input/output error");
-	expect(&w, "repair --index 50:60", 0, "it is config/topics.json.unreadable now");
+	expect(&w, "verify", 1,
+	       "config/topics.json: the metadata file cannot be read: Input/output error");
+	expect(&w, "repair --index 50:60", 0, "renamed to config/topics.json.unreadable");
 	expect(&w, "verify", 0, "46 records, 6 queues, 2 index files: all is well");
 	same_as_vector(&w, "commitlog/00000000000000000000", "commitlog/00000000000000000000");
 	same_as_vector(&w, "commitlog/00000000000000032768", "commitlog/00000000000000032768");
@@ -729,7 +730,7 @@ static void a_disk_that_reads_nothing_is_not_written_to(void **state)
 	if (!world_init_bad(&w, &disk, places, 12))
 		skip();
 	expect(&w, "verify", 1, "00000000000000032768 at 0: the disk cannot read 16384 bytes");
-	expect(&w, "repair", 1, "commitlog: the disk reads nothing of it");
+	expect(&w, "repair", 1, "commitlog: the disk cannot read any part");
 	expect(&w, "verify", 1, "00000000000000032768 at 0: the disk cannot read 16384 bytes");
 	bad_disk_fini(&disk);
 	world_fini(&w);
@@ -762,8 +763,8 @@ static void a_missing_segment_costs_its_messages(void **state)
 	if (!world_init(&w, "st1"))
 		skip();
 	scratch_remove_below(w.dir, lost);
-	expect(&w, "verify", 1, "the segment before it is missing");
-	expect(&w, "repair", 0, "it was missing, an empty segment is in its place");
+	expect(&w, "verify", 1, "the preceding segment is missing");
+	expect(&w, "repair", 0, "the missing segment was replaced with an empty one");
 	assert_int_equal(size_of(&w, lost), 16384);
 	peek(&w, lost, 0, blank, sizeof(blank));
 	assert_memory_equal(blank, "\0\0\x40\0\xcb\xd4\x31\x94", 8);
@@ -794,8 +795,8 @@ static void a_segment_of_another_log_is_left_alone(void **state)
 	if (!world_init(&w, "st1"))
 		skip();
 	make_file(&w, "commitlog/00000000000000070000", 16384);
-	expect(&w, "verify", 1, "it does not begin where the one before it ends");
-	expect(&w, "repair", 1, "Move it away");
+	expect(&w, "verify", 1, "does not start where the preceding one ends");
+	expect(&w, "repair", 1, "move it away");
 	assert_int_equal(size_of(&w, "commitlog/00000000000000049152"), -1);
 	world_fini(&w);
 }
@@ -840,7 +841,7 @@ static void queues_that_are_not_there_are_not_missed(void **state)
 	expect(&w, "verify", 0, "all is well");
 	assert_int_equal(rmdir(path), 0);
 	scratch_remove_below(w.dir, "consumequeue");
-	expect(&w, "verify", 0, "There are no queues at all");
+	expect(&w, "verify", 0, "There are no consume queues at all");
 	expect(&w, "repair", 0, "Nothing to repair");
 	world_fini(&w);
 }
@@ -856,9 +857,9 @@ static void a_directory_in_use_is_refused(void **state)
 	snprintf(path, sizeof(path), "%s/lock", w.dir);
 	int fd = open(path, O_RDWR | O_CREAT, 0644);
 	assert_int_equal(fcntl(fd, F_SETLK, &lock), 0); /* as Java's FileLock does */
-	expect(&w, "verify", 1, "is in use by a broker");
-	expect(&w, "inspect", 1, "is in use by a broker");
-	expect(&w, "repair", 1, "is in use by a broker");
+	expect(&w, "verify", 1, "is in use by a running broker");
+	expect(&w, "inspect", 1, "is in use by a running broker");
+	expect(&w, "repair", 1, "is in use by a running broker");
 	close(fd);
 	expect(&w, "verify", 0, "all is well");
 	world_fini(&w);
@@ -873,7 +874,7 @@ static void other_directories_are_refused(void **state)
 	scratch_remove_below(w.dir, "commitlog");
 	scratch_remove_below(w.dir, "consumequeue");
 	scratch_remove_below(w.dir, "checkpoint");
-	expect(&w, "verify", 1, "is not the directory of a store");
+	expect(&w, "verify", 1, "is not a store directory");
 	scratch_remove(w.dir);
 	expect(&w, "verify", 1, "cannot open the directory");
 	world_fini(&w);

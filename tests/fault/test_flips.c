@@ -203,7 +203,7 @@ static void a_flipped_bit_in_a_closed_segment_costs_one_message(void **state)
 	int status = child_command(&c, text, 1 << 20,
 				   (const char *[]){ "mosaic", "store", "verify", "store", NULL });
 	if (status != 1 || !strstr(text, "commitlog/") ||
-	    !strstr(text, "6 records of the log"))
+	    !strstr(text, "6 commit log records"))
 		fail_msg("verify: %d, %s", status, text);
 	status = child_command(&c, text, 1 << 20,
 			       (const char *[]){ "mosaic", "store", "repair", "store", NULL });

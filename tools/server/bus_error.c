@@ -70,8 +70,9 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
 {
 	static const char before[] = "mosaic run: SIGBUS: ";
 	static const char after[] =
-		" is mapped and could not be read or written: the disk fails, or somebody has cut "
-		"the file. What was acknowledged is kept as the flush policy promises\n";
+		" is memory-mapped and could not be read or written: the disk is failing, or the "
+		"file was truncated. Acknowledged messages are kept as far as the flush policy "
+		"guarantees\n";
 	char line[LINE_BYTES];
 	int saved = errno;
 	(void)number;
@@ -81,7 +82,7 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
 	if (fd >= 0)
 		path = find_path(fd, (uint64_t)(uintptr_t)info->si_addr, line);
 	if (!path)
-		path = "memory without a file";
+		path = "an anonymous region";
 	say(before, sizeof(before) - 1);
 	say(path, strlen(path));
 	say(after, sizeof(after) - 1);

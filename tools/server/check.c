@@ -11,10 +11,11 @@
 
 static const char usage[] =
 	"usage: mosaic check [FILE] [options]\n"
-	"Loads every plugin that FILE names, checks all of it and says what an acknowledged\n"
-	"message survives; without FILE the defaults of `mosaic run`. Nothing is started.\n"
-	"  --plugins DIR   look for plugins here, not beside the program (may be repeated)\n"
-	"Exit status: 0 valid, 1 not valid (every problem is printed), 2 wrong command line.\n";
+	"Validates the configuration FILE, loads its plugins, and prints which failures an\n"
+	"acknowledged message survives. Without FILE, checks the defaults of `mosaic run`.\n"
+	"No server is started.\n"
+	"  --plugins DIR   search DIR for plugins instead of the default paths (may be repeated)\n"
+	"Exit status: 0 valid; 1 invalid (all problems are printed); 2 invalid command line.\n";
 
 /* Takes --plugins and --help; a negative result means go on, else the exit status. */
 static int parse(int argc, char **argv, struct plugins *plugins)
@@ -37,7 +38,7 @@ static int parse(int argc, char **argv, struct plugins *plugins)
 			return usage_error(argv[0], "--plugins %s", err.text);
 	}
 	if (argc - optind > 1)
-		return usage_error(argv[0], "one FILE, please: \"%s\" is a second one",
+		return usage_error(argv[0], "expected one FILE, but got the extra argument \"%s\"",
 				   argv[optind + 1]);
 	return -1;
 }
@@ -49,8 +50,11 @@ static void warn_of_size(const struct config_broker *b)
 	uint64_t message = parts->broker.messages.max_message_bytes;
 	uint64_t bytes = trial_segment_bytes(&b->store);
 	if (bytes > 0 && message > bytes)
-		printf("\nwarning: broker %s takes messages of %llu bytes (maxMessage), "
-		       "and its store refuses those above %llu (segment)\n", b->name,
+		printf("\n"
+		       "warning: broker %s accepts messages of up to %llu bytes (maxMessage), but "
+		       "its store rejects those above %llu (segment); lower maxMessage or raise "
+		       "segment\n",
+		       b->name,
 		       (unsigned long long)message, (unsigned long long)bytes);
 }
 

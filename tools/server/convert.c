@@ -16,12 +16,12 @@
 
 static const char usage[] =
 	"usage: mosaic convert FILE [options]\n"
-	"Prints the configuration that means what FILE says, a broker.conf of RocketMQ. What has "
-	"no\n"
-	"counterpart is named on standard error, with what to do about it.\n"
-	"  --role ROLE     what FILE is for: broker (default) or namesrv\n"
-	"  --keys          print the table of keys that are known, and no FILE is read\n"
-	"Exit status: 0 converted, 1 not possible (nothing is printed), 2 wrong command line.\n";
+	"Converts FILE, a RocketMQ broker.conf or namesrv.conf, and prints the equivalent Mosaic\n"
+	"configuration. Keys that have no equivalent are reported on standard error with advice.\n"
+	"  --role ROLE     the type of FILE: broker (default) or namesrv\n"
+	"  --keys          print the table of known keys instead of converting a file\n"
+	"Exit status: 0 converted; 1 failed (no configuration is printed); 2 invalid command "
+	"line.\n";
 
 /* NULL, or why not. */
 static const char *read_file(const char *file, struct buf *out)
@@ -33,7 +33,7 @@ static const char *read_file(const char *file, struct buf *out)
 	     (n = fread(buf_room(out, 65536), 1, 65536, f)) > 0 && out->len <= CONFIG_FILE_MAX;)
 		out->len += n;
 	const char *fault = ferror(f)                    ? strerror(errno)
-			    : out->len > CONFIG_FILE_MAX ? "it is larger than 1 MiB"
+			    : out->len > CONFIG_FILE_MAX ? "the file is larger than 1 MiB"
 							 : NULL;
 	fclose(f);
 	return fault;
@@ -62,18 +62,18 @@ static void explain(const struct conversion *c, const char *name)
 			continue;
 		convert_advise(c, name,
 			       key->value
-				       ? "not a value of RocketMQ's; left out, so the default holds"
+				       ? "not a valid RocketMQ value; ignored, so the default "
+					 "applies"
 				       : key->advice);
 		return;
 	}
 	/* Many of RocketMQ's names resemble each other: only a slip of the pen is worth a hint. */
-	snprintf(advice, sizeof(advice), "has no counterpart and is left out%s",
+	snprintf(advice, sizeof(advice), "has no equivalent and is ignored%s",
 		 near.distance <= 2 ? nearest_hint(&near, hint, sizeof(hint)) : "");
 	for (uint32_t i = 0; i < other->n; i++)
 		if (other->keys[i].to && is_named(&other->keys[i], name))
 			snprintf(advice, sizeof(advice),
-				 "left out; if the file is a %s.conf, convert it "
-				 "with --role %s",
+				 "ignored; if the file is a %s.conf, convert it with --role %s",
 				 other->name, other->name);
 	convert_advise(c, name, advice);
 }
@@ -114,13 +114,13 @@ static void name_defaults(const struct conversion *c)
 		return;
 	if (!convert_text(c, "brokerName"))
 		convert_advise(c, "brokerName",
-			       "not in the file; RocketMQ takes the name of the machine, Mosaic "
+			       "not set; RocketMQ defaults to the host name, but Mosaic to "
 			       "\"broker-a\": set broker.name");
 	if (!convert_text(c, "storePathRootDir"))
 		convert_advise(
 			c, "storePathRootDir",
-			"not in the file; RocketMQ takes store in the home of its "
-			"user, Mosaic mosaic-data in the working directory: set broker.store.dir");
+			"not set; RocketMQ defaults to ~/store, but Mosaic to ./mosaic-data: set "
+			"broker.store.dir");
 }
 
 static void convert_all(struct conversion *c)
@@ -157,8 +157,8 @@ static void print_problems(const struct conversion *c, struct problems *problems
 		    strstr(text, option))
 			convert_advise(
 				c, key->name,
-				"its value is refused; change it, or leave the line out, and "
-				"convert the file again");
+				"Mosaic does not accept this value; change it or remove the line, "
+				"then convert the file again");
 	}
 }
 
@@ -236,7 +236,8 @@ int cmd_convert(int argc, char **argv)
 					: usage_error(argv[0], NULL);
 	}
 	if (argc - optind != (is_table ? 0 : 1))
-		return usage_error(argv[0], is_table ? "--keys reads no FILE" : "one FILE, please");
+		return usage_error(argv[0], is_table ? "--keys does not take a "
+						       "FILE" : "expected exactly one FILE");
 	if (!is_table)
 		return convert(argv[0], argv[optind], role);
 	convert_print_keys(role);

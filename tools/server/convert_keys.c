@@ -32,10 +32,12 @@
 		name, NULL, CONVERT_NOTHING, NULL, NULL, 0, advice                                 \
 	}
 
-#define NO_ELECTION "nobody elects a master: give each broker a role, and see mosaic promote"
-#define NO_ACCESS "there is no access control yet: let only trusted machines reach the ports"
-#define NO_THREADS "not needed: a broker has one thread for requests and no queues before it"
-#define NO_REVIVE "not needed: pops and acks are kept in the log, and nothing scans them"
+#define NO_ELECTION                                                                                \
+	"Mosaic has no automatic master election; give each broker a role and fail over with "     \
+	"mosaic promote"
+#define NO_ACCESS "Mosaic has no access control; allow only trusted hosts to reach its ports"
+#define NO_THREADS "not needed: a broker handles requests on one thread, without request queues"
+#define NO_REVIVE "not needed: pops and acks are recorded in the commit log, with no revive scan"
 
 static const struct convert_key broker_keys[] = {
 	TEXT("brokerClusterName", "cluster"),
@@ -45,10 +47,10 @@ static const struct convert_key broker_keys[] = {
 	VALUE("brokerRole", "ASYNC_MASTER", "replication.plugin", "\"repl-async\"", NULL),
 	VALUE("brokerRole", "SYNC_MASTER", "role", "\"master\"", NULL),
 	VALUE("brokerRole", "SYNC_MASTER", "replication.plugin", "\"repl-sync\"",
-	      "it waits for a slave, as RocketMQ 5 does only with inSyncReplicas above 1"),
+	      "the master waits for a slave; RocketMQ 5 does so only if inSyncReplicas is above 1"),
 	VALUE("brokerRole", "SLAVE", "role", "\"slave\"", NULL),
 	VALUE("brokerRole", "SLAVE", "replication.plugin", "\"repl-async\"",
-	      "if its master has repl-sync, give it the same \"replication\""),
+	      "if the master uses repl-sync, give this slave the same \"replication\" section"),
 	{ "namesrvAddr", NULL, CONVERT_LIST, "namesrv", NULL, 0, NULL },
 	TEXT("brokerIP1", "address"),
 	{ "bindAddress", NULL, CONVERT_HOST, "transport.listen", NULL, 0, NULL },
@@ -57,7 +59,7 @@ static const struct convert_key broker_keys[] = {
 	TEXT("storePathRootDir", "store.dir"),
 	TEXT("storePathCommitLog", "store.commitLog"),
 	NOTHING("readOnlyCommitLogStorePaths",
-		"add these folders to store.commitLog, where they get new files too"),
+		"add these directories to store.commitLog; Mosaic also writes new files to them"),
 	PLACE("storePathConsumeQueue", "consumequeue"),
 	PLACE("storePathIndex", "index"),
 	PLACE("storeCheckpoint", "checkpoint"),
@@ -100,10 +102,12 @@ static const struct convert_key broker_keys[] = {
 	{ "inSyncReplicas", NULL, CONVERT_OTHERS, "replication.acks", "", 0, NULL },
 	UNIT("slaveTimeout", "replication.timeout", 0, "ms"),
 	NUMBER("haMaxGapNotInSync", "replication.lag"),
-	NOTHING("enableAutoInSyncReplicas", "see withoutSlaves of repl-sync"),
-	NOTHING("enableSlaveActingMaster", "not needed: a slave always stands in"),
-	NOTHING("haMasterAddress", "not needed: NameServers tell a slave where its master is"),
-	NOTHING("brokerIP2", "slaves copy from the address that clients dial"),
+	NOTHING("enableAutoInSyncReplicas", "see the withoutSlaves option of repl-sync"),
+	NOTHING("enableSlaveActingMaster",
+		"not needed: acting-master mode is always enabled on slaves"),
+	NOTHING("haMasterAddress",
+		"not needed: a slave gets its master's address from the NameServers"),
+	NOTHING("brokerIP2", "slaves replicate from the same address that clients connect to"),
 	NOTHING("enableDLegerCommitLog", NO_ELECTION),
 	NOTHING("enableControllerMode", NO_ELECTION),
 	NOTHING("aclEnable", NO_ACCESS),
@@ -113,28 +117,31 @@ static const struct convert_key broker_keys[] = {
 	VALUE("enablePropertyFilter", "false", "filters", "[{\"plugin\":\"filter-tag\"}]", NULL),
 	VALUE("popConsumerKVServiceEnable", "false", NULL, NULL, NULL),
 	VALUE("popConsumerKVServiceEnable", "true", NULL, NULL,
-	      "pops that RocksDB keeps are not read: run mqadmin exportPopRecord first"),
+	      "pop state stored in RocksDB is not read; run mqadmin exportPopRecord first"),
 	NOTHING("enablePopBufferMerge", NO_REVIVE),
 	NOTHING("reviveQueueNum", NO_REVIVE),
-	NOTHING("enablePopBatchAck", "not needed: batches of acks are always taken"),
+	NOTHING("enablePopBatchAck", "not needed: batch acks are always accepted"),
 	NOTHING("popInflightMessageThreshold", "see pop.maxUnackedPerGroup"),
-	NOTHING("maxPopPollingSize", "pops wait as pulls do: see maxHeldPulls"),
+	NOTHING("maxPopPollingSize",
+		"long-polling pops share the limit for pulls; see maxHeldPulls"),
 	VALUE("defaultMessageRequestMode", "PULL", NULL, NULL, NULL),
 	VALUE("defaultMessageRequestMode", "POP", "pop.byDefault", "true", NULL),
 	FLAG("timerWheelEnable", "timers.enabled"),
 	UNIT("timerPrecisionMs", "timers.precision", 0, "ms"),
 	UNIT("timerMaxDelaySec", "timers.maxDelay", 0, "s"),
 	FLAG("recallMessageEnable", "timers.recall"),
-	NOTHING("timerCongestNumEachSlot", "one limit for all slots: timers.maxPending"),
-	NOTHING("timerRollWindowSlot", "not needed: timers move when their segment goes"),
+	NOTHING("timerCongestNumEachSlot", "timers.maxPending sets one limit for all slots"),
+	NOTHING("timerRollWindowSlot",
+		"not needed: timer messages are rewritten before their segment is deleted"),
 	VALUE("storeType", "default", NULL, NULL, NULL),
 	VALUE("storeType", "defaultRocksDB", NULL, NULL,
-	      "queues that RocksDB keeps are not read: consume what is there first"),
+	      "consume queues stored in RocksDB are not read; consume the remaining messages "
+	      "first"),
 	NOTHING("messageDelayLevel",
-		"the levels are RocketMQ's own, from 1s to 2h, and cannot be changed"),
+		"the delay levels are fixed at RocketMQ's defaults, from 1s to 2h"),
 	NOTHING("transientStorePoolEnable",
-		"not needed: see \"Which store\" in docs/deployment.md"),
-	NOTHING("warmMapedFileEnable", "not needed: pages are prepared ahead of the writer"),
+		"not needed: see \"Choosing a store and a flush policy\" in docs/deployment.md"),
+	NOTHING("warmMapedFileEnable", "not needed: pages are prefaulted ahead of the writer"),
 	NOTHING("*ThreadPoolNums", NO_THREADS),
 	NOTHING("*QueueCapacity", NO_THREADS),
 };
@@ -163,19 +170,19 @@ static void print_meaning(const struct convert_role *role, const struct convert_
 	if (key->as == CONVERT_LITERAL && key->to)
 		printf(": `%s`", key->with);
 	else if (key->as == CONVERT_NUMBER && *key->with)
-		printf(", 1 is `\"%" PRId64 "%s\"`", key->times ? key->times : 1, key->with);
+		printf("; 1 becomes `\"%" PRId64 "%s\"`", key->times ? key->times : 1, key->with);
 	else if (key->as == CONVERT_OTHERS)
-		printf(", less 1 for the master");
+		printf(", minus 1 for the master");
 	else if (key->as == CONVERT_LIST)
-		printf(", a list");
+		printf(", as a list");
 	else if (key->as == CONVERT_HOST)
-		printf(", the host");
+		printf(", host part");
 	else if (key->as == CONVERT_PORT)
-		printf(", the port");
+		printf(", port part");
 	else if (key->as == CONVERT_PLACE)
-		printf(": always `%s` in that folder", key->with);
+		printf(": always `%s` in that directory", key->with);
 	if (key->advice)
-		printf("%s%s", key->to ? "; " : "none: ", key->advice);
+		printf("%s%s", key->to ? "; " : "no equivalent; ", key->advice);
 }
 
 void convert_print_keys(const struct convert_role *role)

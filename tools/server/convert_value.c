@@ -81,8 +81,7 @@ static void compare_place(const struct conversion *c, const struct convert_key *
 	    strcmp(path + len + 1, key->with) == 0)
 		return;
 	snprintf(advice, sizeof(advice),
-		 "move it to %s in the folder broker.store.dir, the only place "
-		 "where it is looked for",
+		 "move it to %s under broker.store.dir; Mosaic does not support another location",
 		 key->with);
 	convert_advise(c, key->name, advice);
 }

@@ -25,21 +25,23 @@ static const char usage[] =
 	"usage: mosaic plugins list [--path DIR]... [--json]\n"
 	"       mosaic plugins describe NAME|FILE.so [--path DIR]... [--json]\n"
 	"       mosaic plugins matrix [--path DIR]... [--json]\n"
-	"       mosaic plugins new KIND NAME FOLDER\n"
+	"       mosaic plugins new KIND NAME DIR\n"
 	"       mosaic plugins schema [--path DIR]...\n"
 	"       mosaic plugins reference [--path DIR]...\n"
-	"       mosaic plugins requests\n\n"
-	"list       one line per plugin; a bad one is named with the reason\n"
-	"describe   what a plugin offers and needs, and its options\n"
-	"matrix     every set that a broker could be made of, with what an acknowledged message\n"
-	"           survives or why `mosaic check` refuses the set\n"
-	"new        a working project for a plugin of your own; kinds: store, flush,\n"
-	"           balance, filter, transport (docs/writing-plugins.md)\n"
-	"schema     JSON Schema of the configuration file, with the options of all plugins\n"
-	"reference  the same as a page of Markdown\n"
-	"requests   what brokers and NameServers answer, as a page of Markdown\n\n"
-	"Plugins are looked for in each --path, then beside the program in plugins and\n"
-	"../lib/mosaic/plugins.\n";
+	"       mosaic plugins requests\n"
+	"\n"
+	"list       list the plugins; one that cannot be loaded is shown with the reason\n"
+	"describe   show a plugin's capabilities, requirements and options\n"
+	"matrix     list every plugin combination, with the failures that an acknowledged\n"
+	"           message survives or the reason why `mosaic check` rejects it\n"
+	"new        create a working plugin project in DIR; KIND is store, flush, balance,\n"
+	"           filter or transport (see docs/writing-plugins.md)\n"
+	"schema     print the JSON Schema of the configuration, including all plugin options\n"
+	"reference  print the configuration reference as Markdown\n"
+	"requests   print the requests that brokers and NameServers support as Markdown\n"
+	"\n"
+	"Plugins are searched for in each --path, then in plugins and ../lib/mosaic/plugins\n"
+	"relative to the program's directory.\n";
 
 /* What runs in the child is told by this. */
 struct one {
@@ -129,7 +131,7 @@ static int list(struct arguments *args)
 	plugins_each(args->plugins, list_one, &l);
 	printf(args->as_json ? "[\n%s\n]\n" : "%s", buf_cstr(&l.out));
 	if (l.count + l.n_bad == 0)
-		fputs("mosaic plugins: no plugin was found; --path FOLDER says where to look\n",
+		fputs("mosaic plugins: no plugins found; specify their directory with --path DIR\n",
 		      stderr);
 	buf_free(&l.out);
 	return l.n_bad == 0 && l.count > 0 ? 0 : 1;
@@ -164,7 +166,7 @@ static int begin_project(const char *kind, const char *name, const char *folder)
 		output_error("mosaic plugins new", err.text);
 		return 1;
 	}
-	printf("%s/%s.c is a %s plugin that works. Build it, and ask whether a broker takes it:\n"
+	printf("Created %s/%s.c, a working %s plugin. To build and check it, run:\n"
 	       "  cd %s && make && make check\n", folder, name, kind, folder);
 	return 0;
 }
@@ -220,7 +222,7 @@ static int dispatch(int argc, char **argv, struct arguments *args)
 	if (strcmp(verb, "requests") == 0 && n == 1)
 		return run_and_print("the requests", requests_of_all, NULL);
 	return usage_error(argv[0],
-			   "say one of: list, describe NAME, new KIND NAME FOLDER, matrix, "
+			   "expected one of: list, describe NAME, new KIND NAME DIR, matrix, "
 			   "schema, reference, requests");
 }
 

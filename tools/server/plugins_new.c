@@ -42,7 +42,7 @@ static int no_kind(const char *name, struct mosaic_error *err)
 		nearest_try(&near, kinds[i].name);
 		buf_printf(&known, "%s%s", i > 0 ? ", " : "", kinds[i].name);
 	}
-	err_set(err, MOSAIC_E_INVAL, "no plugin of the kind \"%s\" can be begun%s (there are %s)",
+	err_set(err, MOSAIC_E_INVAL, "no template for plugin kind \"%s\"%s (available: %s)",
 		name, nearest_hint(&near, hint, sizeof(hint)), buf_cstr(&known));
 	buf_free(&known);
 	return MOSAIC_E_INVAL;
@@ -104,7 +104,7 @@ static int write_file(int folder, const char *name, struct mosaic_slice text)
 static int take_folder(const char *path, struct mosaic_error *err)
 {
 	if (mkdir(path, 0755) != 0 && errno != EEXIST)
-		return err_set_os(err, MOSAIC_E_IO, errno, "cannot make %s", path);
+		return err_set_os(err, MOSAIC_E_IO, errno, "cannot create %s", path);
 	DIR *dir = opendir(path);
 	if (!dir)
 		return err_set_os(err, MOSAIC_E_IO, errno, "%s", path);
@@ -115,7 +115,8 @@ static int take_folder(const char *path, struct mosaic_error *err)
 	closedir(dir);
 	if (n > 2)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s is not empty: name a new folder for the project", path);
+			       "%s is not empty; choose a new or empty directory for the project",
+			       path);
 	return fd >= 0 ? fd : err_set_os(err, MOSAIC_E_IO, errno, "%s", path);
 }
 
@@ -152,8 +153,8 @@ int plugins_new(const char *kind_name, const char *name, const char *path, struc
 		return no_kind(kind_name, err);
 	if (!is_name(name))
 		return err_set(err, MOSAIC_E_INVAL,
-			       "\"%s\" is no name of a plugin: a small letter, then small letters, "
-			       "digits and dashes", name);
+			       "\"%s\" is not a valid plugin name: use a lowercase letter followed "
+			       "by lowercase letters, digits and dashes", name);
 	int folder = take_folder(path, err);
 	if (folder < 0)
 		return folder;

@@ -15,12 +15,16 @@
 
 static const char usage[] =
 	"usage: mosaic run [FILE] [options]\n"
-	"Runs NameServer and broker as FILE says; without FILE both, with data in ./mosaic-data.\n"
-	"  --plugins DIR      look for plugins here, not beside the program (may be repeated)\n"
-	"  --log-level LEVEL  error, warn, info or debug; else what FILE says\n"
-	"`mosaic plugins reference` says what may stand in FILE, `mosaic check FILE` checks it.\n"
-	"SIGHUP reads FILE again: the log says what has changed and what needs a restart.\n"
-	"Exit status: 0 stopped by SIGINT or SIGTERM, 1 did not work, 2 wrong command line.\n";
+	"Runs the NameServer and brokers configured in FILE. Without FILE, runs one NameServer "
+	"and\n"
+	"one broker, with data in ./mosaic-data.\n"
+	"  --plugins DIR      search DIR for plugins instead of the default paths (may be "
+	"repeated)\n"
+	"  --log-level LEVEL  error, warn, info or debug (default: the level set in FILE)\n"
+	"`mosaic plugins reference` documents all options; `mosaic check FILE` validates FILE.\n"
+	"SIGHUP reloads FILE; the log reports which changes were applied and which need a "
+	"restart.\n"
+	"Exit status: 0 stopped by SIGINT or SIGTERM; 1 error; 2 invalid command line.\n";
 
 struct run_source {
 	const char *file; /* NULL: the defaults */
@@ -96,7 +100,7 @@ static void on_ready(void *ctx, const struct node_ports *ports)
 		printf("%s", i ? " | " : "");
 		print_survival(&c->brokers[i]);
 	}
-	printf("%s\n", c->n_brokers ? "" : "nothing to acknowledge here, this is a NameServer");
+	printf("%s\n", c->n_brokers ? "" : "not applicable; this process runs only a NameServer");
 	/* Where nobody can read it the broker works all the same, and ends with status 0. */
 	if (fflush(stdout) != 0)
 		(void)!freopen("/dev/null", "w", stdout);
@@ -162,7 +166,7 @@ static int parse(int argc, char **argv, struct plugins *plugins, uint32_t *level
 		}
 	}
 	if (argc - optind > 1)
-		return usage_error(argv[0], "one FILE, please: \"%s\" is a second one",
+		return usage_error(argv[0], "expected one FILE, but got the extra argument \"%s\"",
 				   argv[optind + 1]);
 	return -1;
 }

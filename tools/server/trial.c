@@ -84,10 +84,11 @@ static void try_slaves_port(const struct config_broker *b, struct problems *prob
 	snprintf(next, sizeof(next), strchr(host, ':') ? "[%s]:%u" : "%s:%u", host,
 		 own ? own : port + 1);
 	if (own == port)
-		problems_add(problems, where, "haPort is the port of \"listen\": name another");
+		problems_add(problems, where, "haPort must differ from the port in \"listen\"");
 	else if (own == 0 && port == 65535)
-		problems_add(problems, where, "slaves need the port behind that of \"listen\", and "
-			     "65535 is the last one");
+		problems_add(problems, where,
+			     "the replication port defaults to the \"listen\" port plus 1, which "
+			     "exceeds 65535; set haPort or use a lower port");
 	else
 		trial_port(next, where, problems, notes);
 }
@@ -129,10 +130,10 @@ static void try_kv_config(const struct mosaic_host *host, const struct config_na
 		return; /* it will be made, or is for the server's user */
 	if (kv_file_open(&file, host, ns->kv_config, &err) != 0) {
 		if (err.os_errno == EISDIR)
-			problems_add(problems, where, "%s is a folder: name a file, in it or "
-				     "elsewhere", ns->kv_config);
+			problems_add(problems, where,
+				     "%s is a directory; specify a file", ns->kv_config);
 		else
-			problems_add(problems, where, "%s; name another file", err.text);
+			problems_add(problems, where, "%s; specify another file", err.text);
 		return;
 	}
 	c.host = host;
@@ -141,7 +142,8 @@ static void try_kv_config(const struct mosaic_host *host, const struct config_na
 	if (made)
 		namesrv_destroy(made);
 	else
-		problems_add(problems, where, "%s is no KV config (%s): mend it, or move it away",
+		problems_add(problems, where,
+			     "%s is not a valid KV config file (%s); fix or remove it",
 			     ns->kv_config, err.text);
 	kv_file_close(&file);
 }

@@ -37,9 +37,9 @@ static const char *why_unusable(const char *folder)
 {
 	struct statfs fs;
 	if (access(folder, W_OK | X_OK) != 0 && errno != EACCES)
-		return errno == ENOENT ? "it is a link to nothing" : strerror(errno);
+		return errno == ENOENT ? "it is a dangling symbolic link" : strerror(errno);
 	if (statfs(folder, &fs) == 0 && (fs.f_type == PROC_SUPER_MAGIC || fs.f_type == SYSFS_MAGIC))
-		return "it is the kernel's";
+		return "it is on a kernel file system (procfs or sysfs)";
 	return NULL;
 }
 
@@ -50,18 +50,20 @@ static void try_folder(const char *text, const char *where, struct problems *pro
 	struct stat st;
 	size_t there = resolve(text, &whole);
 	if (there < whole.len && (text[0] == '~' || strchr(text, '$')))
-		buf_printf(notes, "note: %s: only a shell reads ~ and $: this is the folder %s\n",
+		buf_printf(notes, "note: %s: ~ and $ are not expanded, so the directory is %s\n",
 			   where, buf_cstr(&whole));
 	whole.len = there;
 	const char *path = there > 0 ? buf_cstr(&whole) : "/", *why = why_unusable(path);
 	if (stat(path, &st) == 0 && !S_ISDIR(st.st_mode))
-		problems_add(problems, where, "%s is a file: a folder is needed there", path);
+		problems_add(problems, where, "%s is a file, but a directory is required", path);
 	else if (why)
-		problems_add(problems, where, "cannot write to %s: %s; name another folder", path,
+		problems_add(problems, where,
+			     "cannot write to %s: %s; choose another directory", path,
 			     why);
 	else if (access(path, W_OK | X_OK) != 0)
-		buf_printf(notes, "note: %s: the user of this command may not write to %s: the "
-			   "user that runs the server must\n", where, path);
+		buf_printf(notes,
+			   "note: %s: the current user cannot write to %s; make sure that the user "
+			   "who runs the server can\n", where, path);
 	buf_free(&whole);
 }
 
@@ -111,8 +113,9 @@ static void try_store(const struct config *config, const struct config_broker *b
 	for (const struct config_broker *other = config->brokers; other < b; other++) {
 		const char *theirs = path_of(&other->store, option_of(&other->store, "dir"));
 		if (theirs && is_same_folder(dir, theirs))
-			problems_add(problems, where, "is the folder of %s: each broker needs one "
-				     "of its own", other->path);
+			problems_add(problems, where,
+				     "is also the directory of %s; each broker needs its own",
+				     other->path);
 	}
 }
 

@@ -117,14 +117,16 @@ static void tell_taken(const char *listen, uint32_t port, const char *where,
 	long pid;
 	char name[32];
 	if (!find_owner(port, &pid, name))
-		buf_printf(notes, "note: %s: %s is in use now, by a process of another user\n",
+		buf_printf(notes, "note: %s: %s is currently in use by another user's process\n",
 			   where, listen);
 	else if (strcmp(name, "mosaic") == 0)
-		buf_printf(notes, "note: %s: %s is in use now, by the mosaic that runs as "
-			   "process %ld\n", where, listen, pid);
+		buf_printf(notes,
+			   "note: %s: %s is currently in use by mosaic, process %ld\n",
+			   where, listen, pid);
 	else
-		problems_add(problems, where, "%s is in use by process %ld (%s): stop that, or "
-			     "take another port", listen, pid, name);
+		problems_add(problems, where,
+			     "%s is in use by process %ld (%s); stop that process or choose "
+			     "another port", listen, pid, name);
 }
 
 void trial_port(const char *listen, const char *where, struct problems *problems,
@@ -138,11 +140,13 @@ void trial_port(const char *listen, const char *where, struct problems *problems
 	if (rc == EADDRINUSE)
 		tell_taken(listen, port, where, problems, notes);
 	else if (rc == EADDRNOTAVAIL)
-		problems_add(problems, where, "this machine has no address %s: take one that `ip "
-			     "address` lists, or 0.0.0.0 for all", host);
+		problems_add(problems, where,
+			     "%s is not an address of this machine; use one that `ip address` "
+			     "lists, or 0.0.0.0 for all", host);
 	else if (rc == EACCES)
-		problems_add(problems, where, "this user may not listen at port %u: take one from "
-			     "1024 on", port);
+		problems_add(problems, where,
+			     "the current user may not listen on port %u; use port 1024 or higher",
+			     port);
 	else if (rc != 0)
-		problems_add(problems, where, "cannot listen at %s: %s", listen, strerror(rc));
+		problems_add(problems, where, "cannot listen on %s: %s", listen, strerror(rc));
 }

@@ -62,8 +62,10 @@ void trial_store(const struct plugin_instance *store, const char *where, struct 
 	struct store_trial t = { *dir, log_folders ? *log_folders : NULL, where, problems, notes };
 	store_dir_peek(&d, *dir, t.log_folders);
 	if (segment > 0 && d.log.file_bytes > 0 && d.log.file_bytes != segment)
-		problems_add(problems, where, "the files in %s/commitlog have %" PRIu64 " bytes, "
-			     "and \"segment\" is %" PRIu64 ": set it to their size", *dir,
+		problems_add(problems, where,
+			     "the files in %s/commitlog are %" PRIu64 " bytes each, but "
+			     "\"segment\" is %" PRIu64 "; set \"segment\" to the file size",
+			     *dir,
 			     d.log.file_bytes, segment);
 	store_unfinished(&d, tell_unfinished, &t);
 	bool has_log = d.log.n > 0;

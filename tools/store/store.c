@@ -13,20 +13,20 @@
 
 static const char usage[] =
 	"usage: mosaic store inspect|verify|repair DIR [options]\n"
-	"The files of a broker, of Mosaic or of Apache RocketMQ, while it does not run.\n"
-	"  inspect   what is there: segments, queues and their offsets, index, documents\n"
-	"  verify    every record, unit, index entry and document: says what is wrong, what it\n"
-	"            costs and what to do\n"
-	"  repair    cuts a torn end, takes out records that are damaged or cannot be read, makes\n"
-	"            queues and index again from the log, broken documents from their backup; the\n"
-	"            others do not write\n"
-	"  --against DIR    verify: the log is also that of this replica, byte for byte, as far\n"
-	"                   as both have it\n"
-	"  --commit-log FOLDERS    where the log is, as the store's option \"commitLog\" says it\n"
-	"  --json           the same for a program\n"
-	"  --index SLOTS:ENTRIES   shape of index files, when it cannot be found out\n"
-	"Exit status: 0 nothing is wrong (after repair: any more), 1 something is,\n"
-	"2 wrong command line.\n";
+	"Works on the store directory of a stopped Mosaic or Apache RocketMQ broker.\n"
+	"  inspect   summarize the commit log, consume queues, index and metadata files\n"
+	"  verify    check every record, consume-queue entry, index entry and metadata file;\n"
+	"            report each problem, its impact and how to fix it\n"
+	"  repair    truncate an incomplete tail, remove damaged or unreadable records, rebuild\n"
+	"            consume queues and the index from the commit log, and fall back on the\n"
+	"            backups of corrupt metadata files. Only repair modifies the store\n"
+	"  --against DIR    for verify: also compare the commit log byte by byte with that of\n"
+	"                   the replica in DIR, over the range that both contain\n"
+	"  --commit-log DIRS       commit log directories, as in the store option \"commitLog\"\n"
+	"  --json           print JSON\n"
+	"  --index SLOTS:ENTRIES   size of the index files, if it cannot be detected\n"
+	"Exit status: 0 no errors (for repair: none remain); 1 errors found;\n"
+	"2 invalid command line.\n";
 
 /* ---- the report ---- */
 
@@ -129,7 +129,8 @@ uint32_t report_end(struct report *r, const char *all_is_well)
 		buf_printf(&r->out, "... and %u more.\n", n_errors + r->n_notes - 1000);
 	}
 	if (r->n_unfinished > 0)
-		all_is_well = "Nothing is damaged, but Mosaic does not go on with all of it.";
+		all_is_well = "Nothing is damaged, but the store holds state that Mosaic does not "
+			      "take over.";
 	if (!r->is_json && n_errors == 0)
 		buf_printf(&r->out, "%s\n", all_is_well);
 	else if (!r->is_json)
@@ -154,7 +155,7 @@ static int run_inspect(struct store_dir *d, const struct store_args *q)
 	report_begin(&r, d->path, q->is_json);
 	store_inspect(d, &r);
 	report_findings(&r);
-	report_end(&r, "`mosaic store verify` looks into all of it.");
+	report_end(&r, "Run `mosaic store verify` for a full check.");
 	return 0;
 }
 
@@ -173,7 +174,7 @@ static int verify(struct store_dir *d, struct store_dir *other, bool is_json)
 	store_verify(d, &r, &checks);
 	char well[192], same[64] = "";
 	if (other)
-		snprintf(same, sizeof(same), ", %" PRIu64 " bytes the same in both logs",
+		snprintf(same, sizeof(same), ", %" PRIu64 " bytes identical in both logs",
 			 store_verify_against(d, checks.end, other, &r));
 	snprintf(well, sizeof(well),
 		 "%" PRIu64 " record%s, %u queue%s, %u index file%s%s: all is well.",
@@ -199,8 +200,9 @@ static int run_verify(struct store_dir *d, const struct store_args *q)
 	if (!q->against)
 		return verify(d, NULL, q->is_json);
 	if (is_same_log(d, q->against))
-		return usage_error("mosaic store", "--against names the store of another replica: "
-				   "%s has the very same commit log", q->against);
+		return usage_error("mosaic store",
+				   "--against must name another replica's store, but %s uses the "
+				   "same commit log files", q->against);
 	int status = 1;
 	if (store_dir_open(&other, q->against, NULL, false, &err) != 0)
 		output_error("mosaic store", err.text);
@@ -270,9 +272,9 @@ int cmd_store(int argc, char **argv)
 		verb++;
 	if (verb == ARRAY_LEN(verbs) || argc - optind != 2)
 		return usage_error(argv[0],
-				   "say one of inspect, verify, repair, and one directory");
+				   "expected inspect, verify or repair, followed by one directory");
 	if (q.against && verbs[verb].run != run_verify)
-		return usage_error(argv[0], "--against goes with verify only");
+		return usage_error(argv[0], "--against can be used only with verify");
 	int status = 1;
 	if (store_dir_open(&d, argv[optind + 1], log_folders, verbs[verb].writes, &err) != 0) {
 		output_error(argv[0], err.text);

@@ -67,10 +67,10 @@ bool store_unit_has_record(struct store_dir *d, const struct store_queue *q, int
 			   const struct queue_unit *unit);
 
 /* store_foreign.c */
-#define STORE_ELSEWHERE "the queues know messages that no file in this folder has"
+#define STORE_ELSEWHERE "the consume queues refer to messages that are in no file of this directory"
 #define STORE_ELSEWHERE_TODO                                                                       \
-	"If files of the log are elsewhere (storePathCommitLog), name their folders in the "       \
-	"store's option \"commitLog\", and to mosaic store with --commit-log"
+	"If the commit log is stored elsewhere (storePathCommitLog), list its directories in "     \
+	"the store option \"commitLog\", and pass them to mosaic store with --commit-log"
 /* NULL: the log is all here. Else what to do if the missing files are lost for good. */
 const char *store_log_elsewhere(struct store_dir *d);
 /* False, and a finding: it is not, so queues and index must not be judged by it. */

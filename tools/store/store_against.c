@@ -57,11 +57,12 @@ static void report_ends(struct report *r, const char *other, uint64_t end, uint6
 		.is_note = true,
 		.file = "commitlog",
 		.at = (int64_t)least(end, other_end),
-		.what = report_text(r, "the log of %s is %" PRIu64 " bytes %s", other,
+		.what = report_text(r, "the commit log of %s is %" PRIu64 " bytes %s", other,
 				    is_shorter ? end - other_end : other_end - end,
 				    is_shorter ? "shorter" : "longer"),
-		.cost = "The messages from here on have no copy",
-		.action = "Start both: they are copied, unless a promotion has given them up" });
+		.cost = "Messages after this offset are not replicated",
+		.action = "Start both brokers to replicate them, unless a promotion has discarded "
+			  "them" });
 }
 
 uint64_t store_verify_against(struct store_dir *d, uint64_t end, struct store_dir *other,
@@ -75,10 +76,12 @@ uint64_t store_verify_against(struct store_dir *d, uint64_t end, struct store_di
 		report_add(r, &(struct finding){
 			.file = "commitlog",
 			.at = -1,
-			.what = report_text(r, "it has no offset in common with the log of %s",
+			.what = report_text(r,
+					    "the commit log has no offsets in common with that of "
+					    "%s",
 					    other->path),
-			.cost = "No message has a copy",
-			.action = "Let the slave copy its master, and compare again" });
+			.cost = "No message is replicated",
+			.action = "Let the slave catch up with its master, then compare again" });
 		return 0;
 	}
 	uint64_t same = first_difference(d, other, from, upto);
@@ -86,10 +89,13 @@ uint64_t store_verify_against(struct store_dir *d, uint64_t end, struct store_di
 		report_add(r, &(struct finding){
 			.file = "commitlog",
 			.at = (int64_t)same,
-			.what = report_text(r, "the log of %s differs here", other->path),
-			.cost = "Consumers may get other messages from one than from the other",
-			.action = "Verify that one too. Set aside the damaged store, or else the "
-				  "slave's, and let it copy anew" });
+			.what = report_text(r,
+					    "the commit log of %s differs at this offset",
+					    other->path),
+			.cost = "Consumers may receive different messages from the two replicas",
+			.action = "Verify the other store too. Move the damaged store away (the "
+				  "slave's, if neither is damaged) and let that broker replicate "
+				  "from scratch" });
 	else if (end != other_end)
 		report_ends(r, other->path, end, other_end);
 	return same - from;

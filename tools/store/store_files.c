@@ -103,10 +103,10 @@ static const char *file_oddness(const struct store_dir *d, int folder_fd, const 
 	if (fstatat(folder_fd, name, st, d->is_writable ? AT_SYMLINK_NOFOLLOW : 0) != 0)
 		return strerrordesc_np(errno);
 	if (S_ISLNK(st->st_mode))
-		return "it is a symbolic link, and what is elsewhere is not repaired (but for "
-		       "the folders of --commit-log)";
+		return "it is a symbolic link; repair follows links only for the --commit-log "
+		       "directories";
 	if (!S_ISREG(st->st_mode))
-		return "it is no regular file";
+		return "it is not a regular file";
 	return faccessat(folder_fd, name, R_OK, 0) == 0 ? NULL : strerrordesc_np(errno);
 }
 
@@ -330,8 +330,8 @@ static int take_lock(struct store_dir *d, struct mosaic_error *err)
 		usleep(LOCK_LOOK_MS * 1000);
 	}
 	return err_set(err, MOSAIC_E_IO,
-		       "%s is in use by a broker, its files change while they are read: stop it, "
-		       "or look at a copy", d->path);
+		       "%s is in use by a running broker; stop the broker, or work on a copy of "
+		       "the directory", d->path);
 }
 
 static bool is_own_log_folder(const struct store_dir *d, const char *path)
@@ -400,8 +400,8 @@ int store_dir_open(struct store_dir *d, const char *path, const char *log_folder
 	buf_free(&content);
 	if (d->log.n == 0 && d->n_queues == 0 && d->checkpoint_bytes < 0 && d->n_odd == 0)
 		return err_set(err, MOSAIC_E_NOTFOUND,
-			       "%s is not the directory of a store: it has neither a folder "
-			       "\"commitlog\" nor a file \"checkpoint\"", path);
+			       "%s is not a store directory: it contains neither a \"commitlog\" "
+			       "directory nor a \"checkpoint\" file", path);
 	return 0;
 }
 

@@ -36,7 +36,7 @@ const char *store_log_elsewhere(struct store_dir *d)
 	int64_t log_ms = (int64_t)get_be64(d->checkpoint), newest_ms = 0;
 	bool was_durable = log_ms > 0 || get_be64(d->checkpoint + 8) > 0; /* DLedger: the second */
 	if (d->log.n == 0 && was_durable && queues_behind(d, 0) > 0)
-		return "To begin anew, take away 'consumequeue' and 'checkpoint'";
+		return "To start with an empty log, remove 'consumequeue' and 'checkpoint'";
 	if (d->log.n == 0)
 		return NULL;
 	uint64_t files_end = d->log.files[d->log.n - 1].start + d->log.file_bytes;
@@ -46,7 +46,7 @@ const char *store_log_elsewhere(struct store_dir *d)
 	uint64_t end = store_walk(d, store_last_segment(d), note_time, &newest_ms);
 	if (log_ms <= newest_ms || (d->is_crashed && end < files_end))
 		return NULL;
-	return "If they are lost, take away the file 'checkpoint'";
+	return "If the files are lost, remove the file 'checkpoint'";
 }
 
 bool store_verify_log_is_here(struct store_dir *d, struct report *r)
@@ -58,7 +58,7 @@ bool store_verify_log_is_here(struct store_dir *d, struct report *r)
 		.file = "commitlog",
 		.at = -1,
 		.what = STORE_ELSEWHERE,
-		.cost = "No broker opens the directory, and repair changes nothing",
+		.cost = "A broker cannot open this store, and repair does not change it",
 		.action = report_text(r, STORE_ELSEWHERE_TODO ". %s", if_lost) });
 	return false;
 }
@@ -97,9 +97,10 @@ static void report_unfinished(void *report, const struct unfinished_item *item)
 		.file = item->file,
 		.at = -1,
 		.what = report_text(r, "%s: %s", store_unfinished_name(item, name), item->todo),
-		.cost = item->stops_start ? "Mosaic does not open the directory"
-					  : "Mosaic leaves this as it is, for Apache's broker",
-		.action = "See to it before Mosaic takes over" });
+		.cost = item->stops_start ? "Mosaic refuses to open this store"
+					  : "Mosaic ignores this state and leaves it for an Apache "
+					    "RocketMQ broker",
+		.action = "Resolve this before you switch to Mosaic" });
 }
 
 void store_verify_unfinished(struct store_dir *d, struct report *r)

@@ -29,10 +29,10 @@ static const char *file_fault(struct store_dir *d, struct store_file *file,
 	const struct index_shape *shape = &d->shape;
 	const uint8_t *map = store_file_map(d, file);
 	if (!map || file->size != index_bytes(shape))
-		return "it has another size than its slots and entries need";
+		return "the file size does not match its number of slots and entries";
 	index_header_decode(map, h);
 	if (!index_header_is_sane(h, shape))
-		return "its header contradicts itself";
+		return "the file header is inconsistent";
 	uint32_t *slots = mem_alloc((size_t)shape->slots * sizeof(*slots));
 	const char *fault = NULL;
 	for (uint32_t i = 1; i < h->count && !fault; i++) {
@@ -41,13 +41,13 @@ static const char *file_fault(struct store_dir *d, struct store_file *file,
 		uint32_t *slot = &slots[entry.hash % shape->slots];
 		if ((int32_t)entry.hash < 0 ||
 		    (entry.prev != *slot && !leads_to_itself(&entry, i, *slot)))
-			fault = "a chain of entries is broken";
+			fault = "a hash chain is broken";
 		else
 			*slot = i;
 	}
 	for (uint32_t i = 0; i < shape->slots && !fault; i++)
 		if (get_be32(map + index_slot_at(i)) != slots[i])
-			fault = "a slot does not lead to the newest entry of its chain";
+			fault = "a hash slot does not point to the newest entry of its chain";
 	free(slots);
 	return fault;
 }
@@ -61,10 +61,9 @@ static void add_finding(struct report *r, struct store_checks *checks, bool is_n
 		.file = path,
 		.at = -1,
 		.what = what,
-		.cost = "Messages are not found by some of their keys; sending and consuming do "
-			"not need the index",
-		.action = is_note ? "A start of Mosaic makes it whole"
-				  : "repair makes the index again from the log" });
+		.cost = "Queries by key may miss messages; sending and consuming are not affected",
+		.action = is_note ? "Mosaic completes the index at its next start"
+				  : "Run repair to rebuild the index from the commit log" });
 }
 
 /* Whatever the shape is. */
@@ -115,13 +114,13 @@ void index_check_begin(struct index_check *c, struct store_dir *d, struct report
 		return;
 	if (!d->has_shape && entries_are_cut(d)) {
 		add_finding(r, checks, false, "index",
-			    "a file is shorter than the entries that its header counts");
+			    "an index file is too short for the number of entries in its header");
 		return;
 	}
 	if (!d->has_shape) {
 		add_finding(r, checks, true, "index",
-			    "the numbers of slots and entries cannot be found out, the index was "
-			    "not looked at: name them with --index");
+			    "the index was not checked because its numbers of slots and entries "
+			    "cannot be detected; specify them with --index");
 		return;
 	}
 	c->is_usable = true;
@@ -203,12 +202,15 @@ void index_check_end(struct index_check *c, struct report *r, struct store_check
 		c->n_wrong += is_stray(c, &entry);
 	if (c->n_wrong + c->n_missing > 0)
 		add_finding(r, checks, false, "index",
-			    report_text(r, "%" PRIu64 " keys of records are missing and %" PRIu64
-					" entries are of no record, the first near %" PRIu64
-					" of the log", c->n_missing, c->n_wrong, c->first_bad));
+			    report_text(r,
+					"%" PRIu64 " message keys are missing and %" PRIu64 " "
+					"entries point to no record, the first near commit log "
+					"offset %" PRIu64, c->n_missing, c->n_wrong, c->first_bad));
 	if (c->n_behind > 0)
 		add_finding(r, checks, true, "index",
-			    report_text(r, "%" PRIu64 " keys of the newest records are not in it",
+			    report_text(r,
+					"%" PRIu64 " keys of the newest records are not indexed "
+					"yet",
 					c->n_behind));
 }
 
@@ -343,11 +345,11 @@ bool store_rebuild_index(struct store_dir *d, struct report *r)
 		.is_note = !b.is_failed,
 		.file = "index",
 		.at = -1,
-		.what = b.is_failed ? report_text(r, "it could not be made again: %s",
+		.what = b.is_failed ? report_text(r, "the index could not be rebuilt: %s",
 						  strerror(errno))
-				    : report_text(r, "made again from the log: %u files",
+				    : report_text(r, "rebuilt from the commit log, %u files",
 						  b.n_files),
-		.cost = "Messages are found by key only with it",
-		.action = b.is_failed ? "Give room on the disk and repair again" : "Done" });
+		.cost = "Only queries by key depend on the index",
+		.action = b.is_failed ? "Free some disk space and run repair again" : "Done" });
 	return !b.is_failed;
 }

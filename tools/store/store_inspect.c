@@ -45,7 +45,8 @@ static void inspect_log(struct store_dir *d, struct report *r)
 		return;
 	}
 	buf_printf(&r->out, "%s: %s\n", d->path,
-		   d->is_crashed ? "not closed (there is a file \"abort\"): the next start recovers"
+		   d->is_crashed ? "not closed cleanly (the file \"abort\" exists); the next start "
+				   "runs recovery"
 				 : "closed cleanly");
 	buf_printf(&r->out, "commit log: %" PRIu64 " to %" PRIu64 ", %u segment%s of %" PRIu64
 		   " bytes, last record stored %s\n", store_log_begin(d), end, d->log.n,
@@ -219,7 +220,7 @@ static void inspect_odd(struct store_dir *d, struct report *r)
 	}
 	for (uint32_t i = 0; i < d->n_odd; i++) {
 		if (!r->is_json) {
-			buf_printf(&r->out, "%s cannot be looked at: %s\n", d->odd[i].path,
+			buf_printf(&r->out, "%s cannot be accessed: %s\n", d->odd[i].path,
 				   d->odd[i].what);
 			continue;
 		}

@@ -30,9 +30,10 @@ void repair_done(struct repair *p, const char *file, int64_t at, bool is_done, c
 	report_add(p->report, &(struct finding){
 		.is_note = is_done, .file = file, .at = at, .what = what, .cost = cost,
 		.action = is_done ? "Done"
-			  : is_broken ? "Replace the disk: copy what it still gives to another, "
-					"for instance with ddrescue, and repair there"
-				      : "Look at the rights and the disk, and repair again" });
+			  : is_broken ? "Replace the disk: copy the readable data to another disk, "
+					"for example with ddrescue, and run repair there"
+				      : "Check the file permissions and the disk, then run repair "
+					"again" });
 }
 
 bool store_write_small(struct store_dir *d, const char *path, struct mosaic_slice content)
@@ -66,8 +67,8 @@ static void repair_sizes(struct repair *p)
 			store_file_unmap(file);
 			file->size = d->log.file_bytes;
 		}
-		repair_done(p, file->path, -1, is_done, "the segment has its size again",
-		     "Records that lay behind its end are lost");
+		repair_done(p, file->path, -1, is_done, "the segment was restored to its full size",
+		     "Records beyond the truncation point are lost");
 	}
 }
 
@@ -152,11 +153,12 @@ static void repair_damage(struct repair *p, const struct walk_item *item)
 		at = stop;
 	}
 	repair_done(p, "commitlog", (int64_t)item->at, is_done,
-	     is_done ? report_text(p->report, "%" PRIu64 " damaged bytes are a record now that is "
-				   "in no queue", item->len)
-		     : report_text(p->report, "%" PRIu64 " damaged bytes cannot be taken out: %s",
+	     is_done ? report_text(p->report,
+				   "%" PRIu64 " damaged bytes were replaced with a placeholder "
+				   "record that belongs to no queue", item->len)
+		     : report_text(p->report, "%" PRIu64 " damaged bytes cannot be replaced: %s",
 				   item->len, strerror(errno)),
-	     item->has_message ? "One message is lost" : "The messages that were there are lost");
+	     item->has_message ? "One message is lost" : "The messages in this range are lost");
 }
 
 /* Where the last place from `at` on ends that cannot be read; 0: there is none. */
@@ -211,10 +213,10 @@ static void repair_tail(struct repair *p, const struct walk_item *item)
 	if (p->is_end_lost && is_done)
 		return;
 	repair_done(p, "commitlog", (int64_t)at, is_done,
-	     is_done ? "the torn end is cut off"
-		     : report_text(p->report, "the torn end cannot be cut off: %s",
+	     is_done ? "the incomplete tail was truncated"
+		     : report_text(p->report, "the incomplete tail cannot be truncated: %s",
 				   strerror(errno)),
-	     "What was not whole there is lost");
+	     "The partially written data is lost");
 }
 
 static void repair_log(void *ctx, const struct walk_item *item)
@@ -240,11 +242,12 @@ static void write_over(struct repair *p)
 			memcpy(copy, file->map + at, n);
 			bool is_done = store_file_write(d, file, at, slice(copy, n));
 			repair_done(p, file->path, (int64_t)at, is_done,
-			     is_done ? report_text(p->report, "%" PRIu64 " bytes that the disk "
-						   "could not read are written over", n)
+			     is_done ? report_text(p->report,
+						   "%" PRIu64 " unreadable bytes were overwritten",
+						   n)
 				     : report_text(p->report, "%" PRIu64 " bytes can neither be "
 						   "read nor written: %s", n, strerror(errno)),
-			     "What was there is lost");
+			     "The data in this range is lost");
 			free(copy);
 		}
 	}
@@ -257,17 +260,19 @@ static bool try_disk_again(struct repair *p)
 	uint64_t n = unreadable_try_again(d), at = 0;
 	if (n > 0)
 		repair_done(p, "commitlog", -1, true,
-		     report_text(p->report, "%" PRIu64 " bytes that the disk could not read came "
-				 "when it was asked again", n),
-		     "Nothing now, but the disk fails: copy the directory to another");
+		     report_text(p->report,
+				 "%" PRIu64 " previously unreadable bytes were read successfully "
+				 "on retry",
+				 n),
+		     "No data is lost, but the disk is failing: copy the store to another disk");
 	bool is_bad = false;
 	for (uint32_t i = 0; i < d->log.n; i++, at = 0)
 		is_bad |= unreadable_next(d, &d->log.files[i], &at) > 0;
 	if (!is_bad || unreadable_is_not_all(d))
 		return true;
 	errno = EIO;
-	repair_done(p, "commitlog", -1, false, "the disk reads nothing of it",
-	     "Nothing yet: what does not come now may come later, and nothing was written");
+	repair_done(p, "commitlog", -1, false, "the disk cannot read any part of the commit log",
+	     "Nothing was modified, because the read errors may be temporary");
 	return false;
 }
 

@@ -79,11 +79,13 @@ void repair_gaps(struct repair *p)
 		snprintf(path, sizeof(path), "commitlog/%020" PRIu64, start);
 		bool is_made = make_empty(d, path);
 		repair_done(p, path, -1, is_made,
-			    is_made ? "it was missing, an empty segment is in its place"
-				    : report_text(p->report, "it is missing, and no empty one can "
-						  "be made: %s", strerror(errno)),
-			    "Its messages are skipped. If the file is found, put it there while "
-			    "the broker is stopped, and they come back");
+			    is_made ? "the missing segment was replaced with an empty one"
+				    : report_text(p->report,
+						  "the segment is missing, and an empty "
+						  "replacement cannot be created: %s",
+						  strerror(errno)),
+			    "Its messages are skipped. If you find the original file, restore it "
+			    "while the broker is stopped to recover them");
 		if (is_made)
 			insert(&d->log, i, path, start);
 	}

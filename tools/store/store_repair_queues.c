@@ -169,10 +169,10 @@ static void rewrite_queue(struct repair *p, struct store_queue *q)
 		is_done = is_made || unlinkat(d->fd, file->path, 0) == 0;
 	}
 	repair_done(p, folder, -1, is_done,
-	     is_done ? report_text(p->report, "made again from the log, %" PRIu64 " units",
+	     is_done ? report_text(p->report, "rebuilt from the commit log, %" PRIu64 " entries",
 				   q->n_units)
-		     : report_text(p->report, "could not be made again: %s", strerror(errno)),
-	     "Messages whose records are gone are skipped");
+		     : report_text(p->report, "could not be rebuilt: %s", strerror(errno)),
+	     "Messages whose records are lost are skipped");
 }
 
 void repair_queues(struct repair *p)

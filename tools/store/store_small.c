@@ -80,15 +80,16 @@ static void report_unreadable(struct report *r, const char *path, int why, bool 
 	report_add(r, &(struct finding){
 		.file = path,
 		.at = -1,
-		.what = report_text(r, "it cannot be read: %s", strerrordesc_np(why)),
-		.cost = has_backup ? "A broker falls back on the backup, or does not start"
-				   : "What it said (topics, groups or offsets) is not seen, and "
-				     "there is no good backup",
-		.action = why != EIO ? "Make it readable: repair leaves it as it is"
-			  : has_backup ? "repair renames it to FILE.unreadable, and the next "
-					 "start takes the backup"
-				       : "repair renames it to FILE.unreadable, and the broker "
-					 "begins anew" });
+		.what = report_text(r,
+				    "the metadata file cannot be read: %s", strerrordesc_np(why)),
+		.cost = has_backup ? "A broker either uses the backup or refuses to start"
+				   : "Its contents (topics, groups or offsets) are unavailable, "
+				     "and there is no valid backup",
+		.action = why != EIO ? "Make the file readable; repair does not change it"
+			  : has_backup ? "Run repair to rename it to FILE.unreadable; the next "
+					 "start uses the backup"
+				       : "Run repair to rename it to FILE.unreadable; the broker "
+					 "then starts without its contents" });
 }
 
 static void verify_document(struct store_dir *d, struct report *r, struct store_checks *checks,
@@ -111,14 +112,16 @@ static void verify_document(struct store_dir *d, struct report *r, struct store_
 	report_add(r, &(struct finding){
 		.file = path,
 		.at = -1,
-		.what = state == EMPTY ? "the document is empty" : "the document is not JSON",
-		.cost = saved == GOOD ? "A broker falls back on the backup, or does not start"
-				      : "What it said (topics, groups or offsets) is lost: "
-					"there is no good backup",
-		.action = saved == GOOD ? "repair renames it to FILE.broken, and the next start "
-					  "takes the backup"
-					: "Mend it, if it was written by hand. repair renames it "
-					  "to FILE.broken, and the broker begins anew" });
+		.what = state == EMPTY ? "the metadata file is empty"
+				       : "the metadata file is not valid JSON",
+		.cost = saved == GOOD ? "A broker either uses the backup or refuses to start"
+				      : "Its contents (topics, groups or offsets) are lost, and "
+					"there is no valid backup",
+		.action = saved == GOOD ? "Run repair to rename it to FILE.broken; the next start "
+					  "uses the backup"
+					: "If it was edited by hand, correct it. Otherwise run "
+					  "repair to rename it to FILE.broken; the broker then "
+					  "starts without its contents" });
 }
 
 static const char *checkpoint_fault(const struct store_dir *d)
@@ -129,13 +132,13 @@ static const char *checkpoint_fault(const struct store_dir *d)
 			checkpoint_file_read_resume(&mark, slice(d->checkpoint, CHECKPOINT_BYTES));
 	int64_t latest = has_mark ? INT64_MAX : (int64_t)time(NULL) * 1000 + AHEAD_MS;
 	if (d->checkpoint_errno != 0)
-		return "it cannot be read";
+		return "the file cannot be read";
 	if (d->checkpoint_bytes != CHECKPOINT_BYTES)
-		return "it does not have 4096 bytes";
+		return "the file is not 4096 bytes long";
 	for (int i = 0; i < 3; i++) {
 		int64_t value = (int64_t)get_be64(d->checkpoint + 8 * i);
 		if (value < 0 || value > latest)
-			return "a time in it lies in the future, or is none";
+			return "the file contains a future or invalid timestamp";
 	}
 	return NULL;
 }
@@ -155,17 +158,19 @@ void store_verify_small(struct store_dir *d, struct report *r, struct store_chec
 			.is_note = true,
 			.file = "checkpoint",
 			.at = -1,
-			.what = "there is none",
-			.cost = "A recovery after a crash reads the whole log",
-			.action = "The next start writes one" });
+			.what = "the file is missing",
+			.cost = "Crash recovery has to read the whole commit log",
+			.action = "The next start creates it" });
 	checks->small |= fault != NULL;
 	if (fault)
 		report_add(r, &(struct finding){
 			.file = "checkpoint",
 			.at = -1,
 			.what = fault,
-			.cost = "A recovery may believe too much, or must read the whole log",
-			.action = "repair writes one that says nothing, which is always right" });
+			.cost = "Recovery may trust data that was never synced, or has to read the "
+				"whole commit log",
+			.action = "Run repair to replace it with an empty checkpoint, which is "
+				  "always safe" });
 }
 
 /* ---- repair ---- */
@@ -187,10 +192,10 @@ static bool move_unreadable(struct store_dir *d, struct report *r, const char *p
 		.is_note = true,
 		.file = path,
 		.at = -1,
-		.what = report_text(r, "the disk cannot read it: it is %s now", aside),
-		.cost = "What it said is lost when there is no backup; else the next start takes "
-			"that",
-		.action = "Done. Copy the directory to another disk: this one fails" });
+		.what = report_text(r,
+				    "the disk cannot read the file; it was renamed to %s", aside),
+		.cost = "The next start uses the backup; without one, the file's contents are lost",
+		.action = "Done. The disk is failing: copy the store to another disk" });
 	return true;
 }
 
@@ -220,11 +225,13 @@ static bool repair_document(struct store_dir *d, struct report *r, const char *p
 		.file = path,
 		.at = -1,
 		.what = !is_done ? report_text(r, "could not be renamed: %s", strerror(errno))
-				 : report_text(r, "it is %s now: %s", aside,
-					       saved == GOOD ? "the next start takes its backup"
-							     : "there is no good backup"),
-		.cost = "What changed since the backup is lost",
-		.action = is_done ? "Done" : "Look at the rights and the disk, and repair again" });
+				 : report_text(r, "renamed to %s; %s", aside,
+					       saved == GOOD ? "the next start uses its backup"
+							     : "there is no valid backup"),
+		.cost = "Changes made since the backup are lost",
+		.action = is_done ? "Done"
+				  : "Check the file permissions and the disk, then run repair "
+				    "again" });
 	return is_done;
 }
 
@@ -244,9 +251,11 @@ bool store_repair_small(struct store_dir *d, struct report *r)
 		.is_note = is_written,
 		.file = "checkpoint",
 		.at = -1,
-		.what = is_written ? "replaced by one that says nothing"
+		.what = is_written ? "replaced with an empty checkpoint"
 				   : report_text(r, "could not be written: %s", strerror(errno)),
-		.cost = "The next start may read more of the log than it would have",
-		.action = is_written ? "Done" : "Look at the rights and the disk" });
+		.cost = "The next start may have to read more of the commit log",
+		.action = is_written ? "Done"
+				     : "Check the file permissions and the disk, then run repair "
+				       "again" });
 	return is_done && is_written;
 }

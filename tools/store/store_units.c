@@ -208,13 +208,15 @@ void queue_check_end(struct store_dir *d, struct store_queue *q, struct report *
 			.is_note = is_cut,
 			.file = path,
 			.at = lost.first * QUEUE_UNIT_BYTES,
-			.what = report_text(r, "%" PRIu64 " units, the first of offset %" PRId64
-					    ", point to no record of this queue",
+			.what = report_text(r,
+					    "%" PRIu64 " consume-queue entries, the first at queue "
+					    "offset %" PRId64 ", point to no record of this queue",
 					    lost.n, lost.first),
-			.cost = "Consumers get nothing for these offsets, or a message that is not "
-				"theirs",
-			.action = is_cut ? "The next start cuts them off, as after any crash"
-					 : "repair makes the queue again from the log" });
+			.cost = "Consumers receive no message, or a wrong one, at these offsets",
+			.action = is_cut ? "The next start truncates them as part of normal crash "
+					   "recovery"
+					 : "Run repair to rebuild the consume queue from the "
+					   "commit log" });
 	if (q->n_missing > 0 && has_all_units(d))
 		q->n_missing = 0;
 	uint64_t n_bad = q->n_missing + q->n_wrong;
@@ -228,13 +230,18 @@ void queue_check_end(struct store_dir *d, struct store_queue *q, struct report *
 			.is_note = is_note,
 			.file = path,
 			.at = (int64_t)q->first_bad * QUEUE_UNIT_BYTES,
-			.what = report_text(r, "%" PRIu64 " records of the log, the first of offset"
-					    " %" PRIu64 ", have no unit or a wrong one",
+			.what = report_text(r,
+					    "%" PRIu64 " commit log records, the first at queue "
+					    "offset %" PRIu64 ", have a missing or wrong "
+					    "consume-queue entry",
 					    n_bad, q->first_bad),
-			.cost = "Their messages are stored and not delivered",
-			.action = has_none ? "There are no queues at all: the next start makes them"
-				  : is_note ? "The next start makes them, as after any crash"
-					    : "repair makes the queue again from the log" });
+			.cost = "These messages are stored but not delivered",
+			.action = has_none ? "There are no consume queues at all; the next start "
+					     "rebuilds them"
+				  : is_note ? "The next start adds the entries as part of normal "
+					      "crash recovery"
+					    : "Run repair to rebuild the consume queue from the "
+					      "commit log" });
 	/* What the next start does is left to it: it knows more of what was under way. */
 	q->is_kept = (lost.n == 0 || is_cut) && (n_bad == 0 || is_note);
 	for (uint32_t i = 0; i < q->list.n; i++) {
@@ -247,10 +254,12 @@ void queue_check_end(struct store_dir *d, struct store_queue *q, struct report *
 		report_add(r, &(struct finding){
 			.file = file->path,
 			.at = -1,
-			.what = report_text(r, "the file has %" PRIu64 " bytes, others have %"
+			.what = report_text(r,
+					    "the file is %" PRIu64 " bytes long, but the others "
+					    "are %"
 					    PRIu64, file->size, d->queue_file_bytes),
-			.cost = "No broker opens the directory like this",
-			.action = "repair makes the queue again from the log" });
+			.cost = "A broker cannot open the store in this state",
+			.action = "Run repair to rebuild the consume queue from the commit log" });
 	}
 	checks->queues |= !q->is_kept;
 }

@@ -31,15 +31,18 @@ static void verify_gap(struct store_dir *d, uint32_t i, struct report *r,
 	report_add(r, &(struct finding){
 		.file = d->log.files[i].path,
 		.at = -1,
-		.what = n == 1  ? "the segment before it is missing"
-			: n > 0 ? report_text(r, "%" PRIu64 " segments before it are missing", n)
-				: "it does not begin where the one before it ends",
-		.cost = "Consumers do not get what is missing, and no broker opens the directory",
-		.action = n > 0 ? "Bring the files back, from a backup or a slave. If there is "
-				  "none, repair puts empty ones in their place: all other "
-				  "messages are there"
-				: "Move it away, if it is of another broker. Repair does nothing "
-				  "about it, nor about missing segments of more than 2 GiB" });
+		.what = n == 1  ? "the preceding segment is missing"
+			: n > 0 ? report_text(r,
+					      "the %" PRIu64 " preceding segments are missing", n)
+				: "the segment does not start where the preceding one ends",
+		.cost = "The missing messages cannot be consumed, and a broker cannot open the "
+			"store",
+		.action = n > 0 ? "Restore the files from a backup or a slave. If there is no "
+				  "copy, run repair to insert empty segments; all other messages "
+				  "are kept"
+				: "If the file belongs to another broker, move it away. Repair "
+				  "does not fix this, and does not replace missing segments larger "
+				  "than 2 GiB" });
 }
 
 static void verify_segments(struct store_dir *d, struct report *r, struct store_checks *checks)
@@ -53,19 +56,20 @@ static void verify_segments(struct store_dir *d, struct report *r, struct store_
 				.file = file->path,
 				.at = -1,
 				.what = "the last segment is empty",
-				.cost = "Nothing: it had only been made",
+				.cost = "No data is lost: the segment had only just been created",
 				.action = "The next start removes it" });
 		} else if (file->size != d->log.file_bytes) {
 			checks->log = true;
 			report_add(r, &(struct finding){
 				.file = file->path,
 				.at = -1,
-				.what = report_text(r, "the segment has %" PRIu64 " bytes, the "
-						    "others have %" PRIu64,
+				.what = report_text(r,
+						    "the segment is %" PRIu64 " bytes long, but "
+						    "the others are %" PRIu64,
 						    file->size, d->log.file_bytes),
-				.cost = "No broker opens the directory like this; records behind "
-					"its end are lost",
-				.action = "repair gives it its size back, with zeros" });
+				.cost = "A broker cannot open the store in this state; records "
+					"beyond the end of the file are lost",
+				.action = "Run repair to pad it to its full size with zeros" });
 		}
 		if (before && file->start != before->start + d->log.file_bytes)
 			verify_gap(d, i, r, checks);
@@ -74,10 +78,11 @@ static void verify_segments(struct store_dir *d, struct report *r, struct store_
 				.is_note = true,
 				.file = file->path,
 				.at = -1,
-				.what = "the segment was lost, and an empty one is in its place",
+				.what = "the segment was lost and has been replaced with an empty "
+					"one",
 				.cost = "Its messages are skipped",
-				.action = "If the file is found, put it there while the broker is "
-					  "stopped" });
+				.action = "If you find the original file, restore it while the "
+					  "broker is stopped" });
 	}
 }
 
@@ -87,11 +92,11 @@ void store_verify_odd(const struct store_dir *d, struct report *r)
 		report_add(r, &(struct finding){
 			.file = d->odd[i].path,
 			.at = -1,
-			.what = report_text(r, "it cannot be looked at: %s", d->odd[i].what),
-			.cost = "What it holds is not seen, here and by a broker, which may not "
-				"start",
-			.action = "Make it readable, or bring it back from a copy: repair does "
-				  "nothing before" });
+			.what = report_text(r, "cannot be accessed: %s", d->odd[i].what),
+			.cost = "Its contents are unavailable to this tool and to a broker, which "
+				"may fail to start",
+			.action = "Make it readable or restore it from a copy; until then, repair "
+				  "changes nothing" });
 }
 
 /* All that this command has touched so far. */
@@ -115,16 +120,18 @@ static void verify_readable(const struct store_dir *d, const struct store_list *
 static void verify_all_readable(const struct store_dir *d, struct report *r,
 				struct store_checks *checks)
 {
-	verify_readable(d, &d->log, r, &checks->log, "The messages that lie there",
-			"repair reads it again, and else takes them out and writes over it, which "
-			"heals a sector. Copy the directory to another disk: this one fails");
+	verify_readable(d, &d->log, r, &checks->log, "The messages in this range cannot be read",
+			"Run repair to retry the read and, if that fails, remove these messages "
+			"and overwrite the bad sectors. The disk is failing: copy the store to "
+			"another disk");
 	for (uint32_t i = 0; i < d->n_queues; i++)
 		verify_readable(d, &d->queues[i]->list, r, &checks->queues,
-				"Messages are not delivered until the queue is made again; none is "
-				"lost", "repair makes the queue again from the log");
+				"No message is lost, but some are not delivered until the consume "
+				"queue is rebuilt",
+				"Run repair to rebuild the consume queue from the commit log");
 	verify_readable(d, &d->index, r, &checks->index,
-			"Messages are not found by some of their keys; sending and consuming do "
-			"not need the index", "repair makes the index again from the log");
+			"Queries by key may miss messages; sending and consuming are not affected",
+			"Run repair to rebuild the index from the commit log");
 }
 
 static const char *log_path(struct store_dir *d, uint64_t at, uint64_t *in_file)
@@ -156,26 +163,28 @@ static void verify_damage(struct verify *v, const struct walk_item *item)
 	char cost[512];
 	v->checks->log = true;
 	if (is_tail)
-		snprintf(cost, sizeof(cost), "A broker cuts it off at its next start, with the "
-			 "message that it was to be");
+		snprintf(cost, sizeof(cost),
+			 "A broker truncates this partially written message at its next start");
 	else if (item->has_message)
-		snprintf(cost, sizeof(cost), "One message, offset %" PRId64 " of queue %d of topic "
-			 "%.*s, which is skipped; Apache's broker cuts off everything behind it "
-			 "when it recovers over it",
+		snprintf(cost, sizeof(cost),
+			 "One message is skipped: offset %" PRId64 " of queue %d of topic %.*s. If "
+			 "an Apache RocketMQ broker recovers this range, it truncates everything "
+			 "after it",
 			 item->m.queue_offset, item->m.queue_id, SLICE_ARG(item->m.topic));
 	else
-		snprintf(cost, sizeof(cost), "The message that was here, or the few that were; "
-			 "Apache's broker cuts off everything behind it when it recovers over it");
+		snprintf(cost, sizeof(cost),
+			 "The messages in this range are lost. If an Apache RocketMQ broker "
+			 "recovers this range, it truncates everything after it");
 	report_add(r, &(struct finding){
 		.is_note = is_tail && is_torn_by_crash(v),
 		.file = path,
 		.at = (int64_t)in_file,
-		.what = report_text(r, "%" PRIu64 " bytes are no whole record: %s", item->len,
+		.what = report_text(r, "%" PRIu64 " bytes are not a valid record: %s", item->len,
 				    item->what),
 		.cost = cost,
-		.action = is_tail ? "repair puts zeros there"
-				  : "repair takes it out and keeps what follows; the queue keeps "
-				    "its offset free" });
+		.action = is_tail ? "Run repair to overwrite the range with zeros"
+				  : "Run repair to remove the record; later records and their "
+				    "queue offsets are kept" });
 }
 
 static void see(void *ctx, const struct walk_item *item)
@@ -215,10 +224,13 @@ static void verify_topics(const struct verify *v)
 			.is_note = true,
 			.file = "config/topics.json",
 			.at = -1,
-			.what = report_text(v->report, "it does not name the topic %s, of which "
-					    "there are messages", q->topic),
-			.cost = "Nobody can consume them",
-			.action = "Create the topic again, with as many queues, and they are there"
+			.what = report_text(v->report,
+					    "topic %s has stored messages but is not listed in "
+					    "this file",
+					    q->topic),
+			.cost = "These messages cannot be consumed",
+			.action = "Create the topic again with the same number of queues to make "
+				  "them available"
 		});
 	}
 }
@@ -235,9 +247,9 @@ void store_verify(struct store_dir *d, struct report *r, struct store_checks *ch
 			.is_note = true,
 			.file = "abort",
 			.at = -1,
-			.what = "the broker that used this directory was not stopped properly",
-			.cost = "What is not in queues and index yet is made at the next start",
-			.action = "Nothing to do" });
+			.what = "the broker did not shut down cleanly",
+			.cost = "The next start adds any missing consume-queue and index entries",
+			.action = "No action is needed" });
 	verify_segments(d, r, checks);
 	index_check_begin(&v.index, d, r, checks);
 	checks->end = store_walk(d, 0, see, &v);

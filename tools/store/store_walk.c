@@ -13,25 +13,26 @@ struct walk {
 	struct walk_item damage;
 };
 
-static const char unreadable[] = "the disk cannot read all of it";
+static const char unreadable[] = "the disk cannot read part of the range";
 
 /* What is wrong with the record that lies at `offset` and begins with `bytes`; NULL: nothing. */
 static const char *content_fault(const uint8_t *bytes, uint64_t left, uint64_t offset,
 				 const struct message *m, uint32_t len, int kind)
 {
 	if (kind == RECORD_BLANK)
-		return len == left ? NULL : "the blank record does not end with its segment";
+		return len == left ? NULL : "the end-of-file padding record does not end at the "
+					    "end of its segment";
 	if (kind == MOSAIC_E_AGAIN)
-		return "its size is more than what is left of its segment";
+		return "the record size exceeds the rest of the segment";
 	if (kind != RECORD_MESSAGE)
 		return left >= 8 && get_be32(bytes + 4) != RECORD_MAGIC_V1 &&
 				       get_be32(bytes + 4) != RECORD_MAGIC_V2
-			       ? "no record begins here (wrong magic)"
-			       : "the lengths of its parts do not add up to its size";
+			       ? "no record starts here (wrong magic number)"
+			       : "the field lengths do not add up to the record size";
 	if (m->phys_offset != (int64_t)offset)
-		return "it says that it lies elsewhere";
+		return "the record's stored offset does not match its position";
 	if ((hash_crc32(m->body.ptr, m->body.len) & 0x7fffffff) != m->body_crc)
-		return "the body does not fit to its checksum";
+		return "the body does not match its checksum";
 	return NULL;
 }
 

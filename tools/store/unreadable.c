@@ -89,24 +89,24 @@ static void on_bus_error(int number, siginfo_t *info, void *context)
 	(void)number;
 	(void)context;
 	if (!file)
-		give_up("mosaic store: SIGBUS in memory that is of no file of the store: the "
-			"memory fails, or the disk that the program lies on. Look at the directory "
-			"on another machine\n");
+		give_up("mosaic store: SIGBUS outside the store's files: the memory, or the disk "
+			"that holds this program, is failing. Examine the store on another "
+			"machine\n");
 	struct unreadable *u = &d->unreadable;
 	uint64_t at = (uint64_t)(address - file->map);
 	at -= at % u->page_bytes;
 	uint8_t *page = mmap(file->map + at, u->page_bytes, PROT_READ | PROT_WRITE,
 			     MAP_PRIVATE | MAP_ANONYMOUS | MAP_FIXED, -1, 0);
 	if (page == MAP_FAILED)
-		give_up("mosaic store: a page that the disk cannot read cannot be replaced in "
-			"memory: there is none left, or vm.max_map_count is too low\n");
+		give_up("mosaic store: cannot map a replacement for an unreadable page: out of "
+			"memory, or vm.max_map_count is too low\n");
 	/* A hole in a file on a full tmpfs raises the signal, too, and can be read. */
 	if (!read_page(d, file, at, page)) {
 		memset(page, PATTERN, u->page_bytes);
 		if (u->n == UNREADABLE_MAX)
-			give_up("mosaic store: the disk cannot read more than 1024 pages of the "
-				"directory: it fails as a whole. Copy what it still gives to "
-				"another disk, for instance with ddrescue, and look at the copy\n");
+			give_up("mosaic store: more than 1024 pages of the store are unreadable; "
+				"the disk is failing. Copy the readable data to another disk, for "
+				"example with ddrescue, and examine the copy\n");
 		if (!is_known(u, file, at)) {
 			u->pages[u->n].file = file;
 			u->pages[u->n++].at = at;

@@ -1,5 +1,5 @@
 # cmake -B build && cmake --build build && ctest --test-dir build
-# Mosaic in a folder of its own: -DCMAKE_PREFIX_PATH=/that/folder
+# If Mosaic is installed under a custom prefix: -DCMAKE_PREFIX_PATH=/prefix
 cmake_minimum_required(VERSION 3.18)
 project(@NAME@ LANGUAGES C)
 find_package(MosaicPlugin 1.0 REQUIRED)

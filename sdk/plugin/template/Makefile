@@ -1,9 +1,9 @@
-# make            build/@NAME@.so
-# make check      it keeps the rules of its kind, and a broker takes it
-# make run        a NameServer and a broker with it, until Ctrl-C; their files are in data/
-# make install    into the folder of Mosaic's own plugins
+# make            build the plugin as build/@NAME@.so
+# make check      test it against the rules for its kind and validate mosaic.json
+# make run        run a NameServer and a broker with it until Ctrl-C; data goes to data/
+# make install    install it in Mosaic's plugin directory
 #
-# Mosaic in a folder of its own: PKG_CONFIG_PATH=/that/folder/lib/pkgconfig make
+# If Mosaic is installed under a custom prefix: PKG_CONFIG_PATH=/prefix/lib/pkgconfig make
 sdk = $(shell pkg-config --variable=$(1) mosaic-plugin)
 CFLAGS ?= -O2 -g -Wall -Wextra
 MOSAIC ?= $(call sdk,mosaic)

@@ -71,9 +71,10 @@ static const struct mosaic_balance_ops ops = {
 
 static const struct mosaic_option options[] = {
 	{ "slack", MOSAIC_T_INT, 0, offsetof(struct my_balance_options, slack), "8", "0", "1000000",
-	  NULL, "Messages by which a queue may be ahead of the emptiest one" },
+	  NULL,
+	  "Maximum number of messages by which a queue's backlog may exceed the smallest backlog" },
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_BALANCE, MOSAIC_OPTIONS(struct my_balance_options, options),
 	      .name = "@NAME@", .version = "0.1.0", .license = "Apache-2.0",
-	      .summary = "Messages go where the fewest are waiting", .ops = &ops);
+	      .summary = "Sends messages to the queues with the smallest backlog", .ops = &ops);

@@ -39,7 +39,8 @@ static int32_t compile(struct mosaic_filter *f, struct mosaic_compilation *c,
 {
 	const uint8_t *colon = memchr(c->expression.ptr, ':', c->expression.len);
 	if (!colon) {
-		snprintf(error->text, sizeof(error->text), "write PROPERTY:PREFIX");
+		snprintf(error->text, sizeof(error->text),
+			 "the expression must be PROPERTY:PREFIX");
 		return error->code = MOSAIC_E_INVAL;
 	}
 	size_t name_len = (size_t)(colon - c->expression.ptr);
@@ -82,4 +83,4 @@ static const struct mosaic_filter_ops ops = {
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_FILTER, .name = "@NAME@", .version = "0.1.0", .license = "Apache-2.0",
-	      .summary = "Selects messages by how a property begins", .ops = &ops);
+	      .summary = "Selects messages by the prefix of a property value", .ops = &ops);

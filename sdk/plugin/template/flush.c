@@ -35,7 +35,7 @@ static void go_on(struct mosaic_flush *f, uint64_t pause_ns)
 		f->host->timer_start(f->host, &f->pause, pause_ns);
 	} else if (f->closing) {
 		f->host->complete(f->host, f->closing, f->failure,
-				  f->failure ? "a sync has failed before" : NULL);
+				  f->failure ? "an earlier sync failed" : NULL);
 		f->closing = NULL;
 	}
 }
@@ -44,8 +44,8 @@ static void go_on(struct mosaic_flush *f, uint64_t pause_ns)
 static void fail(struct mosaic_flush *f, int32_t status)
 {
 	struct mosaic_error error = { .struct_size = sizeof(error), .code = status };
-	strcpy(error.text, "a sync of the commit log has failed: restart the broker, which "
-			   "reads what the disk has");
+	strcpy(error.text,
+	       "a commit log sync failed; restart the broker to recover from the data on disk");
 	f->failure = status;
 	f->host->promise(f->host, MOSAIC_DURABLE, MOSAIC_PROMISE_BROKEN);
 	f->host->fail(f->host, &error);
@@ -139,10 +139,11 @@ static const struct mosaic_flush_ops ops = {
 
 static const struct mosaic_option options[] = {
 	{ "pause", MOSAIC_T_DURATION, 0, offsetof(struct my_flush_options, pause_ns), "1ms", "0ms",
-	  "1s", NULL, "How long the first message waits for others, before all are synced" },
+	  "1s", NULL,
+	  "Time to wait after the first unsynced message so that one sync covers more messages" },
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_FLUSH, MOSAIC_OPTIONS(struct my_flush_options, options), .name = "@NAME@",
 	      .version = "0.1.0", .license = "Apache-2.0",
-	      .summary = "An acknowledgement waits for a sync that covers many",
+	      .summary = "Acknowledges messages after a batched sync (group commit)",
 	      .caps = MOSAIC_FLUSH_CAP_GATES, .wants = MOSAIC_STORE_CAP_SYNC, .ops = &ops);

@@ -428,11 +428,12 @@ static const struct mosaic_store_ops ops = {
 
 static const struct mosaic_option options[] = {
 	{ "limit", MOSAIC_T_SIZE, 0, offsetof(struct my_store_options, limit), "1GiB", "64MiB",
-	  NULL, NULL, "Memory for everything that is kept; when it is full, sends are refused" },
+	  NULL, NULL, "Maximum memory for stored data; sends are rejected when it is reached" },
 	{ "segment", MOSAIC_T_SIZE, 0, offsetof(struct my_store_options, segment), "16MiB", "1MiB",
-	  "1GiB", NULL, "Bytes of the commit log that are deleted together; no message is larger" },
+	  "1GiB", NULL,
+	  "Size of a commit log segment, the unit of deletion; also limits the message size" },
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_STORE, MOSAIC_OPTIONS(struct my_store_options, options), .name = "@NAME@",
 	      .version = "0.1.0", .license = "Apache-2.0",
-	      .summary = "Keeps everything in memory, until the broker stops", .ops = &ops);
+	      .summary = "Keeps all data in memory; it is lost when the broker stops", .ops = &ops);

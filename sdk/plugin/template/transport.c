@@ -171,7 +171,7 @@ static int give_one(struct mosaic_conn *c)
 	memcpy(&len, at, 4);
 	len = ntohl(len);
 	if (len == 0 || len > c->max_frame - 4)
-		end(c, MOSAIC_E_CORRUPT, "a frame has a wrong length");
+		end(c, MOSAIC_E_CORRUPT, "invalid frame length");
 	if (c->why || waiting(&c->in) - 4 < len)
 		return 0;
 	c->in.from += 4 + len;
@@ -242,7 +242,7 @@ static void turn(struct mosaic_req *req)
 	write_output(c);
 	release_spans(c);
 	if (c->is_flushing && waiting(&c->out) == 0)
-		end(c, 0, "closed here");
+		end(c, 0, "closed locally");
 	c->watch.events = (takes_input(c) ? MOSAIC_WATCH_READ : 0) |
 			  (c->dial || waiting(&c->out) > 0 ? MOSAIC_WATCH_WRITE : 0);
 	if (!c->why && c->host->watch(c->host, &c->watch) != 0)
@@ -267,7 +267,7 @@ static void read_input(struct mosaic_conn *c)
 	if (n > 0)
 		c->in.upto += (size_t)n;
 	else if (!room)
-		end(c, MOSAIC_E_NOMEM, "no memory for what it sends");
+		end(c, MOSAIC_E_NOMEM, "out of memory for incoming data");
 	else if (n == 0 || (errno != EAGAIN && errno != EINTR))
 		end(c, MOSAIC_E_CLOSED, "closed by the peer");
 }
@@ -304,7 +304,7 @@ static void ready(struct mosaic_watch *watch, uint32_t events)
 
 static void too_late(struct mosaic_timer *timer)
 {
-	end(timer->data, MOSAIC_E_TIMEOUT, "the time is over");
+	end(timer->data, MOSAIC_E_TIMEOUT, "timed out");
 }
 
 /* Takes the socket, also when there is no memory. */
@@ -358,10 +358,11 @@ static int32_t listen_at(struct mosaic_transport *t, struct mosaic_listen *l,
 	struct sockaddr_in at;
 	socklen_t len = sizeof(at);
 	if (resolve(l->address, AI_NUMERICHOST, &at) != 0)
-		return explain(error, MOSAIC_E_INVAL, l->address, "is no IPv4 address with a port");
+		return explain(error, MOSAIC_E_INVAL, l->address,
+			       "is not a valid IPv4 address and port");
 	struct transport_port *port = t->host->alloc(t->host, sizeof(*port));
 	if (!port)
-		return explain(error, MOSAIC_E_NOMEM, l->address, "no memory");
+		return explain(error, MOSAIC_E_NOMEM, l->address, "out of memory");
 	int fd = new_socket();
 	*port = (struct transport_port){ t->ports, t, l,
 					 { accept_one, port, fd, MOSAIC_WATCH_READ, NULL } };
@@ -470,7 +471,7 @@ static void conn_close(struct mosaic_conn *c, int32_t flush, const char *why)
 {
 	(void)why; /* only lent */
 	if (!flush)
-		end(c, 0, "closed here");
+		end(c, 0, "closed locally");
 	if (c->why)
 		return;
 	c->is_flushing = 1;
@@ -491,7 +492,7 @@ static int32_t create(const struct mosaic_host *host, const void *options,
 {
 	struct mosaic_transport *t = host->alloc(host, sizeof(*t));
 	if (!t)
-		return explain(error, MOSAIC_E_NOMEM, "a transport", "no memory");
+		return explain(error, MOSAIC_E_NOMEM, "a transport", "out of memory");
 	*t = (struct mosaic_transport){ .host = host,
 					.options = *(const struct my_transport_options *)options };
 	*out = t;
@@ -504,7 +505,7 @@ static int32_t close_all(struct mosaic_transport *t, struct mosaic_req *req)
 	while (t->ports)
 		unlisten(t, t->ports->listener);
 	for (struct mosaic_conn *c = t->conns; c; c = c->next)
-		end(c, MOSAIC_E_CANCELED, "the transport closes");
+		end(c, MOSAIC_E_CANCELED, "the transport is shutting down");
 	if (!t->conns)
 		t->host->complete(t->host, req, 0, NULL);
 	return MOSAIC_PENDING;
@@ -534,13 +535,13 @@ static const struct mosaic_transport_ops ops = {
 static const struct mosaic_option options[] = {
 	{ "highPending", MOSAIC_T_SIZE, 0, offsetof(struct my_transport_options, high_pending),
 	  "1MiB", "4KiB", "1GiB", NULL,
-	  "Unwritten output above which nothing more is read from that peer" },
+	  "Queued output above which the transport stops reading from that peer" },
 	{ "maxPending", MOSAIC_T_SIZE, 0, offsetof(struct my_transport_options, max_pending),
 	  "32MiB", "64KiB", "2GiB", NULL,
-	  "Unwritten output of one connection above which more is refused" },
+	  "Queued output per connection above which further output is rejected" },
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_TRANSPORT, MOSAIC_OPTIONS(struct my_transport_options, options),
 	      .name = "@NAME@", .version = "0.1.0", .license = "Apache-2.0",
-	      .summary = "TCP over IPv4, plainly",
+	      .summary = "Plain TCP over IPv4",
 	      .caps = MOSAIC_TRANSPORT_CAP_REMOTE | MOSAIC_TRANSPORT_CAP_BYTES, .ops = &ops);
