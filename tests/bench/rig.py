@@ -8,26 +8,12 @@ BUILD = os.path.abspath(os.environ.get('MOSAIC_BUILD', TOP + '/build/release'))
 # bench_load, bench_floor and the others are built with the tests.
 TOOLS = os.environ.get('MOSAIC_TOOLS', TOP + '/build/dev/tests/bench')
 
+sys.path.insert(0, TOP + '/tests/support')
+from launcher import fail, free_port, launch
+
 SEND = 10
 MAX_OFFSET = 30
 TICK = os.sysconf('SC_CLK_TCK')
-
-
-def free_port():
-    """With two below and one above it, which Apache's brokers take as well."""
-    while True:
-        probes = []
-        try:
-            for distance in (0, -2, 1):
-                probes.append(socket.socket())
-                at = probes[0].getsockname()[1] + distance if distance else 0
-                probes[-1].bind(('127.0.0.1', at))
-            return probes[0].getsockname()[1]
-        except OSError:
-            continue
-        finally:
-            for probe in probes:
-                probe.close()
 
 
 def cpu_of(pid):
@@ -65,10 +51,9 @@ class Server:
         self.command, self.environment, self.process = None, None, None
         atexit.register(self.remove) # whatever ends this program
 
-    def run(self):
-        self.process = subprocess.Popen(self.command, env=self.environment,
-                                        stdout=open(self.home + '/out', 'a'),
-                                        stderr=subprocess.STDOUT)
+    def run(self, wait=False):
+        """Only Mosaic reports readiness. start() measures the time to the first send instead."""
+        self.process = launch(self.command, self.home + '/out', wait, env=self.environment)
 
     def start(self):
         """Seconds until a message is acknowledged."""
@@ -84,7 +69,7 @@ class Server:
         deadline = time.time() + 300
         while not condition():
             if self.process.poll() is not None or time.time() > deadline:
-                raise SystemExit('waited in vain for:\n' + open(self.home + '/out').read()[-2000:])
+                fail('the server exited or the wait timed out', self.home + '/out')
             time.sleep(pause)
 
     def ask(self, request):
@@ -137,7 +122,7 @@ class NameServer(Server):
             json.dump({'namesrv': {'listen': f'127.0.0.1:{self.port}',
                                    'kvConfig': self.home + '/kv.json'}}, f)
         self.command = [BUILD + '/mosaic', 'run', self.home + '/mosaic.json']
-        self.run()
+        self.run(wait=True)
 
 
 PEER = TOP + '/tests/bench/peer-'

@@ -55,7 +55,7 @@ class Group:
 
     def start(self):
         for machine in self.machines:
-            machine.start()
+            machine.start(wait=True)
         self.operate('admin', 'create-topic', TOPIC, '--queues', str(QUEUES))
         self.clients = Clients(self.brokers)
         self.await_health()

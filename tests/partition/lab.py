@@ -2,6 +2,9 @@
 router between them, in namespaces that lead nowhere else and end with it, whatever ends it."""
 import contextlib, fcntl, os, pathlib, shutil, signal, struct, subprocess, sys, time
 
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / 'support'))
+from launcher import launch
+
 FOLDER = pathlib.Path('/run/lab') # in memory, and seen by nobody else
 ROUTER = '192.0.2.254'
 PATIENCE = int(os.environ.get('PATIENCE', 90)) # seconds for anything that is awaited
@@ -109,10 +112,9 @@ class Machine:
     def inside(self, *command):
         return ['nsenter', f'--net=/run/netns/{self.name}', *command]
 
-    def start(self):
-        with open(self.log, 'a') as log:
-            self.process = subprocess.Popen(self.inside(*self.command), cwd=self.disk, stdout=log,
-                                            stderr=log)
+    def start(self, wait=False):
+        """After a fault a broker may wait for its replicas, so the default is not to wait for it."""
+        self.process = launch(self.inside(*self.command), self.log, wait, cwd=self.disk)
 
     def check_alive(self):
         if self.process and self.process.poll() is not None:

@@ -3,9 +3,9 @@ if(NOT TARGET mosaic)
 	return()
 endif()
 
-add_library(robust_support STATIC child.c client.c load.c)
+add_library(robust_support STATIC client.c load.c)
 target_compile_options(robust_support PRIVATE -Wno-conversion)
-target_link_libraries(robust_support PUBLIC test_files cmocka jansson)
+target_link_libraries(robust_support PUBLIC test_launcher cmocka jansson)
 
 foreach(name wire clients disk lost_files config life ports replica retention)
 	mosaic_test(robust_${name} test_${name}.c robust LIBS robust_support)

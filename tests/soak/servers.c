@@ -1,14 +1,13 @@
 /* NameServers and brokers, each a process of the real program with a port of its own. */
 #include "soak.h"
+#include "support/launcher.h"
 #include <arpa/inet.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/prctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
@@ -100,33 +99,10 @@ void servers_init(struct server *servers, struct soak *soak)
 		server_start(&servers[i]);
 }
 
-/* In the child: only what is safe after fork in a program with threads. */
-static void become(const char *dir, const char *log, const char *exe, const char *const *args)
-{
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
-	int fd = chdir(dir) == 0 ? open(log, O_WRONLY | O_CREAT | O_APPEND, 0666) : -1;
-	if (fd < 0 || dup2(fd, STDOUT_FILENO) < 0 || dup2(fd, STDERR_FILENO) < 0)
-		_exit(99);
-	execv(exe, (char *const *)(uintptr_t)args);
-	_exit(99);
-}
-
-static pid_t run(const char *dir, const char *log, const char *const *args)
-{
-	char exe[512];
-	snprintf(exe, sizeof(exe), "%s/mosaic", getenv("MOSAIC_BUILD"));
-	pid_t pid = fork();
-	if (pid == 0)
-		become(dir, log, exe, args);
-	if (pid < 0)
-		abort();
-	return pid;
-}
-
 bool command_run(struct soak *s, const char *const *args)
 {
 	int status = -1;
-	waitpid(run(s->dir, "command.log", args), &status, 0);
+	waitpid(child_spawn_in(s->dir, "command.log", args), &status, 0);
 	return WIFEXITED(status) && WEXITSTATUS(status) == 0;
 }
 
@@ -136,7 +112,7 @@ void server_start(struct server *s)
 	char dir[96];
 
 	snprintf(dir, sizeof(dir), "%s/%s", s->soak->dir, s->name);
-	s->pid = run(dir, "log", args);
+	s->pid = child_spawn_in(dir, "log", args);
 	s->n_starts++;
 	s->back_ns = 0;
 }

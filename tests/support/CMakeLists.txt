@@ -16,3 +16,8 @@ add_library(test_support STATIC fake_host.c fake_net.c)
 target_include_directories(test_support PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(test_support PRIVATE -Wno-conversion)
 target_link_libraries(test_support PUBLIC module_rpc module_wire module_base)
+
+# Starts the program as a child process. launcher.sh and launcher.py do the same for scripts.
+add_library(test_launcher STATIC launcher.c launcher_spawn.c)
+target_compile_options(test_launcher PRIVATE -Wno-conversion)
+target_link_libraries(test_launcher PUBLIC test_files)

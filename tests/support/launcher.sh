@@ -2,7 +2,7 @@
 # Starts and stops `mosaic run` for tests in shell. Set $mosaic to the program, then source this file.
 #
 # Sourcing creates the temporary directory $folder and installs an EXIT trap. The trap stops all
-# processes started here, prints their logs if the test failed, and removes $folder. A script that
+# background processes, prints the brokers' logs if the test failed, and removes $folder. A script that
 # installs its own EXIT trap must call `launcher_cleanup STATUS` from it.
 #
 # Configurations listen on port 0. The kernel picks free ports and mosaic_start reports them.
@@ -46,7 +46,8 @@ mosaic_stop() {
 	local signal=${1:-TERM} target=${2:-$pid} status=0
 	local fd=${launcher_output[$target]}
 	{
-		kill -s "$signal" "$target" || true
+		# The test may have waited for the process itself, and its pid may be in use again.
+		if [[ $'\n'$(jobs -p)$'\n' == *$'\n'$target$'\n'* ]]; then kill -s "$signal" "$target" || true; fi
 		# Its standard output closes when it exits.
 		timeout "$launcher_timeout" cat <&"$fd" > /dev/null || kill -s KILL "$target"
 		wait "$target" || status=$?
@@ -87,8 +88,11 @@ launcher_print_log() {
 
 # launcher_cleanup STATUS: STATUS is the test's exit status; 77 means skipped.
 launcher_cleanup() {
-	local log
+	local log job
 	mosaic_stop_all KILL
+	for job in $(jobs -p); do
+		{ kill "$job" && wait "$job"; } 2> /dev/null || true
+	done
 	if [ "$1" != 0 ] && [ "$1" != 77 ]; then
 		for log in "${!launcher_logs[@]}"; do
 			launcher_print_log "$log"

@@ -1,5 +1,5 @@
 /* The real program as a child. It never outlives the test: PR_SET_PDEATHSIG. */
-#include "robust.h"
+#include "support/launcher.h"
 #include "support/scratch.h"
 #include <errno.h>
 #include <fcntl.h>
@@ -17,6 +17,7 @@
 #include <sys/syscall.h>
 #include <sys/un.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 /* It takes 10 ms. A busy machine makes a second of it; what waits for a time-out takes five. Where
@@ -28,6 +29,53 @@ static bool is_overloaded(void)
 	double load = 0;
 	return getloadavg(&load, 1) == 1 && load > 3.0 * (double)sysconf(_SC_NPROCESSORS_ONLN);
 }
+
+static uint64_t now_ns(void)
+{
+	struct timespec now;
+	clock_gettime(CLOCK_MONOTONIC, &now);
+	return (uint64_t)now.tv_sec * 1000000000 + (uint64_t)now.tv_nsec;
+}
+
+/* ---- cleaning up after a failed test ---- */
+
+/* A child between child_init and child_fini. A failed assertion jumps past child_fini and destroys
+ * the caller's struct child, so this record is kept separately. */
+struct open_child {
+	struct open_child *next;
+	char dir[SCRATCH_MAX];
+	pid_t owner, pid;
+};
+
+static struct open_child *open_children;
+
+static void say_log(const struct child *c);
+
+/* Returns the link that points to the child's record, or to NULL if there is none. */
+static struct open_child **find_open(const struct child *c)
+{
+	struct open_child **link = &open_children;
+	while (*link && strcmp((*link)->dir, c->dir) != 0)
+		link = &(*link)->next;
+	return link;
+}
+
+__attribute__((destructor)) static void clean_up_open_children(void)
+{
+	for (struct open_child *o; (o = open_children); free(o)) {
+		struct child c = { .pid = o->pid };
+		open_children = o->next;
+		if (o->owner != getpid()) /* inherited by fork */
+			continue;
+		memcpy(c.dir, o->dir, sizeof(c.dir));
+		if (child_is_alive(&c) && kill(c.pid, SIGKILL) == 0)
+			(void)waitpid(c.pid, NULL, 0);
+		say_log(&c);
+		scratch_remove(c.dir);
+	}
+}
+
+/* ---- the process ---- */
 
 static const char *program(char *buf, size_t size)
 {
@@ -59,6 +107,11 @@ void child_init(struct child *c)
 	*c = (struct child){ .out = -1 };
 	scratch_make(c->dir, "robust");
 	c->notify = listen_notify(c);
+	struct open_child *o = malloc(sizeof(*o));
+	assert_non_null(o);
+	*o = (struct open_child){ .next = open_children, .owner = getpid() };
+	memcpy(o->dir, c->dir, sizeof(o->dir));
+	open_children = o;
 }
 
 void child_config_text(struct child *c, const char *text)
@@ -123,7 +176,6 @@ static void become(struct child *c, const char *exe, int out, const char *const 
 {
 	char notify[128];
 	int err = open("err.log", O_WRONLY | O_CREAT | O_APPEND, 0666);
-	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	setenv("NOTIFY_SOCKET", child_path(c, "notify", notify, sizeof(notify)), 1);
 	limit(RLIMIT_NOFILE, c->nofile);
 	limit(RLIMIT_FSIZE, c->fsize);
@@ -131,6 +183,7 @@ static void become(struct child *c, const char *exe, int out, const char *const 
 		_exit(99);
 	if (c->uid != 0 && (setgid(c->uid) != 0 || setuid(c->uid) != 0))
 		_exit(99);
+	prctl(PR_SET_PDEATHSIG, SIGKILL); /* after setuid, which clears it */
 	if (c->before)
 		c->before(c->before_arg);
 	execv(exe, (char *const *)(uintptr_t)args);
@@ -151,6 +204,9 @@ static void spawn(struct child *c, const char *const *args)
 			become(c, exe, pipe_fds[1], args);
 		_exit(99);
 	}
+	struct open_child *o = *find_open(c);
+	if (o)
+		o->pid = c->pid;
 	close(pipe_fds[1]);
 	if (c->out >= 0)
 		close(c->out);
@@ -166,7 +222,7 @@ static bool readable(int fd, int timeout_ms)
 static void say_log(const struct child *c)
 {
 	char *log = child_log(c), *rest = log;
-	print_message("---- log of the program ----\n");
+	print_message("---- log of mosaic in %s ----\n", c->dir);
 	for (char *line; (line = strsep(&rest, "\n"));)
 		print_message("%.1000s\n", line); /* cmocka cuts a message at 1024 bytes */
 	print_message("----\n");
@@ -337,6 +393,10 @@ void child_fini(struct child *c)
 		close(c->out);
 	close(c->notify);
 	scratch_remove(c->dir);
+	struct open_child **link = find_open(c), *o = *link;
+	if (o)
+		*link = o->next;
+	free(o);
 }
 
 uint64_t child_rss(const struct child *c)
