@@ -8,6 +8,7 @@
 #ifndef TOOLS_ADMIN_H
 #define TOOLS_ADMIN_H
 
+#include "admin/replica_survey.h"
 #include "base/err.h"
 #include "common/connect.h"
 #include "common/table.h"
@@ -66,6 +67,9 @@ NODISCARD int admin_tell(struct admin *a, const char *address, int32_t code,
 /* The same for an answer in JSON; NULL when it failed. The caller's. */
 json_t *admin_ask_json(struct admin *a, const char *address, int32_t code,
 		       const char *const *fields);
+
+/* Returns the I/O for a survey that sends its requests with admin_ask(). */
+struct survey_io admin_survey_io(struct admin *a);
 
 /* The value of a setting, as the broker tells it; NULL: it has none of that name, or does not
  * answer. To be freed. */

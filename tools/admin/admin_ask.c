@@ -59,6 +59,24 @@ json_t *admin_ask_json(struct admin *a, const char *address, int32_t code,
 	return root;
 }
 
+static int survey_request(void *admin, const struct survey_request *request, struct buf *response,
+			  struct mosaic_error *err)
+{
+	struct admin *a = admin;
+	struct admin_answer answer = { .body = *response };
+	int rc = admin_ask(a, request->address, request->code, request->fields,
+			   slice_str(request->body ? request->body : ""), &answer);
+	*response = answer.body;
+	if (rc == MOSAIC_E_IO && a->code == 0)
+		rc = MOSAIC_E_CLOSED; /* there was no response */
+	return rc == 0 ? 0 : err_set(err, rc, "%s", a->err.text);
+}
+
+struct survey_io admin_survey_io(struct admin *a)
+{
+	return (struct survey_io){ .request = survey_request, .ctx = a };
+}
+
 /* ---- what is missing ---- */
 
 void admin_miss(struct admin *a, const char *name, const char *what)
