@@ -489,7 +489,8 @@ static void a_static_topic_is_written_by_its_logical_queues(void **state)
 static void a_missing_master_is_told_from_a_missing_permission(void **state)
 {
 	static const char *const brokers[] = { "{0:'a'}", "{1:'a'}",
-					       "{0:'a'},mosaicStandsIn:true" };
+					       "{0:'a'},mosaicStandsIn:true",
+					       "{0:'a'},enableActingMaster:true" };
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(brokers); i++) {
 		char body[256];
@@ -502,6 +503,7 @@ static void a_missing_master_is_told_from_a_missing_permission(void **state)
 		r.ns = rig_accept(&r, NS_A);
 		rig_route(&r, 0, body);
 		assert_non_null(strstr(o.result.text, i == 0 ? "read-only" : "no master"));
+		assert_int_equal(strstr(o.result.text, "permission") != NULL, i == 0 || i == 3);
 		rig_close(&r);
 	}
 }

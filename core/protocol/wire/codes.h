@@ -134,9 +134,6 @@ enum request_code {
 	/* Broker -> whoever has its port, on the same machine: if that is your port less 2, leave
 	 * it. */
 	REQ_MOSAIC_GIVE_WAY = 700002,
-	/* Operator -> master, then former master -> successor: starts or continues a handover to
-	 * the replica at the address in `successor`. */
-	REQ_MOSAIC_HAND_OVER = 700004,
 };
 
 /* So long a place that two brokers have contested is kept for the one that had it, when it has

@@ -97,6 +97,7 @@ struct known_broker {
 	} addresses[BROKER_ADDRESSES_MAX]; /* by id, as routes said last */
 	uint32_t n_addresses;
 	bool is_stand_in;  /* the one with id 0 is a slave whose master is gone */
+	bool may_stand_in; /* Apache RocketMQ's NameServer may list a slave with id 0, unmarked */
 	char zone[64];     /* as it has registered it; "": none */
 	uint32_t n_asked;  /* messages under way to it */
 	uint64_t seen_ns;  /* in a route */
@@ -126,7 +127,7 @@ struct route {
 	struct queue_view view; /* of writes, when a balance plugin wants to see them */
 	bool is_default; /* not made yet: writes are those of TBW102, reads are none */
 	/* the rest is route.c's, next is send.c's */
-	bool wants_default, asks_default, is_asking, lacks_master;
+	bool wants_default, asks_default, is_asking, lacks_master, may_lack_master;
 	bool is_hasty, was_cut_short; /* this round leaves a silent NameServer early; it has */
 	uint32_t n_tried, at; /* NameServers in this round; the one that is asked */
 	uint32_t n_lost_from; /* queues that there were before some were lost; 0: none were */

@@ -102,6 +102,7 @@ static bool read_broker(struct engine *e, json_t *data)
 	b->n_addresses = 0;
 	text_copy(b->zone, sizeof(b->zone), json_get_str(data, "zoneName"));
 	b->is_stand_in = json_get_bool(data, "mosaicStandsIn", false);
+	b->may_stand_in = json_get_bool(data, "enableActingMaster", false);
 	b->seen_ns = host_now_ns(e->host);
 	json_object_foreach(addresses, key, address)
 		if (json_is_string(address))
@@ -224,7 +225,7 @@ static void read_queues(struct route *r, json_t *root)
 	uint32_t had = queues_of(r);
 	queue_view_free(&r->view);
 	r->n_writes = r->n_reads = 0;
-	r->lacks_master = false;
+	r->lacks_master = r->may_lack_master = false;
 	bool is_ordered = read_logical(r, root, &writes) || read_order(r, root, &writes);
 	json_array_foreach(json_object_get(root, "queueDatas"), i, data) {
 		struct mosaic_slice name = json_get_str(data, "brokerName");
@@ -233,6 +234,7 @@ static void read_queues(struct route *r, json_t *root)
 		if (!b || b->n_addresses == 0)
 			continue;
 		r->lacks_master |= !broker_address(b, 0) || b->is_stand_in;
+		r->may_lack_master |= b->may_stand_in;
 		if ((perm & PERM_WRITE) != 0 && broker_address(b, 0) && !is_ordered)
 			add_queues(r, &writes, &r->n_writes, b, json_get_i64(data, n_to_write, 0));
 		if ((perm & PERM_READ) != 0 && !r->asks_default)
@@ -385,6 +387,9 @@ static const char *why_unserved(const struct route *r)
 {
 	if (r->n_writes == 0 && r->lacks_master)
 		return "no master is available to accept messages, only slaves";
+	if (r->n_writes == 0 && r->n_reads > 0 && r->may_lack_master)
+		return "either no master is available and a slave acts for it, or the topic is "
+		       "read-only; check the masters, then the topic and broker permissions";
 	if (r->n_writes == 0 && r->n_reads > 0)
 		return "the topic is read-only; check the permissions of the topic and its brokers";
 	return "no broker is currently serving the topic";
