@@ -400,7 +400,7 @@ static void promote_says_what_may_be_lost_before_it_is(void **state)
 	await_level(&p);
 	snprintf(has, sizeof(has), "up to offset %llu\n", (unsigned long long)log_end(&p.master));
 	assert_int_equal(promote(&p, text, sizeof(text), "--dry-run"), 0);
-	assert_true(strstr(text, has) && strstr(text, "nothing is lost"));
+	assert_true(strstr(text, has) && strstr(text, "All replicas respond"));
 	child_kill(&p.master);
 	assert_int_equal(promote(&p, text, sizeof(text), NULL), 1);
 	assert_true(strstr(text, "May be lost: all") && strstr(text, "use --force"));
@@ -409,6 +409,40 @@ static void promote_says_what_may_be_lost_before_it_is(void **state)
 	assert_int_equal(send_one(&p.slave), 0);
 	child_start(&p.master);
 	child_log_wait(&p.master, "event=master_replaced", "");
+	stop(&p);
+}
+
+static int set_on_pair(struct pair *p, char *text, size_t size, const char *setting)
+{
+	char namesrv[32];
+	snprintf(namesrv, sizeof(namesrv), "127.0.0.1:%u", p->namesrv.namesrv);
+	const char *const args[] = { "mosaic", "admin", "set", "pair", setting, "-n", namesrv,
+				     NULL };
+	struct child command;
+	child_init(&command);
+	int status = child_command(&command, text, size, args);
+	child_fini(&command);
+	return status;
+}
+
+static void admin_set_changes_all_replicas_and_names_those_that_are_down(void **state)
+{
+	struct pair p;
+	char text[2048], slave[32];
+	(void)state;
+	start(&p, ASYNC);
+	await_tables(&p.slave);
+	snprintf(slave, sizeof(slave), "127.0.0.1:%u: ", p.slave.broker[0]);
+	assert_int_equal(set_on_pair(&p, text, sizeof(text), "fileReservedTime=240"), 0);
+	child_log_wait(&p.master, "event=setting_changed", "240");
+	child_log_wait(&p.slave, "event=setting_changed", "240");
+	assert_int_equal(set_on_pair(&p, text, sizeof(text), "brokerId=0"), 0);
+	assert_null(strstr(text, slave));
+	child_stop(&p.slave);
+	assert_int_equal(set_on_pair(&p, text, sizeof(text), "fileReservedTime=100"), 1);
+	assert_true(strstr(text, slave) && strstr(text, "not changed on this slave"));
+	child_log_wait(&p.master, "event=setting_changed", "100");
+	child_start(&p.slave);
 	stop(&p);
 }
 
@@ -480,6 +514,7 @@ int main(void)
 		cmocka_unit_test(a_master_gets_its_lost_tail_back),
 		cmocka_unit_test(a_slave_goes_on_without_its_master_and_follows_it_again),
 		cmocka_unit_test(promote_says_what_may_be_lost_before_it_is),
+		cmocka_unit_test(admin_set_changes_all_replicas_and_names_those_that_are_down),
 		cmocka_unit_test(no_hand_over_to_a_slave_that_knows_of_damage),
 		cmocka_unit_test(what_is_acknowledged_is_at_the_slave),
 		cmocka_unit_test(without_a_slave_it_goes_on_where_it_may),

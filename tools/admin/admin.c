@@ -17,7 +17,7 @@ static const char usage[] =
 	"Inspects and administers a running cluster.\n"
 	"  cluster                     list the brokers and their message rates\n"
 	"  broker NAME|HOST:PORT       show a broker's runtime statistics\n"
-	"  set NAME|HOST:PORT KEY=VALUE  change a setting of a running broker\n"
+	"  set NAME|HOST:PORT KEY=VALUE  change a setting on all replicas, or on one broker\n"
 	"  topics                      list user topics; --all includes system topics\n"
 	"  topic NAME                  show a topic's queues and their offsets\n"
 	"  create-topic NAME           create or update a topic: --queues N (default: 8),\n"

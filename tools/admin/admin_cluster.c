@@ -1,5 +1,6 @@
 /* mosaic admin cluster, broker, set: brokers and what they say of themselves. */
 #include "admin/admin.h"
+#include "common/output.h"
 #include "handlers/settings.h"
 #include "wire/property_lines.h"
 #include <stdlib.h>
@@ -129,32 +130,99 @@ static int check_setting(struct admin *a, const char *address, struct mosaic_sli
 	return is_set ? 0 : a->err.code;
 }
 
-/* Brokers say yes to any name, since Apache's tools send what only some know. Mosaic's remark names
- * those without an effect. */
-int admin_set(struct admin *a, char **args)
+struct assignment {
+	const char *line; /* KEY=VALUE, as given */
+	char *name;
+	struct mosaic_slice value;
+};
+
+/* Brokers accept any name, because Apache RocketMQ's tools send settings that only some brokers
+ * know. A Mosaic broker's remark lists the names that have no effect. */
+static int set_on_broker(struct admin *a, const char *address, const struct assignment *setting)
 {
-	const char *equals = strchr(args[1], '=');
 	struct admin_answer answer = { .body = BUF_INIT };
-	struct mosaic_slice line = slice_str(args[1]), key, value;
-	if (!equals || strpbrk(args[1], "\r\n") ||
-	    !property_lines_next(&line, &key, &value) || key.len == 0)
-		return err_set(&a->err, MOSAIC_E_INVAL,
-			       "the setting must be a single KEY=VALUE without line breaks");
-	const char *address = address_of(a, args[0]);
-	if (!address)
-		return a->err.code;
-	int rc = check_setting(a, address, key, NULL);
+	struct mosaic_slice name = slice_str(setting->name);
+	int rc = check_setting(a, address, name, NULL);
 	if (rc == 0)
-		rc = admin_ask(a, address, REQ_UPDATE_BROKER_CONFIG, NULL, slice_str(args[1]),
+		rc = admin_ask(a, address, REQ_UPDATE_BROKER_CONFIG, NULL, slice_str(setting->line),
 			       &answer);
 	buf_free(&answer.body);
-	char *name = slice_dup(key);
-	if (rc == 0 && strstr(answer.remark, name))
+	if (rc == 0 && strstr(answer.remark, setting->name))
 		rc = err_set(&a->err, MOSAIC_E_UNSUPPORTED, "%s: %s", address, answer.remark);
-	else if (rc == 0 && strcmp(name, "brokerId") != 0) /* with that it opens anew just now */
-		rc = check_setting(a, address, key, &value);
-	free(name);
+	else if (rc == 0 && strcmp(setting->name, "brokerId") != 0) /* the broker reopens then */
+		rc = check_setting(a, address, name, &setting->value);
 	if (rc == 0)
-		admin_say(a, "%s: %s", address, args[1]);
+		admin_say(a, "%s: %s", address, setting->line);
+	return rc;
+}
+
+/* Returns the master, or else the responding slave with the lowest id, or else any replica. */
+static const struct surveyed_replica *first_replica(const struct survey *s)
+{
+	const struct surveyed_replica *first = s->replicas;
+	SURVEY_EACH(s, r)
+		if (r->responds && (!first->responds || r->id < first->id))
+			first = r;
+	return first;
+}
+
+/* If the first replica rejects the setting, no other replica is changed. */
+static int set_on_replicas(struct admin *a, const struct survey *s,
+			   const struct assignment *setting)
+{
+	const struct surveyed_replica *first = first_replica(s);
+	if (!first->responds)
+		return err_set(&a->err, MOSAIC_E_CLOSED, "%s", first->problem);
+	int rc = set_on_broker(a, first->address, setting);
+	if (rc != 0)
+		return rc;
+	SURVEY_EACH(s, r) {
+		if (r == first)
+			continue;
+		if (!r->responds)
+			(void)err_set(&a->err, MOSAIC_E_CLOSED, "%s", r->problem);
+		if (!r->responds || set_on_broker(a, r->address, setting) != 0)
+			admin_miss(a, r->address,
+				   r->id == 0 ? "the setting was not changed on the master; run "
+						"the command again when it is back"
+					      : "the setting was not changed on this slave; run "
+						"the command again when it is back");
+	}
+	return 0;
+}
+
+static int set_on_group(struct admin *a, const char *group, const struct assignment *setting)
+{
+	const struct survey_io io = admin_survey_io(a);
+	struct mosaic_error err = ERR_INIT;
+	struct survey *s = survey_create(&io, a->namesrv, group, &err);
+	if (!s) {
+		a->err = err;
+		return connect_hint(err.code, &a->err);
+	}
+	if (s->namesrv_error.code != 0)
+		output_error("mosaic admin", s->namesrv_error.text);
+	int rc = set_on_replicas(a, s, setting);
+	survey_destroy(s);
+	return rc;
+}
+
+int admin_set(struct admin *a, char **args)
+{
+	struct assignment setting = { .line = args[1] };
+	struct mosaic_slice line = slice_str(args[1]), key;
+	if (!strchr(args[1], '=') || strpbrk(args[1], "\r\n") ||
+	    !property_lines_next(&line, &key, &setting.value) || key.len == 0)
+		return err_set(&a->err, MOSAIC_E_INVAL,
+			       "the setting must be a single KEY=VALUE without line breaks");
+	setting.name = slice_dup(key);
+	int rc = 0;
+	if (strchr(args[0], ':') || setting_is_per_replica(setting.name)) {
+		const char *address = address_of(a, args[0]);
+		rc = address ? set_on_broker(a, address, &setting) : a->err.code;
+	} else {
+		rc = set_on_group(a, args[0], &setting);
+	}
+	free(setting.name);
 	return rc;
 }
