@@ -6,6 +6,7 @@
 
 #define STEP_TIMEOUT_NS (30 * SECOND_NS)
 #define POLL_NS (50 * MS_NS)
+#define REQ_MOSAIC_HAND_OVER 700004
 
 static uint64_t step_deadline(const struct promotion_plan *plan)
 {
@@ -85,10 +86,13 @@ static int await_catch_up(const struct promotion_plan *plan)
 	int64_t copies = survey_metric(slave, "mosaicTableCopies") + 2;
 	uint64_t deadline_ns = step_deadline(plan);
 	int64_t target = plan->master->end;
+	uint32_t n_polls = 0;
 	do {
 		if (metric(plan, slave, "mosaicTableCopies") >= copies &&
 		    metric(plan, slave, "commitLogMaxOffset") >= target)
 			return 0;
+		if (++n_polls % (SECOND_NS / POLL_NS) != 0)
+			continue; /* the slave may be up to a second behind */
 		int64_t end = metric(plan, plan->master, "commitLogMaxOffset");
 		target = end > target ? end : target;
 	} while (poll_again(plan, deadline_ns));
@@ -101,7 +105,8 @@ static int await_catch_up(const struct promotion_plan *plan)
 static bool is_rolled_back(const struct promotion_plan *plan)
 {
 	json_t *status = survey_query_status(plan->survey, plan->master->address, NULL);
-	bool is_back = json_get_i64(status, "id", -1) == 0 && !json_object_get(status, "handsOverTo");
+	bool is_back = json_get_i64(status, "id", -1) == 0 &&
+		       !json_object_get(status, "handsOverTo");
 	json_decref(status);
 	if (is_back)
 		(void)err_set(&plan->promotion->err, MOSAIC_E_AGAIN,

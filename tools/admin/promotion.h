@@ -20,7 +20,7 @@ struct promotion_io {
 	uint64_t (*now_ns)(void *ctx);
 	void (*sleep_ns)(void *ctx, uint64_t ns);
 	void (*print)(void *ctx, const char *line);
-	/* Called once, before the first request of a handover that changes a broker. May be NULL. */
+	/* Called once, before a handover first changes a broker. May be NULL. */
 	void (*before_handover)(void *ctx);
 };
 

@@ -295,7 +295,8 @@ static void report_failover_loss(const struct promotion_plan *plan, int64_t acks
 {
 	struct promotion *p = plan->promotion;
 	const struct surveyed_replica *lost_master = find_lost_master(plan->survey);
-	bool has_other_logs = report_other_logs(plan, plan->slave) > 0, has_gaps = report_gaps(plan);
+	bool has_other_logs = report_other_logs(plan, plan->slave) > 0;
+	bool has_gaps = report_gaps(plan);
 	int64_t n_uncertain = report_unchecked(plan, lost_master, "");
 	if (acks > 0)
 		n_uncertain += report_restarted(plan, lost_master);
@@ -318,7 +319,8 @@ static int plan_failover(const struct promotion_plan *plan)
 	int64_t lag = survey_metric(plan->slave, "mosaicReplicaLagBytes");
 	int64_t acks = survey_metric(plan->slave, "mosaicReplicasWanted"), n_slaves = 0;
 	if (lag > 0)
-		promotion_print(p, "The slave is at least %" PRId64 " bytes behind its master", lag);
+		promotion_print(p, "The slave is at least %" PRId64 " bytes behind its master",
+				lag);
 	report_failover_loss(plan, acks);
 	SURVEY_EACH(plan->survey, r)
 		n_slaves += r->responds && r != plan->slave;

@@ -47,6 +47,17 @@ static void put_slaves(const struct log *log, struct json_writer *w, bool is_mas
 	jw_put_i64(w, "inSyncSlaveNums", log_replication(log).counted);
 }
 
+/* Lets tools find the replicas that are down, which no NameServer lists. */
+static void put_members(const struct roster *roster, struct json_writer *w)
+{
+	jw_put_bool(w, "mayLack", roster->may_lack);
+	jw_key(w, "members");
+	jw_object(w);
+	for (uint32_t i = 0; i < roster->n; i++)
+		jw_put_i64(w, roster->members[i].address, roster->members[i].id);
+	jw_object_end(w);
+}
+
 void ha_on_status(void *control, struct request *req)
 {
 	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
@@ -63,6 +74,8 @@ void ha_on_status(void *control, struct request *req)
 		jw_key(&w, "mosaic");
 		jw_object(&w);
 		roll_call_answer(c->roll_call, &req->header, &w);
+		if (header_bool(&req->header, "mosaicMembers", false))
+			put_members(c->roll_call->roster, &w);
 		jw_object_end(&w);
 	}
 	jw_object_end(&w);
