@@ -32,6 +32,7 @@ mosaic_start() {
 	if ! read -r -t "$launcher_timeout" listening <&"$fd"; then
 		echo "mosaic run $config did not become ready" >&2
 		launcher_print_log "$log"
+		unset "launcher_logs[$(realpath "$log")]" # already printed
 		mosaic_stop KILL
 		return 1
 	fi
