@@ -9,6 +9,7 @@ endfunction()
 
 lint_test(layers ${CMAKE_SOURCE_DIR})
 lint_test(names ${CMAKE_SOURCE_DIR})
+lint_test(events ${CMAKE_SOURCE_DIR})
 lint_test(headers ${CMAKE_SOURCE_DIR})
 lint_test(manual ${CMAKE_SOURCE_DIR})
 lint_test(guide ${CMAKE_SOURCE_DIR})
