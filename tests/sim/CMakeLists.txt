@@ -33,7 +33,12 @@ target_compile_options(sim_cluster PRIVATE -Wno-conversion)
 target_link_libraries(sim_cluster PUBLIC sim_world sim_store plugin_transport_memory
 	plugin_flush_sync plugin_flush_async plugin_repl_async plugin_repl_sync)
 
-add_executable(sim sim_main.c scenario.c year.c group.c mutants.c)
+file(GLOB roles CONFIGURE_DEPENDS roles/*.c)
+add_executable(sim sim_main.c scenario.c year.c group.c mutants.c ${roles})
+target_sources(sim PRIVATE ${CMAKE_SOURCE_DIR}/tools/admin/promotion.c
+	${CMAKE_SOURCE_DIR}/tools/admin/promotion_plan.c
+	${CMAKE_SOURCE_DIR}/tools/admin/replica_survey.c)
+target_include_directories(sim PRIVATE ${CMAKE_SOURCE_DIR}/tools)
 foreach(rule gather_nothing succession_judge succession_has_quorum succession_cuts)
 	target_link_options(sim PRIVATE -Wl,--wrap=${rule}) # mutants.c
 endforeach()

@@ -437,6 +437,7 @@ void cluster_fini(struct cluster *c)
 {
 	sim_fini(&c->sim);
 	model_fini(&c->model);
+	free(c->scenario_state);
 }
 
 bool cluster_is_up(const struct cluster *c)

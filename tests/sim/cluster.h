@@ -69,6 +69,7 @@ struct cluster {
 	const char *namesrv_list[CLUSTER_NAMESRVS];
 	uint32_t n_namesrvs, n_masters;
 	struct loaded_plugin replication;
+	void *scenario_state; /* freed by cluster_fini(), after the events that point into it */
 };
 
 void cluster_plugins_init(struct cluster_plugins *p);

@@ -5,6 +5,7 @@
 #include "sim/scenario.h"
 #include "sim/group.h"
 #include "sim/mutants.h"
+#include "sim/roles/roles.h"
 #include "sim/simheap.h"
 #include "sim/year.h"
 #include <stdio.h>
@@ -17,6 +18,7 @@
 #define SILENCE_NS (125 * SECOND_NS) /* RouteInfoManager: 120 s, looked at each 5 s */
 #define DISAPPEAR_NS (2 * SECOND_NS) /* a connection that was closed or reset */
 #define DELAY_NS (6 * SECOND_NS)     /* of the longest delay level that is used */
+#define KIB UINT64_C(1024)
 #define SETTLE_NS (20 * SECOND_NS)   /* for what clients wait for */
 
 /* Those that are still stopping follow later. */
@@ -482,6 +484,9 @@ static void run_year(struct cluster *c, const struct scenario *sc)
 #define SUCCESSION_MUTANT(name_, mutate_, n_, faults_) \
 	{ .name = "mutant-" name_, .about = #mutate_, .mutate = mutate_, .faults = faults_, \
 	  .n_brokers = n_, .copies = COPIES_DURABLE, .must_fail = true, .run = run_group }
+#define ROLES(n_, copies_) \
+	.n_brokers = n_, .copies = copies_, .has_own_clients = true, .is_greedy = true, \
+	.run = roles_run
 
 const struct scenario scenarios[] = {
 	{ .name = "calm", .about = "no faults, answers wait for the disk", .flush_sync = true,
@@ -536,6 +541,21 @@ const struct scenario scenarios[] = {
 	{ .name = "trio-async", .about = "messages may be lost, but all logs are equal in the end",
 	  .n_brokers = 3, .copies = COPIES_ASYNC, .rule = "the group", .warms_up = true,
 	  .faults = KEEPS_POWER | FAULT_POWER | FAULT_PROMOTE, .run = run_group },
+	{ .name = "roles-pair", .about = "role changes of a pair that acknowledges on receipt",
+	  ROLES(2, COPIES_RECEIVED), .faults = FAULT_DISK },
+	{ .name = "roles-durable", .about = "role changes of a pair that syncs; messages expire",
+	  ROLES(2, COPIES_DURABLE), .faults = FAULT_DISK, .flush_sync = true,
+	  .keep_bytes = 256 * KIB },
+	{ .name = "roles-trio", .about = "role changes of three replicas with acks 1",
+	  ROLES(3, COPIES_DURABLE) },
+	{ .name = "roles-acks2", .about = "role changes of three replicas with acks 2; expiry",
+	  ROLES(3, COPIES_TWO_DURABLE), .faults = FAULT_DISK, .keep_bytes = 256 * KIB },
+	{ .name = "roles-async", .about = "role changes of a repl-async pair; messages expire",
+	  ROLES(2, COPIES_ASYNC), .faults = FAULT_DISK, .keep_bytes = 256 * KIB },
+	{ .name = "roles-full", .about = "role changes of a pair while disks are full",
+	  ROLES(2, COPIES_DURABLE), .faults = FAULT_FULL_DISK },
+	{ .name = "roles-history", .about = "lagging consumers and a slave that retains less",
+	  ROLES(2, COPIES_RECEIVED), .slave_keep_bytes = 128 * KIB },
 	/* Mutants: the checkers must see what is wrong. */
 	GROUP_MUTANT("C1", mutant_acks_early, LOSES_MASTER),
 	GROUP_MUTANT("C2", mutant_sends_back, FAULT_PARTITION),
@@ -578,10 +598,16 @@ void scenario_run(const struct scenario *sc, uint64_t seed, const struct cluster
 					 .lies = sc->lies,
 					 .drifts = sc->drifts,
 					 .keep_bytes = sc->keep_bytes,
+					 .slave_keep_bytes = sc->slave_keep_bytes,
 					 .is_greedy = sc->is_greedy,
 					 .delay_ns = (mix / 21 % 3) * 4 * MS_NS };
+	if (sc->has_own_clients && (sc->slave_keep_bytes || seed % 2 == 0))
+		config.memory_bytes = 8 * KIB; /* a consumer that lags by 3 KiB reads at a slave */
 	cluster_init(c, mix, &config, verbose);
-	cluster_start(c);
+	if (sc->has_own_clients)
+		cluster_start_servers(c);
+	else
+		cluster_start(c);
 	c->sim.only_rule = sc->rule;
 	sc->run(c, sc);
 	*result = (struct scenario_result){ .has_failed = c->sim.has_failed,

@@ -14,7 +14,8 @@ enum fault {
 	FAULT_PAUSE = 64,     /* a node stands still for seconds */
 	FAULT_CLOCK = 128,    /* a broker's wall clock is set */
 	FAULT_PROMOTE = 256,  /* a slave is made the master by force */
-	FAULT_DISK = 512      /* a replica comes back with an empty store */
+	FAULT_DISK = 512,     /* a replica comes back with an empty store */
+	FAULT_FULL_DISK = 1024
 };
 
 struct scenario {
@@ -28,6 +29,8 @@ struct scenario {
 	bool flush_sync, lies, drifts;
 	bool is_greedy;      /* takes also what nobody has consumed */
 	uint64_t keep_bytes; /* of the log: what is older and consumed goes; 0: nothing */
+	uint64_t slave_keep_bytes;
+	bool has_own_clients; /* run() starts them, instead of those of simclient.h */
 	bool is_long;    /* takes seconds: one run for each 50 of the others */
 	bool must_fail;  /* a mutant: some seed must break it */
 	void (*run)(struct cluster *c, const struct scenario *sc);

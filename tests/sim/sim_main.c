@@ -153,7 +153,7 @@ static uint32_t run_all(struct options *o)
 		const struct scenario *sc = &scenarios[i];
 		struct totals t = { 0 };
 		if (o->scenario ? strcmp(o->scenario, sc->name) != 0
-				: sc->must_fail != o->mutants)
+				: sc->must_fail != o->mutants || sc->has_own_clients)
 			continue;
 		if (o->mutants) {
 			failed += !run_mutant(o, sc);

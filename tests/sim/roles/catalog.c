@@ -1,0 +1,62 @@
+#include "sim/roles/catalog.h"
+#include <inttypes.h>
+
+static void set_only(struct catalog *c, enum setting setting, int64_t value)
+{
+	c->is_unanswered[setting] = false;
+	for (enum loss loss = 0; loss < N_LOSSES; loss++)
+		c->possible[setting][loss] = (struct value_set){ .values = { value }, .count = 1 };
+}
+
+void catalog_init(struct catalog *c)
+{
+	for (enum setting i = 0; i < N_SETTINGS; i++)
+		set_only(c, i, SETTING_ABSENT);
+}
+
+bool catalog_may_change(const struct catalog *c, enum setting setting)
+{
+	return !c->is_unanswered[setting] && c->possible[setting][LOSS_ANY].count < CATALOG_VALUES;
+}
+
+void catalog_changed(struct catalog *c, enum setting setting, int64_t value, enum outcome outcome)
+{
+	c->is_unanswered[setting] |= outcome == OUTCOME_UNANSWERED;
+	for (enum loss loss = 0; loss < N_LOSSES && outcome != OUTCOME_REFUSED; loss++) {
+		struct value_set *set = &c->possible[setting][loss];
+		if (outcome_survives(outcome, loss))
+			set->count = 0;
+		set->values[set->count++] = value;
+	}
+}
+
+static bool contains(const struct value_set *set, int64_t value)
+{
+	for (uint32_t i = 0; i < set->count; i++)
+		if (set->values[i] == value)
+			return true;
+	return false;
+}
+
+void catalog_check(const struct catalog *c, const struct snapshot *master, enum loss loss,
+		   struct findings *f)
+{
+	for (enum setting i = 0; i < N_SETTINGS; i++) {
+		const struct value_set *set = &c->possible[i][loss];
+		bool is_offset = i == SETTING_IDLE_OFFSET;
+		int64_t value = master->settings[i];
+		/* An offset beyond the end of a queue that lost messages is lowered to that end. */
+		bool is_lowered = is_offset && loss == LOSS_ANY && set->count > 1 && value >= 0;
+		if (!contains(set, value) && !is_lowered)
+			findings_add(f, "%s: %s is %" PRId64 " at master %s, but %" PRId64
+				     " was acknowledged (-1: absent)",
+				     is_offset ? "reset" : "metadata", setting_names[i], value,
+				     master->replica, set->values[0]);
+	}
+}
+
+void catalog_settle(struct catalog *c, const struct snapshot *master)
+{
+	for (enum setting i = 0; i < N_SETTINGS; i++)
+		set_only(c, i, master->settings[i]);
+}

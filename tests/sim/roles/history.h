@@ -1,0 +1,90 @@
+/*
+ * The checker of messages. Clients record what they sent, what was acknowledged and what they
+ * received. history.c judges each repeated delivery at once. history_check.c compares the record
+ * with the master's queues when the episode ends. README.md lists the rules and their exemptions.
+ */
+#ifndef SIM_ROLES_HISTORY_H
+#define SIM_ROLES_HISTORY_H
+
+#include "sim/roles/snapshot.h"
+
+#define HISTORY_MESSAGES 8192
+
+/* The consumers. Each is the only member of its group. */
+enum reader { READER_PUSH, READER_LITE_PULL, READER_POP, N_READERS };
+extern const char *const reader_groups[N_READERS];
+bool reader_subscribes(enum reader reader, enum test_queue queue);
+
+/* All times are 0 until the event has happened. */
+struct sent_message {
+	enum test_queue queue;
+	int64_t offset;    /* -1: unknown */
+	uint32_t retry_id; /* the entry for its copy in the retry queue; 0: none */
+	uint64_t sent_ns, acked_ns;
+	uint64_t settled_ns; /* when an episode first ended with the message in its queue */
+	uint64_t delivered_ns[N_READERS]; /* the latest delivery */
+	uint64_t pop_acked_ns;
+	bool is_retired; /* an episode ended without it, and that was allowed */
+};
+
+/* What happened to a queue's topic in this episode. */
+struct deletion_record {
+	uint64_t began_ns; /* of the latest deletion */
+	uint64_t until_ns; /* a message sent before this time may have been deleted */
+	uint64_t certain_ns[N_LOSSES]; /* a message acknowledged before this time must be gone */
+	bool is_recreated;
+};
+
+/* What happened to one reader at one queue in this episode. */
+struct reader_record {
+	int64_t position, highest; /* the next offset to read; -1: none */
+	uint64_t at_zero_ns;       /* when the broker last sent it to offset 0 */
+	uint64_t lost_response_ns;
+	bool has_timed_out, has_restarted;
+};
+
+/* The push consumer's group is reset in QUEUE_BUSY_0 at most once in an episode. */
+struct reset_record {
+	uint64_t began_ns;
+	int64_t offset;
+	enum outcome outcome;
+};
+
+struct history {
+	struct sim *sim;
+	const struct episode *episode;
+	bool has_retention;
+	struct sent_message messages[HISTORY_MESSAGES]; /* by id, from 1 */
+	uint32_t last_id;
+	uint32_t n_acked, n_delivered;
+	int64_t settled_end[N_QUEUES];
+	struct deletion_record deletions[N_QUEUES];
+	struct reader_record readers[N_READERS][N_QUEUES];
+	struct reset_record reset;
+};
+
+/* ---- history.c ---- */
+
+/* Returns the id of a new message. */
+uint32_t history_send(struct history *h, enum test_queue queue);
+/* Returns the id under which the retry of message `id` is followed, or 0 if it has one already. */
+uint32_t history_send_back(struct history *h, uint32_t id);
+void history_acked(struct history *h, uint32_t id, int64_t offset);
+/* Returns the entry for a record with this number in its body. Fails the run and returns NULL if no
+ * such message belongs in the queue. */
+struct sent_message *history_find(struct history *h, enum test_queue queue, uint32_t id);
+/* Records a delivery. requested_ns is the time of the pull or pop request. */
+void history_delivered(struct history *h, enum reader reader, struct sent_message *m,
+		       int64_t offset, uint64_t requested_ns);
+void history_set_position(struct history *h, enum reader reader, enum test_queue queue,
+			  int64_t position);
+void history_deleted(struct history *h, enum test_queue queue, enum outcome outcome);
+
+/* ---- history_check.c ---- */
+
+void history_check(struct history *h, const struct snapshot *master, struct findings *f);
+/* Ends the episode. Every message that the master has now must stay until it expires or its topic
+ * is deleted, even if it was never acknowledged. */
+void history_settle(struct history *h, const struct snapshot *master);
+
+#endif

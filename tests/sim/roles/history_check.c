@@ -1,0 +1,176 @@
+#include "sim/roles/history.h"
+#include <inttypes.h>
+#include <string.h>
+
+#define NOT_FOUND (-1)
+#define WHERE "%s:%d"
+#define WHERE_ARGS(queue) queue_topics[queue], queue_id_of(queue)
+
+/* Sets found[id] to the offset at which the master has each message. */
+static void locate(struct history *h, const struct snapshot *master, int16_t *found)
+{
+	memset(found, NOT_FOUND, HISTORY_MESSAGES * sizeof(*found));
+	for (enum test_queue queue = 0; queue < N_QUEUES; queue++) {
+		const struct queue_snapshot *q = &master->queues[queue];
+		for (int64_t offset = q->min; offset < q->max; offset++) {
+			const struct sent_message *m = history_find(h, queue, q->ids[offset]);
+			if (m && found[m - h->messages] == NOT_FOUND)
+				found[m - h->messages] = (int16_t)offset;
+		}
+	}
+}
+
+/* ---- what the master must have ---- */
+
+/* If the topic exists although it was not created again, then no deletion took effect. */
+static bool may_be_deleted(const struct history *h, const struct snapshot *master,
+			   enum test_queue queue)
+{
+	const struct deletion_record *d = &h->deletions[queue];
+	return d->until_ns != 0 && (d->is_recreated || !master->queues[queue].exists);
+}
+
+static bool must_exist(const struct history *h, const struct snapshot *master,
+		       const struct sent_message *m)
+{
+	if (m->is_retired ||
+	    (may_be_deleted(h, master, m->queue) && m->sent_ns <= h->deletions[m->queue].until_ns))
+		return false;
+	/* An episode writes less than the log retains, so only older messages can expire. */
+	if (m->settled_ns != 0)
+		return !h->has_retention || m->offset >= master->queues[m->queue].min;
+	return m->acked_ns != 0 && h->episode->loss != LOSS_ANY;
+}
+
+static bool must_be_gone(const struct history *h, const struct sent_message *m)
+{
+	uint64_t stored_ns = m->acked_ns != 0 ? m->acked_ns : m->settled_ns;
+	return stored_ns != 0 && stored_ns < h->deletions[m->queue].certain_ns[h->episode->loss];
+}
+
+static void check_stored(const struct history *h, const struct snapshot *master, uint32_t id,
+			 int64_t offset, struct findings *f)
+{
+	const struct sent_message *m = &h->messages[id];
+	if (offset == NOT_FOUND && must_exist(h, master, m))
+		findings_add(f, "%s: message %u was %s, but master %s does not have it in " WHERE,
+			     m->queue == QUEUE_RETRY ? "retry" : "lost", id,
+			     m->acked_ns != 0 ? "acknowledged" : "stored", master->replica,
+			     WHERE_ARGS(m->queue));
+	if (offset == NOT_FOUND)
+		return;
+	if (m->offset >= 0 && m->offset != offset)
+		findings_add(f, "moved: message %u of " WHERE " was at offset %" PRId64
+			     " and is now at %" PRId64, id, WHERE_ARGS(m->queue), m->offset,
+			     offset);
+	if (must_be_gone(h, m))
+		findings_add(f, "undeleted: message %u was deleted with topic %s, but master %s "
+			     "serves it", id, queue_topics[m->queue], master->replica);
+}
+
+static void check_queue_end(const struct history *h, const struct snapshot *master,
+			    enum test_queue queue, struct findings *f)
+{
+	if (master->queues[queue].max < h->settled_end[queue] && !may_be_deleted(h, master, queue))
+		findings_add(f, "shortened: " WHERE " ended at offset %" PRId64 " and now ends at %"
+			     PRId64, WHERE_ARGS(queue), h->settled_end[queue],
+			     master->queues[queue].max);
+}
+
+/* ---- what consumers must have received ---- */
+
+/*
+ * A consumer's offset carries no epoch. If a queue becomes shorter, the master corrects consumers
+ * that return with an offset from before, but only until it opens once more. This is the documented
+ * limit. It can hide only offsets that the consumer had already passed.
+ */
+static bool may_skip(const struct history *h, enum reader reader, enum test_queue queue,
+		     int64_t offset)
+{
+	const struct episode *e = h->episode;
+	const struct deletion_record *d = &h->deletions[queue];
+	const struct reader_record *r = &h->readers[reader][queue];
+	if (reader == READER_POP || offset >= r->highest)
+		return false;
+	if (e->loss == LOSS_ANY && e->n_faults > 1)
+		return true;
+	if (d->until_ns == 0)
+		return false;
+	/* A commit that timed out can arrive after the topic was created again. */
+	bool is_corrected = d->certain_ns[e->loss] == d->began_ns && r->at_zero_ns > d->until_ns;
+	return r->has_timed_out || (e->has_restart && !is_corrected);
+}
+
+/* A broker reports a reset in one pull response. If that is lost, the consumer misses it. */
+static bool must_follow_reset(const struct history *h)
+{
+	const struct reader_record *r = &h->readers[READER_PUSH][QUEUE_BUSY_0];
+	return h->reset.began_ns != 0 && outcome_survives(h->reset.outcome, h->episode->loss) &&
+	       r->lost_response_ns < h->reset.began_ns;
+}
+
+static void check_received(const struct history *h, uint32_t id, int64_t offset, struct findings *f)
+{
+	const struct sent_message *m = &h->messages[id];
+	for (enum reader r = 0; r < N_READERS && m->settled_ns == 0; r++)
+		if (reader_subscribes(r, m->queue) && m->delivered_ns[r] == 0 &&
+		    !may_skip(h, r, m->queue, offset))
+			findings_add(f, "skipped: group %s never receives message %u at offset %"
+				     PRId64 " of " WHERE, reader_groups[r], id, offset,
+				     WHERE_ARGS(m->queue));
+	if (m->queue == QUEUE_BUSY_0 && must_follow_reset(h) && offset >= h->reset.offset &&
+	    m->delivered_ns[READER_PUSH] < h->reset.began_ns)
+		findings_add(f, "reset: group push was reset to offset %" PRId64 ", but does not "
+			     "receive offset %" PRId64 " again", h->reset.offset, offset);
+}
+
+static void check_positions(const struct history *h, const struct snapshot *master,
+			    enum test_queue queue, struct findings *f)
+{
+	const struct queue_snapshot *q = &master->queues[queue];
+	for (enum reader r = 0; r < READER_POP && q->exists; r++)
+		if (reader_subscribes(r, queue) && h->readers[r][queue].position != q->max)
+			findings_add(f, "stalled: group %s stays at offset %" PRId64 " of " WHERE
+				     ", which ends at %" PRId64, reader_groups[r],
+				     h->readers[r][queue].position, WHERE_ARGS(queue), q->max);
+}
+
+void history_check(struct history *h, const struct snapshot *master, struct findings *f)
+{
+	int16_t found[HISTORY_MESSAGES];
+	locate(h, master, found);
+	for (uint32_t id = 1; id <= h->last_id; id++)
+		check_stored(h, master, id, found[id], f);
+	for (enum test_queue queue = 0; queue < N_QUEUES; queue++)
+		check_queue_end(h, master, queue, f);
+	for (uint32_t id = 1; id <= h->last_id; id++)
+		if (found[id] != NOT_FOUND)
+			check_received(h, id, found[id], f);
+	for (enum test_queue queue = 0; queue < N_QUEUES; queue++)
+		check_positions(h, master, queue, f);
+}
+
+/* ---- the next episode ---- */
+
+void history_settle(struct history *h, const struct snapshot *master)
+{
+	int16_t found[HISTORY_MESSAGES];
+	locate(h, master, found);
+	for (uint32_t id = 1; id <= h->last_id; id++) {
+		struct sent_message *m = &h->messages[id];
+		m->is_retired = found[id] == NOT_FOUND;
+		m->offset = found[id];
+		if (!m->is_retired && m->settled_ns == 0)
+			m->settled_ns = h->sim->now_ns;
+	}
+	for (enum test_queue queue = 0; queue < N_QUEUES; queue++) {
+		h->settled_end[queue] = master->queues[queue].max;
+		h->deletions[queue] = (struct deletion_record){ 0 };
+		for (enum reader r = 0; r < N_READERS; r++) {
+			int64_t position = h->readers[r][queue].position;
+			h->readers[r][queue] =
+				(struct reader_record){ .position = position, .highest = position };
+		}
+	}
+	h->reset = (struct reset_record){ 0 };
+}

@@ -1,0 +1,24 @@
+/* A pop consumer. It acknowledges most messages at once and receives the others again. */
+#ifndef SIM_ROLES_POPPER_H
+#define SIM_ROLES_POPPER_H
+
+#include "sim/roles/history.h"
+
+struct popper;
+
+struct popped_queue {
+	struct popper *popper;
+	enum test_queue queue;
+	uint64_t requested_ns;
+	struct mosaic_timer timer;
+};
+
+struct popper {
+	struct agent agent;
+	struct history *history;
+	struct popped_queue queues[N_QUEUES];
+};
+
+void popper_start(struct popper *p, struct cluster *c, struct history *h);
+
+#endif
