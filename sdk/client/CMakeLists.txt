@@ -61,6 +61,13 @@ configure_file(mosaic.pc.in mosaic.pc @ONLY)
 set(headers base client producer consumer)
 list(TRANSFORM headers REPLACE "(.+)" "${mosaic_SOURCE_DIR}/sdk/include/mosaic/\\1.h")
 install(TARGETS mosaic_client LIBRARY DESTINATION lib COMPONENT client)
+if(NOT mosaic_IS_TOP_LEVEL)
+	# FetchContent: this directory is EXCLUDE_FROM_ALL, which also disables its install rules. The
+	# user's programs need the library at run time, so the rule goes into the user's directory.
+	# OPTIONAL: a project that only builds plugins never builds the library.
+	cmake_language(DEFER DIRECTORY ${CMAKE_SOURCE_DIR}
+		CALL install TARGETS mosaic_client LIBRARY OPTIONAL NAMELINK_SKIP)
+endif()
 install(FILES ${archive} DESTINATION lib COMPONENT client)
 install(FILES ${headers} DESTINATION include/mosaic COMPONENT client)
 install(FILES ${CMAKE_CURRENT_BINARY_DIR}/mosaic.pc DESTINATION lib/pkgconfig COMPONENT client)

@@ -189,6 +189,21 @@ static void tags_are_trimmed_and_told_with_their_hashes(void **state)
 	subscription_free(s);
 }
 
+static void a_custom_filter_is_split_at_the_first_colon(void **state)
+{
+	static const char *const invalid[] = { NULL, "", "GLOB", ":a", "GLOB:" };
+	struct member_sub *s;
+	(void)state;
+	assert_int_equal(subscription_make("T", MOSAIC_CUSTOM_FILTER, "GLOB:a:*", &s, NULL), 0);
+	assert_string_equal(subscription_type(s), "GLOB");
+	assert_string_equal(s->expression, "a:*");
+	assert_true(subscription_takes(s, slice_str("any tag")));
+	subscription_free(s);
+	for (size_t i = 0; i < ARRAY_LEN(invalid); i++)
+		assert_int_equal(subscription_make("T", MOSAIC_CUSTOM_FILTER, invalid[i], &s, NULL),
+				 MOSAIC_E_INVAL);
+}
+
 /* ---- allocation ---- */
 
 static void queues_are_shared_out_as_java_does_it(void **state)
@@ -381,6 +396,7 @@ int main(void)
 		cmocka_unit_test(what_is_out_at_a_restart_finds_no_queue),
 		cmocka_unit_test(only_wanted_records_are_kept_and_a_torn_end_is_read_again),
 		cmocka_unit_test(tags_are_trimmed_and_told_with_their_hashes),
+		cmocka_unit_test(a_custom_filter_is_split_at_the_first_colon),
 		cmocka_unit_test(queues_are_shared_out_as_java_does_it),
 		cmocka_unit_test(blocks_of_an_lz4_body_do_not_need_each_other),
 		cmocka_unit_test(a_body_of_several_frames_is_read_to_its_end),

@@ -29,6 +29,7 @@ static const char usage[] =
 	"  --queue N             read only the queue with this ID\n"
 	"  --tag EXPRESSION      filter by tag, for example \"TagA || TagB\" (default: *)\n"
 	"  --sql CONDITION       filter by SQL92, for example \"price > 10 AND kind = 'a'\"\n"
+	"  --filter TYPE:TEXT    filter with the broker's plugin for expressions of type TYPE\n"
 	"  --count N             exit after N messages\n"
 	"  --json                print one line of JSON per message\n"
 	"%s  --timeout SECONDS     exit with status 1 if no message arrives for this many seconds\n"
@@ -68,12 +69,12 @@ uint32_t consume_from(const struct consume *c)
 
 uint32_t consume_kind(const struct consume *c)
 {
-	return c->sql ? MOSAIC_SQL92 : MOSAIC_TAGS;
+	return c->filter ? MOSAIC_CUSTOM_FILTER : c->sql ? MOSAIC_SQL92 : MOSAIC_TAGS;
 }
 
 const char *consume_expression(const struct consume *c)
 {
-	return c->sql ? c->sql : c->tag;
+	return c->filter ? c->filter : c->sql ? c->sql : c->tag;
 }
 
 /* What the library tells of brokers: once, until messages come again. Offsets that lie before the
@@ -134,7 +135,8 @@ static const struct option options[] = {
 	{ "count", required_argument, NULL, 'c' },   { "timeout", required_argument, NULL, 'w' },
 	{ "queue", required_argument, NULL, 'q' },   { "format", required_argument, NULL, 'F' },
 	{ "sql", required_argument, NULL, 's' },     { "json", no_argument, NULL, 'j' },
-	{ "help", no_argument, NULL, 'h' },	     { NULL, 0, NULL, 0 }
+	{ "filter", required_argument, NULL, 'x' },  { "help", no_argument, NULL, 'h' },
+	{ NULL, 0, NULL, 0 }
 };
 
 static const char *take_from(struct consume *c, const char *value)
@@ -173,6 +175,9 @@ static const char *take_option(struct consume *c, int option, const char *value)
 	case 'g': c->group = value; return NULL;
 	case 't': c->tag = value; return NULL;
 	case 's': c->sql = value; return NULL;
+	case 'x':
+		c->filter = value;
+		return value[0] != ':' && strchr(value, ':') ? NULL : "--filter must be TYPE:TEXT";
 	case 'c': return parse_count(value, &c->count) ? NULL : "--count must be 1 or more";
 	case 'f': return take_from(c, value);
 	case 'q':
@@ -193,6 +198,8 @@ static const char *check(const struct consume *c)
 {
 	if (c->tag && c->sql)
 		return "--tag and --sql cannot be combined";
+	if (c->filter && (c->tag || c->sql))
+		return "--filter cannot be combined with --tag or --sql";
 	if (c->group && c->queue >= 0)
 		return "--queue cannot be combined with --group: a group's queues are assigned "
 		       "automatically";

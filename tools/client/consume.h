@@ -15,7 +15,7 @@
 
 struct consume {
 	/* the command line */
-	const char *namesrv, *topic, *group, *tag, *sql;
+	const char *namesrv, *topic, *group, *tag, *sql, *filter;
 	int64_t from;               /* a moment: MOMENT_FIRST, MOMENT_LAST, ms */
 	int64_t from_offset, queue; /* -1: not given */
 	int64_t count;              /* 0: without end */

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #define EXPRESSION_MAX 8192
+#define TYPE_MAX 64
 
 static struct mosaic_slice trim(struct mosaic_slice s)
 {
@@ -53,23 +54,52 @@ static int read_tags(struct member_sub *s, struct mosaic_error *error)
 	return 0;
 }
 
+/* Finds the expression type. For MOSAIC_CUSTOM_FILTER, advances *expression past "TYPE:". */
+static int read_type(uint32_t kind, const char **expression, struct mosaic_slice *type,
+		     struct mosaic_error *error)
+{
+	if (kind == MOSAIC_TAGS || kind == MOSAIC_SQL92) {
+		*type = slice_str(kind == MOSAIC_TAGS ? "TAG" : "SQL92");
+		return 0;
+	}
+	if (kind != MOSAIC_CUSTOM_FILTER)
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the expression type must be MOSAIC_TAGS, MOSAIC_SQL92 or "
+			       "MOSAIC_CUSTOM_FILTER");
+	const char *colon = *expression ? strchr(*expression, ':') : NULL;
+	if (colon)
+		*type = trim(slice(*expression, (size_t)(colon - *expression)));
+	if (!colon || type->len == 0 || type->len > TYPE_MAX)
+		return err_set(error, MOSAIC_E_INVAL,
+			       "a custom filter must be TYPE:EXPRESSION, with a TYPE of 1 to %d "
+			       "bytes", TYPE_MAX);
+	*expression = colon + 1;
+	return 0;
+}
+
+static bool selects_by_tag(const struct member_sub *s)
+{
+	return strcmp(s->type, "TAG") == 0;
+}
+
 int subscription_make(const char *topic, uint32_t kind, const char *expression,
 		      struct member_sub **out, struct mosaic_error *error)
 {
+	struct mosaic_slice type = slice(NULL, 0);
+	int rc = read_type(kind, &expression, &type, error);
+	if (rc != 0)
+		return rc;
 	bool is_all = !expression || expression[0] == '\0';
-	int rc = 0;
-	if (kind != MOSAIC_TAGS && kind != MOSAIC_SQL92)
+	if (is_all && !slice_is(type, "TAG"))
 		return err_set(error, MOSAIC_E_INVAL,
-			       "the expression type must be MOSAIC_TAGS or MOSAIC_SQL92");
-	if (kind == MOSAIC_SQL92 && is_all)
-		return err_set(error, MOSAIC_E_INVAL, "an SQL92 subscription requires a condition");
+			       "a subscription of type %.*s requires a condition", SLICE_ARG(type));
 	if (!is_all && strnlen(expression, EXPRESSION_MAX + 1) > EXPRESSION_MAX)
 		return err_set(error, MOSAIC_E_INVAL, "the subscription expression is too long");
 	struct member_sub *s = mem_alloc(sizeof(*s));
 	s->topic = mem_strdup(topic);
 	s->expression = mem_strdup(is_all ? "*" : expression);
-	s->kind = kind;
-	if (kind == MOSAIC_TAGS)
+	s->type = slice_dup(type);
+	if (selects_by_tag(s))
 		rc = read_tags(s, error);
 	if (rc != 0)
 		subscription_free(s);
@@ -84,6 +114,7 @@ void subscription_free(struct member_sub *s)
 		return;
 	free(s->topic);
 	free(s->expression);
+	free(s->type);
 	free(s->tags);
 	free(s);
 }
@@ -98,7 +129,7 @@ bool subscription_takes(const struct member_sub *s, struct mosaic_slice tag)
 
 const char *subscription_type(const struct member_sub *s)
 {
-	return s->kind == MOSAIC_SQL92 ? "SQL92" : "TAG";
+	return s->type;
 }
 
 void subscription_write(const struct member_sub *s, struct json_writer *w)
@@ -163,7 +194,7 @@ int subscription_check(struct mosaic_client *client, const char *group,
 {
 	struct buf body = BUF_INIT;
 	char address[ENGINE_ADDRESS_MAX];
-	if (s->kind != MOSAIC_SQL92 ||
+	if (selects_by_tag(s) ||
 	    client_route(client, s->topic, false, take_address, address, NULL) != 0)
 		return 0;
 	write_check(client, group, s, &body);

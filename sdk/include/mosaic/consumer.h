@@ -45,7 +45,13 @@ enum mosaic_rebalance {
 	MOSAIC_REBALANCE_BROKER = 1
 };
 
-enum mosaic_expression { MOSAIC_TAGS = 0, MOSAIC_SQL92 = 1 };
+enum mosaic_expression {
+	MOSAIC_TAGS = 0,
+	MOSAIC_SQL92 = 1,
+	/* "TYPE:EXPRESSION", such as "GLOB:eu-*", for the broker's filter plugin that serves TYPE.
+	 * The broker validates it like an SQL92 condition. */
+	MOSAIC_CUSTOM_FILTER = 2
+};
 
 #undef mosaic_listener /* mosaic/transport.h has used the name for something else */
 /*
