@@ -46,6 +46,12 @@ bool fence_passes(struct fence *f, struct request *req, bool needs_master)
 	return false;
 }
 
+bool fence_is_closed(void *fence)
+{
+	struct fence *f = fence;
+	return f->state != FENCE_OPEN || !fence_beat(f);
+}
+
 void fence_set(struct fence *f, enum fence_state state, const struct peer_handler *handler)
 {
 	struct kept_request **held = f->held;

@@ -29,6 +29,9 @@ struct fence {
 bool fence_beat(struct fence *f);
 /* False: the request is held, or answered. */
 bool fence_passes(struct fence *f, struct request *req, bool needs_master);
+/* Returns true if a request that needs the master would not pass now. Implements
+ * identity.is_fenced. */
+bool fence_is_closed(void *fence);
 /* OPEN or REFUSES; what was held is given to the handler again, in its order. */
 void fence_set(struct fence *f, enum fence_state state, const struct peer_handler *handler);
 

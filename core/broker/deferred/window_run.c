@@ -28,6 +28,8 @@ static int give_turn(struct window_reader *r, struct window_turn *turn,
 {
 	struct window *w = r->window;
 	struct message m;
+	if (identity_is_fenced(w->self))
+		return MOSAIC_E_AGAIN;
 	int rc = window_read_record(r, unit, &m);
 	if (rc == MOSAIC_E_CORRUPT && !w->stands_in) {
 		w->n_lost++;

@@ -246,6 +246,8 @@ static void level_looked(struct mosaic_req *req)
 static int level_act(struct follower *f, struct message *m)
 {
 	struct level *l = f->data;
+	if (identity_is_fenced(l->all->tables.self))
+		return MOSAIC_E_AGAIN;
 	find_topic_again(l, m);
 	if (delay_level_is_unsure(l)) {
 		if (!level_topic(l, m) && !is_topic_deleted(l, m) && left_of(f, &f->unit) > 0) {

@@ -63,6 +63,25 @@ static bool send_read(struct sends *sends, struct send *s)
 	return send_check(sends, s);
 }
 
+static inline bool gate_refuses(const struct sends *s)
+{
+	return send_gate_is_full(s) || gate_lacks_slaves(log_gate(s->tables.log));
+}
+
+struct send_result sends_check_gate(const struct sends *s)
+{
+	if (!gate_refuses(s))
+		return send_status(0);
+	if (send_gate_is_full(s))
+		return send_refused(RES_SYSTEM_BUSY,
+				    "[SYNC_BUSY]broker busy, start flow control for a while: too "
+				    "many messages are waiting for a flush or for slaves "
+				    "(maxWaitingAcks)");
+	return send_refused(RES_SERVICE_NOT_AVAILABLE,
+			    "service not available now: fewer slaves are in sync than "
+			    "broker.replication requires (acks)");
+}
+
 static void send_run(struct sends *sends, const struct request *req, bool is_parked)
 {
 	struct send s = { .req = req };
@@ -78,17 +97,9 @@ static void send_run(struct sends *sends, const struct request *req, bool is_par
 		send_refuse(&req->ticket, code, why);
 		return;
 	}
-	if (s.waits && !req->ticket.oneway && UNLIKELY(send_gate_is_full(sends))) {
-		send_refuse(&req->ticket, RES_SYSTEM_BUSY,
-			    "[SYNC_BUSY]broker busy, start flow control for a while: too many "
-			    "messages are waiting for a flush or for slaves (maxWaitingAcks)");
-		return;
-	}
-	if (s.waits && !req->ticket.oneway &&
-	    UNLIKELY(gate_lacks_slaves(log_gate(sends->tables.log)))) {
-		send_refuse(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
-			    "service not available now: fewer slaves are in sync than "
-			    "broker.replication requires (acks)");
+	if (s.waits && !req->ticket.oneway && UNLIKELY(gate_refuses(sends))) {
+		struct send_result refusal = sends_check_gate(sends);
+		send_refuse(&req->ticket, refusal.code, refusal.remark);
 		return;
 	}
 	bool done;

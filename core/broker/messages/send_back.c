@@ -32,6 +32,7 @@ struct back {
 	int64_t offset;
 	int32_t delay_level, max_reconsume;
 	bool is_dead; /* it goes to the dead-letter topic */
+	struct send_result stored; /* of the last attempt, with the remark of a refusal */
 };
 
 /* Which properties the copy has. */
@@ -139,8 +140,9 @@ static int back_copy(struct back *back, const struct group *group, enum back_for
 	m.prepared_offset = 0; /* the copy is the outcome of no timer or half */
 	/* The count is its producer's. With none, a committed message would be a half again. */
 	m.reconsume_times = (int32_t)num_min(num_max(m.reconsume_times, 0) + 1, INT32_MAX);
-	return form == BACK_UNCHANGED ? sends_append(back->sends, &m, &end)
-				      : sends_store(back->sends, &m, props, &end).status;
+	back->stored = form == BACK_UNCHANGED ? send_status(sends_append(back->sends, &m, &end))
+					      : sends_store(back->sends, &m, props, &end);
+	return back->stored.status;
 }
 
 /* In the first form that fits. MOSAIC_PENDING: the topic is new, the request runs again when it is
@@ -157,8 +159,8 @@ static int back_store(struct back *back, const struct group *group, const struct
 	return rc;
 }
 
-/* The record is there. The answer does not wait at the gate: the original is still stored, and the
- * consumer gives back again what was not answered. */
+/* Stores the copy. The response waits at the gate like that of a send: after SUCCESS the consumer
+ * commits its offset past the original, so only the copy can bring the message back. */
 static void back_run(struct back *back)
 {
 	const struct ticket *to = &back->req->ticket;
@@ -169,11 +171,15 @@ static void back_run(struct back *back)
 			     SLICE_ARG(back->group));
 		return;
 	}
-	int rc = back_store(back, group, &back->record.m);
-	if (rc == 0)
-		reply_code(to, RES_SUCCESS);
-	else if (rc != MOSAIC_PENDING)
-		sends_answer_failed(back->sends, to, send_status(rc));
+	struct send_result result = sends_check_gate(back->sends);
+	if (result.status == 0)
+		result.status = back_store(back, group, &back->record.m);
+	if (result.status == 0)
+		sends_answer_kept(back->sends, back->req);
+	else if (result.status == MOSAIC_E_AGAIN)
+		sends_await_space(back->sends, back->req, back_on_message, back->sends);
+	else if (result.status != MOSAIC_PENDING)
+		sends_answer_failed(back->sends, to, back->stored.remark ? back->stored : result);
 }
 
 /* A copy of any other would show what still waits, or was rolled back, recalled or withdrawn. */

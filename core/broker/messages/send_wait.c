@@ -13,7 +13,7 @@
 struct parked {
 	struct list link;
 	struct kept_request *kept;
-	/* Of those that wait for their topic. */
+	/* Runs the request again. NULL for a send that waits for space: it keeps its position. */
 	void (*again)(void *ctx, struct request *req);
 	void *ctx;
 };
@@ -78,8 +78,11 @@ static void sends_room(struct mosaic_req *room)
 	s->waits_for_room = false;
 	while (!list_empty(&s->parked) && !s->waits_for_room) {
 		struct parked *p = LIST_ENTRY(s->parked.next, struct parked, link);
-		s->run(s, &p->kept->req, true);
-		if (!s->waits_for_room)
+		if (p->again)
+			p->again(p->ctx, &p->kept->req); /* may park a new copy of the request */
+		else
+			s->run(s, &p->kept->req, true);
+		if (p->again || !s->waits_for_room)
 			parked_free(s, p);
 	}
 	burst_end(s->tables.log, s->holds);
@@ -99,6 +102,17 @@ void send_park(struct sends *s, const struct request *req)
 {
 	if (send_keep(s, &s->parked, req))
 		sends_ask_room(s);
+}
+
+void sends_await_space(struct sends *s, const struct request *req,
+		       void (*again)(void *ctx, struct request *req), void *ctx)
+{
+	struct parked *p = send_keep(s, &s->parked, req);
+	if (!p)
+		return;
+	p->again = again;
+	p->ctx = ctx;
+	sends_ask_room(s);
 }
 
 /* ---- for a new topic ---- */

@@ -75,6 +75,9 @@ NODISCARD struct send_result sends_store(struct sends *s, struct message *m,
 struct props_edit *sends_edit(struct sends *s);
 /* Appends a message whose properties are final. Errors as above. */
 NODISCARD int sends_append(struct sends *s, struct message *m, uint64_t *end);
+/* Checks, before an append, whether its response could wait at the gate. Returns status 0, or the
+ * refusal if too many responses are waiting or too few slaves are in sync. */
+struct send_result sends_check_gate(const struct sends *s);
 /* Answers a request that has appended something, without fields: 0 when the log up to its end is as
  * safe as the broker promises; else 10, 11 or 12, as of a send. */
 void sends_answer_kept(struct sends *s, const struct request *req);
@@ -94,6 +97,10 @@ int32_t sends_pick_queue(struct sends *s, struct topic *topic, struct mosaic_sli
  * for now.
  */
 bool sends_await_topic(struct sends *s, struct topic *topic, const struct request *req,
+		       void (*again)(void *ctx, struct request *req), void *ctx);
+/* Parks a request whose append returned MOSAIC_E_AGAIN, and calls again(ctx) when the log may have
+ * space. Refuses the request with SYSTEM_BUSY if too many requests are parked. */
+void sends_await_space(struct sends *s, const struct request *req,
 		       void (*again)(void *ctx, struct request *req), void *ctx);
 
 #endif

@@ -14,7 +14,18 @@ struct identity {
 	bool is_unsure; /* a master that has not heard whether another replica has more */
 	const char *address;            /* what clients dial: "127.0.0.1:10911" */
 	struct host_address store_host; /* the same, as stored in records and message ids */
+	/* Set by the node on a master with a replication plugin; see identity_is_fenced(). */
+	bool (*is_fenced)(void *ctx);
+	void *fence_ctx;
 };
+
+/* Returns true while this master rejects or holds sends because a slave may have taken over. It
+ * must then not deliver delayed messages or grant queue locks either. Call this before each such
+ * action: it also detects that the process was suspended since the last call. */
+static inline bool identity_is_fenced(const struct identity *self)
+{
+	return self->is_fenced && self->is_fenced(self->fence_ctx);
+}
 
 /* Whether an offset behind the end of a queue may be right: another replica may have told it. */
 static inline bool identity_may_lack(const struct identity *self)

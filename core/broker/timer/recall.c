@@ -89,9 +89,10 @@ static const char *check_handle(const struct timers *t, const struct recall_hand
 }
 
 /* Each message that may wait can be recalled, so recalls have a limit beside theirs. */
-static void recall(struct timers *t, const struct ticket *to, struct mosaic_slice topic,
+static void recall(struct timers *t, const struct request *req, struct mosaic_slice topic,
 		   struct mosaic_slice handle)
 {
+	const struct ticket *to = &req->ticket;
 	struct gate *gate = log_gate(t->tables.log);
 	struct recall_handle h;
 	int64_t slot_ms = 0;
@@ -108,6 +109,10 @@ static void recall(struct timers *t, const struct ticket *to, struct mosaic_slic
 	int rc = is_busy ? MOSAIC_E_AGAIN : append_recall(t, &h, slot_ms, &end);
 	if (rc == 0) {
 		answer_when_kept(gate, to, h.key, end);
+		return;
+	}
+	if (rc == MOSAIC_E_AGAIN && !is_busy) {
+		sends_await_space(t->sends, req, timers_on_recall, t);
 		return;
 	}
 	char remark[640];
@@ -132,5 +137,5 @@ void timers_on_recall(void *timers, struct request *req)
 		reply_remark(to, RES_TOPIC_NOT_EXIST, "recall failed, the topic[%.*s] not exist",
 			     SLICE_ARG(topic));
 	else
-		recall(t, to, topic, handle);
+		recall(t, req, topic, handle);
 }

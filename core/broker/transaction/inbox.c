@@ -27,7 +27,7 @@ struct inbox_job {
 
 static void answer(struct transactions *t, const struct request *req, struct send_result result)
 {
-	if (req->ticket.oneway)
+	if (req->ticket.oneway || result.status == MOSAIC_PENDING) /* the job responds itself */
 		return;
 	if (result.status == 0)
 		sends_answer_kept(t->sends, req);

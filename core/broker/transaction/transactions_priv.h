@@ -107,7 +107,8 @@ NODISCARD int half_end(struct transactions *t, int64_t id, struct message *outco
 
 /* ---- inbox.c ---- */
 
-/* Does what a request asks for the record that it names. After MOSAIC_E_AGAIN it runs again. */
+/* Does what a request asks for the record that it names. After MOSAIC_E_AGAIN it runs again.
+ * MOSAIC_PENDING means that the function has taken care of the response. */
 typedef struct send_result (*inbox_fn)(struct transactions *t, const struct request *req,
 				       const struct message *m);
 void inbox_init(struct transactions *t);

@@ -257,7 +257,7 @@ static void ends_wait_for_room_in_the_log(void **state)
 	full.reserve = reserve_nothing;
 	full.room = want_room;
 	s->r.log->bytes.ops = &full;
-	assert_int_equal(shop_end(s, b, ROLLBACK), RES_FLUSH_DISK_TIMEOUT);
+	shop_tell(s, b, ROLLBACK);
 	shop_tell(s, a, COMMIT);
 	shop_tell(s, a, ROLLBACK);
 	fake_host_advance_ms(&s->r.host, 2500);
