@@ -10,6 +10,7 @@
 struct page {
 	struct list link;
 	struct entry_writer writer;
+	bool is_forced; /* its entries are already in effect */
 };
 
 /* ---- answers ---- */
@@ -81,15 +82,31 @@ bool journal_admits(struct journal *j, const struct ticket *to)
 
 /* ---- records ---- */
 
-void journal_add(struct journal *j, const struct entry *e)
+static void add_entry(struct journal *j, const struct entry *e, bool is_forced)
 {
 	struct page *page = LIST_ENTRY(j->pages.prev, struct page, link);
-	if (list_empty(&j->pages) || page->writer.body.len >= PAGE_BYTES) {
+	if (list_empty(&j->pages) || page->writer.body.len >= PAGE_BYTES ||
+	    page->is_forced != is_forced) {
 		page = mem_alloc(sizeof(*page));
+		page->is_forced = is_forced;
 		list_add_tail(&j->pages, &page->link);
 		j->bytes += PAGE_BYTES;
 	}
 	entry_write(&page->writer, e);
+}
+
+void journal_add(struct journal *j, const struct entry *e)
+{
+	add_entry(j, e, false);
+}
+
+void journal_force(struct journal *j, const struct entry *e)
+{
+	struct ledger_record record = { .at = log_end(j->tables->log) };
+	add_entry(j, e, true);
+	struct lane *lane = ledger_apply_entry(j->ledger, e, &record);
+	if (lane)
+		j->tell(j->ctx, e, lane);
 }
 
 static void page_free(struct journal *j, struct page *page)
@@ -122,11 +139,19 @@ static int page_write(struct journal *j, struct page *page)
 	return 0;
 }
 
-static void give_up(struct journal *j, int error)
+/* Discards the entries that are not forced. Returns the error, or 0 if there were none. */
+static int give_up(struct journal *j, int error)
 {
-	LIST_FOR_SAFE(it, &j->pages)
-		page_free(j, LIST_ENTRY(it, struct page, link));
-	settle(j, error);
+	int rc = 0;
+	LIST_FOR_SAFE(it, &j->pages) {
+		struct page *page = LIST_ENTRY(it, struct page, link);
+		if (page->is_forced)
+			continue;
+		page_free(j, page);
+		rc = error;
+	}
+	settle(j, rc);
+	return rc;
 }
 
 int journal_write(struct journal *j)
@@ -139,8 +164,14 @@ int journal_write(struct journal *j)
 	else if (rc == MOSAIC_E_AGAIN)
 		j->tables->host->timer_start(j->tables->host, &j->retry, RETRY_NS);
 	else
-		give_up(j, rc);
+		rc = give_up(j, rc);
 	return rc;
+}
+
+void journal_flush(struct journal *j)
+{
+	if (journal_write(j) == MOSAIC_E_AGAIN)
+		give_up(j, MOSAIC_E_AGAIN);
 }
 
 static void write_again(struct mosaic_timer *timer)
@@ -166,7 +197,8 @@ void journal_start(struct journal *j)
 
 void journal_stop(struct journal *j)
 {
-	if (journal_write(j) == MOSAIC_E_AGAIN)
-		give_up(j, MOSAIC_E_AGAIN);
+	journal_flush(j);
+	LIST_FOR_SAFE(it, &j->pages) /* the next master finds the same corrections */
+		page_free(j, LIST_ENTRY(it, struct page, link));
 	j->tables->host->timer_stop(j->tables->host, &j->retry);
 }

@@ -7,7 +7,8 @@
  *   the gate        the record is as safe as a message that is acknowledged: who waits is told
  *
  * Failure modes: without room in the log for a moment, entries wait and are tried again; when the
- * log refuses them they never happened, and who waits is told why. All [core].
+ * log refuses them they never happened, and who waits is told why. Only forced entries are kept
+ * until the log accepts them. All [core].
  */
 #ifndef POP_JOURNAL_H
 #define POP_JOURNAL_H
@@ -53,10 +54,15 @@ void journal_stop(struct journal *j);
 /* Whether a request may add entries. If not, it has been answered. */
 bool journal_admits(struct journal *j, const struct ticket *to);
 void journal_add(struct journal *j, const struct entry *e);
+/* Applies an entry at once, and writes it before any later entry as soon as the log has space. It
+ * is applied again then, so it must be ENTRY_DROP, ENTRY_RESET or ENTRY_CLEAR. */
+void journal_force(struct journal *j, const struct entry *e);
 void journal_owe(struct journal *j, const struct ticket *to, struct owed *owed);
 /* 0: the ledger has all that was added; MOSAIC_E_AGAIN: not yet; or why it never will. The caller
  * ends the burst. */
 int journal_write(struct journal *j);
+/* Writes all entries, and refuses the requests whose entries would have to wait. */
+void journal_flush(struct journal *j);
 /* Answers with such an error. */
 void journal_refuse(const struct journal *j, const struct ticket *to, int error);
 

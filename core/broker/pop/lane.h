@@ -28,7 +28,9 @@ struct lane {
 	int64_t committed;   /* the group's offset: that of the lowest lease, or `next` */
 	uint64_t attempt_id; /* hash of the last ordered pop's; 0: it had none */
 	int64_t reset_version; /* tables of offsets with a lower one are from before its reset */
+	uint64_t changed_at;   /* log offset of the last record that has an entry for this lane */
 	uint32_t n_leases;
+	bool must_check_queue; /* the queue may have been replaced since changed_at (align.h) */
 	/* Whose turn it is (take.c). Not in the log: after a start anybody may be first. */
 	bool is_fresh_turn, has_blocked;
 	int64_t ready_from;

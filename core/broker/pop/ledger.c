@@ -157,8 +157,8 @@ static void apply_to_lane(struct lane *lane, const struct entry *e, int64_t stor
 	lane->committed = num_max(lane->committed, lowest ? lowest->offset : lane->next);
 }
 
-/* The lane that it has changed, if it is about one. */
-static struct lane *apply(struct ledger *l, const struct entry *e, const struct ledger_record *r)
+struct lane *ledger_apply_entry(struct ledger *l, const struct entry *e,
+				const struct ledger_record *r)
 {
 	if (e->kind == ENTRY_CLEAR) {
 		ledger_clear(l);
@@ -174,7 +174,7 @@ static struct lane *apply(struct ledger *l, const struct entry *e, const struct 
 	struct lane *lane = get_lane(a, (uint32_t)e->queue_id);
 	uint32_t before = lane->n_leases;
 	apply_to_lane(lane, e, r->stored_ns);
-	a->changed_at = r->at;
+	a->changed_at = lane->changed_at = r->at;
 	a->n_leases = a->n_leases - before + lane->n_leases;
 	l->n_leases = l->n_leases - before + lane->n_leases;
 	return lane;
@@ -186,7 +186,7 @@ void ledger_apply(struct ledger *l, const struct ledger_record *r, ledger_tell t
 	struct entry e = { 0 };
 	l->has_gap |= r->index != l->next_record;
 	while (entry_read(&u, &e)) {
-		struct lane *lane = apply(l, &e, r);
+		struct lane *lane = ledger_apply_entry(l, &e, r);
 		if (lane && tell)
 			tell(ctx, &e, lane);
 	}
@@ -236,8 +236,10 @@ static void load_lane(struct ledger *l, struct unpacker *u, int64_t saved_ns)
 {
 	struct mosaic_slice topic = unpack_name(u);
 	struct account *a = get_account(l, topic, unpack_name(u));
-	a->changed_at = unpack(u, 8);
+	uint64_t changed_at = unpack(u, 8);
 	struct lane *lane = get_lane(a, (uint32_t)unpack(u, 2));
+	lane->changed_at = changed_at;
+	a->changed_at = changed_at > a->changed_at ? changed_at : a->changed_at;
 	lane->next = unpack_offset(u);
 	lane->committed = unpack_offset(u);
 	lane->attempt_id = unpack(u, 8);

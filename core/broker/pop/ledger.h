@@ -61,6 +61,10 @@ struct ledger_record {
 typedef void (*ledger_tell)(void *ctx, const struct entry *e, struct lane *lane);
 /* Takes any bytes. tell may be NULL. */
 void ledger_apply(struct ledger *l, const struct ledger_record *r, ledger_tell tell, void *ctx);
+/* Applies one entry as a part of this record, whose body and index are not used. Returns the
+ * changed lane, or NULL if the entry is not about a single lane. */
+struct lane *ledger_apply_entry(struct ledger *l, const struct entry *e,
+				const struct ledger_record *r);
 
 /* The time for which leases are held goes on by the wall clock while the ledger is on the disk. */
 struct ledger_now {

@@ -44,7 +44,7 @@ static void begin_lane(struct buf *out, const struct account *a, uint32_t queue_
 	struct lane *lane = a->lanes[queue_id];
 	pack_name(out, a->topic);
 	pack_name(out, a->group);
-	pack(out, a->changed_at, 8);
+	pack(out, lane->changed_at, 8);
 	pack(out, queue_id, 2);
 	pack(out, (uint64_t)lane->next, 8);
 	pack(out, (uint64_t)lane->committed, 8);

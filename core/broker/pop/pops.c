@@ -1,6 +1,7 @@
 /* Makes the service, keeps its ledger as a state of the log, and that in step with the tables. */
 #include "base/mem.h"
 #include "base/num.h"
+#include "pop/align.h"
 #include "pop/ledger_save.h"
 #include "pop/pops_priv.h"
 #include "pop/revive.h"
@@ -35,21 +36,20 @@ static void write_now(struct pops *p)
 	log_run_end(p->tables.log);
 }
 
-static void drop(struct pops *p, const struct account *a)
-{
-	journal_add(&p->journal, &(struct entry){ ENTRY_DROP, a->topic, .group = a->group });
-}
-
 static void offsets_going(struct offsets_watch *w, struct mosaic_slice name, bool is_group)
 {
 	struct pops *p = CONTAINER_OF(w, struct pops, offsets_watch);
 	struct map_entry *e;
 	if (!state_leads(p->journal.state))
 		return;
+	/* A pop that waits for space in the log may have no account yet. */
+	journal_flush(&p->journal);
 	for (uint32_t pos = 0; (e = map_next(&p->ledger.accounts, &pos));) {
-		const struct account *a = e->value;
-		if (slice_eq(is_group ? a->group : a->topic, name))
-			drop(p, a);
+		struct account *a = e->value;
+		if (is_group && slice_eq(a->group, name))
+			align_drop_account(&p->journal, a);
+		else if (!is_group && slice_eq(a->topic, name))
+			align_account(&p->journal, a);
 	}
 	write_now(p);
 }
@@ -67,6 +67,8 @@ static void offset_moving(struct offsets_watch *w, struct mosaic_slice topic,
 	if (!lane || offset < 0 || !(is_reset || offset < lane->committed) ||
 	    !state_leads(p->journal.state))
 		return;
+	const struct queue *q = log_queue_find(p->tables.log, topic, queue_id);
+	offset = num_min(offset, q ? q->max_offset : 0); /* no lane is ahead of its queue */
 	journal_add(&p->journal, &(struct entry){ ENTRY_RESET, topic, group, queue_id, offset,
 						  .set = offsets_new_version(p->tables.offsets) });
 	write_now(p);
@@ -96,11 +98,6 @@ static void fit_account(struct pops *p, const struct account *a, int64_t their_v
 {
 	struct data_version *version = &p->tables.offsets->version;
 	struct entry e = { .topic = a->topic, .group = a->group };
-	if (!topics_find(p->tables.topics, a->topic) ||
-	    a->changed_at < deleted_topic_begin(p->tables.deleted, a->topic)) {
-		drop(p, a);
-		return;
-	}
 	for (; (uint32_t)e.queue_id < a->n_lanes; e.queue_id++) {
 		struct lane *lane = a->lanes[e.queue_id];
 		if (!lane)
@@ -123,12 +120,14 @@ static void start_leading(struct pops *p)
 			 "text=\"some pop records are missing from the commit log: groups resume "
 			 "at their committed offsets, and messages acknowledged after those "
 			 "offsets are redelivered\"");
-		ledger_clear(&p->ledger);
-		journal_add(&p->journal,
-			    &(struct entry){ ENTRY_CLEAR, slice_str(""), .group = slice_str("") });
+		struct entry clear = { ENTRY_CLEAR, slice_str(""), .group = slice_str("") };
+		journal_force(&p->journal, &clear);
 	}
-	for (uint32_t pos = 0; (e = map_next(&p->ledger.accounts, &pos));)
-		fit_account(p, e->value, version);
+	for (uint32_t pos = 0; (e = map_next(&p->ledger.accounts, &pos));) {
+		struct account *a = e->value;
+		if (align_account(&p->journal, a))
+			fit_account(p, a, version);
+	}
 	write_now(p);
 	if (p->options->is_enabled)
 		revive_start(p->revive);
@@ -184,6 +183,7 @@ static void pops_replay(void *service, const struct message *m)
 	record.stored_ns = ledger_then_ns(
 		now_of(p), clock_moment(log_clock(p->tables.log), record.at, m->store_ms));
 	pass_deleted_records(p);
+	align_replay(&p->journal, &record);
 	ledger_apply(&p->ledger, &record, NULL, NULL);
 }
 

@@ -78,7 +78,7 @@ struct pop {
 	int64_t n_left;     /* fresh messages behind them */
 	int64_t again_ns;   /* there may be more then, without any news; LANE_NEVER */
 	int64_t cost;       /* of its reads */
-	bool has_passed;    /* the group is behind messages now that it does not want */
+	bool has_passed;    /* progress without picks: it skipped messages or checked a queue */
 	bool is_cold;       /* pops->read pends */
 };
 

@@ -141,7 +141,10 @@ static int reader_act(struct follower *f, struct message *m)
 			 "acknowledged will be redelivered\"");
 	r->has_told = true;
 	json_t *body = json_read(m->body, NULL);
-	take_record(j, props_find(m->props, PROP_TAGS), body);
+	struct mosaic_slice topic = json_get_str(body, "t");
+	if (topic.len > 0 &&
+	    (uint64_t)m->phys_offset >= deleted_topic_begin(j->tables->deleted, topic))
+		take_record(j, props_find(m->props, PROP_TAGS), body);
 	json_decref(body);
 	journal_add(j, &cursor);
 	return journal_write(j);

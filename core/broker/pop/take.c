@@ -1,6 +1,7 @@
 /*
  * Which messages a pop gets. Queue after queue, from one chosen by chance:
  *
+ *   check_queue  once for each lane: whether its queue was replaced (align.h)
  *   find_fresh   where the group's fresh messages begin, by the ledger and by its offset
  *   take_ready   those whose invisible time is over, from their own place in the queue
  *   take_fresh   new ones that match the subscription
@@ -10,6 +11,7 @@
  * taken.
  */
 #include "base/num.h"
+#include "pop/align.h"
 #include "pop/pops_priv.h"
 #include "pop/revive.h"
 #include <inttypes.h>
@@ -141,6 +143,59 @@ static int find_fresh(struct take *t)
 
 /* ---- reading ---- */
 
+static const struct subscription everything = { .all = true };
+
+/* Reads up to n messages into the gather of pops->read. Returns the result of gather_run(). */
+static int read_queue(const struct take *t, const struct subscription *sub, int64_t offset,
+		      int64_t n)
+{
+	struct pop *p = t->pop;
+	struct gather *g = &p->pops->read->gather;
+	g->want = (struct gather_want){ .log = t->queue->log,
+					.memory_bytes = p->pops->limits->memory_bytes,
+					.n_waits = p->cost == 0 ? p->turn.tries : 0,
+					.topic = queue_topic(t->queue),
+					.queue_id = t->queue->queue_id,
+					.queue = t->queue,
+					.sub = sub,
+					.offset = offset,
+					.max_count = n,
+					.max_bytes = ANSWER_BYTES - (int64_t)p->records.len };
+	int rc = gather_run(g);
+	p->is_cold = rc == MOSAIC_PENDING;
+	return rc;
+}
+
+/* A lane covers only messages that are older than its last entry. If the last of them is newer, the
+ * queue was replaced without this broker, for example while Apache RocketMQ used the store. */
+static int check_queue(const struct take *t)
+{
+	struct pops *pops = t->pop->pops;
+	struct gather *g = &pops->read->gather;
+	const struct queue *q = t->queue;
+	struct lane *lane = t->lane;
+	bool is_replaced = false;
+	if (lane->next > q->min_offset) {
+		int rc = read_queue(t, &everything, lane->next - 1, 1);
+		if (rc != 0)
+			return rc;
+		is_replaced = g->n_records > 0 && g->records[0].index == lane->next - 1 &&
+			      g->records[0].unit.phys_offset > lane->changed_at;
+		gather_release(g);
+	}
+	lane->must_check_queue = false;
+	t->pop->has_passed = true;
+	if (!is_replaced)
+		return 0;
+	/* Only an offset beyond the lane is known to belong to the new queue. */
+	int64_t stored =
+		offsets_get(pops->tables.offsets, queue_topic(q), t->pop->key.group, q->queue_id);
+	align_restart_lane(&pops->journal, t->account, q->queue_id,
+			   stored > lane->committed ? num_min(stored, q->max_offset)
+						    : q->min_offset);
+	return journal_write(&pops->journal);
+}
+
 /*
  * Picks up to n messages from *offset on and below `end`, and moves *offset behind what it has
  * looked at. 0, MOSAIC_PENDING or an error.
@@ -151,18 +206,7 @@ static int read_picks(struct take *t, const struct subscription *sub, int64_t *o
 	struct pop *p = t->pop;
 	struct gather *g = &p->pops->read->gather;
 	size_t len = p->records.len;
-	g->want = (struct gather_want){ .log = t->queue->log,
-					.memory_bytes = p->pops->limits->memory_bytes,
-					.n_waits = p->cost == 0 ? p->turn.tries : 0,
-					.topic = queue_topic(t->queue),
-					.queue_id = t->queue->queue_id,
-					.queue = t->queue,
-					.sub = sub,
-					.offset = *offset,
-					.max_count = n,
-					.max_bytes = ANSWER_BYTES - (int64_t)len };
-	int rc = gather_run(g);
-	p->is_cold = rc == MOSAIC_PENDING;
+	int rc = read_queue(t, sub, *offset, n);
 	if (p->is_cold) /* what a filter has turned down so far is not read again */
 		*offset = num_min(g->n_records > 0 ? g->records[0].index : g->next, end);
 	if (rc != 0)
@@ -201,7 +245,6 @@ static void pick_again(const struct take *t, struct pick *pick, const struct lea
 /* The leases from this one on whose offsets follow each other: one read. *offset: behind them. */
 static int take_run(struct take *t, const struct lease *lease, int64_t due_by_ns, int64_t *offset)
 {
-	static const struct subscription everything = { .all = true };
 	struct pop *p = t->pop;
 	struct pick *pick = &p->picks[p->n_picks];
 	int64_t n = 0;
@@ -331,7 +374,13 @@ static int take_queue(struct take *t, int32_t queue_id)
 		return MOSAIC_E_NOMEM;
 	t->lane = account_lane(t->account, queue_id);
 	t->end = t->queue->visible;
-	int rc = find_fresh(t);
+	bool must_check = t->lane && t->lane->must_check_queue;
+	if (must_check && room_of(p) == 0)
+		return 0;
+	int rc = must_check ? check_queue(t) : 0;
+	if (rc != 0)
+		return rc == MOSAIC_PENDING ? 0 : rc;
+	rc = find_fresh(t);
 	if (rc == 0 && room_of(p) > 0)
 		rc = !t->lane ? take_fresh(t) : p->is_ordered ? take_ordered(t) : take_unordered(t);
 	p->n_left += num_max(t->queue->visible - t->fresh, 0);
