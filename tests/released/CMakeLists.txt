@@ -88,6 +88,20 @@ released(8b4a849)
 # Replication kind 0.1 had other signatures. No broker ever ran such a plugin; it is only described.
 target_compile_options(released_9440054_rebuilt_replication PRIVATE -Wno-incompatible-pointer-types)
 
+# Label `upgrade`: a running pair is upgraded from the last release, which is built from git.
+set(last_release ${CMAKE_CURRENT_BINARY_DIR}/8b4a849/source)
+mosaic_label(upgrade mosaic_program)
+mosaic_run(upgrade_build_release upgrade
+	COMMAND tests/released/build_release 8b4a849 ${last_release})
+set_tests_properties(upgrade_build_release PROPERTIES FIXTURES_SETUP last_release)
+foreach(order slave-first master-first)
+	foreach(plugin repl-sync repl-async)
+		mosaic_run(upgrade_${order}_${plugin} upgrade
+			COMMAND tests/released/upgrade $<TARGET_FILE:mosaic> ${last_release} ${order} ${plugin})
+		set_tests_properties(upgrade_${order}_${plugin} PROPERTIES FIXTURES_REQUIRED last_release)
+	endforeach()
+endforeach()
+
 mosaic_test(released_stores test_stores.c released LIBS released_support mosaic_client)
 target_compile_definitions(released_stores PRIVATE RELEASED_ROOT="${CMAKE_CURRENT_SOURCE_DIR}")
 # make_stores builds make_state.c for a release. It is compiled here so that it stays buildable.

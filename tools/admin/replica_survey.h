@@ -56,7 +56,8 @@ struct survey {
 };
 
 #define SURVEY_EACH(s, r)                                                                         \
-	for (const struct surveyed_replica *r = (s)->replicas; r < (s)->replicas + (s)->n; r++)
+	for (const struct surveyed_replica *(r) = (s)->replicas; (r) < (s)->replicas + (s)->n;    \
+	     (r)++)
 
 /* Surveys the group `name`. `namesrv` is a list of addresses separated by ';'. Returns NULL and
  * fills `err` if no NameServer responds or none lists the group. `io` and `name` are borrowed. */
