@@ -39,7 +39,8 @@ mosaic_module(storage/log USES recovery index records wire base
 mosaic_module(broker/metadata USES log records rpc wire base
 	PUBLIC attributes.h clients.h data_version.h deleted.h documents.h earlier_life.h groups.h
 	identity.h limits.h locks.h modes.h names.h offsets.h stats.h subscription.h system_topics.h
-	tables.h topics.h filters.h mappings.h agreement.h)
+	tables.h topics.h filters.h mappings.h agreement.h changes.h change_apply.h change_body.h
+	queue_ends.h snapshot.h)
 mosaic_module(broker/messages USES metadata log records rpc wire base
 	PUBLIC burst.h gather.h hold.h limits.h pulls.h send_back.h sends.h)
 mosaic_module(broker/deferred USES messages metadata log records rpc wire base)
@@ -54,7 +55,8 @@ mosaic_module(broker/timer USES deferred messages metadata log records rpc wire 
 mosaic_module(broker/cluster USES metadata log records rpc wire base
 	PUBLIC neighbours.h question.h registrar.h)
 mosaic_module(broker/ha USES cluster timer delay messages metadata log records rpc wire base
-	PUBLIC master_look.h roll_call.h roster.h stand_in.h state_copy.h succession.h)
+	PUBLIC master_look.h roll_call.h roster.h stand_in.h state_copy.h succession.h table_copy.h
+	table_server.h)
 mosaic_module(broker/reply USES cluster messages metadata log records rpc wire base
 	PUBLIC replies.h)
 mosaic_module(broker/static_topic USES cluster messages metadata log records rpc wire base

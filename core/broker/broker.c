@@ -4,6 +4,7 @@
 #include "handlers/control.h"
 #include "delay/levels.h"
 #include "messages/burst.h"
+#include "metadata/change_apply.h"
 #include "messages/pulls.h"
 #include "deferred/states.h"
 #include "wire/codes.h"
@@ -26,6 +27,16 @@ static void queue_dropped(void *broker, struct queue *queue)
 	const struct tables *t = &OBJECT_OF(broker, broker, BROKER_MAGIC)->tables;
 	topics_forget_queue(t->topics, queue);
 	offsets_rewind(t->offsets, queue);
+}
+
+static int append_changes(void *broker)
+{
+	return changes_write(OBJECT_OF(broker, broker, BROKER_MAGIC)->tables.changes);
+}
+
+static void change_copied(void *broker, const struct message *m)
+{
+	change_apply_record(&OBJECT_OF(broker, broker, BROKER_MAGIC)->tables, m);
 }
 
 static struct settings *create_settings(struct broker *b)
@@ -80,13 +91,17 @@ struct broker *broker_create(const struct broker_config *config)
 						   .find_topic = opening_find_topic,
 						   .dropped = queue_dropped,
 						   .revealed_late = revealed_late,
-						   .holds = holds_log });
+						   .holds = holds_log,
+						   .append_pending = append_changes,
+						   .change_copied = change_copied });
 	if (c->tables.has_light_queues)
 		log_use_light_queues(c->log);
 	b->tables = (struct tables){
 		.host = c->host, .log = c->log, .self = &c->self, .limits = &c->tables
 	};
 	tables_create(&b->tables, c->filters);
+	b->tables.changes->is_replicated = c->replicate != NULL;
+	b->tables.changes->max_pending_bytes = &c->messages.max_parked_bytes;
 	b->holds = holds_create(c->host, &c->messages);
 	b->sends = sends_create(&b->tables, &c->messages, b->holds, &c->balance);
 	b->pulls = pulls_create(&b->tables, &c->messages, b->holds);

@@ -66,6 +66,7 @@ void keep_look(void *broker)
 {
 	const struct broker *b = OBJECT_OF(broker, broker, BROKER_MAGIC);
 	const struct tables *tables = &b->tables;
+	queue_ends_refresh(tables->queue_ends);
 	want_topics(tables);
 	want_offsets(tables);
 	for (int32_t level = 1; level <= DELAY_LEVELS; level++)

@@ -1,7 +1,8 @@
 /*
- *   the store opens -> documents and system topics, which the log asks for -> the log -> topics that
- *   only the log knows -> what documents know beyond the log is corrected, on the disk too ->
- *   states are loaded and replayed -> replication -> the broker has its role -> registration
+ *   the store opens -> metadata files and system topics, which the log asks for -> the log -> the
+ *   metadata changes that the files lack are replayed -> topics that only the log knows -> ends of
+ *   expired queues -> what the files know beyond the log is corrected, on disk too -> states are
+ *   loaded and replayed -> replication -> the broker has its role -> registration
  *
  * What fails undoes the steps before it and says why.
  */
@@ -14,6 +15,7 @@
 #include "metadata/earlier_life.h"
 #include "deferred/states.h"
 #include "wire/light.h"
+#include "metadata/change_apply.h"
 #include <stdlib.h>
 
 struct opening {
@@ -24,6 +26,7 @@ struct opening {
 	struct documents_load_req docs;
 	bool are_topics_old; /* topics.json: there may be topics that the table does not know */
 	struct unfinished unfinished;
+	struct change_replay replay;
 	struct mosaic_req step;
 	struct mosaic_error step_err;
 };
@@ -107,10 +110,37 @@ static void open_states(struct mosaic_req *step)
 static void open_fit(struct mosaic_req *step)
 {
 	struct opening *o = step->data;
+	/* A full disk must not prevent the start. The file keeps the ends for the next one. */
+	if (step->status != 0)
+		LOG_WARN(o->b->config.host, "queue_ends_not_restored", "reason=\"%s\"",
+			 status_text(step->status));
 	tables_fit(&o->b->tables);
 	levels_fit(o->b->levels);
 	o->step = (struct mosaic_req){ .done = open_states, .data = o };
 	documents_flush(o->b->tables.documents, &o->step);
+}
+
+static void open_queue_ends(struct mosaic_req *step)
+{
+	struct opening *o = step->data;
+	o->step = (struct mosaic_req){ .done = open_fit, .data = o };
+	queue_ends_raise(o->b->tables.queue_ends, &o->step);
+}
+
+static void open_replayed(struct mosaic_req *req)
+{
+	struct opening *o = req->data;
+	if (req->status != 0) {
+		err_set(&o->step_err, req->status,
+			"cannot read the metadata changes in the commit log: %s",
+			status_text(req->status));
+		open_undo(req);
+		return;
+	}
+	topics_find_again(o->b->tables.topics, o->are_topics_old);
+	o->step = (struct mosaic_req){ .done = open_queue_ends, .data = o };
+	if (retention_settle(log_retention(o->b->tables.log), &o->step) == 0)
+		open_queue_ends(&o->step);
 }
 
 /* Apache's broker does not write down what it deletes. But the table that it has left as a master
@@ -133,10 +163,8 @@ static void open_log_opened(struct mosaic_req *req)
 		return;
 	}
 	note_what_apache_deleted(o);
-	topics_find_again(b->tables.topics, o->are_topics_old);
-	o->step = (struct mosaic_req){ .done = open_fit, .data = o };
-	if (retention_settle(log_retention(b->tables.log), &o->step) == 0)
-		open_fit(&o->step);
+	o->replay.req = (struct mosaic_req){ .done = open_replayed, .data = o };
+	change_replay(&b->tables, &o->replay);
 }
 
 /* ---- what the log asks while it opens ---- */
@@ -165,6 +193,7 @@ static void open_docs_loaded(struct mosaic_req *req)
 		return;
 	}
 	o->log.is_copy = broker_is_copy(o->b); /* its settings may have another id than its file */
+	o->log.must_rebuild = o->b->tables.deleted->list.must_rebuild;
 	o->are_topics_old = document_is_old(o->b->tables.topics->document);
 	o->unfinished = (struct unfinished){ .req = { .done = open_looked, .data = o },
 					     .err = ERR_INIT,
@@ -193,7 +222,8 @@ struct log_topic opening_find_topic(void *broker, struct mosaic_slice name)
 	const struct broker *b = OBJECT_OF(broker, broker, BROKER_MAGIC);
 	const struct topic *topic = topics_find(b->tables.topics, name);
 	struct log_topic answer = { TOPIC_UNKNOWN, deleted_topic_begin(b->tables.deleted, name) };
-	bool was_copy = b->config.replicate && b->tables.topics->is_of_log;
+	bool has_stamp = b->tables.changes->stamps[TABLE_TOPICS] != NO_STAMP;
+	bool was_copy = (b->config.replicate || has_stamp) && b->tables.topics->is_of_log;
 	bool is_news = broker_is_copy(b) || was_copy || b->opening->are_topics_old ||
 		       (b->config.tables.has_light_queues && is_light_queue(name));
 	if (topic ? !topic->is_elsewhere : is_news || states_have_topic(b->states, name))

@@ -6,6 +6,28 @@
 
 /* ---- what runs by itself ---- */
 
+static void start_mastering(struct broker *b)
+{
+	groups_adopt_local(b->tables.groups);
+	offsets_forget_delivered(b->tables.offsets);
+	changes_start_master(b->tables.changes);
+}
+
+static void stop_mastering(struct broker *b)
+{
+	changes_stop_master(b->tables.changes);
+}
+
+static void start_appending(struct broker *b)
+{
+	changes_start_appending(b->tables.changes);
+}
+
+static void start_copying(struct broker *b)
+{
+	b->tables.changes->is_slave = true;
+}
+
 static void stop_sends(struct broker *b)
 {
 	replies_stop(b->replies);
@@ -87,6 +109,9 @@ static const struct role_service {
 	void (*start)(struct broker *b);
 	void (*stop)(struct broker *b);
 } services[] = {
+	{ ROLE_MASTER | ROLE_WAITING, start_mastering, stop_mastering },
+	{ ROLE_MASTER, start_appending, NULL },
+	{ ROLE_SLAVE, start_copying, NULL },
 	{ ROLE_MASTER, NULL, stop_sends }, /* that wait for room or for their topic */
 	{ ROLE_ANY, NULL, stop_holds },
 	{ ROLE_ANY, start_forwarding, stop_forwarding },
@@ -120,8 +145,6 @@ void broker_set_role(struct broker *b, enum broker_role from, enum broker_role t
 	b->config.self.is_slave = to == ROLE_SLAVE;
 	if (is_master)
 		topics_told(b->tables.topics, DOCUMENT_NO_POSITION);
-	else if (to == ROLE_SLAVE && log_end(b->tables.log) < b->tables.topics->told_upto)
-		topics_told(b->tables.topics, log_end(b->tables.log));
 	if (from == ROLE_SLAVE && to == ROLE_MASTER) {
 		offsets_fit(b->tables.offsets);
 		levels_fit(b->levels);

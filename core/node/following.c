@@ -80,8 +80,14 @@ void following_start(struct broker_service *n)
 	r->look.known = master_known;
 	r->look.ctx = n;
 	n->config.restored_to = 0;
-	r->state_copy = state_copy_create(&b->tables, b->levels, b->timers, b->registrar);
-	state_copy_watch(r->state_copy, is_left, n);
+	r->state_copy = state_copy_create(&(struct state_copy_config){ .tables = &b->tables,
+								       .levels = b->levels,
+								       .timers = b->timers,
+								       .registrar = b->registrar,
+								       .replica = &r->replica,
+								       .is_left = is_left,
+								       .reopen = b->config.reopen,
+								       .ctx = n });
 	r->stand_in = stand_in_create(&r->roll_call);
 	roster_follow(&r->roster, r->roster.log_term);
 	replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);
@@ -107,6 +113,18 @@ static void make_id_unique(struct broker_service *n)
 	n->config.reopen(n->config.life_ctx);
 }
 
+/* A master with an empty disk writes metadata changes before a late slave restores it. A new slave
+ * that has copied only these has nothing in common with the restored log, and nothing to lose. */
+static enum replica_cuts cuts_for(const struct replication *r, const struct standing *master)
+{
+	struct replica_tip tip = replica_tip(&r->replica);
+	enum replica_cuts cuts = succession_cuts(&r->roster, tip.epoch, master);
+	const struct log *log = r->replica.config.log;
+	bool is_expendable = log_begin(log) == 0 && log_revealed(log) == tip.end &&
+			     replica_messages_end(&r->replica) == 0 && master->end > tip.end;
+	return cuts == REPLICA_CUTS_UNPROMISED && is_expendable ? REPLICA_CUTS_ANYTHING : cuts;
+}
+
 void following_judge(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
@@ -118,14 +136,13 @@ void following_judge(struct broker_service *n)
 	/* A master of RocketMQ would not hear of what was delivered for it. */
 	stand_in_judge(r->stand_in, is_linked && link.state == MOSAIC_REPLICA_LEVEL &&
 					    !r->replica.is_classic &&
-					    state_copy_count(r->state_copy) > 0);
+					    state_copy_counts(r->state_copy).rounds > 0);
 	if (!is_linked) {
 		replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);
 	} else if (replica_copies(&link)) {
 		roster_follow(&r->roster, master->log_term);
 		replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);
 	} else if (link.state == MOSAIC_REPLICA_STUCK) {
-		uint32_t epoch = replica_tip(&r->replica).epoch;
-		replica_set_cuts(&r->replica, succession_cuts(&r->roster, epoch, master));
+		replica_set_cuts(&r->replica, cuts_for(r, master));
 	}
 }

@@ -28,7 +28,8 @@ static bool has_acked(struct broker_service *n)
 	const struct replication *r = &n->replication;
 	const struct gate *gate = log_gate(n->log);
 	uint64_t acked = gate->repl_gates ? gate->ackable : replica_tip(&r->replica).end;
-	return r->part == PART_LEADS && acked > r->replica.loaded.end;
+	/* Metadata changes do not count: they must not prevent the restore of messages. */
+	return r->part == PART_LEADS && acked > n->broker->tables.changes->quiet_end;
 }
 
 static enum verdict judge(struct broker_service *n, const struct standing **who)
@@ -127,6 +128,15 @@ static void begin_restore(struct broker_service *n, const struct standing *slave
 	n->broker->is_restoring = true;
 	replica_restore_from(&r->replica, ha_address);
 	free(ha_address);
+	struct broker *b = n->broker;
+	r->state_copy = state_copy_create(&(struct state_copy_config){ .tables = &b->tables,
+								       .levels = b->levels,
+								       .timers = b->timers,
+								       .registrar = b->registrar,
+								       .replica = &r->replica,
+								       .is_restore = true,
+								       .reopen = b->config.reopen,
+								       .ctx = n });
 }
 
 static void restored(void *ctx)
@@ -139,18 +149,13 @@ static void restored(void *ctx)
 	n->config.reopen(n->config.life_ctx);
 }
 
-/* Topics and groups outlive a power cut, and are then newer here than at the slave. */
+/* The tables are copied before the log, and the offsets once more after it. */
 void leading_look_at_restore(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
-	const struct tables *t = &n->broker->tables;
-	if (r->state_copy || replica_tip(&r->replica).end < r->source.end)
-		return;
-	bool are_lost = r->replica.loaded.end == 0 ||
-			r->source.topics_counter > t->topics->version.counter;
-	r->state_copy =
-		state_copy_create(t, n->broker->levels, n->broker->timers, n->broker->registrar);
-	state_copy_once(r->state_copy, r->source.address, !are_lost, restored, n);
+	state_copy_from(r->state_copy, r->source.address);
+	if (replica_tip(&r->replica).end >= r->source.end)
+		state_copy_finish(r->state_copy, restored);
 }
 
 /* It was restarted, and has less than it had, or lends it elsewhere. */

@@ -113,21 +113,10 @@ static void replicas_changed(void *ctx)
 	r->roster.host->timer_start(r->roster.host, &r->beat, 0);
 }
 
-/* A topic that its slaves do not know is lost with the master: the roll call tells them. */
-static void topics_changed(struct topics_watch *w)
+static void needs_tables(void *ctx)
 {
-	struct replication *r = CONTAINER_OF(w, struct replication, topics);
-	if (r->part != PART_LEADS || !r->replica.is_open || r->called_ns == 0)
-		return;
-	r->called_ns = 0;
-	r->roster.host->timer_start(r->roster.host, &r->beat, NEWS_NS);
-}
-
-static void master_has_new_topics(struct roll_call *rc)
-{
-	struct replication *r = CONTAINER_OF(rc, struct replication, roll_call);
-	if (r->part == PART_FOLLOWS)
-		state_copy_hurry(r->state_copy);
+	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
+	state_copy_needs_tables(n->replication.state_copy);
 }
 
 /* ---- start ---- */
@@ -242,7 +231,8 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 				    .listen = r->listen,
 				    .ctx = n,
 				    .cut = must_cut,
-				    .changed = replicas_changed };
+				    .changed = replicas_changed,
+				    .needs_tables = needs_tables };
 	replica_init(&r->replica, &c);
 	master_look_init(&r->look, n->log, host, c.transport_ops, c.transport);
 	r->roll_call = (struct roll_call){ .tables = &n->broker->tables,
@@ -252,7 +242,6 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 					   .timers = n->broker->timers,
 					   .replica = &r->replica,
 					   .done = roll_called,
-					   .has_new_topics = master_has_new_topics,
 					   .master_opens = following_master_opens,
 					   .data = n };
 	roll_call_init(&r->roll_call);
@@ -287,8 +276,11 @@ void replication_join_broker(struct broker_service *n)
 	if (!r->plugin)
 		return;
 	roster_init(&r->roster, &n->broker->tables, settings_document(n->broker->settings));
-	r->topics.changed = topics_changed;
-	topics_watch(n->broker->tables.topics, &r->topics); /* as long as the table is there */
+	r->table_server = (struct table_server){ .tables = &n->broker->tables,
+						 .levels = n->broker->levels,
+						 .timers = n->broker->timers,
+						 .replica = &r->replica };
+	n->broker->control->table_server = &r->table_server;
 	n->broker->control->roll_call = &r->roll_call;
 }
 
@@ -310,6 +302,24 @@ static int64_t lag_bytes(const struct broker_service *n, uint32_t *n_connected)
 	return most;
 }
 
+static void put_metadata_info(const struct broker_service *n,
+			      void (*put)(void *to, const char *name, int64_t value), void *to)
+{
+	const struct replication *r = &n->replication;
+	struct state_copy_counts counts = { 0 };
+	if (r->state_copy)
+		counts = state_copy_counts(r->state_copy);
+	put(to, "mosaicTableCopies", counts.rounds);
+	if (!r->plugin)
+		return;
+	struct table_checksums checksums = snapshot_checksums(&n->broker->tables);
+	put(to, "mosaicTableTransfers", counts.transfers);
+	put(to, "mosaicMetadataStamp", n->broker->tables.changes->stamps[TABLE_TOPICS]);
+	put(to, "mosaicTopicsChecksum", checksums.topics);
+	put(to, "mosaicGroupsChecksum", checksums.groups);
+	put(to, "mosaicModesChecksum", checksums.modes);
+}
+
 void replication_info(const struct broker_service *n,
 		      void (*put)(void *to, const char *name, int64_t value), void *to)
 {
@@ -324,7 +334,7 @@ void replication_info(const struct broker_service *n,
 	    status.is_alone || (r->part != PART_FOLLOWS && status.wanted + status.counted == 0));
 	put(to, "mosaicReplicaBytesSent", (int64_t)status.n_sent);
 	put(to, "mosaicReplicaBytesReceived", (int64_t)status.n_received);
-	put(to, "mosaicTableCopies", r->state_copy ? state_copy_count(r->state_copy) : 0);
+	put_metadata_info(n, put, to);
 	put(to, "mosaicAwaitsOldMaster", r->awaits_old_master);
 	put(to, "mosaicTerm", r->roster.log_term);
 }
@@ -342,6 +352,7 @@ void replication_stop(struct broker_service *n, struct mosaic_req *req)
 		fence_set(&r->fence, FENCE_REFUSES, &n->handler);
 		r->roster.host->timer_stop(r->roster.host, &r->beat);
 		roll_call_stop(&r->roll_call);
+		table_server_stop(&r->table_server);
 		master_look_stop(&r->look);
 		replica_close(&r->replica, req);
 		return;

@@ -15,6 +15,7 @@
 #include "ha/state_copy.h"
 #include "ha/master_look.h"
 #include "ha/stand_in.h"
+#include "ha/table_server.h"
 #include "loop/host_events.h"
 #include "node/fence.h"
 
@@ -32,14 +33,14 @@ struct replication {
 	struct roll_call roll_call;
 	uint64_t called_ns;
 	struct mosaic_timer beat;
-	struct topics_watch topics;
+	struct table_server table_server;
 	struct fence fence;            /* of a master */
 	bool is_cut_off;               /* as the log says */
 	uint64_t leads_since_ns;
 	bool awaits_old_master;        /* that may still take messages */
 	struct standing source;        /* the slave that it restores from */
-	struct state_copy *state_copy; /* of a slave */
-	struct stand_in *stand_in;     /* also */
+	struct state_copy *state_copy; /* of a slave, and of a master that restores */
+	struct stand_in *stand_in;     /* of a slave */
 	struct master_look look;       /* also */
 	char *ha_address;              /* where the master's log is to be had; NULL: not known */
 	const char *why_not;           /* that is not copied; NULL: it is */

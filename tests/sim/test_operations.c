@@ -75,6 +75,7 @@ static void strike(struct years *y)
 		break;
 	case 3:
 		crash(w, y->slave, MOSAIC_CRASH_POWER);
+		pass_ms(w, 6000); /* a change fails while the master still waits for this slave */
 		make_anew(y);
 		start(w, y->slave);
 		break;

@@ -36,22 +36,19 @@ static void put_own_log(struct question *q, struct call_writer *cw)
 	registration_identify(cw, rc->tables->self);
 	header_put_i64(&cw->w, "mosaicEpoch", rc->replica->loaded.epoch);
 	header_put_i64(&cw->w, "mosaicEnd", (int64_t)rc->replica->loaded.end);
+	/* A slave of an earlier version polls sooner when this changes. */
 	header_put_i64(&cw->w, "mosaicTopics", rc->tables->topics->version.counter);
 	header_put_bool(&cw->w, "mosaicOpens", !rc->replica->is_open);
 }
 
 static void hear_master(struct roll_call *rc, const struct header *question)
 {
-	int64_t id, counter;
+	int64_t id;
 	if (header_i64(question, "brokerId", &id) != 0 || id != BROKER_MASTER_ID)
 		return;
 	rc->master_ns = host_now_ns(rc->tables->host);
 	if (header_bool(question, "mosaicOpens", false))
 		rc->master_opens(rc, header_str(question, "brokerAddr"));
-	if (header_i64(question, "mosaicTopics", &counter) == 0 && counter != rc->topics_counter) {
-		rc->topics_counter = counter;
-		rc->has_new_topics(rc);
-	}
 }
 
 /* Locks go from the master to its slaves, and back to a master that opens. Those that a slave has
@@ -110,6 +107,7 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	jw_put_i64(w, "id", rc->tables->self->broker_id);
 	jw_put_cstr(w, "leader", rc->roster->leader);
 	jw_put_i64(w, "logTerm", rc->roster->log_term);
+	jw_put_bool(w, "servesTableCopies", true);
 	jw_put_i64(w, "term", rc->roster->term);
 	jw_put_i64(w, "topicsCounter", rc->tables->topics->version.counter);
 	hear_master(rc, question);
@@ -127,7 +125,6 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->id = json_get_i64(ours, "id", 0);
 	s->is_in_ours = replica_has(rc->replica, s->epoch, s->end);
 	s->log_term = json_get_i64(ours, "logTerm", 0);
-	s->topics_counter = json_get_i64(ours, "topicsCounter", 0);
 	roster_hear(rc->roster, json_get_i64(ours, "term", 0), leader ? leader : "",
 		    (uint32_t)json_get_i64(ours, "highestEpoch", 0));
 	roll_call_hear_timers(rc, forwarded_read(ours));

@@ -27,7 +27,6 @@ struct roll_call {
 	struct timers *timers;
 	const struct replica *replica;
 	void (*done)(struct roll_call *rc); /* `roll` is complete; never inside a call */
-	void (*has_new_topics)(struct roll_call *rc); /* says a master that asks this replica */
 	/* A broker that opens as a master is about to hear where this log ends. */
 	void (*master_opens)(struct roll_call *rc, struct mosaic_slice address);
 	void *data;
@@ -38,7 +37,6 @@ struct roll_call {
 	struct dialer dialer;
 	struct question members[ROSTER_MOST]; /* private from here */
 	struct roll_namesrv *servers;
-	int64_t topics_counter; /* that the master named last */
 	uint32_t n_open;
 	struct mosaic_timer end;
 };

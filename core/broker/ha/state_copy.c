@@ -1,454 +1,481 @@
 #include "ha/state_copy.h"
 #include "base/err.h"
-#include "base/hash.h"
 #include "base/mem.h"
-#include "base/num.h"
+#include "ha/legacy_poll.h"
+#include "ha/polled_state.h"
 #include "ha/state_kept.h"
-#include "wire/codes.h"
-#include "wire/json.h"
+#include "ha/state_return.h"
+#include "ha/table_fetch.h"
+#include "ha/table_install.h"
+#include <stdio.h>
 #include <stdlib.h>
 
 #define PERIOD_NS SECOND_NS
 #define LOG_WAIT_NS (20 * MS_NS)
-/* Between two rounds in a hurry, so that large tables take a small part of a master's time. */
-#define REST_NS_PER_BYTE 1000
-#define ANSWER_NS (3 * SECOND_NS)
+#define URGENT_NS (50 * MS_NS) /* least time between two rounds while the log waits */
+
+enum round_step {
+	ROUND_IDLE,
+	ROUND_FETCHING,
+	ROUND_INSTALLING,
+	ROUND_AWAITING_LOG,
+	ROUND_RETURNING,
+	ROUND_RAISING /* queue ends of a legacy master */
+};
 
 struct state_copy {
-	struct tables tables;
-	struct levels *levels;
-	struct timers *timers;
-	struct registrar *registrar;
+	struct state_copy_config config;
+	struct tables *tables;
 	struct dialer dialer;
-	struct dial_wait wait;
-	struct call call;
 	struct mosaic_timer timer;
 	char *master; /* NULL: not known yet */
 	bool is_running, is_failing, was_left;
-	bool has_state;     /* the master's has been taken over */
+	bool is_legacy, has_legacy_ends;
+	bool was_empty;        /* the log, when this started */
+	uint32_t tables_epoch; /* of the last snapshot that is on disk; 0: one is needed */
+	void (*finished)(void *ctx);
+	struct state_copy_counts counts;
+
+	enum round_step step;
+	uint64_t began_ns;
+	uint64_t own_end;   /* of the log when the round began */
+	uint32_t own_epoch; /* likewise */
+	uint32_t n_rewinds; /* likewise; with more, the offsets may be of queues that are gone */
+	const struct table_copy *copy;
+	struct table_fetch fetch;
+	struct legacy_poll legacy;
+	struct table_install install;
+
+	struct polled_state polled;
+	bool has_offsets;   /* the master's were taken at some time */
 	uint32_t n_commits; /* of the broker's offsets, then */
-	bool (*is_left)(void *ctx);
-	void (*done)(void *ctx); /* NULL: it goes on for ever */
-	void *ctx;               /* of both */
-	bool only_offsets;
-	bool is_hurried; /* the topics have changed since the last round began */
-	int64_t n_taken;
 	struct state_return back;
 	struct state_kept kept;
-	bool has_looked; /* whether there is something kept */
-	uint32_t at; /* in questions[] */
-	struct table_copy {
-		struct buf text;
-		struct buf taken; /* the text that was taken over last */
-		uint32_t applied; /* checksum of the text that was taken over last */
-	} copies[6];
-	uint64_t own_end; /* before the first question: the answers know of all below */
-	uint32_t n_rewinds; /* then. With more, answers may be of queues that are gone */
-	uint64_t log_end; /* so far consumers saw the master's, after it had answered all of them */
+	bool has_loaded_kept;
 };
 
-/* ---- taking over ---- */
+/* ---- between rounds ---- */
 
-static int take_topics(struct state_copy *s, struct mosaic_slice text, struct mosaic_error *err)
+static void start_timer(struct state_copy *s, uint64_t delay_ns)
 {
-	/* A master may have made a topic that its slave has the messages of, and not the name. */
-	return topics_copy(s->tables.topics, text, s->done != NULL, err);
-}
-
-static int take_groups(struct state_copy *s, struct mosaic_slice text, struct mosaic_error *err)
-{
-	struct groups *groups = s->tables.groups;
-	json_t *root = json_read(text, err);
-	const json_t *table = json_object_get(root, "subscriptionGroupTable");
-	struct map_entry *e;
-	int rc = json_is_object(table) ? 0 : MOSAIC_E_CORRUPT;
-	for (uint32_t pos = 0; rc == 0 && (e = map_next(&groups->table, &pos));) {
-		const struct group *group = e->value;
-		if (!json_object_get(table, group->name)) {
-			(void)groups_delete(groups, e->key);
-			pos = 0;
-		}
-	}
-	json_decref(root);
-	if (rc == 0)
-		rc = groups_document.load(groups, text, err);
-	document_changed(groups->document);
-	return rc;
-}
-
-static int take_offsets(struct state_copy *s, struct mosaic_slice text, struct mosaic_error *err)
-{
-	struct offsets *offsets = s->tables.offsets;
-	json_t *root = json_read(text, err);
-	const json_t *table = json_object_get(root, "offsetTable");
-	int rc = json_is_object(table) ? 0 : MOSAIC_E_CORRUPT;
-	if (rc == 0)
-		offsets_keep(offsets, table);
-	json_decref(root);
-	if (rc == 0)
-		rc = offsets_document.load(offsets, text, err);
-	document_changed(offsets->document);
-	return rc;
-}
-
-/* The cursors also count copies that are still hidden at the master, and may never come here. */
-static int take_delays(struct state_copy *s, struct mosaic_slice text, struct mosaic_error *err)
-{
-	json_t *root = json_read(text, NULL);
-	uint64_t position = document_position(root);
-	json_decref(root);
-	if (position != DOCUMENT_NO_POSITION && position > log_end(s->tables.log))
-		return MOSAIC_E_AGAIN;
-	int rc = levels_document.load(s->levels, text, err);
-	document_changed(levels_saved_in(s->levels));
-	return rc;
-}
-
-static int take_modes(struct state_copy *s, struct mosaic_slice text, struct mosaic_error *err)
-{
-	document_changed(s->tables.modes->document);
-	return modes_document.load(s->tables.modes, text, err);
-}
-
-static int take_timers(struct state_copy *s, struct mosaic_slice text, struct mosaic_error *err)
-{
-	(void)err;
-	timers_copy_checkpoint(s->timers, text);
-	return 0;
-}
-
-static const struct {
-	int32_t code;
-	int (*take)(struct state_copy *s, struct mosaic_slice text, struct mosaic_error *err);
-} questions[] = {
-	{ REQ_GET_ALL_TOPIC_CONFIG, take_topics },
-	{ REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, take_groups },
-	{ REQ_GET_ALL_CONSUMER_OFFSET, take_offsets },
-	{ REQ_GET_ALL_DELAY_OFFSET, take_delays },
-	{ REQ_GET_ALL_MESSAGE_REQUEST_MODE, take_modes },
-	{ REQ_GET_TIMER_CHECK_POINT, take_timers },
-	{ REQ_GET_BROKER_RUNTIME_INFO, NULL }, /* last: how far the log was */
-};
-#define TOPICS 0
-#define GROUPS 1
-#define OFFSETS 2
-#define OPTIONAL 4 /* from here on a master may lack the function; its refusal has no body */
-#define LAST (ARRAY_LEN(questions) - 1)
-
-static void take_one(struct state_copy *s, uint32_t i)
-{
-	struct table_copy *copy = &s->copies[i];
-	struct mosaic_error err = ERR_INIT;
-	uint32_t crc = hash_crc32(copy->text.data, copy->text.len);
-	if (copy->text.len == 0 || crc == copy->applied)
-		return;
-	int rc = questions[i].take(s, buf_slice(&copy->text), &err);
-	if (rc == MOSAIC_E_AGAIN)
-		return;
-	if (rc != 0)
-		LOG_WARN(s->tables.host, "master_state_ignored", "request=%d reason=\"%s\"",
-			 questions[i].code, err.text);
-	copy->applied = crc;
-	buf_clear(&copy->taken);
-	buf_append_slice(&copy->taken, buf_slice(&copy->text));
-}
-
-static void take_all(struct state_copy *s)
-{
-	for (uint32_t i = 0; i < LAST; i++)
-		take_one(s, i);
-	s->has_state = true;
-	s->n_taken++;
-	s->n_commits = s->tables.offsets->n_commits;
-	state_kept_forget(&s->kept);
-}
-
-/* ---- asking ---- */
-
-static void ask_next(struct state_copy *s);
-
-static uint64_t rest_ns(const struct state_copy *s)
-{
-	uint64_t bytes = 0;
-	for (uint32_t i = 0; i < LAST; i++)
-		bytes += s->copies[i].text.len;
-	return bytes * REST_NS_PER_BYTE;
-}
-
-static void ask_later(struct state_copy *s)
-{
-	uint64_t ns = s->at > LAST ? LOG_WAIT_NS : PERIOD_NS;
-	if (s->is_hurried && rest_ns(s) < ns && s->at <= LAST)
-		ns = rest_ns(s);
 	if (s->is_running)
-		s->tables.host->timer_start(s->tables.host, &s->timer, ns);
+		s->tables->host->timer_start(s->tables->host, &s->timer, delay_ns);
 }
 
-static void keep_state(struct state_copy *s)
+static void next_round_soon(struct state_copy *s)
 {
-	const struct state_texts taken = { buf_slice(&s->copies[GROUPS].taken),
-					   buf_slice(&s->copies[OFFSETS].taken) };
-	if (s->has_state)
-		state_kept_save(&s->kept, &taken);
+	uint64_t passed_ns = host_now_ns(s->tables->host) - s->began_ns;
+	s->step = ROUND_IDLE;
+	start_timer(s, passed_ns < URGENT_NS ? URGENT_NS - passed_ns : 0);
 }
 
-static void ask_failed(struct state_copy *s, const char *why)
+static void next_round(struct state_copy *s)
 {
-	if (!s->is_failing) {
-		LOG_WARN(s->tables.host, "master_state_unknown", "address=%s why=\"%s\"",
-			 s->master, why);
-		topics_find_untold(s->tables.topics);
-	}
+	s->step = ROUND_IDLE;
+	if (s->config.replica->awaits_tables)
+		next_round_soon(s);
+	else
+		start_timer(s, PERIOD_NS);
+}
+
+static void cancel_round(struct state_copy *s)
+{
+	s->tables->host->timer_stop(s->tables->host, &s->timer);
+	s->step = ROUND_IDLE;
+	table_fetch_end(&s->fetch);
+	legacy_poll_cancel(&s->legacy);
+	queue_ends_cancel(s->tables->queue_ends);
+	state_return_end(&s->back);
+}
+
+static void hold_log(struct state_copy *s)
+{
+	s->tables_epoch = 0;
+	replica_set_tables(s->config.replica, 0, 0);
+}
+
+static void keep_offsets(struct state_copy *s)
+{
+	if (s->has_offsets && !s->config.is_restore)
+		state_kept_save(&s->kept, buf_slice(&s->polled.offsets));
+}
+
+static void round_failed(struct state_copy *s, const char *why)
+{
+	char quoted[256];
+	if (!s->is_failing)
+		LOG_WARN(s->tables->host, "master_state_unknown", "address=%s why=%s", s->master,
+			 host_log_quote(quoted, sizeof(quoted), why));
+	if (!s->is_failing && s->is_legacy)
+		topics_find_untold(s->tables->topics);
 	s->is_failing = true;
-	keep_state(s);
-	registrar_look_for_master(s->registrar);
-	ask_later(s);
+	s->tables->offsets->has_master = false;
+	keep_offsets(s);
+	registrar_look_for_master(s->config.registrar);
+	next_round(s);
 }
 
-/* What replicas lack is hidden at the master too, perhaps for long: nobody has read so far. */
-static bool take_log_end(struct state_copy *s, struct mosaic_slice body)
+static void round_succeeded(struct state_copy *s)
 {
-	struct mosaic_error err = ERR_INIT;
-	json_t *root = json_read(body, &err);
-	const json_t *table = json_object_get(root, "table");
-	struct mosaic_slice end = json_get_str(table, "mosaicVisibleOffset");
-	int64_t number = -1;
-	if (end.len == 0) /* of RocketMQ's broker */
-		end = json_get_str(table, "commitLogMaxOffset");
-	bool is_there = num_parse_i64(end, &number) == 0 && number >= 0;
-	s->log_end = (uint64_t)number;
-	json_decref(root);
-	return is_there;
+	s->counts.rounds++;
+	s->is_failing = false;
+	next_round(s);
 }
 
-static void given_back(void *ctx, int status)
+/* ---- offsets and cursors ---- */
+
+static void offsets_returned(void *ctx, int status)
 {
 	struct state_copy *s = ctx;
 	if (status == 0)
-		s->n_commits = s->tables.offsets->n_commits;
-	s->at = 0; /* the master has other tables now */
-	ask_later(s);
+		s->n_commits = s->tables->offsets->n_commits;
+	next_round(s); /* the master has other offsets now */
 }
 
-/* Groups have gone on here, which they do while the master is gone: it hears of that first. */
-static bool give_back(struct state_copy *s)
+/* Returns true if groups have made progress here, which the master must get first. */
+static bool return_progress(struct state_copy *s)
 {
 	struct peer *master = dialer_peek(&s->dialer, s->master);
-	bool is_news = s->has_state && s->tables.offsets->n_commits != s->n_commits;
-	const struct state_texts then = { buf_slice(&s->copies[GROUPS].taken),
-					  buf_slice(&s->copies[OFFSETS].taken) };
-	const struct state_texts now = { buf_slice(&s->copies[GROUPS].text),
-					 buf_slice(&s->copies[OFFSETS].text) };
-	if (!is_news || !master || !state_return_begin(&s->back, &s->tables, &then, &now))
+	bool has_commits = s->has_offsets && s->tables->offsets->n_commits != s->n_commits;
+	struct mosaic_slice then = has_commits ? buf_slice(&s->polled.offsets) : slice(NULL, 0);
+	if (!master || !state_return_begin(&s->back, s->tables, then, s->copy->texts[TEXT_OFFSETS]))
 		return false;
-	s->back.done = given_back;
+	s->step = ROUND_RETURNING;
+	s->back.done = offsets_returned;
 	s->back.ctx = s;
 	state_return_run(&s->back, master);
 	return true;
 }
 
-static void take_once(struct state_copy *s)
+static void take_polled(struct state_copy *s)
 {
-	if (s->only_offsets)
-		take_one(s, OFFSETS);
-	else
-		take_all(s);
-	s->done(s->ctx);
+	if (return_progress(s))
+		return;
+	if (!polled_state_take_offsets(&s->polled, s->copy)) {
+		next_round_soon(s);
+		return;
+	}
+	polled_state_take_cursors(&s->polled, s->copy);
+	s->has_offsets = true;
+	s->n_commits = s->tables->offsets->n_commits;
+	state_kept_forget(&s->kept);
+	/* Only a log whose beginning is gone can lack all records of a queue. */
+	if (s->is_legacy && !s->has_legacy_ends && log_begin(s->tables->log) > 0) {
+		s->step = ROUND_RAISING;
+		legacy_poll_queue_ends(&s->legacy);
+	} else {
+		round_succeeded(s);
+	}
 }
 
-/* Everything is here; the log may still be on its way. */
+/* Polled state must not name messages that this log does not have yet. */
 static void take_when_due(struct state_copy *s)
 {
-	if (s->is_left && s->is_left(s->ctx)) {
-		s->at = 0;
-	} else if (s->n_rewinds != s->tables.offsets->n_rewinds) {
-		s->at = 0;
-		s->is_hurried = true;
-	} else if (log_revealed(s->tables.log) >= s->log_end) {
-		take_one(s, TOPICS); /* offsets of deleted ones are not given back */
-		topics_told(s->tables.topics, s->own_end);
-		if (give_back(s))
-			return;
-		take_all(s);
-		s->at = 0;
-	}
-	ask_later(s);
-}
-
-static void master_answered(struct call *call)
-{
-	struct state_copy *s = call->data;
-	if (!s->is_running)
-		return;
-	if (call->status != 0) {
-		ask_failed(s, status_text(call->status));
-		return;
-	}
-	if (call->response->code != RES_SUCCESS && s->at < OPTIONAL) {
-		ask_failed(s, "the master rejected the request");
-		return;
-	}
-	if (s->at == LAST) {
-		if (!take_log_end(s, call->body)) {
-			ask_failed(s, "the master did not report its commit log offset");
-			return;
+	bool is_left = s->config.is_left && s->config.is_left(s->config.ctx);
+	bool is_due = log_revealed(s->tables->log) >= s->copy->visible_end;
+	if (is_left && (s->is_legacy || !is_due)) {
+		next_round(s);
+	} else if (s->n_rewinds != s->tables->offsets->n_rewinds) {
+		next_round_soon(s);
+	} else if (!is_due) {
+		s->step = ROUND_AWAITING_LOG;
+		start_timer(s, LOG_WAIT_NS);
+	} else {
+		if (s->is_legacy) {
+			legacy_poll_take_tables(&s->legacy);
+			topics_told(s->tables->topics, s->own_end);
 		}
+		take_polled(s);
+	}
+}
+
+/* ---- snapshots ---- */
+
+static void tables_installed(struct table_install *install, int status)
+{
+	struct state_copy *s = CONTAINER_OF(install, struct state_copy, install);
+	if (s->step != ROUND_INSTALLING)
+		return;
+	if (status != 0) {
+		char why[128];
+		snprintf(why, sizeof(why), "the table copy cannot be saved: %s",
+			 status_text(status));
+		round_failed(s, why);
+		return;
+	}
+	s->step = ROUND_IDLE;
+	if (s->tables->deleted->must_reopen) {
+		s->config.reopen(s->config.ctx);
+		return;
+	}
+	s->tables_epoch = s->config.is_restore ? UINT32_MAX : s->copy->epoch;
+	replica_set_tables(s->config.replica, s->tables_epoch,
+			   s->is_legacy ? UINT64_MAX : s->copy->log_begin);
+	if (!s->config.is_restore)
+		take_when_due(s);
+	else if (s->finished)
+		next_round_soon(s);
+}
+
+static void save_tables(struct state_copy *s)
+{
+	s->step = ROUND_INSTALLING;
+	table_install_save(&s->install);
+}
+
+static void take_snapshot(struct state_copy *s)
+{
+	table_install_take(&s->install, s->copy);
+	polled_state_forget(&s->polled);
+	state_return_forget(s->tables);
+	s->n_rewinds = s->tables->offsets->n_rewinds;
+	s->counts.transfers += __builtin_popcount(s->copy->tables);
+}
+
+/* ---- restoring ---- */
+
+/* A slave applies a record only when it is visible, so its tables may lack changes that are in the
+ * restoring master's own log. Without stamps, only the topic counters can be compared. */
+static bool has_newer_tables(const struct state_copy *s)
+{
+	if (s->copy->stamp != NO_STAMP)
+		return s->copy->stamp >= changes_queue_end(s->tables->changes);
+	return s->was_empty || s->copy->topics_counter > s->tables->topics->version.counter;
+}
+
+static void restore_round(struct state_copy *s)
+{
+	bool is_first = s->tables_epoch == 0;
+	bool takes_tables = is_first && has_newer_tables(s);
+	if (takes_tables && s->is_legacy)
+		legacy_poll_take_tables(&s->legacy);
+	else if (takes_tables)
+		take_snapshot(s);
+	if (s->copy->stamp == NO_STAMP)
+		changes_set_stamp(s->tables->changes, NO_STAMP);
+	polled_state_forget(&s->polled);
+	(void)polled_state_take_offsets(&s->polled, s->copy);
+	if (is_first) {
+		save_tables(s);
+		return;
+	}
+	if (s->was_empty)
+		polled_state_take_cursors(&s->polled, s->copy);
+	if (s->is_legacy && !s->has_legacy_ends && log_begin(s->tables->log) > 0) {
+		s->step = ROUND_RAISING;
+		legacy_poll_queue_ends(&s->legacy);
+		return;
+	}
+	s->step = ROUND_IDLE;
+	s->finished(s->config.ctx);
+}
+
+/* ---- fetching ---- */
+
+static void legacy_polled(struct legacy_poll *p, const char *why)
+{
+	struct state_copy *s = CONTAINER_OF(p, struct state_copy, legacy);
+	s->copy = &p->copy;
+	if (why) {
+		round_failed(s, why);
+	} else if (s->step == ROUND_RAISING) {
+		s->has_legacy_ends = true;
+		round_succeeded(s);
+	} else if (p->serves_table_copies) {
+		s->is_legacy = false;
+		s->tables_epoch = 0;
+		next_round_soon(s);
+	} else if (s->config.is_restore) {
+		restore_round(s);
+	} else {
 		s->is_failing = false;
-		s->at++;
-		if (s->done)
-			take_once(s);
-		else
-			take_when_due(s);
+		take_when_due(s);
+	}
+}
+
+static void begin_legacy_poll(struct state_copy *s)
+{
+	s->is_legacy = true;
+	if (!s->config.is_restore) {
+		changes_set_stamp(s->tables->changes, NO_STAMP);
+		if (s->tables->topics->told_upto > s->own_end)
+			topics_told(s->tables->topics, s->own_end);
+		/* An epoch that began after the request may be an upgraded master's. */
+		replica_set_tables(s->config.replica, s->own_epoch, UINT64_MAX);
+	}
+	legacy_poll_begin(&s->legacy, s->master);
+}
+
+static void copy_fetched(struct state_copy *s)
+{
+	const struct table_request *request = &s->fetch.request;
+	struct table_checksums now = snapshot_checksums(s->tables);
+	s->copy = &s->fetch.copy;
+	s->is_legacy = s->is_failing = false;
+	legacy_poll_forget(&s->legacy);
+	s->tables->offsets->has_master = !s->config.is_restore;
+	if (s->copy->is_snapshot || s->copy->needs_snapshot)
+		hold_log(s);
+	/* A table that the snapshot left out as equal must not have changed since the request. */
+	bool is_outdated = s->copy->is_snapshot &&
+			   (snapshot_differences(now, request->checksums) & ~s->copy->tables) != 0;
+	if (s->copy->needs_snapshot || is_outdated) {
+		next_round_soon(s);
+	} else if (s->config.is_restore) {
+		restore_round(s);
+	} else if (s->copy->is_snapshot) {
+		take_snapshot(s);
+		save_tables(s);
+	} else {
+		take_when_due(s);
+	}
+}
+
+static void fetch_ended(struct table_fetch *f, enum table_fetch_result result)
+{
+	struct state_copy *s = CONTAINER_OF(f, struct state_copy, fetch);
+	if (result == TABLE_FETCH_DONE)
+		copy_fetched(s);
+	else if (result == TABLE_FETCH_UNSUPPORTED)
+		begin_legacy_poll(s);
+	else
+		round_failed(s, f->why);
+}
+
+static void begin_round(struct state_copy *s)
+{
+	const struct replica *replica = s->config.replica;
+	s->step = ROUND_FETCHING;
+	s->began_ns = host_now_ns(s->tables->host);
+	s->own_end = log_end(s->tables->log);
+	s->own_epoch = replica_last_epoch(replica);
+	s->n_rewinds = s->tables->offsets->n_rewinds;
+	if (replica->is_classic || (s->is_legacy && !replica->awaits_tables)) {
+		s->own_epoch = replica->tables_epoch;
+		begin_legacy_poll(s);
 		return;
 	}
-	struct buf *text = &s->copies[s->at++].text;
-	buf_clear(text);
-	buf_append_slice(text, call->body);
-	ask_next(s);
+	int64_t stamp = s->tables->changes->stamps[TABLE_TOPICS];
+	s->fetch.request = (struct table_request){ .tip = replica_tip(replica),
+						   .stamp = stamp,
+						   .checksums = snapshot_checksums(s->tables),
+						   .tables_epoch = s->tables_epoch,
+						   .is_restore = s->config.is_restore };
+	table_fetch_begin(&s->fetch, s->master);
 }
 
-static void master_dialed(struct dial_wait *wait, struct peer *peer, const char *why)
-{
-	struct state_copy *s = wait->data;
-	struct call_writer cw;
-	if (!peer || !call_begin(&cw, peer, questions[s->at].code, false, CALL_ROOM, 0)) {
-		ask_failed(s, peer ? "the master is not reading requests" : why);
-		return;
-	}
-	if (s->at == LAST)
-		header_put_bool(&cw.w, "mosaicOnlyVisible", true);
-	s->call.done = master_answered;
-	s->call.data = s;
-	call_end(&cw, slice(NULL, 0), &s->call, ANSWER_NS);
-}
-
-static void ask_next(struct state_copy *s)
-{
-	s->wait.done = master_dialed;
-	s->wait.data = s;
-	dialer_get(&s->dialer, s->master, ANSWER_NS, &s->wait);
-}
-
-static void ask_again(struct mosaic_timer *timer)
+static void round_timer_fired(struct mosaic_timer *timer)
 {
 	struct state_copy *s = timer->data;
-	/* Another broker may be the master by now, and this one answers as its slave. */
-	bool is_left = s->is_left && s->is_left(s->ctx);
+	/* Another broker may be the master by now, and this one responds as its slave. */
+	bool is_left = s->config.is_left && s->config.is_left(s->config.ctx);
 	if (is_left)
-		registrar_look_for_master(s->registrar);
-	if (is_left && !s->was_left)
-		topics_find_untold(s->tables.topics);
+		registrar_look_for_master(s->config.registrar);
+	if (is_left && !s->was_left && s->is_legacy)
+		topics_find_untold(s->tables->topics);
 	s->was_left = is_left;
-	if (s->at > LAST) {
+	if (s->step == ROUND_AWAITING_LOG)
 		take_when_due(s);
-	} else {
-		s->at = 0;
-		s->is_hurried = false;
-		s->n_rewinds = s->tables.offsets->n_rewinds;
-		s->own_end = log_end(s->tables.log);
-		ask_next(s);
-	}
+	else if (s->install.n_saving > 0) /* of a round that was canceled */
+		start_timer(s, LOG_WAIT_NS);
+	else if (!s->config.is_restore || s->tables_epoch == 0 || s->finished)
+		begin_round(s);
 }
 
-/* ---- life ---- */
+/* ---- lifecycle ---- */
 
-/* The master was gone when this broker stopped, and groups may have gone on here. */
-static void kept_loaded(void *ctx, const struct state_texts *texts)
+/* If the master was gone when this broker stopped, groups may have made progress here. */
+static void kept_loaded(void *ctx, struct mosaic_slice offsets)
 {
 	struct state_copy *s = ctx;
-	s->has_looked = true;
-	if (texts) {
-		buf_append_slice(&s->copies[GROUPS].taken, texts->groups);
-		buf_append_slice(&s->copies[OFFSETS].taken, texts->offsets);
-		s->has_state = true;
-		s->n_commits = s->tables.offsets->n_commits - 1; /* as if there were such */
+	s->has_loaded_kept = true;
+	if (offsets.len > 0) {
+		buf_append_slice(&s->polled.offsets, offsets);
+		s->has_offsets = true;
+		s->n_commits = s->tables->offsets->n_commits - 1; /* as if there were commits */
 	}
-	if (s->is_running)
-		s->tables.host->timer_start(s->tables.host, &s->timer, 0);
+	start_timer(s, 0);
 }
 
-struct state_copy *state_copy_create(const struct tables *tables, struct levels *levels,
-				     struct timers *timers, struct registrar *registrar)
+struct state_copy *state_copy_create(const struct state_copy_config *config)
 {
 	struct state_copy *s = mem_alloc(sizeof(*s));
-	const struct registrar_config *c = registrar_config_of(registrar);
-	s->tables = *tables;
-	s->levels = levels;
-	s->timers = timers;
-	s->registrar = registrar;
-	s->kept = (struct state_kept){ .log = tables->log, .loaded = kept_loaded, .ctx = s };
-	s->timer = (struct mosaic_timer){ .fire = ask_again, .data = s };
-	dialer_init(&s->dialer, tables->host, c->transport_ops, c->transport, NULL);
+	const struct registrar_config *c = registrar_config_of(config->registrar);
+	struct tables *t = config->tables;
+	s->config = *config;
+	s->tables = t;
+	s->was_empty = log_begin(t->log) == log_end(t->log);
+	s->timer = (struct mosaic_timer){ .fire = round_timer_fired, .data = s };
+	s->fetch = (struct table_fetch){ .dialer = &s->dialer, .done = fetch_ended };
+	s->legacy = (struct legacy_poll){ .tables = t,
+					  .replica = config->replica,
+					  .dialer = &s->dialer,
+					  .is_restore = config->is_restore,
+					  .done = legacy_polled };
+	s->install = (struct table_install){ .tables = t, .done = tables_installed };
+	s->polled = (struct polled_state){ t, config->levels, .timers = config->timers };
+	s->kept = (struct state_kept){ .log = t->log, .loaded = kept_loaded, .ctx = s };
+	dialer_init(&s->dialer, t->host, c->transport_ops, c->transport, NULL);
 	return s;
 }
 
-void state_copy_watch(struct state_copy *s, bool (*is_left)(void *ctx), void *ctx)
+void state_copy_from(struct state_copy *s, const char *address)
 {
-	s->is_left = is_left;
-	s->ctx = ctx;
-}
-
-static void leave_master(struct state_copy *s)
-{
-	s->tables.host->timer_stop(s->tables.host, &s->timer);
-	dialer_cancel(&s->dialer, &s->wait);
-	s->is_running = false;
-	call_cancel(&s->call);
-	state_return_end(&s->back);
-	s->at = 0;
-}
-
-void state_copy_from(struct state_copy *s, const char *master)
-{
-	if (s->master && strcmp(s->master, master) == 0)
+	if (s->master && strcmp(s->master, address) == 0)
 		return;
-	leave_master(s);
+	cancel_round(s);
+	hold_log(s);
 	free(s->master);
-	s->master = mem_strdup(master);
+	s->master = mem_strdup(address);
 	s->is_running = true;
-	s->is_failing = false;
-	if (s->has_looked)
-		s->tables.host->timer_start(s->tables.host, &s->timer, 0);
+	s->is_failing = s->is_legacy = false;
+	if (s->has_loaded_kept)
+		start_timer(s, 0);
 	else if (!s->kept.is_busy)
 		state_kept_load(&s->kept);
 }
 
-void state_copy_once(struct state_copy *s, const char *slave, bool only_offsets,
-		     void (*done)(void *ctx), void *ctx)
+void state_copy_needs_tables(struct state_copy *s)
 {
-	s->only_offsets = only_offsets;
-	s->done = done;
-	s->ctx = ctx;
-	state_copy_from(s, slave);
+	bool is_under_way = s->step == ROUND_INSTALLING ||
+			    (s->step == ROUND_FETCHING && s->tables_epoch == 0 && !s->is_legacy);
+	if (!s->is_running || !s->has_loaded_kept || is_under_way ||
+	    s->tables->deleted->must_reopen)
+		return;
+	cancel_round(s);
+	s->tables_epoch = 0;
+	next_round_soon(s);
 }
 
-void state_copy_hurry(struct state_copy *s)
+void state_copy_finish(struct state_copy *s, void (*done)(void *ctx))
 {
-	s->is_hurried = true;
-	if (s->timer.due_ns > host_now_ns(s->tables.host) + rest_ns(s) && s->at <= LAST)
-		ask_later(s);
+	if (s->finished)
+		return;
+	s->finished = done;
+	if (s->step == ROUND_IDLE && s->has_loaded_kept)
+		start_timer(s, 0);
 }
 
-int64_t state_copy_count(const struct state_copy *s)
+struct state_copy_counts state_copy_counts(const struct state_copy *s)
 {
-	return s->n_taken;
+	return s->counts;
 }
 
 void state_copy_stop(struct state_copy *s)
 {
-	if (s->tables.offsets->n_commits != s->n_commits)
-		keep_state(s); /* the master does not know of them */
-	leave_master(s);
+	if (s->tables->offsets->n_commits != s->n_commits)
+		keep_offsets(s); /* the master does not know of these commits */
+	s->is_running = false;
+	cancel_round(s);
 	dialer_close(&s->dialer);
 }
 
 void state_copy_destroy(struct state_copy *s)
 {
 	dialer_free(&s->dialer);
-	for (uint32_t i = 0; i < LAST; i++) {
-		buf_free(&s->copies[i].text);
-		buf_free(&s->copies[i].taken);
-	}
+	legacy_poll_free(&s->legacy);
+	buf_free(&s->polled.offsets);
+	json_decref(s->polled.resets);
 	buf_free(&s->kept.text);
 	free(s->master);
 	free(s);

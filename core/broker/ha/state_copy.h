@@ -1,35 +1,54 @@
 /*
- * What a slave keeps beside its log is its master's too: topics, groups, consumer offsets and the
- * cursors of delay levels. It asks for them each second, then how far the master's log was by then,
- * and takes them over when its own log has come so far: no table names what is not there yet.
+ * Keeps everything beside the log equal to the master's. Metadata changes arrive as records in the
+ * log (metadata/changes.h); this module polls for the rest, one round each second:
  *
- * Failure modes: a master that does not answer, or answers no, is asked again a second later; what
- * the slave has stays. All [core].
+ *   fetch a table copy -> if it is a snapshot: install it, and let the log grow -> wait until the
+ *   log has what the master's consumers could see -> return what groups did here -> take offsets
+ *
+ * A master that restores its log from a slave runs one round before the log and one after it. A
+ * broker that serves no table copies is polled through legacy_poll.h instead.
+ *
+ * Failure modes: if the master does not respond or refuses, the slave keeps what it has and tries
+ * again. If the log needs a snapshot, it does not grow meanwhile. All [core].
  */
 #ifndef HA_STATE_COPY_H
 #define HA_STATE_COPY_H
 
 #include "cluster/registrar.h"
 #include "delay/levels.h"
+#include "log/replica_port.h"
 #include "timer/timers.h"
 
 struct state_copy;
 
-struct state_copy *state_copy_create(const struct tables *tables, struct levels *levels,
-				     struct timers *timers, struct registrar *registrar);
-/* is_left: whether the master's log cannot be had any more. Its place is looked for then, and its
- * tables are not taken: they may be those of an empty disk. Not called: it is there as long as it
- * answers. */
-void state_copy_watch(struct state_copy *s, bool (*is_left)(void *ctx), void *ctx);
-/* "ip:port" where clients dial the master: asks it from now on. */
-void state_copy_from(struct state_copy *s, const char *master);
-/* Instead, for a master that has got its log back from this slave: asks until it has the tables. */
-void state_copy_once(struct state_copy *s, const char *slave, bool only_offsets,
-		     void (*done)(void *ctx), void *ctx);
-/* The master has other topics: the next round does not wait for its second. */
-void state_copy_hurry(struct state_copy *s);
-/* How often the tables were taken over. */
-int64_t state_copy_count(const struct state_copy *s);
+struct state_copy_config {
+	struct tables *tables;
+	struct levels *levels;
+	struct timers *timers;
+	struct registrar *registrar;
+	struct replica *replica;
+	bool is_restore;
+	/* Returns true if the master's log cannot be copied now. May be NULL. */
+	bool (*is_left)(void *ctx);
+	/* Reopens the broker, so that it rebuilds its consume queues (invariant M5). */
+	void (*reopen)(void *ctx);
+	void *ctx;
+};
+
+struct state_copy_counts {
+	int64_t rounds;    /* that ended with the master's offsets being taken */
+	int64_t transfers; /* tables that were received whole in a snapshot */
+};
+
+struct state_copy *state_copy_create(const struct state_copy_config *config);
+/* Polls the broker at this client address, "ip:port", from now on. */
+void state_copy_from(struct state_copy *s, const char *address);
+/* Starts a round at once, because the log waits for a snapshot. */
+void state_copy_needs_tables(struct state_copy *s);
+/* Ends a restore: calls done() after one more round. Further calls do nothing. */
+void state_copy_finish(struct state_copy *s, void (*done)(void *ctx));
+struct state_copy_counts state_copy_counts(const struct state_copy *s);
+/* Call it before the broker is destroyed. */
 void state_copy_stop(struct state_copy *s);
 void state_copy_destroy(struct state_copy *s); /* after the transport was closed */
 

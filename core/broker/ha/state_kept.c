@@ -1,4 +1,5 @@
 #include "ha/state_kept.h"
+#include "wire/json.h"
 
 #include "base/err.h"
 #include "log/log.h"
@@ -12,13 +13,9 @@ static void tell_loaded(struct state_kept *k, struct mosaic_slice text)
 {
 	struct mosaic_error err = ERR_INIT;
 	json_t *root = text.len > 0 ? json_read(text, &err) : NULL;
-	char *groups = json_dumps(json_object_get(root, "groups"), JSON_COMPACT);
 	char *offsets = json_dumps(json_object_get(root, "offsets"), JSON_COMPACT);
-	k->is_there = groups && offsets;
-	k->loaded(k->ctx, k->is_there ? &(struct state_texts){ slice_str(groups),
-							       slice_str(offsets) }
-				      : NULL);
-	free(groups);
+	k->is_there = offsets != NULL;
+	k->loaded(k->ctx, slice_str(offsets));
 	free(offsets);
 	json_decref(root);
 }
@@ -64,15 +61,13 @@ static void save_text(struct state_kept *k)
 	k->is_busy = log_doc_save(k->log, &k->doc) >= 0;
 }
 
-void state_kept_save(struct state_kept *k, const struct state_texts *texts)
+void state_kept_save(struct state_kept *k, struct mosaic_slice offsets)
 {
 	if (k->is_busy || k->is_there)
 		return;
 	buf_clear(&k->text);
-	buf_append_str(&k->text, "{\"groups\":");
-	buf_append_slice(&k->text, texts->groups);
-	buf_append_str(&k->text, ",\"offsets\":");
-	buf_append_slice(&k->text, texts->offsets);
+	buf_append_str(&k->text, "{\"offsets\":");
+	buf_append_slice(&k->text, offsets);
 	buf_append_str(&k->text, "}");
 	k->is_there = true;
 	save_text(k);

@@ -1,13 +1,13 @@
 /*
- * What a slave's tables were when they were last its master's, on the disk while that is gone: what
- * groups do meanwhile is found by it, also by a slave that was restarted. Written once when the
- * master stops answering. All [core].
+ * The master's consumer offsets as a slave last took them, on disk while the master is gone. By
+ * comparing with them, a slave finds the progress that groups have made on it, also after a
+ * restart. Written once when the master stops responding. All [core].
  */
 #ifndef HA_STATE_KEPT_H
 #define HA_STATE_KEPT_H
 
 #include "base/buf.h"
-#include "ha/state_return.h"
+#include "log/log.h"
 
 struct state_kept {
 	struct log *log;
@@ -15,12 +15,12 @@ struct state_kept {
 	struct buf text;
 	bool is_busy;  /* the store has the document */
 	bool is_there; /* it says something */
-	void (*loaded)(void *ctx, const struct state_texts *texts); /* NULL: there are none */
+	void (*loaded)(void *ctx, struct mosaic_slice offsets); /* empty: there are none */
 	void *ctx;
 };
 
 void state_kept_load(struct state_kept *k);
-void state_kept_save(struct state_kept *k, const struct state_texts *texts);
+void state_kept_save(struct state_kept *k, struct mosaic_slice offsets);
 /* The tables are the master's again. */
 void state_kept_forget(struct state_kept *k);
 

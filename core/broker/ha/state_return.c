@@ -8,10 +8,11 @@
 #define ANSWER_NS (3 * SECOND_NS)
 
 struct returned {
-	char *group; /* its configuration, when key is NULL */
+	char *group; /* its name, if key is NULL */
 	char *key;   /* "topic@group" of an offset */
 	int32_t queue_id;
 	int64_t offset;
+	bool is_reset; /* a reset to this offset was delivered here */
 };
 
 static void add_returned(struct state_return *r, struct returned item)
@@ -21,19 +22,34 @@ static void add_returned(struct state_return *r, struct returned item)
 	r->items[r->n++] = item;
 }
 
-static void add_groups(struct state_return *r, const json_t *then, const json_t *now)
+static void add_groups(struct state_return *r)
 {
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&r->tables->groups->table, &pos));) {
 		const struct group *group = e->value;
-		struct buf text = BUF_INIT;
-		struct json_writer w;
-		if (json_object_get(then, group->name) || json_object_get(now, group->name))
-			continue;
-		jw_init(&w, &text);
-		group_write(group, &w);
-		add_returned(r, (struct returned){ .group = mem_strdup(buf_cstr(&text)) });
-		buf_free(&text);
+		if (group->is_local && !group->is_returned)
+			add_returned(r, (struct returned){ .group = mem_strdup(group->name) });
+	}
+}
+
+void state_return_forget(const struct tables *tables)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&tables->groups->table, &pos));)
+		((struct group *)e->value)->is_returned = false;
+}
+
+static void add_delivered_resets(struct state_return *r)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&r->tables->offsets->delivered_table, &pos));) {
+		const struct offset_table *t = e->value;
+		for (uint32_t i = 0; i < t->n; i++)
+			if (t->offsets[i] >= 0)
+				add_returned(r, (struct returned){ .key = mem_strdup(t->key),
+								   .queue_id = (int32_t)i,
+								   .offset = t->offsets[i],
+								   .is_reset = true });
 	}
 }
 
@@ -69,23 +85,19 @@ static void add_offsets(struct state_return *r, const json_t *then, const json_t
 }
 
 bool state_return_begin(struct state_return *r, const struct tables *tables,
-			const struct state_texts *then, const struct state_texts *now)
+			struct mosaic_slice then, struct mosaic_slice now)
 {
-	struct mosaic_error err = ERR_INIT;
-	json_t *groups[] = { json_read(then->groups, &err), json_read(now->groups, &err) };
-	json_t *offsets[] = { json_read(then->offsets, &err), json_read(now->offsets, &err) };
+	json_t *before = then.len > 0 ? json_read(then, NULL) : NULL;
+	json_t *theirs = before ? json_read(now, NULL) : NULL;
 	r->tables = tables;
 	r->n = r->at = r->n_refused = 0;
-	if (groups[0] && groups[1])
-		add_groups(r, json_object_get(groups[0], "subscriptionGroupTable"),
-			   json_object_get(groups[1], "subscriptionGroupTable"));
-	if (offsets[0] && offsets[1])
-		add_offsets(r, json_object_get(offsets[0], "offsetTable"),
-			    json_object_get(offsets[1], "offsetTable"));
-	for (int i = 0; i < 2; i++) {
-		json_decref(groups[i]);
-		json_decref(offsets[i]);
-	}
+	add_groups(r);
+	add_delivered_resets(r); /* first: the master ignores commits while a reset is pending */
+	if (theirs)
+		add_offsets(r, json_object_get(before, "offsetTable"),
+			    json_object_get(theirs, "offsetTable"));
+	json_decref(before);
+	json_decref(theirs);
 	return r->n > 0;
 }
 
@@ -113,9 +125,22 @@ static void return_ended(struct state_return *r, int status)
 		LOG_INFO(r->tables->host, "state_returned",
 			 "entries=%u refused=%u text=\"sent the master the consumer progress that "
 			 "was recorded here while it was down\"", r->n, r->n_refused);
+	if (status == 0)
+		offsets_forget_delivered(r->tables->offsets);
 	state_return_end(r);
 	if (done)
 		done(r->ctx, status);
+}
+
+/* A local group stays until the master's entry replaces it, unless the master refuses it. */
+static void group_answered(const struct state_return *r, const char *name, int32_t code)
+{
+	struct group *group = groups_find(r->tables->groups, slice_str(name));
+	if (!group || !group->is_local)
+		return;
+	group->is_returned = true;
+	if (code == RES_SUBSCRIPTION_GROUP_NOT_EXIST)
+		(void)groups_delete(r->tables->groups, slice_str(name));
 }
 
 static void master_answered(struct call *call)
@@ -126,6 +151,8 @@ static void master_answered(struct call *call)
 		return;
 	}
 	r->n_refused += call->response->code != RES_SUCCESS;
+	if (r->items[r->at].group)
+		group_answered(r, r->items[r->at].group, call->response->code);
 	r->at++;
 	tell_next(r);
 }
@@ -134,10 +161,14 @@ static bool put_returned(struct state_return *r, const struct returned *item,
 			 struct call_writer *cw)
 {
 	const char *at = item->key ? strchr(item->key, '@') : NULL;
-	uint32_t room = CALL_ROOM + 6 * (uint32_t)(item->key ? strlen(item->key) : 0);
-	if (!item->key)
-		return call_begin(cw, r->master, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, false,
-				  CALL_ROOM, (uint32_t)strlen(item->group));
+	uint32_t room = CALL_ROOM + 6 * (uint32_t)strlen(item->key ? item->key : item->group);
+	if (!item->key) {
+		/* This creates a missing group, and cannot overwrite an operator's settings. */
+		if (!call_begin(cw, r->master, REQ_GET_SUBSCRIPTIONGROUP_CONFIG, false, room, 0))
+			return false;
+		header_put_str(&cw->w, "group", item->group);
+		return true;
+	}
 	if (!call_begin(cw, r->master, REQ_UPDATE_CONSUMER_OFFSET, false, room, 0))
 		return false;
 	char *topic = slice_dup(slice(item->key, (size_t)(at - item->key)));
@@ -145,6 +176,8 @@ static bool put_returned(struct state_return *r, const struct returned *item,
 	header_put_str(&cw->w, "topic", topic);
 	header_put_i64(&cw->w, "queueId", item->queue_id);
 	header_put_i64(&cw->w, "commitOffset", item->offset);
+	if (item->is_reset)
+		header_put_bool(&cw->w, "mosaicResetDelivered", true);
 	free(topic);
 	return true;
 }
@@ -163,7 +196,7 @@ static void tell_next(struct state_return *r)
 	}
 	r->call.done = master_answered;
 	r->call.data = r;
-	call_end(&cw, slice_str(item->group), &r->call, ANSWER_NS);
+	call_end(&cw, slice(NULL, 0), &r->call, ANSWER_NS);
 }
 
 void state_return_run(struct state_return *r, struct peer *master)

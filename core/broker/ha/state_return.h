@@ -19,14 +19,13 @@ struct state_return {
 	void *ctx;
 };
 
-/* What a master answers to 201 and 43. */
-struct state_texts {
-	struct mosaic_slice groups, offsets;
-};
-/* then: what the tables were when they were last the master's; else than that is what groups did
- * here. now: what it has by now. False: it lacks nothing, and done() will not run. */
+/* Collects the groups that were created here, and the offsets that have changed since `then` and
+ * are ahead of `now`. Both are offset tables of the master; `then` may be empty. Returns false if
+ * there is nothing to return; done() will not run then. */
 bool state_return_begin(struct state_return *r, const struct tables *tables,
-			const struct state_texts *then, const struct state_texts *now);
+			struct mosaic_slice then, struct mosaic_slice now);
+/* Lets local groups be returned again, because the master may have lost them. */
+void state_return_forget(const struct tables *tables);
 /* Tells it, one after the other. */
 void state_return_run(struct state_return *r, struct peer *master);
 void state_return_end(struct state_return *r); /* also in between */

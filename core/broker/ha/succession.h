@@ -22,7 +22,6 @@ struct standing {
 	bool is_in_ours; /* ours begins with all of its log */
 	uint32_t epoch_before; /* of a master: as in its roster */
 	uint32_t ha_port;
-	int64_t topics_counter; /* of its table's version */
 };
 
 struct roll {

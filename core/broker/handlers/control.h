@@ -8,6 +8,7 @@
 #include "base/object.h"
 #include "cluster/registrar.h"
 #include "ha/roll_call.h"
+#include "ha/table_server.h"
 #include "handlers/settings.h"
 #include "delay/levels.h"
 #include "messages/sends.h"
@@ -29,6 +30,7 @@ struct control {
 	struct transactions *transactions;
 	struct settings *settings;
 	struct roll_call *roll_call; /* NULL: the broker has no replication */
+	struct table_server *table_server; /* likewise */
 	int64_t boot_ms;
 	bool is_closing;
 	/* Rows of "name" and value for GET_BROKER_RUNTIME_INFO that only the node knows (loop

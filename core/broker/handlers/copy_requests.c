@@ -86,11 +86,15 @@ static void copy_topic(const struct tables *t, const struct topic *topic, struct
 		       struct mosaic_slice to)
 {
 	struct mosaic_slice name = slice(topic->name, topic->name_len);
+	bool any = false;
 	for (int32_t id = 0; id < topic_queue_count(topic); id++) {
 		int64_t offset = offsets_get(t->offsets, name, from, id);
 		if (offset >= 0)
 			offsets_commit(t->offsets, name, to, id, offset);
+		any |= offset >= 0;
 	}
+	if (any)
+		changes_note(t->changes, (struct table_change){ CHANGE_CLONE, name, to, -1 });
 }
 
 /* Without a topic: of all. Unless "offline", only of those that the group's members read now. */
@@ -105,6 +109,8 @@ void offset_on_copy(void *control, struct request *req)
 		reply_missing(&req->ticket, from.len == 0 ? "srcGroup" : "destGroup");
 		return;
 	}
+	if (answer_if_changes_full(c, req))
+		return;
 	bool is_offline = header_bool(h, "offline", false);
 	const struct consumer_group *members = clients_consumers(c->tables.clients, from);
 	for (uint32_t pos = 0; (e = map_next(&c->tables.topics->table, &pos));)

@@ -15,7 +15,7 @@ void group_on_update(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
 	struct mosaic_error err = ERR_INIT;
-	json_t *config = request_json(req, GROUP_MOST);
+	json_t *config = answer_if_changes_full(c, req) ? NULL : request_json(req, GROUP_MOST);
 	struct group *group;
 	if (!config)
 		return;
@@ -30,7 +30,7 @@ void group_on_update_list(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
 	struct mosaic_error err = ERR_INIT;
-	json_t *body = request_json(req, LIST_MOST);
+	json_t *body = answer_if_changes_full(c, req) ? NULL : request_json(req, LIST_MOST);
 	json_t *list = json_object_get(body, "groupConfigList"), *config;
 	struct group *group;
 	int rc = 0;
@@ -114,7 +114,10 @@ void group_on_forbidden(void *control, struct request *req)
 		reply_missing(&req->ticket, group ? "topic" : "group");
 		return;
 	}
-	if (header_find(&req->header, "readable"))
+	bool is_change = header_find(&req->header, "readable") != NULL;
+	if (is_change && answer_if_changes_full(c, req))
+		return;
+	if (is_change)
 		groups_set_forbidden(c->tables.groups, *group, *topic,
 				     !header_bool(&req->header, "readable", true));
 	jw_init(&w, &body);
@@ -123,6 +126,10 @@ void group_on_forbidden(void *control, struct request *req)
 	jw_put_bool(&w, "readable", !groups_is_forbidden(c->tables.groups, *group, *topic));
 	jw_put_str(&w, "topic", *topic);
 	jw_object_end(&w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
+	if (is_change)
+		answer_body_when_saved(c, &req->ticket, c->tables.groups->document,
+				       buf_slice(&body));
+	else
+		reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
 	buf_free(&body);
 }

@@ -83,6 +83,16 @@ void ha_on_status(void *control, struct request *req)
 	buf_free(&body);
 }
 
+void ha_on_table_copy(void *control, struct request *req)
+{
+	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	if (c->table_server)
+		table_server_answer(c->table_server, req);
+	else
+		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
+			     "this broker has no replication plugin");
+}
+
 void ha_on_epochs(void *control, struct request *req)
 {
 	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);

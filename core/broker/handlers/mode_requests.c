@@ -37,16 +37,17 @@ static void set_mode(struct control *c, const struct request *req, const json_t 
 
 void mode_on_set(void *control, struct request *req)
 {
-	json_t *body = request_json(req, BODY_MOST);
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	json_t *body = answer_if_changes_full(c, req) ? NULL : request_json(req, BODY_MOST);
 	if (body)
-		set_mode(OBJECT_OF(control, control, CONTROL_MAGIC), req, body);
+		set_mode(c, req, body);
 	json_decref(body);
 }
 
 void mode_on_get_all(void *control, struct request *req)
 {
 	struct buf body = BUF_INIT;
-	modes_document.save(OBJECT_OF(control, control, CONTROL_MAGIC)->tables.modes, &body);
+	modes_write(OBJECT_OF(control, control, CONTROL_MAGIC)->tables.modes, &body);
 	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
 	buf_free(&body);
 }

@@ -145,6 +145,17 @@ static bool commit_of_earlier_life(struct control *c, struct mosaic_slice topic,
 	return q && earlier_life_commit(&c->tables, of, q, group, offset);
 }
 
+/* A slave has delivered this reset while the master was gone. A later reset stays pending. */
+static void end_delivered_reset(struct control *c, const struct request *req, int32_t queue_id,
+				int64_t offset)
+{
+	struct mosaic_slice topic = header_str(&req->header, "topic");
+	struct mosaic_slice group = header_str(&req->header, "consumerGroup");
+	if (offsets_peek_reset(c->tables.offsets, topic, group, queue_id) == offset)
+		offsets_end_reset(c->tables.offsets, topic, group, queue_id);
+	reply_code(&req->ticket, RES_SUCCESS);
+}
+
 void offset_on_update(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
@@ -174,6 +185,8 @@ void offset_on_update(void *control, struct request *req)
 	else if (header_i64(h, "commitOffset", &offset) != 0)
 		reply_remark(&req->ticket, RES_INVALID_PARAMETER, "Offset is null, topic is %.*s",
 			     SLICE_ARG(*topic));
+	else if (header_bool(h, "mosaicResetDelivered", false))
+		end_delivered_reset(c, req, queue_id, offset);
 	else if (offsets_peek_reset(c->tables.offsets, *topic, *group, queue_id) >= 0)
 		reply_remark(&req->ticket, RES_SUCCESS, "Offset has been previously reset");
 	else if (commit_of_earlier_life(c, *topic, *group, queue_id, offset))

@@ -1,7 +1,7 @@
 /* 222 INVOKE_BROKER_TO_RESET_OFFSET: a group begins anew at a time, or at an offset. */
 #include "base/err.h"
 #include "base/mem.h"
-#include "handlers/control.h"
+#include "handlers/answer_when_saved.h"
 #include "handlers/queue_fields.h"
 #include "handlers/requests.h"
 #include "wire/codes.h"
@@ -12,7 +12,6 @@
  * leaves when a kill does not undo that. */
 struct reset {
 	struct buf answer;
-	struct mosaic_req saved;
 	struct queue_search search;
 	struct control *control;
 	struct ticket ticket;
@@ -30,19 +29,6 @@ static void reset_free(struct reset *r)
 	free(r->offsets);
 	buf_free(&r->answer);
 	free(r);
-}
-
-static void reset_saved(struct mosaic_req *req)
-{
-	struct reset *r = req->data;
-	if (req->status == 0)
-		reply_body(&r->ticket, RES_SUCCESS, buf_slice(&r->answer));
-	else
-		reply_remark(&r->ticket, RES_SYSTEM_ERROR,
-			     "the offsets were reset but could not be saved to disk: %s (retrying "
-			     "every %d s)",
-			     status_text(req->status), DOCUMENTS_SAVE_MS / 1000);
-	reset_free(r);
 }
 
 static void reset_apply(struct reset *r)
@@ -63,8 +49,11 @@ static void reset_apply(struct reset *r)
 	LOG_INFO(r->control->tables.host, "offsets_reset",
 		 "topic=%s group=%s queues=%d timestamp=%" PRId64, r->topic, r->group, r->n,
 		 r->timestamp);
-	r->saved = (struct mosaic_req){ .done = reset_saved, .data = r };
-	document_saved(r->control->tables.offsets->document, &r->saved);
+	const struct tables *t = &r->control->tables;
+	changes_note(t->changes, (struct table_change){ CHANGE_RESET, slice_str(r->topic),
+						  slice_str(r->group), r->n == 1 ? r->first : -1 });
+	answer_body_when_saved(r->control, &r->ticket, t->offsets->document, buf_slice(&r->answer));
+	reset_free(r);
 }
 
 /* One queue cannot be searched: no offset changes. */
@@ -152,6 +141,8 @@ void admin_on_reset_offset(void *control, struct request *req)
 			     "Group %.*s does not exist", SLICE_ARG(*group));
 		return;
 	}
+	if (answer_if_changes_full(c, req))
+		return;
 	if (header_i32(&req->header, "queueId", &queue_id) != 0)
 		queue_id = -1;
 	if (header_i64(&req->header, "offset", &offset) != 0)

@@ -132,7 +132,7 @@ static void update(struct control *c, const struct request *req, json_t *mapping
 	struct mosaic_error err = ERR_INIT;
 	struct buf remark = BUF_INIT;
 	json_t *changes = NULL;
-	if (!read_settings(req, &s))
+	if (answer_if_changes_full(c, req) || !read_settings(req, &s))
 		return;
 	int32_t code = name_refusal(c, name, &remark);
 	if (code == 0) {
@@ -188,7 +188,7 @@ static int32_t apply_json(struct control *c, const json_t *config, struct buf *r
 void topic_on_update_list(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	json_t *body = request_json(req, LIST_MOST);
+	json_t *body = answer_if_changes_full(c, req) ? NULL : request_json(req, LIST_MOST);
 	json_t *list = json_object_get(body, "topicConfigList"), *config;
 	struct buf remark = BUF_INIT;
 	int32_t code = 0;

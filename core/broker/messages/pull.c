@@ -126,8 +126,10 @@ static bool pull_is_of_earlier_life(const struct pull *p, struct gather *g)
 
 static int pull_gather(const struct pull *p, struct gather *g)
 {
+	struct offsets *offsets = p->pulls->tables.offsets;
+	bool is_for_master = offsets_reset_is_for_master(offsets, p->topic, p->group, p->queue_id);
 	int64_t reset =
-		offsets_take_reset(p->pulls->tables.offsets, p->topic, p->group, p->queue_id);
+		is_for_master ? -1 : offsets_take_reset(offsets, p->topic, p->group, p->queue_id);
 	g->want = (struct gather_want){
 		.log = log_bytes(p->pulls->tables.log),
 		.memory_bytes = p->pulls->limits->memory_bytes,
@@ -142,7 +144,9 @@ static int pull_gather(const struct pull *p, struct gather *g)
 		.max_bytes = p->max_bytes,
 	};
 	g->warmed = pull_warmed;
-	if (reset >= 0)
+	if (is_for_master)
+		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "OFFSET_RESET", p->offset);
+	else if (reset >= 0)
 		gather_nothing(g, RES_PULL_OFFSET_MOVED, "OFFSET_RESET", reset);
 	else if (pull_is_of_earlier_life(p, g))
 		return 0;

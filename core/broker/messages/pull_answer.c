@@ -29,7 +29,8 @@ void pull_work_give_back(struct pull_work *w)
 /* The broker of the group that the client asks next. */
 static int64_t pull_suggest(const struct pull *p, const struct gather *g)
 {
-	if (!p->pulls->limits->slave_read)
+	if (!p->pulls->limits->slave_read ||
+	    offsets_reset_is_for_master(p->pulls->tables.offsets, p->topic, p->group, p->queue_id))
 		return 0;
 	return gather_is_far_behind(g) ? p->group_config->which_broker_when_slow
 				       : p->group_config->broker_id;

@@ -2,6 +2,8 @@
 #include "base/mem.h"
 #include <stdlib.h>
 
+#define REBUILT_POLL_NS (50 * MS_NS)
+
 static int deleted_load(void *table, struct mosaic_slice text, struct mosaic_error *err)
 {
 	struct deleted *d = table;
@@ -30,18 +32,34 @@ static const struct document_row document = {
 	.save = deleted_save,
 };
 
+/* The request stays in the file until the rebuilt queues are on disk. */
+static void end_rebuild(struct mosaic_timer *timer)
+{
+	struct deleted *d = timer->data;
+	if (d->must_reopen || !log_bytes(d->log)->is_open)
+		return;
+	if (!log_are_queues_synced(d->log)) {
+		d->host->timer_start(d->host, timer, REBUILT_POLL_NS);
+		return;
+	}
+	d->list.must_rebuild = false;
+	document_changed(d->document);
+}
+
 struct deleted *deleted_create(const struct mosaic_host *host, struct log *log,
 			       struct documents *documents)
 {
 	struct deleted *d = mem_alloc(sizeof(*d));
 	d->host = host;
 	d->log = log;
+	d->rebuilt = (struct mosaic_timer){ .fire = end_rebuild, .data = d };
 	d->document = documents_add(documents, &document, d, NULL);
 	return d;
 }
 
 void deleted_destroy(struct deleted *d)
 {
+	d->host->timer_stop(d->host, &d->rebuilt);
 	deletions_free(&d->list);
 	free(d);
 }
@@ -70,6 +88,12 @@ void deleted_group_offsets(struct deleted *d, struct mosaic_slice group)
 	document_changed(d->document);
 }
 
+void deleted_request_rebuild(struct deleted *d)
+{
+	d->list.must_rebuild = d->must_reopen = true;
+	document_changed(d->document);
+}
+
 void deleted_offsets_saving(struct deleted *d)
 {
 	d->known = d->list.n;
@@ -86,6 +110,8 @@ bool deleted_fit(struct deleted *d)
 	bool has_lost = deletions_fit(&d->list, log_end(d->log));
 	if (has_lost)
 		document_changed(d->document);
+	if (d->list.must_rebuild)
+		d->host->timer_start(d->host, &d->rebuilt, REBUILT_POLL_NS);
 	if (d->list.log == 0) {
 		/* Any reader of JSON has 53 bits. */
 		d->list.log = (d->host->random(d->host) >> 11) + 1;

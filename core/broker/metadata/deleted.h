@@ -16,6 +16,8 @@ struct deleted {
 	/* How many of them the offsets know of: those that are being saved, in their file, in its
 	 * backup. */
 	uint64_t known, known_on_disk, known_in_backup;
+	bool must_reopen; /* deleted_request_rebuild() was called since the broker opened */
+	struct mosaic_timer rebuilt;
 };
 
 struct deleted *deleted_create(const struct mosaic_host *host, struct log *log,
@@ -32,6 +34,10 @@ static inline uint64_t deleted_topic_begin(const struct deleted *d, struct mosai
 {
 	return deletions_topic_begin(&d->list, topic);
 }
+/* Makes the next opening rebuild all consume queues from the whole log, because a topic that was
+ * deleted here is back (invariant M5). The caller saves the document and reopens the broker. */
+void deleted_request_rebuild(struct deleted *d);
+
 /* The offsets are being written as they are now, and on the disk later. */
 void deleted_offsets_saving(struct deleted *d);
 void deleted_offsets_saved(struct deleted *d);

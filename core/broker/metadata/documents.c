@@ -73,6 +73,11 @@ void documents_destroy(struct documents *d)
 	free(d);
 }
 
+uint64_t document_version(const struct document *doc)
+{
+	return doc->changes;
+}
+
 bool document_is_old(const struct document *doc)
 {
 	return doc->is_damaged;

@@ -49,6 +49,8 @@ void documents_start(struct documents *d);
 int documents_flush(struct documents *d, struct mosaic_req *req);
 
 void document_changed(struct document *doc);
+/* Returns how often document_changed() was called. */
+uint64_t document_version(const struct document *doc);
 /* Calls done() once, when a save that covers the present state is on disk, or has failed: for
  * answers that promise persistence (17, 200). */
 int document_saved(struct document *doc, struct mosaic_req *req);

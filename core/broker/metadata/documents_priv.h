@@ -4,7 +4,7 @@
 
 #include "metadata/documents.h"
 
-#define DOCUMENTS_MOST 16
+#define DOCUMENTS_MOST 24
 
 struct document {
 	struct documents *all;

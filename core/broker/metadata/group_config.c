@@ -75,6 +75,8 @@ static void set_interpreted(struct group *group, const json_t *config)
 
 void group_take_config(struct group *group, const json_t *config, const json_t *attributes)
 {
+	group->is_local = group->is_returned = false;
+	group->checksum = 0;
 	set_interpreted(group, config);
 	keep_extra(group, config, attributes);
 }

@@ -13,11 +13,13 @@
 
 #define SYSTEM_GROUP_PREFIX "CID_RMQ_SYS_"
 
-struct groups *groups_create(const struct mosaic_host *host, const struct table_limits *limits)
+struct groups *groups_create(const struct mosaic_host *host, const struct table_limits *limits,
+			     struct changes *changes)
 {
 	struct groups *g = mem_alloc(sizeof(*g));
 	g->host = host;
 	g->limits = limits;
+	g->changes = changes;
 	g->version.timestamp = (int64_t)host_wall_ms(host);
 	return g;
 }
@@ -69,6 +71,12 @@ static void publish_groups(struct groups *g)
 	document_changed(g->document);
 }
 
+static void publish_group(struct groups *g, const char *name)
+{
+	changes_note(g->changes, group_change(slice_str(name)));
+	publish_groups(g);
+}
+
 struct group *groups_find_or_add(struct groups *g, struct mosaic_slice name)
 {
 	struct group *group = groups_find(g, name);
@@ -78,11 +86,12 @@ struct group *groups_find_or_add(struct groups *g, struct mosaic_slice name)
 	    !(g->limits->has_light_queues && is_light_queue(name)))
 		return NULL;
 	if (name.len > GROUP_NAME_MAX || !name_is_legal(name) ||
-	    map_count(&g->table) >= g->limits->max_groups)
+	    map_count(&g->table) >= g->limits->max_groups || changes_are_full(g->changes))
 		return NULL;
 	group = groups_insert(g, name);
+	group->is_local = g->changes->is_slave;
 	LOG_INFO(g->host, "group_created", "group=%s", group->name);
-	publish_groups(g);
+	publish_group(g, group->name);
 	return group;
 }
 
@@ -138,7 +147,7 @@ int groups_set(struct groups *g, const json_t *config, struct group **out, struc
 			group = groups_insert(g, name);
 		group_take_config(group, config, attributes);
 		LOG_INFO(g->host, "group_set", "group=%s", group->name);
-		publish_groups(g);
+		publish_group(g, group->name);
 		*out = group;
 	}
 	json_decref(attributes);
@@ -151,9 +160,33 @@ bool groups_delete(struct groups *g, struct mosaic_slice name)
 	if (!group)
 		return false;
 	LOG_INFO(g->host, "group_deleted", "group=%s", group->name);
+	publish_group(g, group->name);
 	group_free(group);
-	publish_groups(g);
 	return true;
+}
+
+/* ---- replication ---- */
+
+void groups_take(struct groups *g, struct mosaic_slice name, const json_t *config)
+{
+	struct group *group = groups_find(g, name);
+	if (!config) {
+		(void)groups_delete(g, name);
+		return;
+	}
+	group_take_config(group ? group : groups_insert(g, name), config, NULL);
+	publish_groups(g);
+}
+
+void groups_adopt_local(struct groups *g)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&g->table, &pos));) {
+		struct group *group = e->value;
+		if (group->is_local)
+			document_changed(g->document);
+		group->is_local = false;
+	}
 }
 
 /* ---- forbidden topics ---- */
@@ -180,19 +213,34 @@ bool groups_is_forbidden(const struct groups *g, struct mosaic_slice group,
 	return ((uintptr_t)map_get(&g->forbidden, key) & GROUP_FORBID_READ) != 0;
 }
 
+void groups_take_ban(struct groups *g, struct mosaic_slice group, struct mosaic_slice topic,
+		     uint32_t bits)
+{
+	uint8_t room[FORBIDDEN_KEY_MAX];
+	struct mosaic_slice key = group_forbidden_key(room, group, topic);
+	if (key.len == 0 || bits == (uintptr_t)map_get(&g->forbidden, key))
+		return;
+	if (bits)
+		map_put(&g->forbidden, key, (void *)(uintptr_t)bits);
+	else
+		map_remove(&g->forbidden, key);
+	changes_note(g->changes, (struct table_change){ CHANGE_READ_BAN, topic, group, 0 });
+	publish_groups(g);
+}
+
 void groups_set_forbidden(struct groups *g, struct mosaic_slice group, struct mosaic_slice topic,
 			  bool forbidden)
 {
 	uint8_t room[FORBIDDEN_KEY_MAX];
 	struct mosaic_slice key = group_forbidden_key(room, group, topic);
-	uintptr_t bits = (uintptr_t)map_get(&g->forbidden, key);
-	uintptr_t wanted =
-		forbidden ? bits | GROUP_FORBID_READ : bits & ~(uintptr_t)GROUP_FORBID_READ;
-	if (key.len == 0 || wanted == bits)
-		return;
-	if (wanted)
-		map_put(&g->forbidden, key, (void *)wanted);
-	else
-		map_remove(&g->forbidden, key);
-	publish_groups(g);
+	uint32_t bits = (uint32_t)(uintptr_t)map_get(&g->forbidden, key);
+	groups_take_ban(g, group, topic,
+			forbidden ? bits | GROUP_FORBID_READ : bits & ~(uint32_t)GROUP_FORBID_READ);
+}
+
+void groups_clear_bans(struct groups *g)
+{
+	map_free(&g->forbidden);
+	g->forbidden = (struct map)MAP_INIT;
+	document_changed(g->document);
 }

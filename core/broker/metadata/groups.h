@@ -3,6 +3,7 @@
 #define METADATA_GROUPS_H
 
 #include "base/map.h"
+#include "metadata/changes.h"
 #include "metadata/data_version.h"
 #include "metadata/documents.h"
 #include "metadata/limits.h"
@@ -22,11 +23,15 @@ struct group {
 	/* JSON object of members that are kept but not interpreted (attributes, groupRetryPolicy,
 	 * ...); NULL: the defaults. */
 	char *extra;
+	bool is_local;     /* created on this slave, and not confirmed by the master yet */
+	bool is_returned;  /* local, and the master was told of it */
+	uint32_t checksum; /* of its change body (snapshot.h); 0: not computed */
 };
 
 struct groups {
 	const struct mosaic_host *host;
 	const struct table_limits *limits;
+	struct changes *changes;
 	struct document *document;
 	struct map table;     /* name -> struct group */
 	/* "group@topic" -> bits as (void *)(uintptr_t), never 0; GROUP_FORBID_READ is the one in
@@ -36,7 +41,8 @@ struct groups {
 	struct data_version version;
 };
 
-struct groups *groups_create(const struct mosaic_host *host, const struct table_limits *limits);
+struct groups *groups_create(const struct mosaic_host *host, const struct table_limits *limits,
+			     struct changes *changes);
 void groups_destroy(struct groups *g);
 struct group *groups_find(const struct groups *g, struct mosaic_slice name);
 /* findSubscriptionGroupConfig: also creates, when autoCreateSubscriptionGroup says so and the name
@@ -45,6 +51,7 @@ struct group *groups_find_or_add(struct groups *g, struct mosaic_slice name);
 void groups_add_system(struct groups *g);
 bool groups_is_forbidden(const struct groups *g, struct mosaic_slice group,
 			 struct mosaic_slice topic);
+void groups_clear_bans(struct groups *g);
 /* Forbids or allows reading of a topic by a group (353); saves. */
 void groups_set_forbidden(struct groups *g, struct mosaic_slice group, struct mosaic_slice topic,
 			  bool forbidden);
@@ -56,6 +63,8 @@ NODISCARD int groups_set(struct groups *g, const json_t *config, struct group **
 			 struct mosaic_error *err);
 /* False when there was none. */
 bool groups_delete(struct groups *g, struct mosaic_slice name);
+/* Makes the groups that were created on this slave regular ones, because it is the master now. */
+void groups_adopt_local(struct groups *g);
 void group_write(const struct group *group, struct json_writer *w);
 /* The whole table as groups_save writes it, in one line: the answer to 201. */
 void groups_write(const struct groups *g, struct json_writer *w);

@@ -4,6 +4,8 @@
 #include "metadata/groups_priv.h"
 #include <stdlib.h>
 
+#define LOCAL_GROUPS "mosaicLocalGroups"
+
 /* {"group":{"topic":bits}}: entries of one group are written together. */
 static void write_forbidden(const struct groups *g, struct json_writer *w)
 {
@@ -30,10 +32,9 @@ static void write_forbidden(const struct groups *g, struct json_writer *w)
 	free(all);
 }
 
-void groups_write(const struct groups *g, struct json_writer *w)
+static void write_members(const struct groups *g, struct json_writer *w)
 {
 	struct map_entry *e;
-	jw_object(w);
 	jw_key(w, "dataVersion");
 	data_version_write(&g->version, w);
 	jw_key(w, "forbiddenTable");
@@ -46,14 +47,53 @@ void groups_write(const struct groups *g, struct json_writer *w)
 	}
 	foreign_write(g->foreign, w);
 	jw_object_end(w);
+}
+
+void groups_write(const struct groups *g, struct json_writer *w)
+{
+	jw_object(w);
+	write_members(g, w);
 	jw_object_end(w);
+}
+
+static void write_local_groups(const struct groups *g, struct json_writer *w)
+{
+	struct map_entry *e;
+	bool any = false;
+	for (uint32_t pos = 0; (e = map_next(&g->table, &pos));) {
+		if (!((const struct group *)e->value)->is_local)
+			continue;
+		if (!any) {
+			jw_key(w, LOCAL_GROUPS);
+			jw_array(w);
+		}
+		any = true;
+		jw_str(w, e->key);
+	}
+	if (any)
+		jw_array_end(w);
+}
+
+static void read_local_groups(struct groups *g, const json_t *names)
+{
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const char *name = json_string_value(json_array_get(names, i));
+		struct group *group = name ? groups_find(g, slice_str(name)) : NULL;
+		if (group)
+			group->is_local = true;
+	}
 }
 
 static void groups_save(void *table, struct buf *out)
 {
+	const struct groups *g = table;
 	struct json_writer w;
 	jw_init_pretty(&w, out);
-	groups_write(table, &w);
+	jw_object(&w);
+	write_members(g, &w);
+	write_local_groups(g, &w);
+	changes_put_stamp(g->changes, TABLE_GROUPS, &w);
+	jw_object_end(&w);
 }
 
 static int load_group(struct groups *g, struct mosaic_slice name, const json_t *config,
@@ -105,6 +145,8 @@ static int groups_load(void *table, struct mosaic_slice text, struct mosaic_erro
 			break;
 	}
 	load_forbidden(g, json_object_get(root, "forbiddenTable"));
+	read_local_groups(g, json_object_get(root, LOCAL_GROUPS));
+	changes_read_stamp(g->changes, TABLE_GROUPS, root);
 	json_decref(root);
 	return rc;
 }

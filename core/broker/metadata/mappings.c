@@ -188,6 +188,7 @@ void mapping_set(struct topics *t, struct topic *topic, json_t *mapping)
 {
 	json_decref(topic->mapping);
 	topic->mapping = json_incref(mapping);
+	topic->checksum = 0;
 	document_changed(t->mappings_document);
 }
 
@@ -199,6 +200,8 @@ void mapping_forget_pieces(struct topics *t, struct topic *topic, int32_t logica
 		json_array_remove(rest, 0);
 	snprintf(key, sizeof(key), "%d", logical_queue);
 	json_object_set_new(hosted(topic->mapping), key, rest);
+	topic->checksum = 0;
+	changes_note(t->changes, topic_change(slice_str(topic->name)));
 	document_changed(t->mappings_document);
 }
 
@@ -314,6 +317,7 @@ static int mappings_load(void *topics, struct mosaic_slice text, struct mosaic_e
 	json_t *root = json_read(text, err);
 	if (!root)
 		return MOSAIC_E_CORRUPT;
+	changes_read_stamp(((struct topics *)topics)->changes, TABLE_MAPPINGS, root);
 	mappings_take(topics, json_object_get(root, TABLE));
 	json_decref(root);
 	return 0;
@@ -327,6 +331,7 @@ static void mappings_save(void *topics, struct buf *out)
 	jw_object(&w);
 	jw_key(&w, "dataVersion");
 	data_version_write(&t->version, &w);
+	changes_put_stamp(t->changes, TABLE_MAPPINGS, &w);
 	jw_key(&w, TABLE);
 	mappings_write(t, &w);
 	jw_object_end(&w);

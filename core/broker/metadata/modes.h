@@ -16,6 +16,7 @@ struct mode {
 struct modes {
 	json_t *topics; /* topic -> group -> SetMessageRequestModeRequestBody */
 	struct topics_watch watch;
+	struct changes *changes;
 	struct document *document;
 };
 
@@ -25,7 +26,19 @@ struct mode modes_get(const struct modes *m, struct mosaic_slice topic, struct m
 		      bool pops_by_default);
 void modes_set(struct modes *m, const char *topic, const char *group, struct mode mode);
 void modes_delete_group(struct modes *m, struct mosaic_slice group);
-/* config/messageRequestMode.json, and the answer to 402. Loading replaces all. */
+void modes_delete_topic(struct modes *m, struct mosaic_slice topic);
+
+/* Returns the entry as it is in the file, or NULL. */
+const json_t *modes_find(const struct modes *m, struct mosaic_slice topic,
+			 struct mosaic_slice group);
+/* Sets an entry, or deletes it if value is NULL. Takes a reference to value. */
+void modes_take(struct modes *m, struct mosaic_slice topic, struct mosaic_slice group,
+		json_t *value);
+/* Replaces all entries by those of `topics`, which may be NULL. */
+void modes_replace(struct modes *m, json_t *topics);
+/* Writes the response to GET_ALL_MESSAGE_REQUEST_MODE. */
+void modes_write(const struct modes *m, struct buf *out);
+/* config/messageRequestMode.json. Loading replaces all. */
 extern const struct document_row modes_document;
 
 #endif

@@ -10,7 +10,8 @@
 #define RETRY_PREFIX "%RETRY%"
 #define DLQ_PREFIX "%DLQ%"
 #define TOPIC_SCHEDULE "SCHEDULE_TOPIC_XXXX"
-#define TOPIC_POP_LEDGER "rmq_sys_mosaic_pop" /* has a queue, and is in no table of topics */
+/* In no topic table. Queue 0 is the pop ledger, queue 1 has metadata changes (CHANGES_TOPIC). */
+#define TOPIC_POP_LEDGER "rmq_sys_mosaic_pop"
 #define TOPIC_DEFAULT "TBW102"
 #define TOPIC_TRACE "RMQ_SYS_TRACE_TOPIC"
 #define TOPIC_HALVES "RMQ_SYS_TRANS_HALF_TOPIC"

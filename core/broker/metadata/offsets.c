@@ -33,7 +33,7 @@ static void table_free(struct offset_table *t)
 	free(t);
 }
 
-static void tables_free(struct map *tables)
+void offset_tables_free(struct map *tables)
 {
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(tables, &pos));)
@@ -44,9 +44,10 @@ static void tables_free(struct map *tables)
 void offsets_destroy(struct offsets *o)
 {
 	topics_unwatch(&o->watch);
-	tables_free(&o->table);
-	tables_free(&o->pull_table);
-	tables_free(&o->reset_table);
+	offset_tables_free(&o->table);
+	offset_tables_free(&o->pull_table);
+	offset_tables_free(&o->reset_table);
+	offset_tables_free(&o->delivered_table);
 	map_free(&o->no_topic);
 	json_decref(o->foreign);
 	json_decref(o->light_file);
@@ -153,6 +154,23 @@ int64_t offsets_get_pulled(const struct offsets *o, struct mosaic_slice topic,
 	return offset_of(&o->pull_table, topic, group, queue_id);
 }
 
+/* Removes one offset, and its table with the last one. Returns false if there was none. */
+static bool unset_offset(struct map *tables, struct mosaic_slice topic, struct mosaic_slice group,
+			 int32_t queue_id)
+{
+	if (offset_of(tables, topic, group, queue_id) < 0)
+		return false;
+	struct offset_key key;
+	make_key(&key, topic, group);
+	struct offset_table *t = map_get(tables, key.text);
+	t->offsets[queue_id] = -1;
+	for (uint32_t i = 0; i < t->n; i++)
+		if (t->offsets[i] >= 0)
+			return true;
+	table_free(map_remove(tables, key.text));
+	return true;
+}
+
 void offsets_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 		   int32_t queue_id, int64_t offset)
 {
@@ -161,6 +179,7 @@ void offsets_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_s
 	/* The stored offset too, for consumers that are not there now. */
 	offsets_commit(o, topic, group, queue_id, offset);
 	set_offset(&o->reset_table, topic, group, queue_id, offset);
+	unset_offset(&o->delivered_table, topic, group, queue_id);
 }
 
 int64_t offsets_peek_reset(const struct offsets *o, struct mosaic_slice topic,
@@ -169,20 +188,25 @@ int64_t offsets_peek_reset(const struct offsets *o, struct mosaic_slice topic,
 	return offset_of(&o->reset_table, topic, group, queue_id);
 }
 
+void offsets_end_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		       int32_t queue_id)
+{
+	if (!unset_offset(&o->reset_table, topic, group, queue_id))
+		return;
+	changes_note(o->topics->changes,
+		     (struct table_change){ CHANGE_RESET_DELIVERED, topic, group, queue_id });
+	document_changed(o->document);
+}
+
 int64_t offsets_take_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 			   int32_t queue_id)
 {
 	int64_t offset = offset_of(&o->reset_table, topic, group, queue_id);
-	struct offset_key key;
 	if (offset < 0)
 		return -1;
-	make_key(&key, topic, group);
-	struct offset_table *t = map_get(&o->reset_table, key.text);
-	t->offsets[queue_id] = -1;
-	for (uint32_t i = 0; i < t->n; i++)
-		if (t->offsets[i] >= 0)
-			return offset;
-	table_free(map_remove(&o->reset_table, key.text));
+	offsets_end_reset(o, topic, group, queue_id);
+	if (o->topics->changes->is_slave)
+		set_offset(&o->delivered_table, topic, group, queue_id, offset);
 	return offset;
 }
 
@@ -226,13 +250,19 @@ static void delete_all(struct offsets *o, struct mosaic_slice name, bool by_grou
 		o->watched_by->going(o->watched_by, name, by_group);
 	delete_from(&o->pull_table, name, by_group);
 	delete_from(&o->reset_table, name, by_group);
+	delete_from(&o->delivered_table, name, by_group);
 	if (delete_from(&o->table, name, by_group))
 		offsets_changed(o);
 }
 
+void offsets_delete_topic(struct offsets *o, struct mosaic_slice topic)
+{
+	delete_all(o, topic, false);
+}
+
 static void topic_deleted(struct topics_watch *w, struct mosaic_slice topic)
 {
-	delete_all(CONTAINER_OF(w, struct offsets, watch), topic, false);
+	offsets_delete_topic(CONTAINER_OF(w, struct offsets, watch), topic);
 }
 
 /* Another broker may have deleted a topic of this name, and kept its offsets. */
@@ -245,6 +275,8 @@ static void topic_made(struct topics_watch *w, struct mosaic_slice topic)
 
 void offsets_delete_group(struct offsets *o, struct mosaic_slice group)
 {
+	changes_note(o->topics->changes,
+		     (struct table_change){ CHANGE_OFFSETS_DELETED, .group = group });
 	delete_all(o, group, true);
 	deleted_group_offsets(o->deleted, group);
 }

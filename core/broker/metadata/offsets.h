@@ -35,7 +35,10 @@ struct offsets {
 	struct document *document, *light_document; /* that: NULL without light queues */
 	struct map table;       /* "topic@group" -> struct offset_table */
 	struct map pull_table;  /* the same for the offsets that pulls have reached; not saved */
-	struct map reset_table; /* the same for pending server-side resets (222); not saved */
+	struct map reset_table; /* the same for pending server-side resets (222) */
+	struct map delivered_table; /* resets that this slave delivered, until its master knows */
+	/* Of a slave: its master responds, and delivers the pending resets itself. */
+	bool has_master;
 	struct map no_topic; /* names that the table has, and no topic had at the start */
 	json_t *foreign; /* foreign_entries.h; NULL: none */
 	json_t *light_file;  /* as Apache's broker wrote it, until it is taken */
@@ -65,9 +68,20 @@ int64_t offsets_take_reset(struct offsets *o, struct mosaic_slice topic, struct 
 			   int32_t queue_id);
 int64_t offsets_peek_reset(const struct offsets *o, struct mosaic_slice topic,
 			   struct mosaic_slice group, int32_t queue_id);
+/* Ends a pending reset that another replica has delivered. */
+void offsets_end_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		       int32_t queue_id);
+void offsets_forget_delivered(struct offsets *o);
+/* Returns true on a slave that must redirect a pull to its master, which delivers a reset. */
+static inline bool offsets_reset_is_for_master(const struct offsets *o, struct mosaic_slice topic,
+					       struct mosaic_slice group, int32_t queue_id)
+{
+	return UNLIKELY(o->has_master) && offsets_peek_reset(o, topic, group, queue_id) >= 0;
+}
 /* The counter of its version from now on: what was saved or copied before has a lower one. */
 uint64_t offsets_new_version(struct offsets *o);
 void offsets_delete_group(struct offsets *o, struct mosaic_slice group);
+void offsets_delete_topic(struct offsets *o, struct mosaic_slice topic);
 /* The log of a slave shows that this queue begins anew: so do its groups, or they would skip. */
 void offsets_rewind(struct offsets *o, const struct queue *q);
 /* Those that this offsetTable (43) does not have are forgotten, as if they had never been. */
@@ -83,6 +97,11 @@ void offsets_each_group(const struct offsets *o, struct mosaic_slice topic,
 			void (*each)(void *ctx, struct mosaic_slice group), void *ctx);
 /* The document as one value: the answer to 43 and the file. */
 void offsets_write(const struct offsets *o, struct json_writer *w);
+/* Writes the pending resets as one object, in the format of the offset table. */
+void offsets_write_resets(const struct offsets *o, struct json_writer *w);
+/* Replaces the pending resets by the master's, which may be NULL. */
+void offsets_take_resets(struct offsets *o, json_t *resets);
+
 extern const struct document_row offsets_document; /* config/consumerOffset.json */
 extern const struct document_row light_offsets_document;
 /* The log is open, the documents are loaded: no group stands behind a queue's end, or it would skip

@@ -9,6 +9,8 @@
 /* How many deletions this document knows of; Apache's broker ignores and forgets it. */
 #define DELETIONS_KNOWN "mosaicDeletions"
 #define HAS_LIGHT_COPY "mosaicLightCopy"
+#define PENDING_RESETS "mosaicResets"
+#define DELIVERED_RESETS "mosaicResetsDelivered"
 
 /* {"group":["topic",...]}, derived: Apache keeps it beside the table. */
 static void write_group_topics(const struct offsets *o, struct json_writer *w)
@@ -42,16 +44,10 @@ static void write_group_topics(const struct offsets *o, struct json_writer *w)
 	map_free(&groups);
 }
 
-void offsets_write_members(const struct offsets *o, struct json_writer *w)
+static void write_tables(const struct map *tables, struct json_writer *w)
 {
 	struct map_entry *e;
-	jw_key(w, "dataVersion");
-	data_version_write(&o->version, w);
-	jw_key(w, "groupTopicMap");
-	write_group_topics(o, w);
-	jw_key(w, "offsetTable");
-	jw_object(w);
-	for (uint32_t pos = 0; (e = map_next(&o->table, &pos));) {
+	for (uint32_t pos = 0; (e = map_next(tables, &pos));) {
 		const struct offset_table *t = e->value;
 		jw_key_slice(w, e->key);
 		jw_object(w);
@@ -63,7 +59,69 @@ void offsets_write_members(const struct offsets *o, struct json_writer *w)
 		}
 		jw_object_end(w);
 	}
+}
+
+void offsets_write_members(const struct offsets *o, struct json_writer *w)
+{
+	jw_key(w, "dataVersion");
+	data_version_write(&o->version, w);
+	jw_key(w, "groupTopicMap");
+	write_group_topics(o, w);
+	jw_key(w, "offsetTable");
+	jw_object(w);
+	write_tables(&o->table, w);
 	foreign_write(o->foreign, w);
+	jw_object_end(w);
+}
+
+void offsets_write_resets(const struct offsets *o, struct json_writer *w)
+{
+	jw_object(w);
+	write_tables(&o->reset_table, w);
+	jw_object_end(w);
+}
+
+/* known: the number of deletions that the text knows of. */
+static void read_resets(struct offsets *o, struct map *tables, json_t *resets, uint64_t known)
+{
+	if (map_count(tables) + json_object_size(resets) == 0)
+		return;
+	offset_tables_free(tables);
+	*tables = (struct map)MAP_INIT;
+	const char *key, *id;
+	json_t *queues, *offset;
+	json_object_foreach(resets, key, queues) {
+		if (!strchr(key, '@') || strlen(key) > OFFSET_KEY_MAX ||
+		    offsets_are_deleted(o, slice_str(key), known))
+			continue;
+		json_object_foreach(queues, id, offset) {
+			int32_t queue_id;
+			if (num_parse_i32(slice_str(id), &queue_id) == 0 && json_is_integer(offset))
+				(void)offset_tables_set(tables, slice_str(key), queue_id,
+							json_integer_value(offset));
+		}
+	}
+}
+
+void offsets_take_resets(struct offsets *o, json_t *resets)
+{
+	read_resets(o, &o->reset_table, resets, UINT64_MAX);
+}
+
+void offsets_forget_delivered(struct offsets *o)
+{
+	if (map_count(&o->delivered_table) > 0)
+		document_changed(o->document);
+	read_resets(o, &o->delivered_table, NULL, UINT64_MAX);
+}
+
+static void put_resets(const char *key, const struct map *tables, struct json_writer *w)
+{
+	if (map_count(tables) == 0)
+		return;
+	jw_key(w, key);
+	jw_object(w);
+	write_tables(tables, w);
 	jw_object_end(w);
 }
 
@@ -86,6 +144,9 @@ static void offsets_save(void *table, struct buf *out)
 	if (o->light_document)
 		jw_put_bool(&w, HAS_LIGHT_COPY, true);
 	document_put_position(o->log, &w);
+	put_resets(PENDING_RESETS, &o->reset_table, &w);
+	put_resets(DELIVERED_RESETS, &o->delivered_table, &w);
+	changes_put_stamp(o->topics->changes, TABLE_OFFSETS, &w);
 	jw_object_end(&w);
 }
 
@@ -154,7 +215,12 @@ static int offsets_load(void *table, struct mosaic_slice text, struct mosaic_err
 		return MOSAIC_E_CORRUPT;
 	data_version_read(&o->version, json_object_get(root, "dataVersion"));
 	o->had_light_copy = json_get_bool(root, HAS_LIGHT_COPY, false);
+	changes_read_stamp(o->topics->changes, TABLE_OFFSETS, root);
 	uint64_t known = deletions_known(o, root);
+	if (!o->topics->changes->is_open) {
+		read_resets(o, &o->reset_table, json_object_get(root, PENDING_RESETS), known);
+		read_resets(o, &o->delivered_table, json_object_get(root, DELIVERED_RESETS), known);
+	}
 	json_object_foreach(json_object_get(root, "offsetTable"), key, queues) {
 		if (!offsets_are_deleted(o, slice_str(key), known))
 			rc = offsets_load_entry(o, key, queues, err);
@@ -207,6 +273,18 @@ static void fit_table(struct offsets *o, struct mosaic_slice topic, struct offse
 	}
 }
 
+static void fit_resets(struct offsets *o)
+{
+	struct map_entry *e;
+	struct misfits found = { 0 };
+	struct mosaic_slice topic, group;
+	for (uint32_t pos = 0; (e = map_next(&o->reset_table, &pos));)
+		if (offset_key_split(e->key, &topic, &group))
+			fit_table(o, topic, e->value, &found);
+	if (found.n > 0)
+		document_changed(o->document);
+}
+
 void offsets_fit(struct offsets *o)
 {
 	struct misfits found = { 0 };
@@ -220,6 +298,7 @@ void offsets_fit(struct offsets *o)
 		else
 			map_put(&o->no_topic, topic, o);
 	}
+	fit_resets(o);
 	if (found.n == 0)
 		return;
 	LOG_WARN(o->host, "offsets_beyond_the_log",

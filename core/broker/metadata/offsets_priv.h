@@ -13,6 +13,7 @@ bool offset_tables_set(struct map *tables, struct mosaic_slice key, int32_t queu
 bool offset_key_split(struct mosaic_slice key, struct mosaic_slice *topic,
 		      struct mosaic_slice *group);
 void offsets_write_members(const struct offsets *o, struct json_writer *w);
+void offset_tables_free(struct map *tables);
 void offsets_changed(struct offsets *o);
 /* Whether topic or group were deleted after a document that knows so many deletions was written. */
 bool offsets_are_deleted(const struct offsets *o, struct mosaic_slice key, uint64_t known);

@@ -1,17 +1,30 @@
 #include "metadata/tables.h"
+#include "metadata/change_body.h"
 #include "metadata/names.h"
+
+static void describe_change(void *tables, const struct table_change *change, struct buf *body)
+{
+	change_body_write(tables, change, body);
+}
 
 void tables_create(struct tables *t, struct filter_list filters)
 {
 	t->documents = documents_create(t->host, t->log);
 	t->deleted = deleted_create(t->host, t->log, t->documents);
-	t->groups = groups_create(t->host, t->limits);
+	t->changes = changes_create(&(struct changes){ .host = t->host,
+						       .log = t->log,
+						       .self = t->self,
+						       .describe = describe_change,
+						       .ctx = t });
+	t->groups = groups_create(t->host, t->limits, t->changes);
 	t->topics = topics_create(&(struct topics){ .host = t->host,
 						    .log = t->log,
 						    .self = t->self,
 						    .limits = t->limits,
 						    .groups = t->groups,
-						    .deleted = t->deleted });
+						    .deleted = t->deleted,
+						    .changes = t->changes });
+	t->deleted->list.live = &t->topics->table;
 	t->offsets = offsets_create(t->host, t->log, t->deleted, t->topics);
 	t->filters = filters_create(filters);
 	t->clients = clients_create(t->host);
@@ -28,6 +41,12 @@ void tables_create(struct tables *t, struct filter_list filters)
 	t->topics->mappings_document =
 		documents_add(t->documents, &mappings_document, t->topics, t->topics->document);
 	t->modes = modes_create(t->topics, t->documents);
+	t->queue_ends = queue_ends_create(t->topics, t->documents);
+	t->changes->documents[TABLE_TOPICS] = t->topics->document;
+	t->changes->documents[TABLE_MAPPINGS] = t->topics->mappings_document;
+	t->changes->documents[TABLE_GROUPS] = t->groups->document;
+	t->changes->documents[TABLE_MODES] = t->modes->document;
+	t->changes->documents[TABLE_OFFSETS] = t->offsets->document;
 }
 
 void tables_destroy(struct tables *t)
@@ -35,11 +54,13 @@ void tables_destroy(struct tables *t)
 	stats_destroy(t->stats);
 	locks_destroy(t->locks);
 	clients_destroy(t->clients);
+	queue_ends_destroy(t->queue_ends);
 	modes_destroy(t->modes);
 	filters_destroy(t->filters);
 	offsets_destroy(t->offsets);
 	topics_destroy(t->topics);
 	groups_destroy(t->groups);
+	changes_destroy(t->changes);
 	deleted_destroy(t->deleted);
 	documents_destroy(t->documents);
 }
@@ -51,6 +72,7 @@ void tables_fit(struct tables *t)
 	offsets_take_light_file(t->offsets);
 	topics_fit(t->topics);
 	offsets_fit(t->offsets);
+	changes_fit(t->changes);
 }
 
 bool tables_lack_queue_of(const struct tables *t, const struct message *m)

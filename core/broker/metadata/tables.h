@@ -14,6 +14,7 @@
 #include "metadata/mappings.h"
 #include "metadata/modes.h"
 #include "metadata/offsets.h"
+#include "metadata/queue_ends.h"
 #include "metadata/stats.h"
 #include "metadata/topics.h"
 
@@ -23,11 +24,13 @@ struct tables {
 	const struct identity *self;
 	const struct table_limits *limits;
 	struct documents *documents;
+	struct changes *changes;
 	struct deleted *deleted;
 	struct groups *groups;
 	struct topics *topics;
 	struct offsets *offsets;
 	struct modes *modes;
+	struct queue_ends *queue_ends;
 	struct filters *filters;
 	struct clients *clients;
 	struct locks *locks;

@@ -89,6 +89,16 @@ int32_t topic_bounded_queues(int32_t n)
 	return n < 0 ? 0 : n > TOPIC_QUEUES_MAX ? TOPIC_QUEUES_MAX : n;
 }
 
+void topics_tell_made(struct topics *t, struct mosaic_slice name)
+{
+	LIST_FOR(it, &t->watches)
+	{
+		struct topics_watch *w = LIST_ENTRY(it, struct topics_watch, link);
+		if (w->made)
+			w->made(w, name);
+	}
+}
+
 /* What the log and older documents have of this name is of a topic that was deleted, whether that
  * is known or not. But one that has queues was not: topics.json is an older one. */
 static void begin_anew(struct topics *t, struct topic *topic)
@@ -98,12 +108,7 @@ static void begin_anew(struct topics *t, struct topic *topic)
 	if (!map_remove(&t->left, name)) {
 		topic->is_first_life = deletions_topic_begin(deletions, name) == 0;
 		deletions_guess(deletions, name, log_end(t->log));
-		LIST_FOR(it, &t->watches)
-		{
-			struct topics_watch *w = LIST_ENTRY(it, struct topics_watch, link);
-			if (w->made)
-				w->made(w, name);
-		}
+		topics_tell_made(t, name);
 	}
 	topic->is_unsaved = true;
 }
@@ -123,8 +128,11 @@ struct topic *topics_insert(struct topics *t, struct mosaic_slice name)
 
 void topics_publish(struct topics *t, struct topic *topic)
 {
-	if (topic)
+	if (topic) {
 		topic->changed_at = ++t->n_changes;
+		topic->checksum = 0;
+		changes_note(t->changes, topic_change(slice_str(topic->name)));
+	}
 	data_version_bump(&t->version, t->host);
 	document_changed(t->document);
 	LIST_FOR(it, &t->watches)
@@ -135,24 +143,34 @@ void topics_publish(struct topics *t, struct topic *topic)
 	}
 }
 
-struct topic *topics_add(struct topics *t, struct mosaic_slice name, int32_t queues, int32_t perm,
-			 bool order)
+/* Creates a topic for a client, unless it exists. s has no attributes and no mapping. */
+static struct topic *add_topic(struct topics *t, struct mosaic_slice name,
+			       const struct topic_settings *s)
 {
 	struct topic *topic = topics_find(t, name);
 	if (topic)
 		return topic;
 	if (map_count(&t->table) >= t->limits->max_topics || name.len == 0 ||
-	    name.len > TOPIC_NAME_LOADED_MAX)
+	    name.len > TOPIC_NAME_LOADED_MAX || changes_are_full(t->changes))
 		return NULL;
 	topic = topics_insert(t, name);
-	topic->read_queues = topic->write_queues = topic_bounded_queues(queues);
-	topic->perm = perm;
-	topic->order = order;
+	topic->read_queues = topic->write_queues = topic_bounded_queues(s->write_queues);
+	topic->perm = s->perm;
+	topic->order = s->order;
+	topic->multi_tags = s->multi_tags;
+	topic->sys_flag = s->sys_flag;
 	begin_anew(t, topic);
 	LOG_INFO(t->host, "topic_created", "topic=%s queues=%d perm=%d", topic->name,
-		 topic->read_queues, perm);
+		 topic->read_queues, topic->perm);
 	topics_publish(t, topic);
 	return topic;
+}
+
+struct topic *topics_add(struct topics *t, struct mosaic_slice name, int32_t queues, int32_t perm,
+			 bool order)
+{
+	const struct topic_settings s = { .write_queues = queues, .perm = perm, .order = order };
+	return add_topic(t, name, &s);
 }
 
 struct topic *topics_add_on_send(struct topics *t, struct mosaic_slice name,
@@ -166,10 +184,10 @@ struct topic *topics_add_on_send(struct topics *t, struct mosaic_slice name,
 		return NULL; /* switched off at run time */
 	if (queues > model->write_queues)
 		queues = model->write_queues;
-	struct topic *topic = topics_add(t, name, queues, model->perm & ~PERM_INHERIT, false);
-	if (topic)
-		topic->multi_tags = model->multi_tags;
-	return topic;
+	const struct topic_settings s = { .write_queues = queues,
+					  .perm = model->perm & ~PERM_INHERIT,
+					  .multi_tags = model->multi_tags };
+	return add_topic(t, name, &s);
 }
 
 struct topic *topics_add_of_group(struct topics *t, const char *prefix, struct mosaic_slice group,
@@ -179,13 +197,12 @@ struct topic *topics_add_of_group(struct topics *t, const char *prefix, struct m
 	int n = snprintf(name, sizeof(name), "%s%.*s", prefix, SLICE_ARG(group));
 	if (n < 0 || (size_t)n >= sizeof(name))
 		return NULL;
-	struct topic *topic = topics_find(t, slice(name, (size_t)n));
-	if (topic)
-		return topic;
-	topic = topics_add(t, slice(name, (size_t)n), queues, PERM_READ | PERM_WRITE, false);
-	if (topic)
-		topic->sys_flag = sys_flag;
-	return topic;
+	if (t->self->is_slave)
+		return topics_find(t, slice(name, (size_t)n));
+	const struct topic_settings s = { .write_queues = queues,
+					  .perm = PERM_READ | PERM_WRITE,
+					  .sys_flag = sys_flag };
+	return add_topic(t, slice(name, (size_t)n), &s);
 }
 
 struct topic *topics_add_light(struct topics *t, struct mosaic_slice name)
@@ -203,7 +220,7 @@ struct topic *topics_find_to_read(struct topics *t, struct mosaic_slice name)
 
 void topics_set_order(struct topics *t, struct topic *topic, bool order)
 {
-	if (topic->order == order)
+	if (topic->order == order || t->self->is_slave || changes_are_full(t->changes))
 		return;
 	topic->order = order;
 	topics_publish(t, topic);
@@ -262,6 +279,14 @@ void topics_tell_deleted(struct topics *t, struct mosaic_slice name)
 	}
 }
 
+void topics_release(struct topics *t, struct topic *topic)
+{
+	if (topic->mapping)
+		mapping_set(t, topic, NULL);
+	topic_free(topic);
+	topics_publish(t, NULL);
+}
+
 void topics_delete(struct topics *t, struct mosaic_slice name)
 {
 	struct topic *topic = map_remove(&t->table, name);
@@ -270,12 +295,10 @@ void topics_delete(struct topics *t, struct mosaic_slice name)
 	LOG_INFO(t->host, "topic_deleted", "topic=%s", topic->name);
 	name = slice(topic->name, topic->name_len);
 	deleted_topic(t->deleted, name);
+	changes_note(t->changes, topic_change(name));
 	log_drop_topic(t->log, name);
 	topics_tell_deleted(t, name);
-	if (topic->mapping)
-		mapping_set(t, topic, NULL);
-	topic_free(topic);
-	topics_publish(t, NULL);
+	topics_release(t, topic);
 }
 
 void topics_add_system(struct topics *t)

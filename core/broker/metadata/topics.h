@@ -9,6 +9,7 @@
 #include "base/list.h"
 #include "base/map.h"
 #include "log/log.h"
+#include "metadata/changes.h"
 #include "metadata/data_version.h"
 #include "metadata/deleted.h"
 #include "metadata/groups.h"
@@ -45,6 +46,7 @@ struct topic {
 	struct queue **queues; /* filled on first use */
 	uint32_t n_lives;
 	struct queue_life *lives; /* by queue id, when something is known */
+	uint32_t checksum;     /* of its change body (snapshot.h); 0: not computed */
 	uint64_t changed_at;   /* topics.n_changes at its last change: what NameServers need */
 	struct stats_item *puts; /* stats.c: NULL before the first send */
 	uint64_t n_picked;       /* messages that the broker has chosen a queue for */
@@ -72,6 +74,7 @@ struct topics {
 	const struct table_limits *limits;
 	const struct groups *groups;
 	struct deleted *deleted;
+	struct changes *changes;
 	struct document *document, *mappings_document;
 	struct list watches;
 	/* Takes over a request about a logical queue that lies in pieces (mappings.h). */
@@ -89,7 +92,7 @@ struct topics {
 	bool is_of_log;     /* the document was written by this broker, for this log */
 };
 
-/* host, log, self, limits, groups and deleted are set in `parts`; the document afterwards. */
+/* host, log, self, limits, groups, deleted and changes are set in `parts`; the document later. */
 struct topics *topics_create(const struct topics *parts);
 void topics_destroy(struct topics *t);
 static inline void topics_watch(struct topics *t, struct topics_watch *w)
@@ -113,11 +116,13 @@ static inline int32_t topic_queue_count(const struct topic *topic)
  * has no memory, or the topic's queues are elsewhere. */
 struct queue *topic_queue(struct log *log, struct topic *topic, int32_t queue_id);
 
-/* Makes a topic unless it is there, saves the table and registers the change. NULL: max_topics. */
+/* Makes a topic unless it is there, saves the table and registers the change. Returns NULL
+ * at max_topics, or if too many changes wait for space in the log. */
 struct topic *topics_add(struct topics *t, struct mosaic_slice name, int32_t queues, int32_t perm,
 			 bool order);
 /* The retry or dead-letter topic of a group, made unless it is there
- * (TopicConfigManager.createTopicInSendMessageBackMethod). NULL: max_topics. */
+ * (TopicConfigManager.createTopicInSendMessageBackMethod). Returns NULL as topics_add()
+ * does, and on a slave, which creates no topics. */
 struct topic *topics_add_of_group(struct topics *t, const char *prefix, struct mosaic_slice group,
 				  int32_t queues, int32_t sys_flag);
 /* The topic of a light queue, made unless it is there. NULL: the broker has no light queues, it is
@@ -145,11 +150,10 @@ void topics_touch_all(struct topics *t);
 void topics_forget_queue(struct topics *t, const struct queue *queue);
 /* Deletes config, queues with their files and offsets. */
 void topics_delete(struct topics *t, struct mosaic_slice name);
-/* At a slave: the table becomes its master's, whose answer to 21 this is. What the master has
- * deleted goes, also when there is a topic of the same name again. keeps_others: topics that the
- * answer does not name, or with fewer queues, stay. */
-NODISCARD int topics_copy(struct topics *t, struct mosaic_slice answer, bool keeps_others,
-			  struct mosaic_error *err);
+/* Replaces the table by a response to GET_ALL_TOPIC_CONFIG, from a master that writes no change
+ * records. Removes what that master has deleted, even if a topic of the same name exists again. */
+NODISCARD int topics_copy(struct topics *t, struct mosaic_slice answer, struct mosaic_error *err);
+
 /* The system topics of a booting broker (semantics of 5.3.3). */
 void topics_add_system(struct topics *t);
 /*

@@ -1,7 +1,6 @@
-/* The topics of a slave: those of its master. */
+/* Takes the topics of a master that writes no change records: Apache RocketMQ or an old Mosaic. */
 #include "metadata/mappings.h"
 #include "metadata/topics_priv.h"
-#include <stdlib.h>
 
 /* A name that begins later than is known here was deleted and made again meanwhile. */
 static void copy_begins(struct topics *t, const json_t *begins)
@@ -50,25 +49,7 @@ static void delete_others(struct topics *t, const json_t *table, const json_t *b
 	}
 }
 
-/* A slave that has found a topic in its log knows only the queues that have messages. */
-static int load_but_smaller(struct topics *t, json_t *root, struct mosaic_error *err)
-{
-	json_t *table = json_object_get(root, "topicConfigTable");
-	struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(&t->table, &pos));) {
-		const struct topic *topic = e->value;
-		const json_t *theirs = json_object_get(table, topic->name);
-		if (json_get_i64(theirs, "readQueueNums", 0) < topic->read_queues)
-			(void)json_object_del(table, topic->name);
-	}
-	char *text = json_dumps(root, JSON_COMPACT);
-	int rc = topics_document.load(t, slice_str(text), err);
-	free(text);
-	return rc;
-}
-
-int topics_copy(struct topics *t, struct mosaic_slice answer, bool keeps_others,
-		struct mosaic_error *err)
+int topics_copy(struct topics *t, struct mosaic_slice answer, struct mosaic_error *err)
 {
 	json_t *root = json_read(answer, err);
 	const json_t *table = json_object_get(root, "topicConfigTable");
@@ -76,12 +57,10 @@ int topics_copy(struct topics *t, struct mosaic_slice answer, bool keeps_others,
 	int rc = json_is_object(table) ? 0 : MOSAIC_E_CORRUPT;
 	if (rc == 0) {
 		copy_begins(t, begins);
-		if (!keeps_others)
-			delete_others(t, table, begins);
+		delete_others(t, table, begins);
 		copy_begins(t, begins); /* a deletion counts from where the master's was */
-		deletions_take_guesses(&t->deleted->list, root, !keeps_others);
-		rc = keeps_others ? load_but_smaller(t, root, err)
-				  : topics_document.load(t, answer, err);
+		deletions_take_guesses(&t->deleted->list, root);
+		rc = topics_document.load(t, answer, err);
 		mappings_take(t, json_object_get(root, "topicQueueMappingDetailMap"));
 	}
 	json_decref(root);

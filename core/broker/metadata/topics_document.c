@@ -1,6 +1,7 @@
 /* config/topics.json, and a topic as RocketMQ's tools read it. */
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/mem.h"
 #include "metadata/foreign_entries.h"
 #include "metadata/names.h"
 #include "metadata/topics_priv.h"
@@ -42,6 +43,7 @@ static void topics_save(void *table, struct buf *out)
 	jw_key(&w, "dataVersion");
 	data_version_write(&t->version, &w);
 	deletions_write_log(deletions, &w);
+	changes_put_stamp(t->changes, TABLE_TOPICS, &w);
 	if (t->told_upto != DOCUMENT_NO_POSITION)
 		jw_put_i64(&w, "mosaicToldUpto", (int64_t)t->told_upto);
 	jw_key(&w, "topicConfigTable");
@@ -70,17 +72,38 @@ static void keep_long_topic(struct topics *t, const char *name, json_t *config)
 	foreign_add(&t->foreign, name, config);
 }
 
-static int load_topic(struct topics *t, struct mosaic_slice name, const json_t *config,
-		      struct mosaic_error *err)
+bool topic_config_is_valid(const json_t *config)
 {
 	int64_t read = json_get_i64(config, "readQueueNums", 16);
 	int64_t write = json_get_i64(config, "writeQueueNums", 16);
-	json_t *attributes = json_object_get(config, "attributes");
+	return read >= 0 && read <= TOPIC_QUEUES_MAX && write >= 0 && write <= TOPIC_QUEUES_MAX;
+}
+
+void topic_take_config(struct topic *topic, const json_t *config)
+{
+	const json_t *attributes = json_object_get(config, "attributes");
+	char *text = json_is_object(attributes)
+			     ? json_dumps(attributes, JSON_COMPACT | JSON_SORT_KEYS)
+			     : NULL;
+	topic->read_queues = (int32_t)json_get_i64(config, "readQueueNums", 16);
+	topic->write_queues = (int32_t)json_get_i64(config, "writeQueueNums", 16);
+	topic->perm = (int32_t)json_get_i64(config, "perm", PERM_READ | PERM_WRITE);
+	topic->sys_flag = (int32_t)json_get_i64(config, "topicSysFlag", 0);
+	topic->order = json_get_bool(config, "order", false);
+	topic->multi_tags = slice_is(json_get_str(config, "topicFilterType"), "MULTI_TAG");
+	topic->checksum = 0;
+	free(topic->attributes);
+	topic->attributes = text ? text : mem_strdup("{}");
+}
+
+static int load_topic(struct topics *t, struct mosaic_slice name, const json_t *config,
+		      struct mosaic_error *err)
+{
 	if (!json_is_object(config) || name.len == 0)
 		return err_set(err, MOSAIC_E_CORRUPT,
 			       "topicConfigTable: the entry \"%.*s\" is not a valid topic",
 			       SLICE_ARG(name));
-	if (read < 0 || read > TOPIC_QUEUES_MAX || write < 0 || write > TOPIC_QUEUES_MAX)
+	if (!topic_config_is_valid(config))
 		return err_set(err, MOSAIC_E_CORRUPT,
 			       "topic %.*s: the number of queues must be between 0 and %d",
 			       SLICE_ARG(name),
@@ -88,17 +111,7 @@ static int load_topic(struct topics *t, struct mosaic_slice name, const json_t *
 	struct topic *topic = topics_find(t, name);
 	if (!topic) /* whatever maxTopics is by now */
 		topic = topics_insert(t, name);
-	topic->read_queues = (int32_t)read;
-	topic->write_queues = (int32_t)write;
-	topic->perm = (int32_t)json_get_i64(config, "perm", PERM_READ | PERM_WRITE);
-	topic->sys_flag = (int32_t)json_get_i64(config, "topicSysFlag", 0);
-	topic->order = json_get_bool(config, "order", false);
-	topic->multi_tags = slice_is(json_get_str(config, "topicFilterType"), "MULTI_TAG");
-	if (json_is_object(attributes) && json_object_size(attributes) > 0) {
-		free(topic->attributes);
-		topic->attributes = json_dumps(attributes, JSON_COMPACT | JSON_SORT_KEYS);
-		ASSERT(topic->attributes);
-	}
+	topic_take_config(topic, config);
 	return 0;
 }
 
@@ -112,6 +125,7 @@ static int topics_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	if (!root)
 		return MOSAIC_E_CORRUPT;
 	data_version_read(&t->version, json_object_get(root, "dataVersion"));
+	changes_read_stamp(t->changes, TABLE_TOPICS, root);
 	t->told_upto = (uint64_t)json_get_i64(root, "mosaicToldUpto", (int64_t)t->told_upto);
 	t->is_of_log = deletions_take_topics(&t->deleted->list, root);
 	json_object_foreach(json_object_get(root, "topicConfigTable"), name, config) {

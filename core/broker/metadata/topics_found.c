@@ -36,6 +36,7 @@ static bool find_queue_again(struct topics *t, const struct queue *q)
 	if (topic->is_unsaved)
 		topic->write_queues = topic->read_queues;
 	topic->changed_at = ++t->n_changes;
+	topic->checksum = 0;
 	return true;
 }
 

@@ -92,7 +92,8 @@ static void forget_earlier(struct piece_walk *w)
 {
 	struct topics *topics = w->moved->config.tables->topics;
 	struct topic *topic = topics_find(topics, slice_str(w->topic));
-	if (w->at > 0 && topic && mapping_pieces(topic, w->logical_queue) == w->pieces) {
+	if (w->at > 0 && topic && !topics->self->is_slave &&
+	    mapping_pieces(topic, w->logical_queue) == w->pieces) {
 		mapping_forget_pieces(topics, topic, w->logical_queue, w->at);
 		LOG_INFO(topics->host, "empty_pieces_forgotten", "topic=%s queue=%d begins_on=%.*s",
 			 w->topic, w->logical_queue, SLICE_ARG(w->piece.broker));

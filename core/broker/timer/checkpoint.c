@@ -96,20 +96,26 @@ void timers_opened(void *timers, bool has_document)
 
 /* ---- between master and slave ---- */
 
+bool timers_write_checkpoint(struct timers *t, struct buf *out)
+{
+	int64_t due_ms = window_next_ms(t->window), read_ms = window_now_ms(t->window);
+	if (due_ms <= 0)
+		return false;
+	if (due_ms - t->precision_ms < read_ms)
+		read_ms = due_ms - t->precision_ms + 1;
+	write_numbers(t, read_ms, state_queue(window_state(t->window))->visible, out);
+	return true;
+}
+
 void timers_on_checkpoint(void *timers, struct request *req)
 {
 	struct timers *t = OBJECT_OF(timers, timers, TIMERS_MAGIC);
-	int64_t due_ms = window_next_ms(t->window), read_ms = window_now_ms(t->window);
-	if (due_ms <= 0) {
+	buf_clear(&t->text);
+	if (timers_write_checkpoint(t, &t->text))
+		reply_body(&req->ticket, RES_SUCCESS, buf_slice(&t->text));
+	else
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "no timer checkpoint: this broker is a slave, or has just started");
-		return;
-	}
-	if (due_ms - t->precision_ms < read_ms)
-		read_ms = due_ms - t->precision_ms + 1;
-	buf_clear(&t->text);
-	write_numbers(t, read_ms, state_queue(window_state(t->window))->visible, &t->text);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&t->text));
 }
 
 /* Apache's slaves ask. Timers are not counted by topic here: that would cost a read of each. */

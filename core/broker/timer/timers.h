@@ -30,6 +30,8 @@ int64_t timers_behind_ms(struct timers *t); /* since when the next one is due */
 
 void timers_on_recall(void *timers, struct request *req);     /* 370 */
 void timers_on_checkpoint(void *timers, struct request *req); /* 60 */
+/* Appends the checkpoint that slaves copy. Returns false if there is none. */
+bool timers_write_checkpoint(struct timers *t, struct buf *out);
 void timers_on_metrics(void *timers, struct request *req);    /* 61 */
 /* A slave has its master's answer to 60, and the log up to where it was then. */
 void timers_copy_checkpoint(struct timers *t, struct mosaic_slice answer);

@@ -134,6 +134,8 @@ enum request_code {
 	/* Broker -> whoever has its port, on the same machine: if that is your port less 2, leave
 	 * it. */
 	REQ_MOSAIC_GIVE_WAY = 700002,
+	/* Slave -> master: consumer offsets, and the tables if they differ (ha/table_copy.h). */
+	REQ_MOSAIC_GET_TABLE_COPY = 700003,
 };
 
 /* So long a place that two brokers have contested is kept for the one that had it, when it has

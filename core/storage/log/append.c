@@ -15,6 +15,9 @@ static inline int append(struct log *log, struct queue *queue, struct message *m
 	/* A record that names another one ends its wait: only so can that one's segment go. */
 	if (UNLIKELY(log->retention.is_full) && m->prepared_offset == 0)
 		return MOSAIC_E_NOSPACE;
+	int rc = append_pending(log);
+	if (UNLIKELY(rc != 0))
+		return rc;
 	if (UNLIKELY(!reveal_has_room(&log->reveal)))
 		return MOSAIC_E_AGAIN;
 	uint32_t len = record_len(m);
@@ -25,7 +28,7 @@ static inline int append(struct log *log, struct queue *queue, struct message *m
 	struct mosaic_span unit = { 0 }, room;
 	bool is_level = may_reveal && reveal_is_level(&log->reveal);
 	bool has_unit = record_has_unit(m->sys_flag);
-	int rc = is_level && has_unit ? queue_reserve(queue, &unit) : 0;
+	rc = is_level && has_unit ? queue_reserve(queue, &unit) : 0;
 	if (UNLIKELY(rc != 0))
 		return rc;
 	rc = append_reserve(log, len, &room);
@@ -55,6 +58,11 @@ static inline int append(struct log *log, struct queue *queue, struct message *m
 int log_append(struct log *log, struct queue *queue, struct message *m, uint64_t *end)
 {
 	return append(log, queue, m, true, end);
+}
+
+void log_set_pending_records(struct log *log, bool has_pending)
+{
+	log->has_pending_records = has_pending;
 }
 
 void log_use_light_queues(struct log *log)

@@ -14,10 +14,13 @@ int log_batch_begin(struct log *log, struct queue *queue, uint64_t bytes, struct
 		return MOSAIC_E_NOSPACE;
 	if (bytes + RECORD_BLANK_BYTES > log->bytes.segment_bytes || bytes > INT32_MAX)
 		return MOSAIC_E_LIMIT;
+	int rc = append_pending(log);
+	if (rc != 0)
+		return rc;
 	if (!reveal_has_room(&log->reveal))
 		return MOSAIC_E_AGAIN;
 	bool is_level = reveal_is_level(&log->reveal);
-	int rc = is_level ? queue_reserve(queue, &unit) : 0;
+	rc = is_level ? queue_reserve(queue, &unit) : 0;
 	if (rc != 0)
 		return rc;
 	*batch = (struct log_batch){ .log = log, .queue = queue, .is_level = is_level };

@@ -11,7 +11,8 @@
  * min_offset they stand for nothing. */
 static int begin_queue(struct log *log, struct queue *q, int64_t index)
 {
-	int64_t file = index - index % q->segment_units;
+	/* At least one filler is written: a stream without entries would not survive a restart. */
+	int64_t file = index - 1 - (index - 1) % q->segment_units;
 	if (file > 0) {
 		uint64_t at = (uint64_t)file * QUEUE_UNIT_BYTES;
 		int rc = log->bytes.ops->start_at(q->stream, at);
@@ -61,7 +62,7 @@ static bool is_deleted(const struct log *log, const struct message *m)
 
 /* The first offset once more: the master has deleted the topic in between. Its other queues stay
  * until they have theirs, or the master says where the topic begins: nothing in the log does. */
-static void drop_old(struct log *log, struct queue *q)
+void log_drop_queue(struct log *log, struct queue *q)
 {
 	if (log->owner.dropped)
 		log->owner.dropped(log->owner.ctx, q);
@@ -77,21 +78,57 @@ void log_drop_deleted(struct log *log, const struct deletions *deletions)
 		if (q->visible == 0 || q->max_phys == 0 ||
 		    q->max_phys > deletions_topic_begin(deletions, queue_topic(q)))
 			continue;
-		drop_old(log, q);
+		log_drop_queue(log, q);
 		if (map_count(&log->queues.table) >= n)
 			pos = 0; /* held pulls have made it again: others may have moved */
 	}
 }
 
+bool log_queue_is_expired(const struct log *log, const struct queue *q)
+{
+	return q->max_phys <= log->bytes.begin && q->visible == q->max_offset;
+}
+
+int log_raise_queue(struct log *log, struct mosaic_slice topic, int32_t queue_id, int64_t end)
+{
+	struct queue *q = queues_get(&log->queues, topic, queue_id);
+	if (!q || q->visible >= end || !log_queue_is_expired(log, q))
+		return 0;
+	if (q->visible > 0 && end - q->visible > FILL_MAX + q->segment_units) {
+		log_drop_queue(log, q);
+		q = queues_get(&log->queues, topic, queue_id);
+	}
+	if (!q || (q->visible == 0 && !index_fits(q, end)))
+		return 0;
+	int rc = fill_gap(log, q, end);
+	queue_begins_at(q, rc == 0 ? end : q->visible);
+	checkpoint_hurry(&log->checkpoint);
+	return rc;
+}
+
+/* Returns true if the record belongs to another incarnation of the queue: it has offset 0 again,
+ * or the queue has no record in the log and its end was raised to an offset that does not fit. */
+static bool restarts_queue(const struct log *log, const struct queue *q, const struct message *m)
+{
+	if (q->visible == 0 || m->queue_offset < 0)
+		return false;
+	return m->queue_offset == 0 ||
+	       (!index_fits(q, m->queue_offset) && log_queue_is_expired(log, q));
+}
+
 int copy_queue(struct reveal *reveal, const struct message *m, struct queue **queue)
 {
 	struct log *log = CONTAINER_OF(reveal, struct log, reveal);
-	struct queue *q = queues_find(&log->queues, m->topic, m->queue_id);
 	bool has_unit = record_has_unit(m->sys_flag);
+	if (UNLIKELY(log_is_change_record(m)) && has_unit && log->owner.change_copied)
+		log->owner.change_copied(log->owner.ctx, m);
+	struct queue *q = queues_find(&log->queues, m->topic, m->queue_id);
 	*queue = NULL;
 	log->bytes.last_store_ms = m->store_ms;
-	if (q && has_unit && m->queue_offset == 0 && q->visible > 0) {
-		drop_old(log, q);
+	if (q && has_unit && restarts_queue(log, q, m)) {
+		if (log_queue_is_expired(log, q) && is_deleted(log, m))
+			return 0;
+		log_drop_queue(log, q);
 		q = queues_find(&log->queues, m->topic,
 				m->queue_id); /* held pulls may have made it */
 	}

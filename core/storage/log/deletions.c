@@ -40,6 +40,14 @@ void deletions_guess(struct deletions *d, struct mosaic_slice topic, uint64_t lo
 	*entry_of(&d->topics, topic) = (struct deletion){ ++d->n, log_end, waiting_from };
 }
 
+void deletions_set(struct deletions *d, struct mosaic_slice topic, struct deletion value,
+		   bool is_deletion)
+{
+	struct deletion *entry = entry_of(&d->topics, topic);
+	value.number = is_deletion ? ++d->n : entry->number;
+	*entry = value;
+}
+
 uint64_t deletions_waiting_from(const struct deletions *d, struct mosaic_slice topic, bool is_there)
 {
 	const struct deletion *entry = map_get(&d->topics, topic);
@@ -94,8 +102,10 @@ void deletions_forget(struct deletions *d, uint64_t log_begin, uint64_t n)
 	for (size_t i = 0; i < ARRAY_LEN(maps); i++)
 		for (uint32_t pos = 0; (e = map_next(maps[i], &pos));) {
 			const struct deletion *entry = e->value;
-			if (entry->number <= n &&
-			    (maps[i] == &d->groups || entry->log_end <= log_begin))
+			bool is_needed = maps[i] == &d->topics &&
+					 (entry->log_end > log_begin ||
+					  (d->live && map_get(d->live, e->key)));
+			if (entry->number <= n && !is_needed)
 				free(map_remove(maps[i], e->key));
 		}
 }
@@ -169,7 +179,7 @@ void deletions_write_begins(const struct deletions *d, struct json_writer *w)
 	jw_put_i64(w, APACHE_END, (int64_t)d->apache_end);
 }
 
-void deletions_take_guesses(struct deletions *d, const json_t *answer, bool is_masters)
+void deletions_take_guesses(struct deletions *d, const json_t *answer)
 {
 	const json_t *guesses = json_object_get(answer, WAITING_FROM);
 	struct map_entry *e;
@@ -177,8 +187,7 @@ void deletions_take_guesses(struct deletions *d, const json_t *answer, bool is_m
 		struct deletion *entry = e->value;
 		json_t *said = json_object_getn(guesses, (const char *)e->key.ptr, e->key.len);
 		uint64_t from = (uint64_t)json_integer_value(said);
-		if (said || is_masters)
-			entry->waiting_from = from < entry->log_end ? from : entry->log_end;
+		entry->waiting_from = from < entry->log_end ? from : entry->log_end;
 	}
 	d->apache_end = (uint64_t)num_max(json_get_i64(answer, APACHE_END, 0), 0);
 }
@@ -215,6 +224,8 @@ void deletions_write(const struct deletions *d, struct json_writer *w)
 	write_map(&d->groups, "groups", w);
 	jw_put_i64(w, "log", (int64_t)d->log);
 	jw_put_i64(w, "number", (int64_t)d->n);
+	if (d->must_rebuild)
+		jw_put_bool(w, "rebuildQueues", true);
 	write_map(&d->topics, "topics", w);
 }
 
@@ -244,6 +255,7 @@ int deletions_read(struct deletions *d, const json_t *document, struct mosaic_er
 	d->n = n > 0 ? (uint64_t)n : 0;
 	d->log = log > 0 ? (uint64_t)log : 0;
 	d->apache_end = (uint64_t)num_max(json_get_i64(document, "apacheEnd", 0), 0);
+	d->must_rebuild = json_get_bool(document, "rebuildQueues", false);
 	int rc = read_map(d, &d->topics, json_object_get(document, "topics"), err);
 	return rc == 0 ? read_map(d, &d->groups, json_object_get(document, "groups"), err) : rc;
 }

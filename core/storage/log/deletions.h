@@ -35,6 +35,11 @@ struct deletions {
 	uint64_t log;      /* a random number that the log has got here; 0: none so far */
 	uint64_t n;        /* the number of the last one */
 	uint64_t apache_end; /* of the log when it was last taken over from Apache's broker */
+	/* A deleted topic is back: its consume queues must be rebuilt from the whole log. */
+	bool must_rebuild;
+	/* The topic table, or NULL. The entry of an existing topic is its incarnation, and is kept
+	 * after retention. */
+	const struct map *live;
 	struct map topics; /* name -> struct deletion: the last of each */
 	struct map groups; /* whose offsets were deleted */
 };
@@ -43,6 +48,10 @@ void deletions_free(struct deletions *d);
 void deletions_add(struct deletions *d, struct map *to, struct mosaic_slice name, uint64_t log_end);
 /* A topic is made, and nothing of its name is there. */
 void deletions_guess(struct deletions *d, struct mosaic_slice topic, uint64_t log_end);
+/* Sets a topic's entry to the master's values. If is_deletion, it counts as a new deletion, which
+ * voids the offsets that were saved before. */
+void deletions_set(struct deletions *d, struct mosaic_slice topic, struct deletion value,
+		   bool is_deletion);
 /* Messages that wait for the topic count from this offset of the log on. */
 uint64_t deletions_waiting_from(const struct deletions *d, struct mosaic_slice topic,
 				bool is_there);
@@ -73,9 +82,9 @@ bool deletions_take_topics(struct deletions *d, const json_t *document);
 void deletions_write_begins(const struct deletions *d, struct json_writer *w);
 /* The object with these; NULL: the master is Apache's broker, or an older one. */
 const json_t *deletions_begins(const json_t *answer);
-/* When the begins are taken: which of them are guesses. is_masters: so is each that the answer does
- * not name; its topic went here because the master lacks it, and the master has not deleted it. */
-void deletions_take_guesses(struct deletions *d, const json_t *answer, bool is_masters);
+/* Marks the begins that are guesses, after they were taken. So is each that the response does not
+ * name: its topic was removed here because the master lacks it, not because it was deleted. */
+void deletions_take_guesses(struct deletions *d, const json_t *answer);
 
 /* The members of the document. */
 void deletions_write(const struct deletions *d, struct json_writer *w);

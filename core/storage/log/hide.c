@@ -20,15 +20,20 @@ static void find_beginnings(const struct log *log)
 	const struct map_entry *e;
 	for (uint32_t pos = 0; owner->find_topic && (e = map_next(&log->queues.table, &pos));) {
 		struct queue *q = e->value;
-		q->made_at = owner->find_topic(owner->ctx, queue_topic(q)).begin;
+		uint64_t begin = owner->find_topic(owner->ctx, queue_topic(q)).begin;
+		q->made_at = begin > q->made_at ? begin : q->made_at;
 	}
 }
 
 static void hide_unit(const struct hide *h, const struct message *m)
 {
 	struct queue *q = queues_find(&h->log->queues, m->topic, m->queue_id);
-	if (q && record_has_unit(m->sys_flag) && m->queue_offset < q->visible &&
-	    (uint64_t)m->phys_offset >= q->made_at)
+	if (!q || !record_has_unit(m->sys_flag) || (uint64_t)m->phys_offset < q->made_at)
+		return;
+	/* The queue restarts here, even if the owner does not know that its topic was deleted. */
+	if (m->queue_offset == 0)
+		q->made_at = (uint64_t)m->phys_offset;
+	if (m->queue_offset >= 0 && m->queue_offset < q->visible)
 		q->visible = m->queue_offset;
 }
 

@@ -232,6 +232,20 @@ void log_drop_topic(struct log *log, struct mosaic_slice topic)
 		checkpoint_hurry(&log->checkpoint);
 }
 
+void log_drop_topic_below(struct log *log, struct mosaic_slice topic, uint64_t below)
+{
+	struct queue *q;
+	bool any = false;
+	for (uint32_t pos = 0; (q = queues_next(&log->queues, &pos));) {
+		if (q->max_phys > below || !slice_eq(queue_topic(q), topic))
+			continue;
+		queues_drop_one(&log->queues, q);
+		any = true;
+	}
+	if (any)
+		checkpoint_hurry(&log->checkpoint);
+}
+
 /* ---- documents ---- */
 
 int log_doc_load(struct log *log, struct mosaic_doc *doc)
@@ -279,6 +293,11 @@ uint64_t log_revealed(const struct log *log)
 int64_t log_last_store_ms(const struct log *log)
 {
 	return log->bytes.last_store_ms;
+}
+
+bool log_are_queues_synced(const struct log *log)
+{
+	return !log->checkpoint.is_hurried && !log->checkpoint.has_units;
 }
 
 bool log_is_from_apache(const struct log *log)

@@ -64,6 +64,12 @@ struct log_owner {
 	void (*revealed_late)(void *ctx);
 	/* As in struct retention. May be NULL. */
 	const char *(*holds)(void *ctx, uint64_t below, bool is_urgent);
+	/* Appends the records announced by log_set_pending_records(). Returns 0, or the error of
+	 * the append that failed. */
+	int (*append_pending)(void *ctx);
+	/* Called for each copied metadata change record (log_is_change_record) before the next
+	 * record is published, perhaps more than once. May be NULL. */
+	void (*change_copied)(void *ctx, const struct message *m);
 };
 
 struct log_stats {
@@ -90,6 +96,18 @@ void log_destroy(struct log *log);
  * (record too large or longer than a segment).
  */
 NODISCARD int log_append(struct log *log, struct queue *queue, struct message *m, uint64_t *end);
+/* While set, every append first calls log_owner.append_pending() and fails if that fails. */
+void log_set_pending_records(struct log *log, bool has_pending);
+
+/* Metadata changes are stored in this consume queue. Older versions copy it and ignore it. */
+#define CHANGES_TOPIC "rmq_sys_mosaic_pop"
+#define CHANGES_QUEUE_ID 1
+
+static inline bool log_is_change_record(const struct message *m)
+{
+	return m->queue_id == CHANGES_QUEUE_ID && slice_is(m->topic, CHANGES_TOPIC);
+}
+
 /* Before the log opens: records have units in the light queues that they name (wire/light.h). */
 void log_use_light_queues(struct log *log);
 /* log_append of such a record. Its light queues are there, and it names their next offsets. */
@@ -130,8 +148,22 @@ struct queue *log_queue_find(const struct log *log, struct mosaic_slice topic, i
 /* Topic deleted: all its queues are dropped with their files. Nothing new may be asked of them;
  * reads that are under way end as usual, queue_unpin included. */
 void log_drop_topic(struct log *log, struct mosaic_slice topic);
+/* The same for those of its queues that have no record at or above this offset. */
+void log_drop_topic_below(struct log *log, struct mosaic_slice topic, uint64_t below);
 /* Of a copied log: drops the queues that have nothing but messages which were deleted. */
 void log_drop_deleted(struct log *log, const struct deletions *deletions);
+
+/* Drops one queue of a copied log, after calling log_owner.dropped(). */
+void log_drop_queue(struct log *log, struct queue *q);
+/* Returns true if no record of the queue is left in the commit log. */
+bool log_queue_is_expired(const struct log *log, const struct queue *q);
+/* Raises the next offset of a queue to `end` with filler entries, unless the queue has records in
+ * the log. Returns 0, or MOSAIC_E_AGAIN or MOSAIC_E_NOSPACE if it must be called again after
+ * commit_log_wait_room(), or an error of the store. */
+NODISCARD int log_raise_queue(struct log *log, struct mosaic_slice topic, int32_t queue_id,
+			      int64_t end);
+/* Returns true if the entries that recovery rebuilt are on disk. */
+bool log_are_queues_synced(const struct log *log);
 
 /* Documents of the store (config/topics.json ...). */
 NODISCARD int log_doc_load(struct log *log, struct mosaic_doc *doc);

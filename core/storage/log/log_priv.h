@@ -17,6 +17,7 @@ struct log {
 	struct queues queues;
 	struct gate gate;
 	struct reveal reveal; /* which records consumers see */
+	bool has_pending_records; /* log_set_pending_records() */
 	uint64_t told_end;    /* what flush and replication were last told */
 	struct clock clock;
 	struct log_stats stats;
@@ -37,6 +38,12 @@ struct log {
 	struct mosaic_req step; /* what it waits for */
 	int close_status;
 };
+
+/* Lets the owner append the records that must precede any other. */
+static inline int append_pending(struct log *log)
+{
+	return UNLIKELY(log->has_pending_records) ? log->owner.append_pending(log->owner.ctx) : 0;
+}
 
 /* As commit_log_reserve(). A blank record that ends a segment has nothing to reveal. */
 static inline int append_reserve(struct log *log, uint32_t len, struct mosaic_span *room)

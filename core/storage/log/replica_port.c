@@ -14,7 +14,9 @@ static uint64_t promised(const struct replica *r)
 {
 	if (r->cuts == REPLICA_CUTS_NOTHING)
 		return replica_tip(r).end;
-	return r->config.log->config.repl_holds ? r->config.log->reveal.end : 0;
+	/* A master that restores from a late slave gives up metadata changes, but no messages. */
+	uint64_t shown = r->config.log->config.repl_holds ? r->config.log->reveal.end : 0;
+	return shown < r->messages_end ? shown : r->messages_end;
 }
 
 static void port_log(void *ctx, struct mosaic_replication_log *out)
@@ -51,7 +53,11 @@ static void port_unpin(void *ctx, struct mosaic_read *read)
 static int32_t port_append(void *ctx, uint64_t at, const uint8_t *bytes, uint32_t len)
 {
 	struct replica *r = ctx;
-	return copy_append(r->config.log, at, bytes, len);
+	if (LIKELY(replica_has_tables(r, at)))
+		return copy_append(r->config.log, at, bytes, len);
+	r->awaits_tables = true;
+	r->config.needs_tables(r->config.ctx);
+	return 0;
 }
 
 static void room_told(struct mosaic_req *told)
@@ -70,7 +76,7 @@ static void port_room(void *ctx, struct mosaic_req *req)
 {
 	struct replica *r = ctx;
 	r->room = req;
-	if (r->asked_for_room)
+	if (r->asked_for_room || r->awaits_tables)
 		return;
 	r->asked_for_room = true;
 	r->room_told = (struct mosaic_req){ .done = room_told, .data = r };
@@ -195,7 +201,7 @@ static void port_changed(void *ctx)
 void replica_init(struct replica *r, const struct replica_config *config)
 {
 	const struct mosaic_transport_ops *net = config->transport_ops;
-	*r = (struct replica){ .config = *config, .err = ERR_INIT };
+	*r = (struct replica){ .config = *config, .messages_end = UINT64_MAX, .err = ERR_INIT };
 	r->host = log_config(config->log)->host;
 	r->port = (struct mosaic_replication_port){
 		.struct_size = sizeof(r->port),
@@ -389,6 +395,7 @@ void replica_set_cuts(struct replica *r, enum replica_cuts cuts)
 	if (r->cuts == cuts)
 		return;
 	r->cuts = cuts;
+	r->messages_end = cuts == REPLICA_CUTS_UNPROMISED ? replica_messages_end(r) : UINT64_MAX;
 	if (r->is_open)
 		change_role_soon(r);
 }
@@ -399,6 +406,20 @@ void replica_set_classic(struct replica *r, bool is_classic, uint64_t begin)
 		r->master[0] = 0; /* the next replica_follow() is news, whatever the address */
 	r->is_classic = is_classic;
 	r->master_begin = begin;
+}
+
+void replica_set_tables(struct replica *r, uint32_t epoch, uint64_t begin)
+{
+	r->tables_epoch = epoch;
+	r->tables_begin = begin;
+	if (epoch == 0 || !r->awaits_tables)
+		return;
+	r->awaits_tables = false;
+	if (r->asked_for_room || !r->room)
+		return;
+	r->asked_for_room = true;
+	r->room_told = (struct mosaic_req){ .done = room_told, .data = r };
+	r->host->post(r->host, &r->room_told);
 }
 
 void replica_close(struct replica *r, struct mosaic_req *req)

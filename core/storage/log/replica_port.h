@@ -34,6 +34,9 @@ struct replica_config {
 	void (*cut)(void *ctx, uint64_t upto, uint64_t own, const char *why);
 	/* The state of another replica has changed; perhaps inside a call. May be NULL. */
 	void (*changed)(void *ctx);
+	/* An append waits for replica_set_tables(). Called inside a call of the plugin. If NULL,
+	 * appends never wait. */
+	void (*needs_tables)(void *ctx);
 };
 
 /* Where the whole records of a log end, and the epoch of the last one. 0, 0: it is empty. */
@@ -60,6 +63,10 @@ struct replica {
 	bool has_crashed;          /* before that */
 	uint32_t known_epoch;      /* of other replicas: a master takes a higher one */
 	enum replica_cuts cuts;
+	uint64_t messages_end; /* with REPLICA_CUTS_UNPROMISED: what follows may be truncated */
+	uint32_t tables_epoch; /* replica_set_tables() */
+	uint64_t tables_begin;
+	bool awaits_tables; /* an append was held back */
 	bool is_restoring;
 	uint32_t role; /* enum mosaic_role */
 	char master[256]; /* of a slave: where it listens; "": not known */
@@ -93,6 +100,9 @@ void replica_follow(struct replica *r, const char *master);
  * Before replica_follow. */
 void replica_set_classic(struct replica *r, bool is_classic, uint64_t begin);
 void replica_set_cuts(struct replica *r, enum replica_cuts cuts);
+/* Lets the log grow by the bytes of all epochs up to `epoch`, because the master's tables of that
+ * epoch are on disk; 0 stops it. The tables cover an empty log if it starts at or below `begin`. */
+void replica_set_tables(struct replica *r, uint32_t epoch, uint64_t begin);
 void replica_close(struct replica *r, struct mosaic_req *req);
 void replica_fini(struct replica *r); /* after the log was closed */
 
@@ -101,6 +111,14 @@ void replica_fini(struct replica *r); /* after the log was closed */
 struct replica_tip replica_tip(const struct replica *r);
 /* Whether this log begins with all of the one that has this tip. */
 bool replica_has(const struct replica *r, uint32_t epoch, uint64_t end);
+/* Returns the number of the last epoch, even if it has no bytes yet, or 0. */
+uint32_t replica_last_epoch(const struct replica *r);
+/* Returns true if the tables on disk allow appending copied bytes at offset `at` (invariant M2). */
+bool replica_has_tables(const struct replica *r, uint64_t at);
+/* Returns true if a replica whose log ends at `tip` may take this one's tables (invariant M3). */
+bool replica_may_serve_tables(const struct replica *r, struct replica_tip tip);
+/* Returns the end of the last record that has a queue entry and is no metadata change, or 0. */
+uint64_t replica_messages_end(const struct replica *r);
 /* What the plugin says; without one all is 0, and there are no replicas. */
 struct mosaic_replication_status log_replication(const struct log *log);
 bool log_replica_at(const struct log *log, uint32_t index, struct mosaic_replica *out);

@@ -25,6 +25,41 @@ bool replica_has(const struct replica *r, uint32_t epoch, uint64_t end)
 	return end == 0;
 }
 
+uint32_t replica_last_epoch(const struct replica *r)
+{
+	const struct epochs *epochs = &r->file.epochs;
+	return epochs->n > 0 ? epochs->list[epochs->n - 1].number : 0;
+}
+
+bool replica_has_tables(const struct replica *r, uint64_t at)
+{
+	const struct commit_log *bytes = &r->config.log->bytes;
+	if (r->is_classic || !r->config.needs_tables)
+		return true;
+	/* If retention ran after the table copy, it lacks the ends of newly expired queues. */
+	bool skips_segments = bytes->begin == bytes->end && at > r->tables_begin;
+	return r->tables_epoch > 0 && r->tables_epoch >= replica_last_epoch(r) && !skips_segments;
+}
+
+bool replica_may_serve_tables(const struct replica *r, struct replica_tip tip)
+{
+	bool is_outlived = tip.end > 0 && tip.end < r->config.log->bytes.begin;
+	return replica_has(r, tip.epoch, tip.end) && !is_outlived;
+}
+
+uint64_t replica_messages_end(const struct replica *r)
+{
+	const struct queues *queues = &r->config.log->queues;
+	const struct queue *changes =
+		queues_find(queues, slice_str(CHANGES_TOPIC), CHANGES_QUEUE_ID);
+	const struct queue *q;
+	uint64_t end = 0;
+	for (uint32_t pos = 0; (q = queues_next(queues, &pos));)
+		if (q != changes && q->max_phys > end)
+			end = q->max_phys;
+	return end;
+}
+
 struct mosaic_replication_status log_replication(const struct log *log)
 {
 	struct mosaic_replication_status status = { .struct_size = sizeof(status) };

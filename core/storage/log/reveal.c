@@ -185,19 +185,18 @@ static int reveal_next(struct reveal *r)
 	if (rc != 0)
 		return rc;
 	bool has_unit = record_has_unit(m.sys_flag);
-	if (!q || (is_made && has_unit && m.queue_offset != q->visible)) {
+	/* A copied record may belong to an earlier incarnation of its queue. */
+	if (!q || (has_unit && (m.queue_offset != q->visible || q->visible == q->max_offset))) {
 		r->end += len;
 		return 0;
 	}
 	find_labels(&m);
 	struct queue_unit unit = { (uint64_t)m.phys_offset, len,
 				   has_unit ? queue_tags_code(q, &m) : 0 };
-	if (has_unit && is_made) {
+	if (has_unit && is_made)
 		q->visible++;
-	} else if (has_unit) {
-		ASSERT(m.queue_offset == q->visible);
+	else if (has_unit)
 		rc = queue_put(q, &unit, m.store_ms);
-	}
 	if (rc == 0)
 		reveal_tell(r, q, &m, has_unit, unit.tags_code, r->end + len);
 	return rc;

@@ -236,8 +236,10 @@ enum rebuild_result rebuild_unit(struct recovery *r, const struct message *m, ui
 	}
 	int64_t index = m->queue_offset;
 	if (must_start_over(r, q, index)) {
-		if (index == 0)
+		if (index == 0) {
 			forget_old_queues(r, q);
+			q->made_at = r->scan.at;
+		}
 		rebuild_start_over(r, q);
 		return REBUILD_WAITS;
 	}

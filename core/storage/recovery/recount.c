@@ -15,6 +15,8 @@ static const char *why_lost(const struct recovery *r)
 {
 	const struct checkpoint_file *c = r->checkpoint;
 	bool has_hint = c->resume != UINT64_MAX;
+	if (r->req->must_rebuild)
+		return "a topic that was deleted on this replica still exists on the master";
 	if (r->units.has_hole || r->start.has_lost_unit || r->units.has_filled ||
 	    r->units.n_fronts > c->n_expired || (has_hint && r->units.n < c->n_units))
 		return "consume queue entries of older records are missing";

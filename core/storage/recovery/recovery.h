@@ -25,6 +25,8 @@ struct log_open_req {
 	 * nothing had ever been appended behind the last whole record there. */
 	bool is_cut;
 	uint64_t cut_to;
+	/* Rebuild all consume queues from the whole log. load_topics() may still set it. */
+	bool must_rebuild;
 	bool is_copy; /* it goes on with what its master has (log/copy.h) */
 };
 

@@ -274,7 +274,8 @@ static inline struct topics *rig_new_topics(const struct rig *r)
 								.self = t->self,
 								.limits = t->limits,
 								.groups = t->groups,
-								.deleted = t->deleted });
+								.deleted = t->deleted,
+								.changes = t->changes });
 	topics->document = t->topics->document;
 	return topics;
 }
@@ -282,7 +283,7 @@ static inline struct topics *rig_new_topics(const struct rig *r)
 static inline struct groups *rig_new_groups(const struct rig *r)
 {
 	const struct tables *t = &r->broker->tables;
-	struct groups *groups = groups_create(t->host, t->limits);
+	struct groups *groups = groups_create(t->host, t->limits, t->changes);
 	groups->document = t->groups->document;
 	return groups;
 }

@@ -96,7 +96,7 @@ static void a_mapping_is_shown_copied_saved_and_deleted_with_its_topic(void **st
 	rig_open(&other, NULL);
 	struct topics *copy = other.broker->tables.topics;
 	f = ask(&r, c, REQ_GET_ALL_TOPIC_CONFIG, "0", "true");
-	assert_int_equal(topics_copy(copy, f.body, false, NULL), 0);
+	assert_int_equal(topics_copy(copy, f.body, NULL), 0);
 	assert_true(json_equal(topics_find(copy, slice_str("S"))->mapping, shown));
 	mappings_document.save(copy, &saved);
 	rig_close(&other);

@@ -14,17 +14,28 @@
 struct world {
 	struct rig r;
 	struct state_copy *copy;
+	struct replica replica;
+	bool is_left;
 	struct mosaic_conn *master;
 	const char *topics, *groups, *offsets, *log_end;
 	bool is_older;       /* it knows no modes */
 	const char *visible; /* NULL: the master is RocketMQ's, and does not say */
 };
 
+static bool is_left(void *ctx)
+{
+	return ((struct world *)ctx)->is_left;
+}
+
 static void begin_with(struct world *w, const struct rig_options *options)
 {
 	rig_open(&w->r, options);
-	w->copy = state_copy_create(&w->r.broker->tables, w->r.broker->levels,
-				    w->r.broker->timers, w->r.broker->registrar);
+	struct broker *b = w->r.broker;
+	w->replica = (struct replica){ .config.log = w->r.log, .is_classic = true };
+	w->is_left = false;
+	w->copy = state_copy_create(&(struct state_copy_config){ &b->tables, b->levels, b->timers,
+								 b->registrar, &w->replica,
+								 .is_left = is_left, .ctx = w });
 	w->topics = "{" VERSION ",\"topicConfigTable\":{" TOPIC("A") "}}";
 	w->groups = "{" VERSION ",\"subscriptionGroupTable\":{" GROUP("G") "}}";
 	w->offsets = "{\"offsetTable\":{\"A@G\":{\"0\":5}}}";
@@ -262,11 +273,6 @@ static void a_topic_that_the_master_had_no_time_to_tell_is_found(void **state)
 
 /* ---- another master ---- */
 
-static bool answer_yes(void *ctx)
-{
-	return *(bool *)ctx;
-}
-
 /* How often the broker has registered; each time it hears who is master. */
 static int registrations(struct world *w, struct mosaic_conn *namesrv)
 {
@@ -288,9 +294,8 @@ static void a_master_whose_log_is_not_to_be_had_is_looked_for(void **state)
 	(void)state;
 	for (int i = 0; i < 2; i++) {
 		struct world w;
-		bool is_left = i == 1;
 		begin_with(&w, &options);
-		state_copy_watch(w.copy, answer_yes, &is_left);
+		w.is_left = i == 1;
 		struct mosaic_conn *ns = fake_net_accept(w.r.net, namesrv[0]);
 		assert_non_null(ns);
 		for (int k = 0; k < 20; k++) { /* the first one, and topics that are news */
@@ -302,7 +307,7 @@ static void a_master_whose_log_is_not_to_be_had_is_looked_for(void **state)
 			pass_ms(&w, 100);
 			n += registrations(&w, ns);
 		}
-		assert_int_equal(n > 0, is_left);
+		assert_int_equal(n > 0, w.is_left);
 		end(&w);
 	}
 }
@@ -322,6 +327,7 @@ static void what_groups_did_meanwhile_goes_back(void **state)
 	fake_host_advance_ms(&w.r.host, 1100);
 	offsets_commit(w.r.broker->tables.offsets, slice_str("A"), slice_str("G"), 0, 9);
 	offsets_commit(w.r.broker->tables.offsets, slice_str("A"), slice_str("G"), 1, 3);
+	w.r.broker->tables.changes->is_slave = true;
 	groups_find_or_add(w.r.broker->tables.groups, slice_str("New"));
 	/* The master has forgotten this one, and its queue 1 is empty: neither is its business. */
 	w.offsets = "{\"offsetTable\":{\"A@G\":{\"0\":5}}}";
@@ -334,9 +340,9 @@ static void what_groups_did_meanwhile_goes_back(void **state)
 			assert_true(i < 100);
 			fake_host_advance_ms(&w.r.host, 100);
 		}
-		if (f.header.code != REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP)
+		if (f.header.code != REQ_GET_SUBSCRIPTIONGROUP_CONFIG)
 			break;
-		has_group |= memmem(f.body.ptr, f.body.len, "\"New\"", 5) != NULL;
+		has_group |= slice_is(header_str(&f.header, "group"), "New");
 		fake_conn_respond(w.master, f.header.opaque, 0, NO_BODY, NULL);
 	}
 	assert_true(has_group);

@@ -21,7 +21,7 @@ static void a_slave_learns_which_deletions_are_guesses(void **state)
 	json_t *answer = json_read(buf_slice(&text), NULL);
 	happened(&slave, &slave.topics, "A", 300);
 	happened(&slave, &slave.topics, "B", 400);
-	deletions_take_guesses(&slave, answer, true);
+	deletions_take_guesses(&slave, answer);
 	assert_int_equal(deletions_waiting_from(&slave, slice_str("A"), true), 100);
 	assert_int_equal(deletions_waiting_from(&slave, slice_str("B"), true), 0);
 	assert_int_equal(deletions_waiting_from(&slave, slice_str("B"), false), 50);

@@ -1,0 +1,92 @@
+#include "ha/polled_state.h"
+#include "base/err.h"
+#include "base/hash.h"
+#include "base/num.h"
+#include "wire/codes.h"
+
+/* Returns true, once, for a text that differs from the last one. */
+static bool is_new_text(struct polled_state *p, const struct table_copy *copy,
+			enum table_copy_text which)
+{
+	struct mosaic_slice text = copy->texts[which];
+	uint32_t crc = hash_crc32(text.ptr, text.len);
+	if (text.len == 0 || crc == p->applied[which])
+		return false;
+	p->applied[which] = crc;
+	return true;
+}
+
+static void log_ignored(const struct polled_state *p, int32_t code, const struct mosaic_error *err)
+{
+	LOG_WARN(p->tables->host, "master_state_ignored", "request=%d reason=\"%s\"", code,
+		 err->text);
+}
+
+static void replace_offsets(struct polled_state *p, struct mosaic_slice text)
+{
+	struct offsets *offsets = p->tables->offsets;
+	struct mosaic_error err = ERR_INIT;
+	json_t *root = json_read(text, &err);
+	const json_t *table = json_object_get(root, "offsetTable");
+	int rc = json_is_object(table) ? 0 : MOSAIC_E_CORRUPT;
+	if (rc == 0)
+		offsets_keep(offsets, table);
+	json_decref(root);
+	if (rc == 0)
+		rc = offsets_document.load(offsets, text, &err);
+	document_changed(offsets->document);
+	if (rc != 0)
+		log_ignored(p, REQ_GET_ALL_CONSUMER_OFFSET, &err);
+	buf_clear(&p->offsets);
+	buf_append_slice(&p->offsets, text);
+}
+
+bool polled_state_take_offsets(struct polled_state *p, const struct table_copy *copy)
+{
+	struct changes *changes = p->tables->changes;
+	if (!changes_allow_offsets(changes, copy->offsets_stamp))
+		return false;
+	if (p->offsets_changed_at != changes->offsets_changed_at)
+		p->applied[TEXT_OFFSETS] = 0;
+	p->offsets_changed_at = changes->offsets_changed_at;
+	if (is_new_text(p, copy, TEXT_OFFSETS))
+		replace_offsets(p, copy->texts[TEXT_OFFSETS]);
+	struct offsets *offsets = p->tables->offsets;
+	if (!json_equal(copy->resets, p->resets) && (copy->resets || p->resets))
+		document_changed(offsets->document);
+	json_decref(p->resets);
+	p->resets = json_incref(copy->resets);
+	offsets_take_resets(offsets, copy->resets);
+	/* Records that are still hidden here must not be applied on top of newer offsets. */
+	if (changes->stamps[TABLE_OFFSETS] != NO_STAMP)
+		changes->stamps[TABLE_OFFSETS] =
+			num_max(changes->stamps[TABLE_OFFSETS], copy->offsets_stamp);
+	return true;
+}
+
+/* The cursors also count copies that are still hidden on the master and may never arrive. */
+static bool are_delays_in_log(const struct polled_state *p, struct mosaic_slice text)
+{
+	json_t *root = json_read(text, NULL);
+	uint64_t position = document_position(root);
+	json_decref(root);
+	return position == DOCUMENT_NO_POSITION || position <= log_end(p->tables->log);
+}
+
+void polled_state_take_cursors(struct polled_state *p, const struct table_copy *copy)
+{
+	struct mosaic_slice delays = copy->texts[TEXT_DELAYS];
+	struct mosaic_error err = ERR_INIT;
+	if (are_delays_in_log(p, delays) && is_new_text(p, copy, TEXT_DELAYS)) {
+		if (levels_document.load(p->levels, delays, &err) != 0)
+			log_ignored(p, REQ_GET_ALL_DELAY_OFFSET, &err);
+		document_changed(levels_saved_in(p->levels));
+	}
+	if (is_new_text(p, copy, TEXT_TIMERS))
+		timers_copy_checkpoint(p->timers, copy->texts[TEXT_TIMERS]);
+}
+
+void polled_state_forget(struct polled_state *p)
+{
+	memset(p->applied, 0, sizeof(p->applied));
+}

@@ -1,0 +1,51 @@
+/*
+ * The messages of MOSAIC_GET_TABLE_COPY, which a slave sends to its master every second.
+ *
+ * The request describes the slave's log and tables. The response always has the consumer offsets,
+ * pending resets and delay cursors. If the slave has no copy from the master's present epoch, it is
+ * a snapshot: it also has the tables whose checksums differ, the deleted topics and the queue ends.
+ *
+ * The response is one line of JSON, followed by the texts whose lengths that line gives. It is sent
+ * in pages. All [core].
+ */
+#ifndef HA_TABLE_COPY_H
+#define HA_TABLE_COPY_H
+
+#include "log/replica_port.h"
+#include "metadata/snapshot.h"
+#include "wire/header.h"
+
+#define TABLE_COPY_PAGE_BYTES (1u << 20)
+
+struct table_request {
+	struct replica_tip tip;
+	int64_t stamp;
+	struct table_checksums checksums;
+	uint32_t tables_epoch; /* of the last snapshot that the requester has; 0: it wants one */
+	bool is_restore;       /* a master asks a slave */
+};
+
+void table_request_write(const struct table_request *r, struct header_writer *w);
+/* Returns the name of a missing or invalid field, or NULL. */
+const char *table_request_read(struct table_request *r, const struct header *h);
+
+enum table_copy_text { TEXT_SNAPSHOT, TEXT_OFFSETS, TEXT_DELAYS, TEXT_TIMERS, N_COPY_TEXTS };
+
+struct table_copy {
+	uint32_t epoch; /* the sender's last one */
+	uint64_t log_begin, visible_end, apache_end;
+	int64_t stamp, offsets_stamp, topics_counter;
+	bool is_snapshot;
+	bool needs_snapshot; /* the requester has applied all records, but a checksum differs */
+	uint32_t tables;     /* TABLE_BITs of the tables in the snapshot */
+	struct mosaic_slice texts[N_COPY_TEXTS];
+	json_t *head, *resets, *queue_ends; /* set by table_copy_read(); head owns the others */
+};
+
+/* Appends the response. Takes the pending resets and the queue ends from the tables. */
+void table_copy_write(const struct table_copy *copy, const struct tables *t, struct buf *out);
+/* Returns false if the bytes are not a table copy. Otherwise the texts borrow from them, and the
+ * caller releases copy->head. */
+bool table_copy_read(struct table_copy *copy, struct mosaic_slice bytes);
+
+#endif

@@ -1,0 +1,143 @@
+#include "ha/table_server.h"
+#include "wire/codes.h"
+
+#define KEEP_NS (10 * SECOND_NS) /* after the last page request */
+
+/* ---- the response ---- */
+
+static void decide(const struct table_server *s, const struct table_request *r,
+		   struct table_copy *copy)
+{
+	const struct tables *t = s->tables;
+	uint32_t differing = snapshot_differences(snapshot_checksums(t), r->checksums);
+	copy->is_snapshot = r->is_restore ? r->tables_epoch == 0 : r->tables_epoch != copy->epoch;
+	if (copy->is_snapshot)
+		copy->tables = differing;
+	else if (!r->is_restore && r->stamp >= changes_reachable_stamp(t->changes))
+		copy->needs_snapshot = differing != 0 || r->stamp > copy->stamp;
+}
+
+static void write_copy(const struct table_server *s, const struct table_request *r, struct buf *out)
+{
+	const struct tables *t = s->tables;
+	struct table_copy copy = { .epoch = replica_last_epoch(s->replica),
+				   .log_begin = log_begin(t->log),
+				   .visible_end = log_revealed(t->log),
+				   .apache_end = t->deleted->list.apache_end,
+				   .stamp = t->changes->stamps[TABLE_TOPICS],
+				   .offsets_stamp = t->changes->stamps[TABLE_OFFSETS],
+				   .topics_counter = t->topics->version.counter };
+	struct buf texts[N_COPY_TEXTS] = { 0 };
+	struct json_writer w;
+	decide(s, r, &copy);
+	if (copy.is_snapshot)
+		snapshot_write(t, copy.tables, &texts[TEXT_SNAPSHOT]);
+	jw_init(&w, &texts[TEXT_OFFSETS]);
+	offsets_write(t->offsets, &w);
+	levels_write(s->levels, &texts[TEXT_DELAYS]);
+	(void)timers_write_checkpoint(s->timers, &texts[TEXT_TIMERS]);
+	for (uint32_t i = 0; i < N_COPY_TEXTS; i++)
+		copy.texts[i] = buf_slice(&texts[i]);
+	table_copy_write(&copy, t, out);
+	for (uint32_t i = 0; i < N_COPY_TEXTS; i++)
+		buf_free(&texts[i]);
+}
+
+/* ---- pages ---- */
+
+static void expire(struct mosaic_timer *timer)
+{
+	struct served_copy *copy = CONTAINER_OF(timer, struct served_copy, expiry);
+	buf_free(&copy->bytes);
+	copy->id = 0;
+}
+
+static void release(const struct table_server *s, struct served_copy *copy)
+{
+	s->tables->host->timer_stop(s->tables->host, &copy->expiry);
+	expire(&copy->expiry);
+}
+
+static struct served_copy *find_copy(struct table_server *s, int64_t id)
+{
+	for (uint32_t i = 0; i < TABLE_SERVER_COPIES_MOST; i++)
+		if (s->copies[i].id == id)
+			return &s->copies[i];
+	return NULL;
+}
+
+static void send_page(const struct table_server *s, struct served_copy *copy, size_t from,
+		      const struct ticket *to)
+{
+	size_t left = copy->bytes.len - from;
+	uint32_t len = left < TABLE_COPY_PAGE_BYTES ? (uint32_t)left : TABLE_COPY_PAGE_BYTES;
+	struct reply r;
+	if (reply_begin(&r, to, RES_SUCCESS, REPLY_ROOM, len)) {
+		header_put_i64(&r.w, "copyId", copy->id);
+		header_put_i64(&r.w, "total", (int64_t)copy->bytes.len);
+		reply_end_copy(&r, slice(copy->bytes.data + from, len));
+	}
+	copy->expiry.fire = expire;
+	if (len == left)
+		release(s, copy);
+	else
+		s->tables->host->timer_start(s->tables->host, &copy->expiry, KEEP_NS);
+}
+
+static void answer_page(struct table_server *s, const struct request *req, int64_t id)
+{
+	struct served_copy *copy = id != 0 ? find_copy(s, id) : NULL;
+	int64_t from;
+	if (!copy)
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "the table copy has expired");
+	else if (header_i64(&req->header, "from", &from) != 0 || (uint64_t)from >= copy->bytes.len)
+		reply_missing(&req->ticket, "from");
+	else
+		send_page(s, copy, (size_t)from, &req->ticket);
+}
+
+/* Returns the reason why the requester must not get this broker's tables, or NULL. */
+static const char *why_refused(const struct table_server *s, const struct table_request *r)
+{
+	if (!s->replica->is_open || replica_last_epoch(s->replica) == 0)
+		return "this broker does not replicate its commit log now";
+	if (!r->is_restore && !s->tables->changes->is_master)
+		return "this broker is not the master";
+	if (!replica_may_serve_tables(s->replica, r->tip))
+		return "this broker's commit log does not contain the requester's";
+	return NULL;
+}
+
+void table_server_answer(struct table_server *s, const struct request *req)
+{
+	const struct mosaic_host *host = s->tables->host;
+	int64_t id;
+	if (header_i64(&req->header, "copyId", &id) == 0) {
+		answer_page(s, req, id);
+		return;
+	}
+	struct table_request r;
+	const char *missing = table_request_read(&r, &req->header);
+	const char *why = missing ? NULL : why_refused(s, &r);
+	struct served_copy *copy = find_copy(s, 0);
+	if (missing) {
+		reply_missing(&req->ticket, missing);
+	} else if (why) {
+		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, "%s", why);
+	} else if (!copy) {
+		reply_remark(&req->ticket, RES_SYSTEM_BUSY, "too many table copies in progress");
+	} else {
+		if (!r.is_restore)
+			changes_start_recording(s->tables->changes);
+		copy->id = (int64_t)(host->random(host) >> 2) + 1;
+		write_copy(s, &r, &copy->bytes);
+		send_page(s, copy, 0, &req->ticket);
+	}
+}
+
+void table_server_stop(struct table_server *s)
+{
+	for (uint32_t i = 0; i < TABLE_SERVER_COPIES_MOST; i++)
+		if (s->copies[i].id != 0)
+			release(s, &s->copies[i]);
+}

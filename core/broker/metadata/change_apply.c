@@ -1,0 +1,190 @@
+#include "metadata/change_apply.h"
+#include "base/hash.h"
+#include "base/num.h"
+#include "metadata/groups_priv.h"
+#include "metadata/topics_priv.h"
+#include "records/queue_search.h"
+#include <inttypes.h>
+
+/* ---- one record ---- */
+
+static void apply_deletion(struct tables *t, const struct change_body *b, uint32_t lacking)
+{
+	if (lacking & TABLE_BIT(TABLE_TOPICS)) {
+		struct deletion at = b->incarnation;
+		uint64_t known = deleted_topic_begin(t->deleted, b->topic);
+		if (known > at.log_end) /* deletions.json already has a later one */
+			at = (struct deletion){ .log_end = known, .waiting_from = at.waiting_from };
+		topics_end_incarnation(t->topics, b->topic, at);
+	}
+	if (lacking & TABLE_BIT(TABLE_MODES))
+		modes_delete_topic(t->modes, b->topic);
+	if (lacking & TABLE_BIT(TABLE_OFFSETS))
+		offsets_delete_topic(t->offsets, b->topic);
+}
+
+/* Returns false if the value is not a valid topic. */
+static bool apply_topic(struct tables *t, const struct change_body *b, uint32_t lacking)
+{
+	/* deletions.json is saved first, so it may know of a deletion that follows this record. */
+	if (b->incarnation.log_end < deleted_topic_begin(t->deleted, b->topic))
+		return true;
+	if ((lacking & TABLE_BIT(TABLE_TOPICS)) &&
+	    !topics_take(t->topics, b->topic, b->value, b->incarnation))
+		return false;
+	if (lacking & TABLE_BIT(TABLE_MAPPINGS))
+		topics_take_mapping(t->topics, b->topic, b->mapping);
+	return true;
+}
+
+void change_apply_entry(struct tables *t, const struct change_body *b)
+{
+	if (b->kind == CHANGE_GROUP)
+		groups_take(t->groups, b->group, b->value);
+	else if (b->kind == CHANGE_READ_BAN)
+		groups_take_ban(t->groups, b->group, b->topic,
+				(uint32_t)(json_integer_value(b->value) & INT32_MAX));
+	else if (b->kind == CHANGE_MODE)
+		modes_take(t->modes, b->topic, b->group, b->value);
+}
+
+static void apply_offsets(struct offsets *o, const struct change_body *b)
+{
+	if (b->kind == CHANGE_OFFSETS_DELETED) {
+		offsets_delete_group(o, b->group);
+		return;
+	}
+	if (b->kind == CHANGE_RESET_DELIVERED) {
+		json_int_t id = json_integer_value(b->value);
+		offsets_end_reset(o, b->topic, b->group, id <= INT32_MAX ? (int32_t)id : -1);
+		return;
+	}
+	const char *key;
+	json_t *offset;
+	json_object_foreach(b->value, key, offset) {
+		int32_t id;
+		if (num_parse_i32(slice_str(key), &id) != 0 || !json_is_integer(offset))
+			continue;
+		if (b->kind == CHANGE_RESET)
+			offsets_reset(o, b->topic, b->group, id, json_integer_value(offset));
+		else
+			offsets_commit(o, b->topic, b->group, id, json_integer_value(offset));
+	}
+}
+
+static bool changes_offsets(const struct change_body *b)
+{
+	return b->kind >= CHANGE_RESET || (b->kind == CHANGE_TOPIC && !b->value);
+}
+
+static bool apply_body(struct tables *t, const struct change_body *b, uint32_t lacking)
+{
+	enum table_id table = b->kind == CHANGE_MODE ? TABLE_MODES : TABLE_GROUPS;
+	if (b->kind == CHANGE_TOPIC && b->value)
+		return apply_topic(t, b, lacking);
+	if (b->kind == CHANGE_TOPIC)
+		apply_deletion(t, b, lacking);
+	else if (changes_offsets(b) && (lacking & TABLE_BIT(TABLE_OFFSETS)))
+		apply_offsets(t->offsets, b);
+	else if (lacking & TABLE_BIT(table))
+		change_apply_entry(t, b);
+	return true;
+}
+
+static void log_skipped(const struct tables *t, int64_t index)
+{
+	LOG_WARN(t->host, "metadata_record_skipped",
+		 "index=%" PRId64 " text=\"a metadata change in the commit log is damaged or "
+		 "invalid; a slave fetches the affected table from its master\"", index);
+}
+
+void change_apply_record(struct tables *t, const struct message *m)
+{
+	uint32_t lacking = changes_advance(t->changes, m->queue_offset);
+	if (lacking == 0)
+		return;
+	struct change_body body;
+	if ((hash_crc32(m->body.ptr, m->body.len) & INT32_MAX) != m->body_crc ||
+	    !change_body_read(m->body, &body)) {
+		log_skipped(t, m->queue_offset);
+		return;
+	}
+	/* A slave counts commits to learn whether consumers have made progress on it. */
+	uint32_t n_commits = t->offsets->n_commits;
+	if (!apply_body(t, &body, lacking))
+		log_skipped(t, m->queue_offset);
+	t->offsets->n_commits = n_commits;
+	if (changes_offsets(&body))
+		t->changes->offsets_changed_at = m->queue_offset + 1;
+	json_decref(body.root);
+}
+
+/* ---- replay ---- */
+
+/* Applies the record that was read. Returns 0, or the error that ends the replay. */
+static int replay_record(struct change_replay *r, int status)
+{
+	const struct message *m = &r->record.m;
+	if (status != 0 && status != MOSAIC_E_CORRUPT && status != MOSAIC_E_NOTFOUND)
+		return status;
+	if (status == 0 && log_is_change_record(m) && m->queue_offset == r->index)
+		change_apply_record(r->tables, m);
+	else
+		log_skipped(r->tables, r->index);
+	if (status == 0)
+		record_unpin(&r->record);
+	r->index++;
+	return 0;
+}
+
+static int replay_next(struct change_replay *r)
+{
+	struct queue_unit unit;
+	int rc = queue_unit_ahead(&r->units, r->queue, r->index, &unit);
+	if (rc != 0)
+		return rc;
+	if (unit_is_nothing(&unit)) {
+		r->index++;
+		return 0;
+	}
+	rc = record_read(log_bytes(r->tables->log), unit.phys_offset, &r->record);
+	return rc == MOSAIC_PENDING ? rc : replay_record(r, rc);
+}
+
+static void replay_run(struct change_replay *r, int rc)
+{
+	while (rc == 0 && r->index < r->queue->visible)
+		rc = replay_next(r);
+	if (rc == MOSAIC_PENDING)
+		return;
+	cursor_drop(&r->units);
+	/* Replayed topics have new deletion numbers, which the offsets file must know of. */
+	document_changed(r->tables->offsets->document);
+	r->req.status = rc;
+	r->req.done(&r->req);
+}
+
+static void replay_unit_read(struct cursor *units)
+{
+	replay_run(units->data, 0);
+}
+
+static void replay_record_read(struct record_read *record)
+{
+	replay_run(record->data, replay_record(record->data, record->status));
+}
+
+void change_replay(struct tables *t, struct change_replay *r)
+{
+	r->tables = t;
+	r->queue = log_queue_find(t->log, slice_str(CHANGES_TOPIC), CHANGES_QUEUE_ID);
+	r->index = r->queue ? num_max(changes_replay_from(t->changes), r->queue->min_offset) : 0;
+	if (!r->queue || r->index >= r->queue->visible) {
+		r->req.status = 0;
+		r->req.done(&r->req);
+		return;
+	}
+	r->record = (struct record_read){ .done = replay_record_read, .data = r };
+	cursor_init(&r->units, log_bytes(t->log)->ops, replay_unit_read, r);
+	replay_run(r, 0);
+}
