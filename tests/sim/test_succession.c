@@ -294,6 +294,31 @@ static void a_slave_whose_id_was_given_away_takes_another(void **state)
 	world_destroy(w);
 }
 
+/* B becomes the master with four messages, and A takes id 1, which is also in B's file. */
+static void swap_roles_by_force(struct world *w)
+{
+	send_many(w, A, 3);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	promote(w, B);
+	start(w, A);
+	both_have(w, B, A, 3);
+}
+
+static void an_id_is_not_reserved_for_a_broker_that_was_promoted(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	swap_roles_by_force(w);
+	crash(w, B, MOSAIC_CRASH_POWER);
+	lose_disk(w, B);
+	start(w, B);
+	pass_ms(w, 100);
+	assert_true(was_logged(w, "gives_way"));
+	promote(w, A);
+	both_have(w, A, B, 4);
+	world_destroy(w);
+}
+
 static void a_slave_with_another_id_or_disk_is_no_second_copy(void **state)
 {
 	struct world *w = world_create(SYNC_TWO);
@@ -598,6 +623,7 @@ int main(void)
 		cmocka_unit_test(a_slave_leaves_an_old_master_of_a_higher_epoch),
 		cmocka_unit_test(of_two_that_are_promoted_with_late_clocks_one_gives_way),
 		cmocka_unit_test(a_slave_whose_id_was_given_away_takes_another),
+		cmocka_unit_test(an_id_is_not_reserved_for_a_broker_that_was_promoted),
 		cmocka_unit_test(a_slave_with_another_id_or_disk_is_no_second_copy),
 		cmocka_unit_test(a_master_is_back_in_the_routes_soon_after_a_late_goodbye),
 		cmocka_unit_test(a_slave_that_was_killed_shows_what_was_acknowledged),

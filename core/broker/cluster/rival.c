@@ -9,6 +9,7 @@
  * has given way not long ago: then the other one may be starting again, and its place is kept for
  * it. A NameServer that has started again does not know of that either, so all of them are asked.
  */
+#include "base/num.h"
 #include "cluster/registrar_priv.h"
 #include "wire/codes.h"
 #include "wire/json.h"
@@ -92,14 +93,35 @@ bool rival_is_named(struct nameserver *ns, struct mosaic_slice body)
 	return found;
 }
 
+/* Returns true if the NameServer lists the duplicate broker under another id, as after a promotion.
+ * It will then not return to this broker's id. */
+static bool has_rival_moved(const struct registrar *r, struct mosaic_slice body)
+{
+	json_t *root = json_read(body, NULL), *address;
+	json_t *group = json_object_get(root, "brokerMemberGroup");
+	const char *key;
+	bool has_moved = false;
+	json_object_foreach (json_object_get(group, "brokerAddrs"), key, address) {
+		int64_t id;
+		has_moved |= json_is_string(address) &&
+			     strcmp(json_string_value(address), r->rival) == 0 &&
+			     num_parse_i64(slice_str(key), &id) == 0 &&
+			     id != r->tables.self->broker_id;
+	}
+	json_decref(root);
+	return has_moved && strcmp(r->rival, r->tables.self->address) != 0;
+}
+
 static void members_answered(struct call *call)
 {
 	struct nameserver *ns = call->data;
 	struct registrar *r = ns->registrar;
 	if (call->status == MOSAIC_E_CANCELED)
 		return;
-	if (call->status != 0 || call->response->code != RES_SUCCESS ||
-	    !rival_is_named(ns, call->body)) {
+	bool has_members = call->status == 0 && call->response->code == RES_SUCCESS;
+	if (has_members && rival_may_return(r) && has_rival_moved(r, call->body))
+		r->rival_ns = 0;
+	if (!has_members || !rival_is_named(ns, call->body)) {
 		rival_end(ns, false);
 		return;
 	}
