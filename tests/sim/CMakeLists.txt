@@ -42,8 +42,13 @@ target_include_directories(sim PRIVATE ${CMAKE_SOURCE_DIR}/tools)
 foreach(rule gather_nothing succession_judge succession_has_quorum succession_cuts)
 	target_link_options(sim PRIVATE -Wl,--wrap=${rule}) # mutants.c
 endforeach()
+foreach(rule change_apply_record replica_has_tables replica_may_serve_tables changes_replay_from
+		deleted_request_rebuild log_raise_queue align_account align_replay changes_allow_offsets)
+	target_link_options(sim PRIVATE -Wl,--wrap=${rule}) # roles/mutants.c
+endforeach()
 target_compile_options(sim PRIVATE -Wno-conversion)
 target_link_libraries(sim PRIVATE sim_cluster)
+mosaic_inside(sim PRIVATE pop)
 
 mosaic_test(sim_transport_memory test_transport_memory.c contract
 	LIBS sim_world plugin_transport_memory)

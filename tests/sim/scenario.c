@@ -487,6 +487,10 @@ static void run_year(struct cluster *c, const struct scenario *sc)
 #define ROLES(n_, copies_) \
 	.n_brokers = n_, .copies = copies_, .has_own_clients = true, .is_greedy = true, \
 	.run = roles_run
+#define METADATA_MUTANT(name_, mutant_, rule_) \
+	.name = "mutant-" name_, .about = #mutant_, .metadata_mutant = mutant_, .rule = rule_, \
+	.must_fail = true
+#define EXPIRING .faults = FAULT_DISK, .keep_bytes = 256 * KIB
 
 const struct scenario scenarios[] = {
 	{ .name = "calm", .about = "no faults, answers wait for the disk", .flush_sync = true,
@@ -544,14 +548,13 @@ const struct scenario scenarios[] = {
 	{ .name = "roles-pair", .about = "role changes of a pair that acknowledges on receipt",
 	  ROLES(2, COPIES_RECEIVED), .faults = FAULT_DISK },
 	{ .name = "roles-durable", .about = "role changes of a pair that syncs; messages expire",
-	  ROLES(2, COPIES_DURABLE), .faults = FAULT_DISK, .flush_sync = true,
-	  .keep_bytes = 256 * KIB },
+	  ROLES(2, COPIES_DURABLE), EXPIRING, .flush_sync = true },
 	{ .name = "roles-trio", .about = "role changes of three replicas with acks 1",
 	  ROLES(3, COPIES_DURABLE) },
 	{ .name = "roles-acks2", .about = "role changes of three replicas with acks 2; expiry",
-	  ROLES(3, COPIES_TWO_DURABLE), .faults = FAULT_DISK, .keep_bytes = 256 * KIB },
+	  ROLES(3, COPIES_TWO_DURABLE), EXPIRING },
 	{ .name = "roles-async", .about = "role changes of a repl-async pair; messages expire",
-	  ROLES(2, COPIES_ASYNC), .faults = FAULT_DISK, .keep_bytes = 256 * KIB },
+	  ROLES(2, COPIES_ASYNC), EXPIRING },
 	{ .name = "roles-full", .about = "role changes of a pair while disks are full",
 	  ROLES(2, COPIES_DURABLE), .faults = FAULT_FULL_DISK },
 	{ .name = "roles-history", .about = "lagging consumers and a slave that retains less",
@@ -570,6 +573,19 @@ const struct scenario scenarios[] = {
 	SUCCESSION_MUTANT("term", mutant_never_gives_way, 2, LOSES_MASTER),
 	SUCCESSION_MUTANT("quorum", mutant_asks_nobody, 3, FAULT_POWER | FAULT_PARTITION),
 	SUCCESSION_MUTANT("cut", mutant_cuts_anything, 2, FAULT_POWER | FAULT_PARTITION),
+	{ METADATA_MUTANT("M1", MUTANT_IGNORES_CHANGE_RECORDS, NULL), ROLES(2, COPIES_RECEIVED) },
+	{ METADATA_MUTANT("M2", MUTANT_COPIES_LOG_FIRST, NULL), ROLES(2, COPIES_RECEIVED),
+	  EXPIRING },
+	{ METADATA_MUTANT("M3", MUTANT_SERVES_ANY_TABLES, NULL), ROLES(2, COPIES_RECEIVED),
+	  EXPIRING },
+	{ METADATA_MUTANT("M4", MUTANT_REPLAYS_NOTHING, NULL), ROLES(2, COPIES_RECEIVED) },
+	{ METADATA_MUTANT("M5", MUTANT_NEVER_REBUILDS, "diverged: queue"),
+	  ROLES(2, COPIES_RECEIVED) },
+	{ METADATA_MUTANT("M6", MUTANT_FORGETS_QUEUE_ENDS, "shortened"), ROLES(2, COPIES_RECEIVED),
+	  EXPIRING },
+	{ METADATA_MUTANT("M7", MUTANT_KEEPS_POP_STATE, "skipped: group pop"),
+	  ROLES(2, COPIES_RECEIVED), .faults = FAULT_FULL_DISK },
+	{ METADATA_MUTANT("M8", MUTANT_TAKES_OLD_OFFSETS, NULL), ROLES(2, COPIES_RECEIVED) },
 	{ .name = "mutant-async", .about = "power cuts, but answers do not wait for the disk",
 	  .faults = FAULT_POWER, .must_fail = true, .run = run_faults },
 	{ .name = "mutant-greedy", .about = "old segments go, whether they are consumed or not",
@@ -603,6 +619,7 @@ void scenario_run(const struct scenario *sc, uint64_t seed, const struct cluster
 					 .delay_ns = (mix / 21 % 3) * 4 * MS_NS };
 	if (sc->has_own_clients && (sc->slave_keep_bytes || seed % 2 == 0))
 		config.memory_bytes = 8 * KIB; /* a consumer that lags by 3 KiB reads at a slave */
+	metadata_mutant_set(sc->metadata_mutant);
 	cluster_init(c, mix, &config, verbose);
 	if (sc->has_own_clients)
 		cluster_start_servers(c);

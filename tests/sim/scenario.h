@@ -3,6 +3,7 @@
 #define SIM_SCENARIO_H
 
 #include "sim/cluster.h"
+#include "sim/roles/mutants.h"
 
 enum fault {
 	FAULT_KILL = 1,       /* kill -9 of a broker */
@@ -24,6 +25,7 @@ struct scenario {
 	uint32_t n_brokers; /* 0: drawn */
 	enum copies copies; /* they are a master and its slaves */
 	void (*mutate)(struct loaded_plugin *replication);
+	enum metadata_mutant metadata_mutant;
 	const char *rule; /* the only one that counts; NULL: all do */
 	bool warms_up;    /* all disks have messages and offsets before the first fault */
 	bool flush_sync, lies, drifts;

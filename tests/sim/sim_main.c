@@ -97,13 +97,24 @@ static void print_totals(const char *name, const struct totals *t)
 	fflush(stdout);
 }
 
+/* Returns true if the seed also fails without the metadata mutant, and so proves nothing. */
+static bool fails_anyway(struct options *o, const struct scenario *sc, uint64_t seed)
+{
+	struct scenario original = *sc;
+	struct scenario_result r = { 0 };
+	original.metadata_mutant = MUTANT_NONE;
+	if (sc->metadata_mutant != MUTANT_NONE)
+		run_seed(o, &original, seed, false, true, &r);
+	return r.has_failed;
+}
+
 /* A mutant is found when any seed fails. */
 static bool run_mutant(struct options *o, const struct scenario *sc)
 {
 	struct scenario_result r;
 	for (int64_t i = 0; i < o->runs; i++) {
 		run_seed(o, sc, (uint64_t)(o->seed + i), o->verbose, true, &r);
-		if (!r.has_failed)
+		if (!r.has_failed || fails_anyway(o, sc, (uint64_t)(o->seed + i)))
 			continue;
 		printf("%-14s found by seed %" PRId64 ": %s\n", sc->name, o->seed + i, r.failure);
 		return true;

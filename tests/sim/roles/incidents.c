@@ -173,6 +173,8 @@ static void play_fail_over(struct run *r, struct member *master)
 				     draw_duration(s, 16 * SECOND_NS));
 		wait_up_to(r, 4 * SECOND_NS);
 		force_promotion(r, lost);
+		if (!group_find_master(r->cluster)) /* it returns into an unfinished promotion */
+			episode_add_fault(&r->episode, s->now_ns);
 		simnet_heal(s->net);
 		r->return_ns[lost->index] = s->now_ns + draw_duration(s, 8 * SECOND_NS);
 		cluster_run(r->cluster, draw_duration(s, 8 * SECOND_NS));
