@@ -5,6 +5,7 @@
  */
 #include "base/mem.h"
 #include "handlers/settings.h"
+#include "metadata/earlier_life.h"
 #include "node/replication_priv.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -61,11 +62,21 @@ static bool is_left(void *ctx)
 	return log_replica_at(n->log, 0, &master) && !replica_copies(&master);
 }
 
+/* Until the opening master reports otherwise, consumers may have read more than it still has. */
+static void distrust_offsets(struct broker *b)
+{
+	b->config.self.is_master_gone = false;
+	b->config.self.history = LOG_HISTORY_MAY_BE_SHORTER;
+	earlier_life_open(&b->tables);
+}
+
 /* A connection to its earlier life may still bring bytes, where the master will write others. */
 void following_master_opens(struct roll_call *rc, struct mosaic_slice address)
 {
 	struct broker_service *n = OBJECT_OF(rc->data, broker_service, BROKER_SERVICE_MAGIC);
 	struct replication *r = &n->replication;
+	if (r->part == PART_FOLLOWS && r->replica.is_open)
+		distrust_offsets(n->broker);
 	if (r->part != PART_FOLLOWS || !r->replica.is_open || !r->replica.master[0] || is_left(n) ||
 	    !slice_is(address, r->look.address))
 		return;
@@ -130,6 +141,9 @@ void following_judge(struct broker_service *n)
 	struct replication *r = &n->replication;
 	const struct standing *master = master_at(&r->roll_call.roll, r->look.address);
 	struct mosaic_replica link;
+	n->broker->config.self.is_master_gone = roll_call_is_master_gone(&r->roll_call);
+	if (master)
+		n->broker->config.self.history = master->history;
 	make_id_unique(n);
 	r->is_leader_up = master_at(&r->roll_call.roll, r->roster.leader) != NULL;
 	bool is_linked = master && log_replica_at(n->log, 0, &link);

@@ -13,6 +13,7 @@
  *
  * Failure modes: a slave that goes away during a restore is waited for, until the master restarts.
  */
+#include "ha/history.h"
 #include "handlers/settings.h"
 #include "node/replication_priv.h"
 #include <inttypes.h>
@@ -71,6 +72,9 @@ static bool must_wait(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
 	struct mosaic_replication_status status = log_replication(n->log);
+	if (r->roster.may_lack && !status.is_alone &&
+	    history_is_proven(&r->roster, &r->roll_call.roll, status.wanted))
+		n->broker->config.self.history = LOG_HISTORY_INTACT;
 	if (status.wanted == 0 || status.is_alone || (r->roster.n == 0 && status.counted > 0) ||
 	    succession_has_quorum(&r->roster, &r->roll_call.roll, status.wanted))
 		roster_set_may_lack(&r->roster, false);
@@ -103,6 +107,8 @@ void leading_begin(struct broker_service *n)
 {
 	const struct roster *roster = &n->replication.roster;
 	const struct standing *who;
+	n->broker->config.self.is_fenced = fence_is_closed;
+	n->broker->config.self.fence_ctx = &n->replication.fence;
 	n->replication.leads_since_ns = host_now_ns(roster->host);
 	serve(n, judge(n, &who));
 	n->broker->opens_waiting = roster->may_lack;
@@ -183,6 +189,8 @@ enum replication_part leading_choose(struct broker_service *n)
 		begin_restore(n, who);
 		return PART_RESTORES;
 	}
+	n->broker->config.self.history =
+		history_at_opening(&r->roster, &r->roll_call.roll, r->replica.loaded.end);
 	r->awaits_old_master =
 		r->roster.was_slave && succession_is_master_silent(&r->roster, &r->roll_call.roll);
 	roster_lead(&r->roster, n->address);

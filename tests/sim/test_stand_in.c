@@ -2,6 +2,7 @@
 #include "sim/scene.h"
 #include <stdio.h>
 
+#define UNTIL_ACTING_MS 6000
 #define IN_1_S "DELAY\1" "1\2"
 #define IN_30_S "DELAY\1" "4\2"
 
@@ -28,9 +29,10 @@ static void locks_go_to_the_slave_and_back(void **state)
 	assert_true(locks(w, A, "ann", 1));
 	pass_ms(w, 40000);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, UNTIL_ACTING_MS);
 	assert_false(locks(w, B, "bob", 1));
 	assert_true(locks(w, B, "ann", 0));
-	pass_ms(w, 25000); /* a copy ends when the lock itself would */
+	pass_ms(w, 25000 - UNTIL_ACTING_MS); /* a copy ends when the lock itself would */
 	assert_true(locks(w, B, "bob", 1));
 	start(w, A);
 	assert_false(locks(w, A, "bob", 0));
@@ -46,6 +48,7 @@ static void locks_outlive_a_promotion(void **state)
 	assert_true(locks(w, A, "ann", 0));
 	pass_ms(w, 2000);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, UNTIL_ACTING_MS);
 	assert_true(locks(w, B, "ann", 1));
 	promote(w, B);
 	assert_false(locks(w, B, "bob", 0));
@@ -78,6 +81,7 @@ static void a_lock_that_is_given_back_at_once_stays_free(void **state)
 	struct world *w = world_create(ASYNC);
 	(void)state;
 	crash(w, A, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, UNTIL_ACTING_MS);
 	assert_true(locks(w, B, "ann", 0));
 	pass_ms(w, 2000);
 	start(w, A);

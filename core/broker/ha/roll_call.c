@@ -1,6 +1,7 @@
 #include "ha/roll_call.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "ha/lock_sync.h"
 #include "wire/codes.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -67,7 +68,7 @@ static void put_progress(struct roll_call *rc, const struct header *question, st
 static void take_progress(struct roll_call *rc, const struct standing *s, const json_t *ours)
 {
 	if (s->is_master && rc->tables->self->is_slave)
-		locks_forget_copies(rc->tables->locks);
+		locks_forget_copies(rc->tables->locks, rc->began_ns); /* later ones may be news */
 	locks_read(rc->tables->locks, json_object_get(ours, "locks"));
 	if (!s->is_master && s->is_in_ours)
 		levels_take_cursors(rc->levels, json_object_get(ours, "delayCursors"));
@@ -88,6 +89,25 @@ void roll_call_hear_timers(struct roll_call *rc, struct forwarded f)
 		document_changed(rc->roster->document);
 	}
 	timers_were_forwarded(rc->timers, known);
+}
+
+static void put_history(const struct roll_call *rc, struct json_writer *w)
+{
+	const struct replica *r = rc->replica;
+	bool is_unchanged = replica_tip(r).end == r->loaded.end;
+	jw_put_bool(w, "hasCrashed", is_unchanged && r->has_crashed);
+	jw_put_bool(w, "hasSteppedDown", is_unchanged && rc->was_master && !r->has_crashed);
+	jw_put_i64(w, "history", rc->tables->self->history);
+}
+
+static void take_history(struct standing *s, const json_t *ours)
+{
+	int64_t history = json_get_i64(ours, "history", LOG_HISTORY_UNKNOWN);
+	s->has_crashed = json_get_bool(ours, "hasCrashed", false);
+	s->has_stepped_down = json_get_bool(ours, "hasSteppedDown", false);
+	s->history = history == LOG_HISTORY_UNKNOWN || history == LOG_HISTORY_INTACT
+			     ? (enum log_history)history
+			     : LOG_HISTORY_MAY_BE_SHORTER;
 }
 
 void roll_call_answer(struct roll_call *rc, const struct header *question, struct json_writer *w)
@@ -111,6 +131,7 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	jw_put_i64(w, "term", rc->roster->term);
 	jw_put_i64(w, "topicsCounter", rc->tables->topics->version.counter);
 	hear_master(rc, question);
+	put_history(rc, w);
 	put_progress(rc, question, w);
 }
 
@@ -125,6 +146,7 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->id = json_get_i64(ours, "id", 0);
 	s->is_in_ours = replica_has(rc->replica, s->epoch, s->end);
 	s->log_term = json_get_i64(ours, "logTerm", 0);
+	take_history(s, ours);
 	roster_hear(rc->roster, json_get_i64(ours, "term", 0), leader ? leader : "",
 		    (uint32_t)json_get_i64(ours, "highestEpoch", 0));
 	roll_call_hear_timers(rc, forwarded_read(ours));
@@ -250,6 +272,11 @@ static void ended(struct mosaic_timer *timer)
 	give_up(rc);
 	if (rc->roll.has_namesrv)
 		roster_expire(rc->roster);
+	rc->is_lowest_id = rc->roll.has_namesrv && !rc->roll.has_lower_id;
+	rc->is_master_unlisted = rc->roll.has_namesrv;
+	for (uint32_t i = 0; i < rc->config->n_namesrv; i++)
+		rc->is_master_unlisted &= !rc->servers[i].master[0];
+	lock_sync_update(rc->lock_sync);
 	rc->done(rc);
 }
 
@@ -258,6 +285,7 @@ void roll_call_begin(struct roll_call *rc)
 	give_up(rc);
 	rc->roll = (struct roll){ 0 };
 	rc->is_running = true;
+	rc->began_ns = host_now_ns(rc->tables->host);
 	rc->n_open = 1; /* so that no answer ends it before all are asked */
 	for (uint32_t i = 0; i < rc->roster->n; i++)
 		ask_member(rc, rc->roster->members[i].address);
@@ -278,17 +306,22 @@ void roll_call_init(struct roll_call *rc)
 	const struct registrar_config *c = rc->config;
 	rc->servers = mem_alloc((c->n_namesrv + 1) * sizeof(*rc->servers));
 	rc->end = (struct mosaic_timer){ .fire = ended, .data = rc };
+	rc->master_ns = host_now_ns(rc->tables->host);
+	rc->was_master = !rc->roster->was_slave;
+	rc->lock_sync = lock_sync_create(rc);
 	dialer_init(&rc->dialer, rc->tables->host, c->transport_ops, c->transport, NULL);
 }
 
 void roll_call_stop(struct roll_call *rc)
 {
 	give_up(rc);
+	lock_sync_stop(rc->lock_sync);
 	dialer_close(&rc->dialer);
 }
 
 void roll_call_fini(struct roll_call *rc)
 {
+	lock_sync_destroy(rc->lock_sync);
 	dialer_free(&rc->dialer);
 	free(rc->servers);
 }

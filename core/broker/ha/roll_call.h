@@ -18,6 +18,7 @@
 #include "delay/levels.h"
 
 #define ROLL_ANSWER_NS (2 * SECOND_NS)
+#define ROLL_GONE_NS (5 * SECOND_NS) /* longer than a restart or a handover */
 
 struct roll_call {
 	const struct tables *tables;
@@ -34,10 +35,15 @@ struct roll_call {
 	struct roll roll;
 	bool is_running;
 	uint64_t master_ns; /* when another broker last answered or asked as the master */
+	/* Results of the last complete poll; both are false if no NameServer responded. */
+	bool is_master_unlisted, is_lowest_id;
+	struct lock_sync *lock_sync;
 	struct dialer dialer;
 	struct question members[ROSTER_MOST]; /* private from here */
 	struct roll_namesrv *servers;
 	uint32_t n_open;
+	uint64_t began_ns;
+	bool was_master; /* before this opening */
 	struct mosaic_timer end;
 };
 
@@ -47,6 +53,13 @@ void roll_call_init(struct roll_call *rc);
 void roll_call_begin(struct roll_call *rc);
 void roll_call_stop(struct roll_call *rc);
 void roll_call_fini(struct roll_call *rc); /* after the transport was closed */
+
+/* Returns true if no NameServer lists a master and none has been in contact for ROLL_GONE_NS. */
+static inline bool roll_call_is_master_gone(const struct roll_call *rc)
+{
+	return rc->is_master_unlisted &&
+	       host_now_ns(rc->tables->host) - rc->master_ns >= ROLL_GONE_NS;
+}
 
 /* Counts, and is kept and passed on, if it is news about this log. */
 void roll_call_hear_timers(struct roll_call *rc, struct forwarded f);

@@ -5,7 +5,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define GONE_NS (5 * SECOND_NS) /* longer than a restart or a hand-over */
 /* A slave that lost touch earlier does not know what the master has delivered since. RocketMQ's
  * NameServers need two minutes to give up a silent broker. */
 #define STALE_NS (180 * SECOND_NS)
@@ -37,7 +36,7 @@ struct stand_in {
 
 static bool is_master_gone(const struct stand_in *s)
 {
-	return host_now_ns(s->host) - s->rc->master_ns >= GONE_NS;
+	return host_now_ns(s->host) - s->rc->master_ns >= ROLL_GONE_NS;
 }
 
 /* ---- one message ---- */

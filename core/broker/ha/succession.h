@@ -22,6 +22,10 @@ struct standing {
 	bool is_in_ours; /* ours begins with all of its log */
 	uint32_t epoch_before; /* of a master: as in its roster */
 	uint32_t ha_port;
+	/* These two hold only while its log has not grown since it was opened. */
+	bool has_crashed;
+	bool has_stepped_down;    /* it was the master, and stopped cleanly */
+	enum log_history history; /* of a master */
 };
 
 struct roll {

@@ -1,6 +1,9 @@
 /*
  * LOCK_BATCH_MQ 41 and UNLOCK_BATCH_MQ 42: the queues that one client of a group consumes in order.
+ *
+ * ha/lock_sync.h decides whether this replica may grant locks, and replicates new grants.
  */
+#include "ha/lock_sync.h"
 #include "handlers/control.h"
 #include "handlers/requests.h"
 #include "rpc/request_json.h"
@@ -8,19 +11,16 @@
 
 #define BODY_MOST (256 * 1024) /* some 3000 queues */
 
-static json_t *read_body(const struct request *req, struct mosaic_slice *group,
-			 struct mosaic_slice *client_id)
+/* Returns false after responding with an error. */
+static bool read_client(const struct request *req, const json_t *body, struct mosaic_slice *group,
+			struct mosaic_slice *client_id)
 {
-	json_t *body = request_json(req, BODY_MOST);
-	if (!body)
-		return NULL;
 	*group = json_get_str(body, "consumerGroup");
 	*client_id = json_get_str(body, "clientId");
 	if (group->len > 0 && group->len <= LOCK_NAME_MAX && client_id->len > 0)
-		return body;
+		return true;
 	reply_remark(&req->ticket, RES_SYSTEM_ERROR, "consumerGroup or clientId is missing");
-	json_decref(body);
-	return NULL;
+	return false;
 }
 
 /* False for something that is no message queue. */
@@ -43,30 +43,65 @@ static void write_lock_queue(const struct lock_queue *queue, struct json_writer 
 	jw_object_end(w);
 }
 
-void lock_on_lock(void *control, struct request *req)
+static void lock_queues(struct control *c, const struct request *req, const json_t *body)
 {
-	struct locks *locks = OBJECT_OF(control, control, CONTROL_MAGIC)->tables.locks;
+	struct lock_sync *sync = c->roll_call ? c->roll_call->lock_sync : NULL;
+	bool may_grant = !sync || lock_sync_may_grant(sync), has_new = false;
+	struct locks *locks = c->tables.locks;
 	struct mosaic_slice group, client_id;
 	struct lock_queue queue;
 	struct buf out = BUF_INIT;
 	struct json_writer w;
 	size_t i;
 	json_t *entry;
-	json_t *body = read_body(req, &group, &client_id);
-	if (!body)
+	if (!read_client(req, body, &group, &client_id))
 		return;
 	jw_init(&w, &out);
 	jw_object(&w);
 	jw_key(&w, "lockOKMQSet");
 	jw_array(&w);
 	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
-		if (read_lock_queue(entry, &queue) && locks_take(locks, group, &queue, client_id))
-			write_lock_queue(&queue, &w);
+		if (!read_lock_queue(entry, &queue))
+			continue;
+		bool is_held = locks_confirm(locks, group, &queue, client_id);
+		if (may_grant ? !locks_take(locks, group, &queue, client_id) : !is_held)
+			continue;
+		has_new |= !is_held;
+		write_lock_queue(&queue, &w);
 	}
 	jw_array_end(&w);
 	jw_object_end(&w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&out));
+	if (sync && has_new)
+		lock_sync_respond(sync, &req->ticket, group, client_id, buf_slice(&out));
+	else
+		reply_body(&req->ticket, RES_SUCCESS, buf_slice(&out));
 	buf_free(&out);
+}
+
+/* Copies the grants of another replica. Its body is a response to a client, plus that client. */
+static void copy_grants(struct control *c, const struct request *req, const json_t *body)
+{
+	struct mosaic_slice group = header_str(&req->header, LOCK_SYNC_GROUP);
+	struct mosaic_slice client_id = header_str(&req->header, LOCK_SYNC_CLIENT);
+	struct lock_queue queue;
+	size_t i;
+	json_t *entry;
+	json_array_foreach(json_object_get(body, "lockOKMQSet"), i, entry) {
+		if (client_id.len > 0 && group.len <= LOCK_NAME_MAX &&
+		    read_lock_queue(entry, &queue))
+			locks_copy(c->tables.locks, group, &queue, client_id);
+	}
+	reply_code(&req->ticket, RES_SUCCESS);
+}
+
+void lock_on_lock(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	json_t *body = request_json(req, BODY_MOST);
+	if (body && c->tables.self->is_slave && header_str(&req->header, LOCK_SYNC_GROUP).len > 0)
+		copy_grants(c, req, body);
+	else if (body)
+		lock_queues(c, req, body);
 	json_decref(body);
 }
 
@@ -77,13 +112,13 @@ void lock_on_unlock(void *control, struct request *req)
 	struct lock_queue queue;
 	size_t i;
 	json_t *entry;
-	json_t *body = read_body(req, &group, &client_id);
-	if (!body)
-		return;
-	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
-		if (read_lock_queue(entry, &queue))
-			locks_release(locks, group, &queue, client_id);
+	json_t *body = request_json(req, BODY_MOST);
+	if (body && read_client(req, body, &group, &client_id)) {
+		json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
+			if (read_lock_queue(entry, &queue))
+				locks_release(locks, group, &queue, client_id);
+		}
+		reply_code(&req->ticket, RES_SUCCESS);
 	}
-	reply_code(&req->ticket, RES_SUCCESS);
 	json_decref(body);
 }

@@ -49,6 +49,8 @@ static bool gather_locate(struct gather *g)
 	if (q->max_offset == 0)
 		gather_nothing(g, offset == 0 ? RES_PULL_NOT_FOUND : RES_PULL_OFFSET_MOVED,
 			       "NO_MESSAGE_IN_QUEUE", 0);
+	else if (offset < q->min_offset && g->want.has_master)
+		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "OFFSET_TOO_SMALL", offset);
 	else if (offset < q->min_offset)
 		gather_nothing(g, RES_PULL_OFFSET_MOVED, "OFFSET_TOO_SMALL", q->min_offset);
 	else if (offset >= q->visible && offset <= q->max_offset)
@@ -110,6 +112,7 @@ static int gather_collect(struct gather *g)
 	int rc = 0;
 	g->count_most = (uint32_t)shrunk(GATHER_COUNT_MAX, g->want.n_waits, COUNT_WAITS);
 	g->cost = 0;
+	g->has_expired = false;
 	g->n_records = g->n_bytes = 0;
 	g->next = g->want.offset;
 	while (rc == 0 && g->next < limit && g->next < queue->visible) {
@@ -192,6 +195,8 @@ int gather_run(struct gather *g)
 		rc = gather_fetch(g);
 	if (rc == 0 && g->want.log->is_copy && g->want.log->damage.n != n_damaged)
 		gather_nothing(g, RES_PULL_NOT_FOUND, "DAMAGED_AT_THIS_SLAVE", g->want.offset);
+	else if (rc == 0 && g->has_expired && g->want.has_master) /* min_offset lags behind */
+		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "OFFSET_TOO_SMALL", g->want.offset);
 	else if (rc == 0 && g->n_records > 0)
 		gather_status(g, RES_SUCCESS, "FOUND", g->next);
 	else if (rc == 0)

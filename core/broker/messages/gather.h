@@ -27,6 +27,7 @@ struct gather_want {
 	const struct subscription *sub;
 	int64_t offset;
 	int64_t max_count, max_bytes;
+	bool has_master; /* which may still have the messages that this slave has deleted */
 };
 
 struct gather_record {
@@ -49,6 +50,7 @@ struct gather {
 	struct gather_record records[GATHER_COUNT_MAX];
 	uint64_t cost; /* of the filter, roughly in nanoseconds */
 	/* private */
+	bool has_expired;         /* this try has met an entry whose record retention deleted */
 	uint32_t count_most;      /* of records, in this try */
 	struct mosaic_read units; /* of the consume queue */
 	struct queue *cold_queue; /* whose read pends; NULL: it is of the commit log */

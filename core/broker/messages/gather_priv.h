@@ -27,7 +27,7 @@ const uint8_t *gather_bytes(const struct gather *g, struct gather_place *place, 
 /* ---- gather_take.c ---- */
 
 /* Whether the unit at g->next has a record, which can be read if it is wanted. Tells of damage. */
-bool gather_has_record(const struct gather *g, const struct queue_unit *unit, bool is_wanted);
+bool gather_has_record(struct gather *g, const struct queue_unit *unit, bool is_wanted);
 /* Whether the answer has no room for its record. */
 bool gather_is_full(const struct gather *g, const struct queue_unit *unit);
 void gather_take(struct gather *g, const struct queue_unit *unit);

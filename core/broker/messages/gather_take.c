@@ -55,11 +55,13 @@ void gather_damaged(const struct gather *g, int64_t index, const struct queue_un
 	damage_found(g->want.log, g->want.topic, g->want.queue_id, index, unit->phys_offset);
 }
 
-bool gather_has_record(const struct gather *g, const struct queue_unit *unit, bool is_wanted)
+bool gather_has_record(struct gather *g, const struct queue_unit *unit, bool is_wanted)
 {
 	const struct commit_log *log = g->want.log;
-	if (unit_is_nothing(unit) || unit->phys_offset < log->begin)
+	if (unit_is_nothing(unit) || unit->phys_offset < log->begin) {
+		g->has_expired |= !unit_is_nothing(unit);
 		return false; /* a gap, or its record is gone */
+	}
 	if (unit_fits(log, unit) &&
 	    (!is_wanted || damage_readable(log, unit->phys_offset, unit->size) == unit->size))
 		return true;

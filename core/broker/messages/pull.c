@@ -40,6 +40,11 @@ static bool pull_wants_hold(const struct pull *p, int32_t code)
 	       p->suspend_ms > 0 && !p->pulls->is_stopping;
 }
 
+static bool has_master(const struct pulls *pulls)
+{
+	return pulls->tables.self->is_slave && !pulls->tables.self->is_master_gone;
+}
+
 static void pull_held_again(void *pulls, const struct request *req, bool asks_again);
 
 static void pull_look_warmed(struct gather *g, int32_t status)
@@ -63,7 +68,8 @@ static bool pull_has_news(void *ctx, struct queue *queue, struct selector *selec
 					.queue = queue,
 					.sub = &sub,
 					.offset = *offset,
-					.max_count = 1 };
+					.max_count = 1,
+					.has_master = has_master(pulls) };
 	g->warmed = pull_look_warmed;
 	if (gather_run(g) == MOSAIC_PENDING)
 		return true;
@@ -109,10 +115,15 @@ static void pull_commit(const struct pull *p)
 /* Whether the client knows an offset that the queue has lost. It is told where to begin again. */
 static bool pull_is_of_earlier_life(const struct pull *p, struct gather *g)
 {
+	bool is_lite = p->req->header.code == REQ_LITE_PULL_MESSAGE || (p->sys_flag & PULL_LITE);
 	int64_t begin = earlier_life_begin(&p->pulls->tables, p->topic_config, p->queue, p->group,
-					   p->offset);
+					   p->offset, is_lite);
 	if (LIKELY(begin < 0))
 		return false;
+	if (p->pulls->tables.self->is_slave) {
+		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "OFFSET_UNVERIFIED", p->offset);
+		return true;
+	}
 	peer_warn(p->req->ticket.peer, "offset_of_earlier_life",
 		  "topic=%s queue=%d group=%.*s offset=%lld end=%lld begins_at=%lld text=\"the "
 		  "consumer's offset is from a time when the queue was longer: the store was "
@@ -142,6 +153,7 @@ static int pull_gather(const struct pull *p, struct gather *g)
 		.offset = p->offset,
 		.max_count = p->max_count,
 		.max_bytes = p->max_bytes,
+		.has_master = has_master(p->pulls),
 	};
 	g->warmed = pull_warmed;
 	if (is_for_master)
@@ -174,7 +186,9 @@ static void pull_run(const struct pull *p)
 			     "the store cannot read the message: %s", status_text(rc));
 		return;
 	}
-	offsets_pulled(p->pulls->tables.offsets, p->topic, p->group, p->queue_id, w->gather.next);
+	if (w->gather.next <= p->queue->max_offset) /* else the offset is still to be checked */
+		offsets_pulled(p->pulls->tables.offsets, p->topic, p->group, p->queue_id,
+			       w->gather.next);
 	if (!pull_wants_hold(p, w->gather.code)) {
 		pull_answer(p, w);
 		return;

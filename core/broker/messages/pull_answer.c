@@ -26,10 +26,17 @@ void pull_work_give_back(struct pull_work *w)
 	w->pulls->free_works = w;
 }
 
+/* Returns true if a slave leaves the consumer where it is, although that is not the queue's end. */
+static bool pull_needs_master(const struct pull *p, const struct gather *g)
+{
+	return p->pulls->tables.self->is_slave && g->next == p->offset &&
+	       (g->code != RES_PULL_NOT_FOUND || p->offset != p->queue->visible);
+}
+
 /* The broker of the group that the client asks next. */
 static int64_t pull_suggest(const struct pull *p, const struct gather *g)
 {
-	if (!p->pulls->limits->slave_read ||
+	if (!p->pulls->limits->slave_read || pull_needs_master(p, g) ||
 	    offsets_reset_is_for_master(p->pulls->tables.offsets, p->topic, p->group, p->queue_id))
 		return 0;
 	return gather_is_far_behind(g) ? p->group_config->which_broker_when_slow

@@ -6,12 +6,21 @@
 
 #define BROKER_MASTER_ID 0
 
+/* Whether the master's log may have lost messages that consumers saw before it was opened. */
+enum log_history {
+	LOG_HISTORY_UNKNOWN, /* stopped cleanly, but the store may be a backup */
+	LOG_HISTORY_INTACT,
+	LOG_HISTORY_MAY_BE_SHORTER
+};
+
 /* Strings are borrowed. */
 struct identity {
 	const char *cluster, *name;
 	int64_t broker_id;              /* 0: master */
 	bool is_slave;                  /* it copies its master, who may know more */
 	bool is_unsure; /* a master that has not heard whether another replica has more */
+	bool is_master_gone;      /* of a slave: redirecting a consumer to the master is futile */
+	enum log_history history; /* as the replicas show it; a slave has its master's value */
 	const char *address;            /* what clients dial: "127.0.0.1:10911" */
 	struct host_address store_host; /* the same, as stored in records and message ids */
 	/* Set by the node on a master with a replication plugin; see identity_is_fenced(). */

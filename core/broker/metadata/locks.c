@@ -12,11 +12,14 @@
 #define LOCKS_MAX 1000000 /* of all groups together */
 #define PURGE_NS (10 * SECOND_NS) /* between two looks at all of them */
 #define WRITTEN_MOST (2u << 20) /* bytes, each second: some 15,000 locks */
+/* Clients trust a confirmed lock for 30 s, which must end before the lock expires. */
+#define CONFIRM_NS (25 * SECOND_NS)
 #define KEY_MAX (2 * LOCK_NAME_MAX + 16)
 
 struct lock {
 	char *client_id;
 	uint64_t taken_ns;
+	uint64_t copied_ns; /* when another replica last reported it */
 	bool is_copy; /* another replica has it too */
 	bool was_copy; /* ever: that replica may tell of it again */
 	bool is_released; /* at taken_ns. It is kept so that no older copy brings it back */
@@ -97,14 +100,15 @@ static void group_remove_if_empty(struct locks *l, struct mosaic_slice name)
 	}
 }
 
-static void purge(struct locks *l, bool also_copies)
+static void purge(struct locks *l, uint64_t copies_before_ns)
 {
 	struct map_entry *group, *e;
 	for (uint32_t pos = 0; (group = map_next(&l->groups, &pos));) {
 		struct lock_group *g = group->value;
 		for (uint32_t at = 0; (e = map_next(&g->queues, &at));) {
 			struct lock *lock = e->value;
-			if (!lock_has_expired(l, lock) && !(also_copies && lock->is_copy))
+			bool is_old_copy = lock->is_copy && lock->copied_ns < copies_before_ns;
+			if (!lock_has_expired(l, lock) && !is_old_copy)
 				continue;
 			map_remove(&g->queues, e->key);
 			lock_free(lock);
@@ -121,7 +125,7 @@ static void purge_expired(struct locks *l)
 	if (l->purged_ns > 0 && now - l->purged_ns < PURGE_NS)
 		return;
 	l->purged_ns = now;
-	purge(l, false);
+	purge(l, 0);
 }
 
 /* ---- one queue ---- */
@@ -180,6 +184,7 @@ static bool take_aged(struct locks *l, struct mosaic_slice group, const struct l
 		lock->client_id = slice_dup(client_id);
 	}
 	lock->is_copy = is_copy;
+	lock->copied_ns = now;
 	lock->was_copy |= is_copy;
 	lock->is_released = false;
 	if (!is_his || is_newer)
@@ -191,6 +196,16 @@ bool locks_take(struct locks *l, struct mosaic_slice group, const struct lock_qu
 		struct mosaic_slice client_id)
 {
 	return take_aged(l, group, queue, client_id, 0, false);
+}
+
+bool locks_confirm(const struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		   struct mosaic_slice client_id)
+{
+	uint8_t key[KEY_MAX];
+	const struct lock_group *g = map_get(&l->groups, group);
+	const struct lock *lock = g ? map_get(&g->queues, lock_key(queue, key)) : NULL;
+	return lock && !lock->is_released && slice_is(client_id, lock->client_id) &&
+	       host_now_ns(l->host) - lock->taken_ns <= CONFIRM_NS;
 }
 
 void locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
@@ -230,9 +245,15 @@ static void write_lock(const struct locks *l, struct mosaic_slice group, const s
 	jw_object_end(w);
 }
 
-void locks_forget_copies(struct locks *l)
+void locks_copy(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		struct mosaic_slice client_id)
 {
-	purge(l, true);
+	(void)take_aged(l, group, queue, client_id, 0, true);
+}
+
+void locks_forget_copies(struct locks *l, uint64_t before_ns)
+{
+	purge(l, before_ns);
 }
 
 void locks_write(const struct locks *l, bool also_copies, struct json_writer *w)

@@ -25,6 +25,10 @@ bool locks_group_has_any(const struct locks *l, struct mosaic_slice group);
 /* The queue is the client's now: it was free, or his. Names are not empty and not too long. */
 bool locks_take(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		struct mosaic_slice client_id);
+/* Returns true if the client acquired or renewed the lock so recently that it may rely on it for
+ * another 30 s. Does not renew the lock, so a replica that may grant no locks can use this. */
+bool locks_confirm(const struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		   struct mosaic_slice client_id);
 /* Nothing happens when it is another client's. */
 void locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		   struct mosaic_slice client_id);
@@ -33,6 +37,10 @@ void locks_release(struct locks *l, struct mosaic_slice group, const struct lock
 void locks_write(const struct locks *l, bool also_copies, struct json_writer *w);
 /* Takes them over as copies. Of two clients the one who has asked later has the queue. */
 void locks_read(struct locks *l, const json_t *array);
-void locks_forget_copies(struct locks *l);
+/* Copies one lock that another replica has just granted. */
+void locks_copy(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		struct mosaic_slice client_id);
+/* Removes the copies that were received before this time. */
+void locks_forget_copies(struct locks *l, uint64_t before_ns);
 
 #endif

@@ -305,6 +305,11 @@ bool log_is_from_apache(const struct log *log)
 	return log->checkpoint.file.was_apaches;
 }
 
+bool log_has_crashed(const struct log *log)
+{
+	return log->recovered.is_crash;
+}
+
 bool log_was_ever_ours(const struct log *log)
 {
 	return log->checkpoint.file.is_ours;

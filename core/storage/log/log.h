@@ -180,6 +180,7 @@ uint64_t log_segment_bytes(const struct log *log);
 uint64_t log_revealed(const struct log *log); /* up to where consumers see it */
 int64_t log_last_store_ms(const struct log *log); /* of the newest record */
 bool log_is_from_apache(const struct log *log); /* that broker wrote last before this opening */
+bool log_has_crashed(const struct log *log);    /* it was not closed before this opening */
 bool log_was_ever_ours(const struct log *log);  /* before this opening */
 /* Read-only for good; and why, or else what the status says. */
 bool log_is_broken(const struct log *log);

@@ -1,0 +1,34 @@
+/*
+ * Keeps two replicas from granting one queue lock to different clients.
+ *
+ * At most one replica grants locks at a time: the master, or the acting master while the master is
+ * down. It copies each new grant to the other replicas before it responds, so its successor knows
+ * the grant. Renewals and releases travel with the peer poll (roll_call.h).
+ *
+ * Failure modes: a replica that does not confirm a grant within half a second is not waited for.
+ * All [core].
+ */
+#ifndef HA_LOCK_SYNC_H
+#define HA_LOCK_SYNC_H
+
+#include "ha/roll_call.h"
+#include "rpc/request.h"
+
+/* Header fields of a LOCK_BATCH_MQ that copies grants. Its body is the response to the client. That
+ * body names no consumerGroup, so other brokers and earlier versions reject the request. */
+#define LOCK_SYNC_GROUP "mosaicGrantedGroup"
+#define LOCK_SYNC_CLIENT "mosaicGrantedClient"
+
+struct lock_sync *lock_sync_create(struct roll_call *roll_call);
+/* Notes which replicas have responded. Call it when a peer poll ends. */
+void lock_sync_update(struct lock_sync *s);
+/* Returns true if this replica may grant and renew locks now. */
+bool lock_sync_may_grant(const struct lock_sync *s);
+/* Copies the grants in `body` to the other replicas, and then responds with that body. */
+void lock_sync_respond(struct lock_sync *s, const struct ticket *to, struct mosaic_slice group,
+		       struct mosaic_slice client_id, struct mosaic_slice body);
+/* Refuses the requests that still wait. This replica grants no locks afterwards. */
+void lock_sync_stop(struct lock_sync *s);
+void lock_sync_destroy(struct lock_sync *s);
+
+#endif

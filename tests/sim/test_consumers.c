@@ -1,0 +1,272 @@
+/* Consumer offsets and queue locks while the replicas of a group restart and change their roles. */
+#include "sim/scene.h"
+#include <stdio.h>
+
+static void hand_over(struct world *w)
+{
+	assert_int_equal(ask(w, A, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=2"), RES_SUCCESS);
+	pass_ms(w, 500);
+	promote(w, B);
+}
+
+/* ---- offsets ---- */
+
+static void join_as_push_consumer(struct world *w, enum who at)
+{
+	assert_int_equal(ask(w, at, REQ_HEART_BEAT, NULL,
+			     "{\"clientID\":\"me\",\"consumerDataSet\":[{\"groupName\":\"G\","
+			     "\"consumeType\":\"CONSUME_PASSIVELY\","
+			     "\"messageModel\":\"CLUSTERING\","
+			     "\"subscriptionDataSet\":[{\"topic\":\"" TOPIC "\","
+			     "\"subString\":\"*\"}]}]}"),
+			 RES_SUCCESS);
+}
+
+/* Without a heartbeat, which a lite pull consumer sends only every 30 s. */
+static int32_t lite_pull_at(struct world *w, enum who who, const char *offset)
+{
+	return ask(w, who, REQ_LITE_PULL_MESSAGE,
+		   FIELDS("consumerGroup", "Lite", "topic", TOPIC, "queueId", "0", "queueOffset",
+			  offset, "maxMsgNums", "1", "sysFlag", "20", "subscription", "*"), "");
+}
+
+/* The group has 10 messages that both replicas have. */
+static struct world *with_messages(enum copying copying)
+{
+	struct world *w = world_create(copying);
+	send_many(w, A, 10);
+	pass_ms(w, 2000);
+	return w;
+}
+
+/* Adds messages, and then pulls among them as consumers that have read at the slave meanwhile. */
+static void assert_offset_15(struct world *w, enum who master, int32_t push, int32_t lite)
+{
+	pass_ms(w, 3000);
+	send_many(w, master, 10);
+	join_as_push_consumer(w, master);
+	assert_int_equal(pull_at(w, master, "15"), push);
+	assert_int_equal(lite_pull_at(w, master, "15"), lite);
+}
+
+static void a_handover_keeps_offsets_from_the_slave(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	hand_over(w);
+	assert_offset_15(w, B, RES_SUCCESS, RES_SUCCESS);
+	assert_int_equal(lite_pull_at(w, A, "15"), RES_SUCCESS);
+	world_destroy(w);
+}
+
+static void a_clean_restart_keeps_offsets_from_the_slave(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	stop(w, A);
+	start(w, A);
+	assert_offset_15(w, A, RES_SUCCESS, RES_SUCCESS);
+	world_destroy(w);
+}
+
+static void a_crash_with_a_quorum_keeps_offsets_from_the_slave(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	crash(w, A, MOSAIC_CRASH_POWER);
+	start(w, A);
+	assert_offset_15(w, A, RES_SUCCESS, RES_SUCCESS);
+	world_destroy(w);
+}
+
+static void a_quorum_that_crashed_too_proves_nothing(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	crash(w, A, MOSAIC_CRASH_POWER);
+	crash(w, B, MOSAIC_CRASH_POWER);
+	start(w, B);
+	start(w, A);
+	assert_offset_15(w, A, RES_PULL_OFFSET_MOVED, RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+static void a_restart_without_replicas_checks_push_consumers(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	stop(w, B);
+	stop(w, A);
+	start(w, A);
+	assert_offset_15(w, A, RES_PULL_OFFSET_MOVED, RES_SUCCESS);
+	world_destroy(w);
+}
+
+static void a_crash_without_replication_checks_every_consumer(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	start(w, OTHER);
+	make_topic(w, OTHER);
+	send_many(w, OTHER, 10);
+	crash(w, OTHER, MOSAIC_CRASH_PROCESS);
+	start(w, OTHER);
+	assert_offset_15(w, OTHER, RES_PULL_OFFSET_MOVED, RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+/* The second slave has the same log as the promoted one, which proves nothing. */
+static void a_forced_promotion_checks_every_consumer(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	start(w, C);
+	pass_ms(w, 3000);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	promote(w, B);
+	assert_offset_15(w, B, RES_PULL_OFFSET_MOVED, RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+static void a_slave_lets_its_master_check_an_offset_after_a_crash(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	assert_int_equal(lite_pull_at(w, B, "9"), RES_SUCCESS);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	assert_int_equal(lite_pull_at(w, B, "15"), RES_PULL_NOT_FOUND);
+	start(w, A);
+	send_many(w, A, 10);
+	pass_ms(w, 3000);
+	assert_int_equal(lite_pull_at(w, B, "15"), RES_PULL_RETRY_IMMEDIATELY);
+	assert_int_equal(lite_pull_at(w, A, "15"), RES_PULL_OFFSET_MOVED);
+	assert_int_equal(lite_pull_at(w, B, "12"), RES_SUCCESS);
+	world_destroy(w);
+}
+
+static void a_slave_lets_its_master_check_an_offset_of_a_recreated_topic(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	assert_int_equal(lite_pull_at(w, B, "5"), RES_SUCCESS);
+	assert_int_equal(ask(w, A, REQ_DELETE_TOPIC_IN_BROKER, FIELDS("topic", TOPIC), ""), 0);
+	make_topic(w, A);
+	send_many(w, A, 10);
+	pass_ms(w, 3000);
+	assert_int_equal(lite_pull_at(w, B, "6"), RES_PULL_RETRY_IMMEDIATELY);
+	assert_int_equal(lite_pull_at(w, A, "6"), RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+/* ---- locks ---- */
+
+static bool locks(struct world *w, enum who at, const char *client)
+{
+	char body[300];
+	snprintf(body, sizeof(body),
+		 "{\"consumerGroup\":\"G\",\"clientId\":\"%s\",\"mqSet\":[{\"topic\":\"" TOPIC
+		 "\",\"brokerName\":\"b0\",\"queueId\":0}]}", client);
+	assert_int_equal(ask(w, at, REQ_LOCK_BATCH_MQ, NULL, body), RES_SUCCESS);
+	return answer_has(w, TOPIC);
+}
+
+static void a_former_master_grants_no_lock(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	assert_int_equal(ask(w, A, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=2"), RES_SUCCESS);
+	pass_ms(w, 500);
+	assert_false(locks(w, A, "ann"));
+	assert_false(locks(w, B, "ann"));
+	promote(w, B);
+	assert_false(locks(w, A, "ann"));
+	assert_true(locks(w, B, "bob"));
+	world_destroy(w);
+}
+
+static void a_slave_confirms_a_lock_only_while_the_master_honours_it(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	assert_true(locks(w, A, "ann"));
+	part(w, A, B);
+	pass_ms(w, 20000);
+	assert_true(locks(w, B, "ann"));
+	pass_ms(w, 20000);
+	assert_false(locks(w, B, "ann"));
+	world_destroy(w);
+}
+
+static void a_lock_of_the_last_moment_survives_a_failover(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	assert_true(locks(w, A, "ann"));
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	promote(w, B);
+	assert_false(locks(w, B, "bob"));
+	assert_true(locks(w, B, "ann"));
+	world_destroy(w);
+}
+
+static void only_the_first_slave_grants_locks(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	start(w, C);
+	pass_ms(w, 3000);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, 7000);
+	assert_false(locks(w, C, "bob"));
+	assert_true(locks(w, B, "ann"));
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, 7000);
+	assert_false(locks(w, C, "bob"));
+	world_destroy(w);
+}
+
+static void an_isolated_master_grants_no_lock(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	part(w, A, B);
+	part(w, A, NAMESRV);
+	pass_ms(w, 30000);
+	assert_true(locks(w, B, "ann"));
+	assert_false(locks(w, A, "bob"));
+	world_destroy(w);
+}
+
+static void a_master_that_waits_for_its_slave_grants_locks(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	start(w, A);
+	assert_int_equal(send_one(w, A, ""), RES_SERVICE_NOT_AVAILABLE);
+	assert_true(locks(w, A, "ann"));
+	world_destroy(w);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(a_handover_keeps_offsets_from_the_slave),
+		cmocka_unit_test(a_clean_restart_keeps_offsets_from_the_slave),
+		cmocka_unit_test(a_crash_with_a_quorum_keeps_offsets_from_the_slave),
+		cmocka_unit_test(a_quorum_that_crashed_too_proves_nothing),
+		cmocka_unit_test(a_restart_without_replicas_checks_push_consumers),
+		cmocka_unit_test(a_crash_without_replication_checks_every_consumer),
+		cmocka_unit_test(a_forced_promotion_checks_every_consumer),
+		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_after_a_crash),
+		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_of_a_recreated_topic),
+		cmocka_unit_test(a_former_master_grants_no_lock),
+		cmocka_unit_test(a_slave_confirms_a_lock_only_while_the_master_honours_it),
+		cmocka_unit_test(a_lock_of_the_last_moment_survives_a_failover),
+		cmocka_unit_test(only_the_first_slave_grants_locks),
+		cmocka_unit_test(an_isolated_master_grants_no_lock),
+		cmocka_unit_test(a_master_that_waits_for_its_slave_grants_locks),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
