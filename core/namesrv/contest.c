@@ -9,6 +9,7 @@
  *                      it does not, or not in time: it is forgotten, and the registration goes on,
  *                      unless it was refused not long ago (place.c)
  */
+#include "base/log_format.h"
 #include "base/mem.h"
 #include "namesrv/namesrv_priv.h"
 #include "rpc/call.h"
@@ -88,14 +89,12 @@ static void contest_answered(struct call *call)
 
 static char *describe(const struct registration *reg, const struct route_broker *holder)
 {
-	struct buf text = BUF_INIT;
-	buf_printf(&text, "broker=%.*s id=%lld address=%.*s from=%s held_by=%s id=%lld address=%s "
+	char text[LOG_FIELDS_BYTES];
+	log_format(text, "broker=%.*s id=%lld address=%.*s from=%s held_by=%s id=%lld address=%s "
 		   "from=%s", SLICE_ARG(reg->name), (long long)reg->id, SLICE_ARG(reg->addr),
 		   reg->peer->address.text, holder->group->name, (long long)holder->id,
 		   holder->addr, holder->peer->address.text);
-	char *copy = mem_strdup(buf_cstr(&text));
-	buf_free(&text);
-	return copy;
+	return mem_strdup(text);
 }
 
 void namesrv_contest(struct namesrv *n, const struct contest_claim *claim,

@@ -106,10 +106,8 @@ static void print_json(struct admin *a)
 		if (a->shown)
 			json_object_set_new(all, "rows", a->shown);
 	}
-	if (all) {
-		json_dumpf(all, stdout, a->shown ? JSON_INDENT(2) : 0);
-		putchar('\n');
-	}
+	if (all)
+		output_json(all, a->shown ? JSON_INDENT(2) : 0);
 	json_decref(all);
 }
 

@@ -109,8 +109,9 @@ int admin_each_namesrv(struct admin *a, bool (*fn)(struct admin *a, const char *
 /* ---- messages (admin_messages.c) ---- */
 
 typedef void (*admin_found_fn)(void *ctx, const struct message *m);
-/* Each message of a topic on one broker that has this key or id. What may be missing is named. */
-void admin_search(struct admin *a, struct admin_broker *b, const char *topic, const char *key,
+/* Each message of a topic on one broker that has this key or id. What may be missing is named.
+ * Returns false if the broker has no key index; a->err then explains that. */
+bool admin_search(struct admin *a, struct admin_broker *b, const char *topic, const char *key,
 		  admin_found_fn found, void *ctx);
 bool admin_has_key(const struct message *m, const char *key); /* or this id of its producer */
 bool admin_keys_have(struct mosaic_slice keys, const char *key);

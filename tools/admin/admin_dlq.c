@@ -20,48 +20,27 @@ struct dlq_walk {
 
 /* ---- one dead letter ---- */
 
-/* Points into `texts`, a copy of the properties whose separators become the ends of strings. */
-static void list_properties(struct mosaic_slice props, char *texts, struct buf *out)
-{
-	struct props_iter it = props_iter(props);
-	struct mosaic_slice name, value;
-	while (props_next(&it, &name, &value)) {
-		char *at = texts + (name.ptr - props.ptr);
-		at[name.len] = at[name.len + 1 + value.len] = '\0';
-		struct mosaic_property property = { at, at + name.len + 1 };
-		buf_append(out, &property, sizeof(property));
-	}
-}
-
 static void export_letter(struct dlq_walk *w, const struct dead_letter *d)
 {
-	struct buf body = BUF_INIT, properties = BUF_INIT;
+	struct buf body = BUF_INIT;
 	if (!admin_body(d->m, &body)) {
 		(void)err_set(&w->admin->err, MOSAIC_E_CORRUPT,
 			      "the message body cannot be decompressed");
 		admin_miss(w->admin, d->offset_id, "not exported");
 		return;
 	}
-	char *texts = slice_dup(d->m->props);
-	list_properties(d->m->props, texts, &properties);
 	struct mosaic_received r = {
 		.struct_size = sizeof(r),
 		.topic = d->origin[0] != '\0' ? d->origin : w->topic,
 		.broker = w->broker->name,
 		.message_id = d->id,
 		.offset_id = d->offset_id,
-		.properties = (void *)properties.data,
-		.n_properties = (uint32_t)(properties.len / sizeof(struct mosaic_property)),
 		.body = buf_slice(&body),
 		.queue_id = d->m->queue_id,
 		.queue_offset = d->m->queue_offset,
 		.store_ms = d->m->store_ms,
 	};
-	r.tag = mosaic_received_property(&r, PROP_TAGS);
-	r.keys = mosaic_received_property(&r, PROP_KEYS);
-	show_received(&(struct show){ .as_json = true }, &r);
-	free(texts);
-	buf_free(&properties);
+	show_json(&r, d->m->props);
 	buf_free(&body);
 }
 

@@ -6,6 +6,7 @@
 #include "metadata/names.h"
 #include "wire/message.h"
 #include "wire/props.h"
+#include "wire/remarks.h"
 #include <arpa/inet.h>
 #include <inttypes.h>
 #include <stdlib.h>
@@ -185,13 +186,13 @@ static void take_records(struct search *s, struct mosaic_slice body)
 	}
 }
 
-void admin_search(struct admin *a, struct admin_broker *b, const char *topic, const char *key,
+bool admin_search(struct admin *a, struct admin_broker *b, const char *topic, const char *key,
 		  admin_found_fn found, void *ctx)
 {
 	struct search s = { topic, key, found, ctx, .oldest_ms = INT64_MAX };
 	int rc;
 	if (b->is_silent)
-		return;
+		return true;
 	do {
 		struct admin_answer answer = { .body = BUF_INIT };
 		char end[24];
@@ -214,6 +215,7 @@ void admin_search(struct admin *a, struct admin_broker *b, const char *topic, co
 		admin_miss(a, b->name, "older messages are missing from the output");
 	}
 	map_free(&s.seen);
+	return a->code != RES_QUERY_NOT_FOUND || !strstr(a->err.text, REMARK_NO_INDEX);
 }
 
 int admin_find(struct admin *a, char **args)
@@ -226,7 +228,8 @@ int admin_find(struct admin *a, char **args)
 		return rc;
 	table_init(&t, columns);
 	ADMIN_EACH_BROKER(a, b)
-		admin_search(a, b, args[0], a->key, add_message, &t);
+		if (!admin_search(a, b, args[0], a->key, add_message, &t))
+			admin_miss(a, b->name, "this broker cannot be searched");
 	admin_show(a, &t);
 	return 0;
 }

@@ -224,7 +224,8 @@ int admin_trace(struct admin *a, char **args)
 	if (rc != 0)
 		return rc;
 	ADMIN_EACH_BROKER(a, b)
-		admin_search(a, b, topic, s.key, add_records, &s);
+		if (!admin_search(a, b, topic, s.key, add_records, &s))
+			admin_miss(a, b->name, "this broker cannot be searched");
 	if (s.steps.len == 0)
 		return err_set(&a->err, MOSAIC_E_NOTFOUND,
 			       "topic %s contains no trace of %s. Clients write traces only if "

@@ -49,6 +49,7 @@ struct produce {
 	uint64_t line;  /* the last that was read; 0: none */
 	uint64_t begun; /* messages that were given to the client */
 	uint64_t sent, failed;
+	uint32_t warned_fields; /* --input json: one bit per field that had no effect */
 	struct mosaic_error err; /* of the first that failed */
 
 	pthread_mutex_t lock; /* guards is_done and result of the ring */

@@ -1,7 +1,9 @@
 /* --input json: messages that `mosaic consume --json` has printed, with their properties. */
 #include "base/mem.h"
+#include "base/nearest.h"
 #include "base/num.h"
 #include "client/produce.h"
+#include "common/output.h"
 #include "wire/json.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -31,6 +33,9 @@ bool produce_is_of_delivery(const char *name)
 struct json_line {
 	struct produce *produce;
 	json_t *texts;
+	/* True if the line describes a stored message. Its position and the properties of its
+	 * delivery do not apply to the new message. */
+	bool is_export;
 	char why[200]; /* it is no message */
 };
 
@@ -69,6 +74,8 @@ static bool read_text(struct json_line *l, const json_t *root, const char *name,
 	*out = NULL;
 	if (!hex && (!value || json_is_null(value)))
 		return true;
+	if (hex && value && !json_is_null(value))
+		return refuse(l, name, "is given both as text and in hexadecimal; remove one");
 	json_t *text = text_of(value ? value : json_null(), hex);
 	if (!text)
 		return refuse(l, name, "must be a JSON string; put it in quotes");
@@ -102,6 +109,15 @@ static bool is_hex_of_other(const json_t *table, const char *name)
 	return is_hex;
 }
 
+static bool is_on_command_line(const struct produce *p, const char *name)
+{
+	for (uint32_t i = 0; i < p->n_properties; i++)
+		if (strcmp(p->given[i].name, name) == 0)
+			return true;
+	return false;
+}
+
+/* Appends the line's properties to the *n that are in `out`. --property overrides a name. */
 static bool read_properties(struct json_line *l, json_t *table, struct mosaic_property *out,
 			    uint32_t *n)
 {
@@ -112,8 +128,15 @@ static bool read_properties(struct json_line *l, json_t *table, struct mosaic_pr
 		return refuse(l, "properties",
 			      "must be a JSON object such as {\"NAME\":\"VALUE\"}");
 	json_object_foreach(table, name, value) {
-		if (produce_is_of_delivery(name) || is_hex_of_other(table, name))
+		if (strcmp(name, "TAGS") == 0 || strcmp(name, "KEYS") == 0 ||
+		    is_hex_of_other(table, name) || is_on_command_line(l->produce, name))
 			continue;
+		if (produce_is_of_delivery(name) && l->is_export)
+			continue;
+		if (produce_is_of_delivery(name))
+			return refuse(l, name,
+				      "is a reserved property; remove it. To delay messages, use "
+				      "--delay or --delay-level");
 		if ((fault = produce_text_fault(name)))
 			return refuse(l, name, fault);
 		out[*n].name = name;
@@ -132,12 +155,18 @@ static bool read_properties(struct json_line *l, json_t *table, struct mosaic_pr
 static bool join_odd_properties(struct json_line *l, const json_t *root)
 {
 	json_t *table = json_object_get(root, "properties"), *pair;
+	const json_t *pairs = json_object_get(root, "properties_hex");
 	size_t i;
-	json_array_foreach(json_object_get(root, "properties_hex"), i, pair) {
+	if (pairs && !json_is_array(pairs))
+		return refuse(l, "properties_hex", "must be an array of [NAME, VALUE] pairs");
+	json_array_foreach(pairs, i, pair) {
 		json_t *name = text_of(json_null(), json_array_get(pair, 0));
 		json_t *value = text_of(json_null(), json_array_get(pair, 1));
 		int rc = json_object_set_new_nocheck(table, json_string_value(name), value);
+		bool has_nul = name && strlen(json_string_value(name)) < json_string_length(name);
 		json_decref(name);
+		if (has_nul)
+			return refuse(l, "properties_hex", "has a name with a NUL character");
 		if (rc != 0)
 			return refuse(l, "properties_hex",
 				      "must contain [NAME, VALUE] pairs in hexadecimal and "
@@ -152,8 +181,87 @@ static bool is_empty(const json_t *root, const char *name)
 	return json_is_string(text) && json_string_length(text) == 0;
 }
 
+/* Reads the tag or the keys, from `field` or from the property in which RocketMQ stores them. */
+static bool read_either(struct json_line *l, const json_t *root, const char *field,
+			const char *property, const char **out)
+{
+	const char *other;
+	if (!is_empty(root, field) && !read_value(l, root, field, out))
+		return false;
+	if (!read_value(l, json_object_get(root, "properties"), property, &other))
+		return false;
+	if (*out && other && strcmp(*out, other) != 0)
+		return refuse(l, property, "in \"properties\" contradicts the field beside it");
+	*out = *out ? *out : other;
+	return true;
+}
+
+/* ---- fields ---- */
+
+static const char *const content_fields[] = { "body", "tag", "keys", "properties" };
+/* `consume --json` prints these, but the broker and the command line determine them. */
+static const char *const position_fields[] = { "topic", "broker", "queue", "offset", "stored_ms",
+					       "id", "offset_id" };
+
+/* Returns the index of `name` or NAME_hex in `fields`, or -1. */
+static int find_field(const char *const *fields, size_t n, const char *name)
+{
+	for (size_t i = 0; i < n; i++) {
+		size_t len = strlen(fields[i]);
+		if (strncmp(name, fields[i], len) == 0 &&
+		    (name[len] == '\0' || strcmp(name + len, "_hex") == 0))
+			return (int)i;
+	}
+	return -1;
+}
+
+static bool refuse_unknown(struct json_line *l, const char *name)
+{
+	struct nearest near;
+	char hint[96];
+	nearest_init(&near, name);
+	for (size_t i = 0; i < ARRAY_LEN(content_fields); i++)
+		nearest_try(&near, content_fields[i]);
+	snprintf(l->why, sizeof(l->why),
+		 "unknown field \"%.40s\"%.30s (the fields are body, tag, keys and properties)",
+		 name, nearest_hint(&near, hint, sizeof(hint)));
+	return false;
+}
+
+/* Prints the warning once per field. */
+static void warn_of_position(struct produce *p, int field)
+{
+	char text[160];
+	if ((p->warned_fields & 1u << field) != 0)
+		return;
+	p->warned_fields |= 1u << field;
+	snprintf(text, sizeof(text),
+		 "warning: line %llu: \"%s\" has no effect; the command line and the broker "
+		 "determine it", (unsigned long long)p->line, position_fields[field]);
+	progress_hide(&p->progress);
+	output_error("mosaic produce", text);
+}
+
+static bool check_fields(struct json_line *l, json_t *root)
+{
+	const char *name;
+	json_t *value;
+	l->is_export = json_object_get(root, "offset_id") ||
+		       json_object_get(json_object_get(root, "properties"), "UNIQ_KEY");
+	json_object_foreach(root, name, value) {
+		int position = find_field(position_fields, ARRAY_LEN(position_fields), name);
+		if (position >= 0 && !l->is_export)
+			warn_of_position(l->produce, position);
+		if (position < 0 && find_field(content_fields, ARRAY_LEN(content_fields), name) < 0)
+			return refuse_unknown(l, name);
+	}
+	return true;
+}
+
+/* ---- one line ---- */
+
 /* What the command line says holds for all of them. */
-static bool send_line(struct json_line *l, const json_t *root, struct mosaic_property *properties)
+static bool send_line(struct json_line *l, json_t *root, struct mosaic_property *properties)
 {
 	struct produce *p = l->produce;
 	const char *all_tag = p->tag, *all_keys = p->keys;
@@ -167,15 +275,14 @@ static bool send_line(struct json_line *l, const json_t *root, struct mosaic_pro
 			 "--json prints");
 		return false;
 	}
-	bool is_fine = (p->tag || is_empty(root, "tag") ||
-			read_value(l, root, "tag", &p->tag)) &&
-		       (p->keys || is_empty(root, "keys") ||
-			read_value(l, root, "keys", &p->keys));
-	if (is_fine && n_all == 0) {
-		p->properties = properties;
-		is_fine = read_properties(l, json_object_get(root, "properties"), properties,
-					  &p->n_properties);
-	}
+	uint32_t n = n_all;
+	memcpy(properties, p->given, n_all * sizeof(*properties));
+	bool is_fine = check_fields(l, root) &&
+		       (p->tag || read_either(l, root, "tag", "TAGS", &p->tag)) &&
+		       (p->keys || read_either(l, root, "keys", "KEYS", &p->keys)) &&
+		       read_properties(l, json_object_get(root, "properties"), properties, &n);
+	p->properties = properties;
+	p->n_properties = n;
 	if (is_fine)
 		(void)produce_one(p, slice(json_string_value(body), json_string_length(body)));
 	p->tag = all_tag;
@@ -189,8 +296,9 @@ void produce_line(struct produce *p, struct mosaic_slice line)
 {
 	json_error_t error;
 	struct json_line l = { .produce = p, .texts = json_array() };
-	json_t *root = json_loadb((const char *)line.ptr, line.len, JSON_ALLOW_NUL, &error);
-	size_t n = json_object_size(json_object_get(root, "properties")) +
+	json_t *root = json_loadb((const char *)line.ptr, line.len,
+				  JSON_ALLOW_NUL | JSON_REJECT_DUPLICATES, &error);
+	size_t n = p->n_properties + json_object_size(json_object_get(root, "properties")) +
 		   json_array_size(json_object_get(root, "properties_hex"));
 	struct mosaic_property *properties = mem_alloc((n + 1) * sizeof(*properties));
 	if (!root)

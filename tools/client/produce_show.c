@@ -18,8 +18,7 @@ static const char *warning_of(int32_t stored)
 
 static void put(json_t *line)
 {
-	json_dumpf(line, stdout, JSON_COMPACT | JSON_REAL_PRECISION(6));
-	putchar('\n');
+	output_json(line, JSON_COMPACT | JSON_REAL_PRECISION(6));
 	json_decref(line);
 }
 
@@ -39,8 +38,9 @@ static void put_sent(const struct produce *p, const struct mosaic_send_result *r
 static void put_line(const struct mosaic_send_result *r, struct mosaic_slice body,
 		     const char *warning)
 {
-	printf("sent   %s queue %d offset %lld: ", r->broker, r->queue_id,
-	       (long long)r->queue_offset);
+	fputs("sent   ", stdout);
+	output_text(stdout, slice_str(r->broker));
+	printf(" queue %d offset %lld: ", r->queue_id, (long long)r->queue_offset);
 	output_text(stdout, body);
 	printf("   (id %s)%s%s\n", r->message_id, warning ? " " : "",
 	       warning ? warning : "");

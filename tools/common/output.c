@@ -20,13 +20,6 @@ int output_end(const char *command, int status)
 
 /* ---- users' text ---- */
 
-/* Controls of both sets, and what ends lines or turns the order of what stands beside it. */
-static bool is_obeyed(uint32_t c)
-{
-	return c < 0x20 || (c >= 0x7f && c < 0xa0) || (c >= 0x200e && c <= 0x200f) ||
-	       (c >= 0x2028 && c <= 0x202e) || (c >= 0x2066 && c <= 0x2069);
-}
-
 static void put_escaped(struct buf *out, uint32_t c)
 {
 	static const char names[] = "\a\b\t\n\v\f\r\033", letters[] = "abtnvfre";
@@ -47,7 +40,7 @@ void output_escape(struct buf *out, struct mosaic_slice text)
 		if (c == UTF8_REPLACEMENT && (n != 3 || memcmp(begin, replacement, 3) != 0))
 			for (; begin < at; begin++)
 				buf_printf(out, "\\x%02x", *begin);
-		else if (is_obeyed(c))
+		else if (utf8_is_control(c))
 			put_escaped(out, c);
 		else
 			buf_append(out, begin, n);
@@ -111,4 +104,25 @@ void output_member(json_t *object, const char *name, struct mosaic_slice bytes)
 	buf_printf(&key, "%s_hex", name);
 	json_object_set_new(object, buf_cstr(&key), output_hex(bytes));
 	buf_free(&key);
+}
+
+void output_json(const json_t *value, size_t flags)
+{
+	char *text = json_dumps(value, flags);
+	struct mosaic_slice all = slice_str(text);
+	const uint8_t *written = all.ptr, *end = all.ptr + all.len;
+	ASSERT(text);
+	/* jansson escapes only characters below 0x20. The others can occur only inside strings. */
+	for (const uint8_t *at = written; at < end;) {
+		const uint8_t *begin = at;
+		uint32_t c = *at < 0x7f ? *at++ : utf8_next(&at, end);
+		if (c < 0x7f || !utf8_is_control(c))
+			continue;
+		fwrite(written, 1, (size_t)(begin - written), stdout);
+		printf("\\u%04X", c);
+		written = at;
+	}
+	fwrite(written, 1, (size_t)(end - written), stdout);
+	putchar('\n');
+	free(text);
 }

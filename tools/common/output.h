@@ -31,5 +31,8 @@ void output_error(const char *command, const char *text);
 void output_member(json_t *object, const char *name, struct mosaic_slice bytes);
 /* A new string: two hexadecimal digits for each byte. */
 json_t *output_hex(struct mosaic_slice bytes);
+/* Prints a JSON value and a newline; `flags` are those of json_dumps(). All control characters are
+ * written as \uXXXX, so the output is safe on a terminal, even after it was saved to a file. */
+void output_json(const json_t *value, size_t flags);
 
 #endif

@@ -1,6 +1,7 @@
 #include "common/show.h"
 #include "common/output.h"
 #include "common/table.h"
+#include "engine/received.h"
 #include "wire/json.h"
 #include "wire/props.h"
 #include <inttypes.h>
@@ -39,15 +40,24 @@ static void put(const char *text)
 		output_text(stdout, slice_str(text));
 }
 
-static void put_field(char field, const struct mosaic_received *m)
+static void put_property(struct mosaic_slice props, struct mosaic_slice name)
+{
+	char *text = slice_dup(name);
+	struct mosaic_slice value = props_find(props, text);
+	if (value.ptr)
+		output_text(stdout, value);
+	free(text);
+}
+
+static void put_field(char field, const struct mosaic_received *m, struct mosaic_slice props)
 {
 	char when[32];
 	switch (field) {
 	case 't': put(m->topic); break;
 	case 'b': output_text(stdout, m->body); break;
 	case 'B': printf("%zu", m->body.len); break;
-	case 'k': put(m->keys); break;
-	case 'g': put(m->tag); break;
+	case 'k': put_property(props, slice_str(PROP_KEYS)); break;
+	case 'g': put_property(props, slice_str(PROP_TAGS)); break;
 	case 'q': printf("%d", m->queue_id); break;
 	case 'o': printf("%" PRId64, m->queue_offset); break;
 	case 'i': put(m->message_id); break;
@@ -61,24 +71,15 @@ static void put_field(char field, const struct mosaic_received *m)
 	}
 }
 
-/* name: up to '}'. */
-static void put_property(const struct mosaic_received *m, const char *name)
-{
-	size_t len = (size_t)(name_end(name) - name);
-	for (uint32_t i = 0; i < m->n_properties; i++)
-		if (strlen(m->properties[i].name) == len &&
-		    memcmp(m->properties[i].name, name, len) == 0)
-			put(m->properties[i].value);
-}
-
-static void put_format(const char *format, const struct mosaic_received *m)
+static void put_format(const char *format, const struct mosaic_received *m,
+		       struct mosaic_slice props)
 {
 	for (const char *p = format; *p != '\0'; p++) {
 		if (p[0] == '%' && p[1] == '{') {
-			put_property(m, p + 2);
+			put_property(props, slice(p + 2, (size_t)(name_end(p) - p) - 2));
 			p = name_end(p);
 		} else if (*p == '%') {
-			put_field(*++p, m);
+			put_field(*++p, m, props);
 		} else if (*p == '\\' && (p[1] == 'n' || p[1] == 't')) {
 			putchar(*++p == 'n' ? '\n' : '\t');
 		} else {
@@ -87,19 +88,23 @@ static void put_format(const char *format, const struct mosaic_received *m)
 	}
 }
 
-/* A name that is no UTF-8 cannot be a member's: "properties_hex" has [NAME, VALUE] of these. */
-static void put_properties(json_t *message, const struct mosaic_received *m)
+/* A name that is not UTF-8 or contains NUL cannot be a JSON key. "properties_hex" lists such
+ * properties as [NAME, VALUE]. */
+static void put_properties(json_t *message, struct mosaic_slice props)
 {
 	json_t *all = json_object(), *odd = json_array();
-	for (uint32_t i = 0; i < m->n_properties; i++) {
-		const char *name = m->properties[i].name;
-		struct mosaic_slice value = slice_str(m->properties[i].value);
-		if (strcmp(name, PROP_KEYS) == 0 || strcmp(name, PROP_TAGS) == 0)
+	struct props_iter it = props_iter(props);
+	struct mosaic_slice name, value;
+	while (props_next(&it, &name, &value)) {
+		if (slice_is(name, PROP_KEYS) || slice_is(name, PROP_TAGS))
 			continue;
-		output_member(all, name, value);
-		if (!json_object_get(all, name))
-			json_array_append_new(odd, json_pack("[oo]", output_hex(slice_str(name)),
+		char *key = slice_dup(name);
+		if (strlen(key) == name.len)
+			output_member(all, key, value);
+		if (strlen(key) != name.len || !json_object_get(all, key))
+			json_array_append_new(odd, json_pack("[oo]", output_hex(name),
 							     output_hex(value)));
+		free(key);
 	}
 	json_object_set_new(message, "properties", all);
 	if (json_array_size(odd) > 0)
@@ -107,35 +112,52 @@ static void put_properties(json_t *message, const struct mosaic_received *m)
 	json_decref(odd);
 }
 
-static void put_json(const struct mosaic_received *m)
+void show_json(const struct mosaic_received *m, struct mosaic_slice props)
 {
 	json_t *all = json_object();
+	struct mosaic_slice id = props_find(props, PROP_UNIQ_KEY);
 	output_member(all, "topic", slice_str(m->topic));
-	put_properties(all, m);
+	put_properties(all, props);
 	output_member(all, "broker", slice_str(m->broker));
 	json_object_set_new(all, "queue", json_integer(m->queue_id));
 	json_object_set_new(all, "offset", json_integer(m->queue_offset));
 	json_object_set_new(all, "stored_ms", json_integer(m->store_ms));
-	output_member(all, "id", slice_str(m->message_id));
+	output_member(all, "id", id.ptr ? id : slice_str(m->message_id));
 	output_member(all, "offset_id", slice_str(m->offset_id));
-	output_member(all, "tag", slice_str(m->tag));
-	output_member(all, "keys", slice_str(m->keys));
+	output_member(all, "tag", props_find(props, PROP_TAGS));
+	output_member(all, "keys", props_find(props, PROP_KEYS));
 	output_member(all, "body", m->body);
-	json_dumpf(all, stdout, JSON_COMPACT);
-	putchar('\n');
+	output_json(all, JSON_COMPACT);
 	json_decref(all);
+}
+
+/* Restores the stored form of the properties, including any NUL bytes. */
+static void encode_properties(const struct mosaic_received *m, struct buf *out)
+{
+	struct mosaic_slice name, value;
+	for (uint32_t i = 0; i < m->n_properties; i++) {
+		received_property_at(m, i, &name, &value);
+		buf_append_slice(out, name);
+		buf_append_byte(out, 1);
+		buf_append_slice(out, value);
+		buf_append_byte(out, 2);
+	}
 }
 
 void show_received(const struct show *s, const struct mosaic_received *m)
 {
+	struct buf props = BUF_INIT;
+	encode_properties(m, &props);
 	if (s->as_json) {
-		put_json(m);
+		show_json(m, buf_slice(&props));
 	} else if (s->format) {
-		put_format(s->format, m);
+		put_format(s->format, m, buf_slice(&props));
 	} else {
-		printf("received %s queue %d offset %" PRId64 ": ", m->broker, m->queue_id,
-		       m->queue_offset);
+		fputs("received ", stdout);
+		put(m->broker);
+		printf(" queue %d offset %" PRId64 ": ", m->queue_id, m->queue_offset);
 		output_text(stdout, m->body);
 		putchar('\n');
 	}
+	buf_free(&props);
 }

@@ -15,5 +15,8 @@ extern const char show_format_help[];
 /* NULL when the format is fine, else the bytes that mean nothing. */
 const char *show_check(const char *format);
 void show_received(const struct show *s, const struct mosaic_received *m);
+/* Prints a message as one line of JSON. Its properties, tag and keys are taken from `props`, which
+ * has the stored format. */
+void show_json(const struct mosaic_received *m, struct mosaic_slice props);
 
 #endif

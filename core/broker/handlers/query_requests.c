@@ -17,6 +17,7 @@
 #include "records/record_read.h"
 #include "wire/codes.h"
 #include "wire/frame.h"
+#include "wire/remarks.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -40,6 +41,7 @@ struct by_key {
 static void by_key_answer(struct by_key *k)
 {
 	static const char not_found[] = "can not find message, maybe time range not correct";
+	bool has_index = log_index(k->control->tables.log) != NULL;
 	bool is_found = k->body.len > 0;
 	int32_t code = is_found ? RES_SUCCESS : RES_QUERY_NOT_FOUND;
 	struct reply r;
@@ -50,7 +52,7 @@ static void by_key_answer(struct by_key *k)
 		header_put_i64(&r.w, "indexLastUpdateTimestamp", k->query.last_ms);
 		header_put_i64(&r.w, "indexLastUpdatePhyoffset", k->query.last_phys);
 		if (!is_found)
-			header_put_remark(&r.w, slice_str(not_found));
+			header_put_remark(&r.w, slice_str(has_index ? not_found : REMARK_NO_INDEX));
 		reply_end_copy(&r, buf_slice(&k->body));
 	}
 	buf_free(&k->body);

@@ -1,5 +1,6 @@
 /* The life of a peer. What its connection brings: listener.c. */
 #include "rpc/peer.h"
+#include "base/log_format.h"
 #include "base/mem.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -23,12 +24,12 @@ bool peer_log_takes(struct peer_log *log, const struct mosaic_host *host)
 
 void peer_warn(struct peer *peer, const char *event, const char *format, ...)
 {
-	char line[1024];
+	char line[LOG_FIELDS_BYTES];
 	va_list args;
 	if (peer->log && !peer_log_takes(peer->log, peer->host))
 		return;
 	va_start(args, format);
-	vsnprintf(line, sizeof(line), format, args);
+	log_vformat(line, format, args);
 	va_end(args);
 	peer->host->log(peer->host, MOSAIC_LOG_WARN, event, line);
 }

@@ -1,5 +1,6 @@
 #include "base/host.h"
 #include "base/err.h"
+#include "base/log_format.h"
 #include <mosaic/balance.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
@@ -9,8 +10,6 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
-
-#define LOG_LINE_BYTES 1024
 
 void host_complete(const struct mosaic_host *h, struct mosaic_req *req, int32_t status,
 		   const char *why)
@@ -47,57 +46,40 @@ uint32_t host_kind_version(const struct mosaic_host *h, uint32_t kind)
 void host_log(const struct mosaic_host *h, uint32_t level, const char *event, const char *format,
 	      ...)
 {
-	char line[LOG_LINE_BYTES];
+	char line[LOG_FIELDS_BYTES];
 	va_list args;
 	va_start(args, format);
-	vsnprintf(line, sizeof(line), format, args);
+	log_vformat(line, format, args);
 	va_end(args);
 	h->log(h, level, event, line);
 }
 
-static bool must_be_quoted(const char *text)
+static bool must_be_quoted(const char *text, const char *end)
 {
-	if (*text == 0)
+	char piece[LOG_ESCAPE_BYTES];
+	if (text == end)
 		return true;
-	for (; *text != 0; text++)
-		if ((unsigned char)*text <= ' ' || *text == '"' || *text == '=' ||
-		    *text == '\\' || *text == 0x7F)
+	while (text < end)
+		if (strchr(" \"=\\", log_escape_next(&text, end, piece)[0]))
 			return true;
 	return false;
 }
 
-/* The text of one byte inside quotes. */
-static const char *escaped(unsigned char c, char storage[5])
-{
-	switch (c) {
-	case '"':
-		return "\\\"";
-	case '\\':
-		return "\\\\";
-	case '\n':
-		return "\\n";
-	case '\r':
-		return "\\r";
-	case '\t':
-		return "\\t";
-	default:
-		snprintf(storage, 5, c < ' ' || c == 0x7F ? "\\x%02x" : "%c", c);
-		return storage;
-	}
-}
-
 const char *host_log_quote(char *out, size_t cap, const char *text)
 {
+	const char *end = text + strlen(text);
 	size_t len = 0;
 	ASSERT(cap >= 3);
-	if (!must_be_quoted(text)) {
+	if (!must_be_quoted(text, end)) {
 		snprintf(out, cap, "%s", text);
 		return out;
 	}
 	out[len++] = '"';
-	for (; *text != 0; text++) {
-		char storage[5];
-		const char *piece = escaped((unsigned char)*text, storage);
+	while (text < end) {
+		char storage[LOG_ESCAPE_BYTES];
+		const char *piece = log_escape_next(&text, end, storage);
+		if (piece[1] == 0 && (piece[0] == '"' || piece[0] == '\\'))
+			piece = piece[0] == '"' ? "\\\"" : "\\\\";
 		size_t n = strlen(piece);
 		if (len + n + 2 > cap)
 			break;

@@ -69,3 +69,10 @@ uint32_t utf8_put(uint8_t *out, uint32_t point)
 	out[3] = (uint8_t)(0x80 | (point & 0x3F));
 	return 4;
 }
+
+bool utf8_is_control(uint32_t point)
+{
+	return point < 0x20 || (point >= 0x7f && point < 0xa0) || point == 0x061c ||
+	       (point >= 0x200e && point <= 0x200f) || (point >= 0x2028 && point <= 0x202e) ||
+	       (point >= 0x2066 && point <= 0x2069);
+}

@@ -1,4 +1,5 @@
 #include "loop/logger.h"
+#include "base/log_format.h"
 #include "base/log_level.h"
 
 #include <errno.h>
@@ -79,8 +80,20 @@ void logger_set_level(struct logger *logger, uint32_t level)
 
 static size_t put(char *line, size_t len, const char *text)
 {
-	for (; *text != '\0' && len < LOGGER_LINE - 1; text++)
-		line[len++] = (unsigned char)*text < 0x20 || *text == 0x7f ? ' ' : *text;
+	char piece[LOG_ESCAPE_BYTES];
+	for (const char *end = text + strlen(text); text < end && len < LOGGER_LINE - 1;) {
+		if ((unsigned char)*text < 0x80) {
+			line[len++] = *text < 0x20 || *text == 0x7f ? ' ' : *text;
+			text++;
+			continue;
+		}
+		/* Plugins format their own fields, so this is the only place to escape them. */
+		size_t n = strlen(log_escape_next(&text, end, piece));
+		if (len + n >= LOGGER_LINE)
+			break;
+		memcpy(line + len, piece, n);
+		len += n;
+	}
 	return len;
 }
 

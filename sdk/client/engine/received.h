@@ -21,4 +21,16 @@ NODISCARD int received_make(const struct message *m, const char *broker, const c
 			    size_t max_body, struct received **out);
 void received_free(struct received *r); /* [any] NULL is fine */
 
+/* Returns the name and value of property `i` with their full lengths. They may contain NUL bytes,
+ * at which the strings of the public struct end. `m` must come from received_make(), which stores
+ * names and values one after the other, followed by offset_id. [any] */
+static inline void received_property_at(const struct mosaic_received *m, uint32_t i,
+					struct mosaic_slice *name, struct mosaic_slice *value)
+{
+	const struct mosaic_property *p = &m->properties[i];
+	const char *next = i + 1 < m->n_properties ? p[1].name : m->offset_id;
+	*name = slice(p->name, (size_t)(p->value - p->name) - 1);
+	*value = slice(p->value, (size_t)(next - p->value) - 1);
+}
+
 #endif
