@@ -43,6 +43,12 @@ static void print_usage(FILE *to)
 		fprintf(to, "  %-9s %s\n", commands[i].name, commands[i].summary);
 	fprintf(to,
 		"\n"
+		"Commands that connect to a cluster use TLS if one of these variables is set:\n"
+		"  MOSAIC_TLS_TRUST        PEM file of the trusted authorities, or \"system\"\n"
+		"  MOSAIC_TLS_CERTIFICATE  PEM file of the client certificate\n"
+		"  MOSAIC_TLS_KEY          PEM file of the client's private key\n"
+		"  MOSAIC_TLS_SERVER_NAME  name that the servers' certificates must contain\n"
+		"\n"
 		"Run 'mosaic COMMAND --help' for the options of a command.\n");
 }
 

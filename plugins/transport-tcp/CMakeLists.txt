@@ -1,3 +1,1 @@
-mosaic_plugin(transport-tcp
-	SOURCES transport.c listener.c dial.c resolve.c conn.c input.c output.c proxy.c address.c
-	LIBS transport_common uv)
+mosaic_plugin(transport-tcp SOURCES transport_tcp.c LIBS tcp_common)

@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "client/bench.h"
 #include "common/command.h"
+#include "common/connect.h"
 #include "common/output.h"
 #include "wire/json.h"
 #include <getopt.h>
@@ -229,7 +230,7 @@ static int bench_run(struct bench *b, bench_kind kind)
 		b->run = bench_now_ns();
 	int rc = mosaic_client_create(&client, &b->client, &err);
 	if (rc == 0)
-		rc = mosaic_client_start(b->client, &err);
+		rc = connect_start(b->client, &err);
 	if (rc != 0) {
 		snprintf(b->error, sizeof(b->error), "%s", err.text);
 		return rc;

@@ -2,6 +2,35 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include <stdio.h>
+#include <stdlib.h>
+#include <strings.h>
+
+/* An empty variable counts as unset, as in most tools. */
+static const char *variable(const char *name)
+{
+	const char *value = getenv(name);
+	return value && value[0] != '\0' ? value : NULL;
+}
+
+static int use_tls_of_environment(struct mosaic_client *client, struct mosaic_error *err)
+{
+	struct mosaic_tls_options tls = { .struct_size = sizeof(tls),
+					  .trust = variable("MOSAIC_TLS_TRUST"),
+					  .certificate = variable("MOSAIC_TLS_CERTIFICATE"),
+					  .key = variable("MOSAIC_TLS_KEY"),
+					  .server_name = variable("MOSAIC_TLS_SERVER_NAME") };
+	if (!tls.trust && !tls.certificate && !tls.key && !tls.server_name)
+		return 0;
+	if (tls.trust && strcasecmp(tls.trust, "system") == 0)
+		tls.trust = NULL;
+	return mosaic_client_use_tls(client, &tls, err);
+}
+
+int connect_start(struct mosaic_client *client, struct mosaic_error *err)
+{
+	int rc = use_tls_of_environment(client, err);
+	return rc == 0 ? mosaic_client_start(client, err) : rc;
+}
 
 int connect_client(const char *namesrv, void (*log)(void *data, int32_t level, const char *line),
 		   void *log_data, struct mosaic_client **out, struct mosaic_error *err)
@@ -13,7 +42,7 @@ int connect_client(const char *namesrv, void (*log)(void *data, int32_t level, c
 						       .log_data = log_data,
 						       .log_level = MOSAIC_CLIENT_LOG_WARN };
 	int rc = mosaic_client_create(&options, out, err);
-	return rc == 0 ? mosaic_client_start(*out, err) : rc;
+	return rc == 0 ? connect_start(*out, err) : rc;
 }
 
 int connect_hint(int rc, struct mosaic_error *err)

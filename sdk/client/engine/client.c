@@ -133,6 +133,9 @@ int32_t mosaic_client_start(struct mosaic_client *c, struct mosaic_error *error)
 {
 	if (c->transport)
 		return err_set(error, MOSAIC_E_INVAL, "the client has already been started");
+	if (c->wants_tls && !c->place.plugin)
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the client cannot start because its TLS setup has failed");
 	int rc = memory_check(error);
 	if (rc == 0)
 		rc = host_loop_init(&c->loop, &c->logger, error);
@@ -140,11 +143,13 @@ int32_t mosaic_client_start(struct mosaic_client *c, struct mosaic_error *error)
 		return rc;
 	host_init(&c->host, &c->loop, "client", NULL, NULL);
 	c->host.api.log = write_log;
-	plugin_instance_init(&c->place, &c->tcp);
-	rc = c->tcp.ops.transport.create(&c->host.api, c->place.options, &c->transport, error);
+	if (!c->wants_tls)
+		plugin_instance_init(&c->place, &c->tcp);
+	const struct mosaic_transport_ops *ops = &c->place.plugin->ops.transport;
+	rc = ops->create(&c->host.api, c->place.options, &c->transport, error);
 	if (rc != 0)
 		goto fini_loop;
-	engine_dial_with(&c->engine, &c->tcp.ops.transport, c->transport);
+	engine_dial_with(&c->engine, ops, c->transport);
 	/* Posted while the loop is still this thread's; from here on it is the new one's. */
 	c->started.done = on_started;
 	host_loop_post(&c->loop, &c->started);
@@ -152,7 +157,7 @@ int32_t mosaic_client_start(struct mosaic_client *c, struct mosaic_error *error)
 	if (os != 0) {
 		c->started.done = on_never;
 		rc = err_set_os(error, MOSAIC_E_NOMEM, os, "cannot start the client's thread");
-		c->tcp.ops.transport.destroy(c->transport);
+		ops->destroy(c->transport);
 		c->transport = NULL;
 		goto fini_loop;
 	}
@@ -179,7 +184,7 @@ static void on_stop(struct mosaic_req *req)
 	struct mosaic_client *c = CONTAINER_OF(req, struct mosaic_client, stop);
 	engine_close(&c->engine);
 	c->closed.done = on_closed;
-	int rc = c->tcp.ops.transport.close(c->transport, &c->closed);
+	int rc = c->place.plugin->ops.transport.close(c->transport, &c->closed);
 	ASSERT(rc >= 0); /* it is the first close */
 }
 
@@ -232,7 +237,7 @@ void mosaic_client_stop(struct mosaic_client *c)
 	c->stop.done = on_stop;
 	host_loop_post(&c->loop, &c->stop);
 	pthread_join(c->thread, NULL);
-	c->tcp.ops.transport.destroy(c->transport);
+	c->place.plugin->ops.transport.destroy(c->transport);
 	end_loop(c);
 }
 
@@ -247,6 +252,7 @@ void mosaic_client_destroy(struct mosaic_client **client)
 		m->destroy(m);
 	}
 	engine_free(&c->engine);
+	plugin_instance_free(&c->place); /* still set if the client was never started */
 	if (c->plugins)
 		plugins_destroy(&c->plugins);
 	free(c->plugin_path);
@@ -311,7 +317,7 @@ void mosaic_client_metrics(struct mosaic_client *c, struct mosaic_client_metrics
 	memcpy(out, &m, out->struct_size < sizeof(m) ? out->struct_size : sizeof(m));
 }
 
-/* ---- balance plugins ---- */
+/* ---- plugins ---- */
 
 static int add_folders(struct mosaic_client *c, struct mosaic_error *error)
 {
@@ -328,19 +334,15 @@ static int add_folders(struct mosaic_client *c, struct mosaic_error *error)
 	return rc;
 }
 
-/* Under the lock. */
-static int find_plugin(struct mosaic_client *c, const char *name, const struct loaded_plugin **out,
-		       struct mosaic_error *error)
+int client_open_plugins(struct mosaic_client *c, struct mosaic_error *error)
 {
-	if (!c->plugins) {
-		c->plugins = plugins_create(builtins, ARRAY_LEN(builtins));
-		int rc = add_folders(c, error);
-		if (rc != 0) {
-			plugins_destroy(&c->plugins);
-			return rc;
-		}
-	}
-	return plugins_find(c->plugins, name, MOSAIC_BALANCE, out, error);
+	if (c->plugins)
+		return 0;
+	c->plugins = plugins_create(builtins, ARRAY_LEN(builtins));
+	int rc = add_folders(c, error);
+	if (rc != 0)
+		plugins_destroy(&c->plugins);
+	return rc;
 }
 
 int client_balancer(struct mosaic_client *c, const char *name, const char *options,
@@ -348,7 +350,9 @@ int client_balancer(struct mosaic_client *c, const char *name, const char *optio
 {
 	*out = (struct balancer)BALANCER_INIT;
 	pthread_mutex_lock(&c->lock);
-	int rc = find_plugin(c, name, &out->plugin, error);
+	int rc = client_open_plugins(c, error);
+	if (rc == 0)
+		rc = plugins_find(c->plugins, name, MOSAIC_BALANCE, &out->plugin, error);
 	pthread_mutex_unlock(&c->lock);
 	if (rc != 0)
 		return rc;

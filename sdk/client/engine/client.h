@@ -32,7 +32,8 @@ struct mosaic_client {
 	struct host_loop loop;
 	struct host host;
 	struct loaded_plugin tcp;
-	struct plugin_instance place;
+	struct plugin_instance place; /* the transport in use: tcp, or the TLS plugin */
+	bool wants_tls;
 	struct mosaic_transport *transport;
 	struct mosaic_req started, stop, closed;
 	struct mosaic_client_options options; /* with defaults; strings are copies */
@@ -41,7 +42,7 @@ struct mosaic_client {
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t changed;
 	struct list members;     /* struct client_part */
-	struct plugins *plugins; /* balance plugins, made on first use */
+	struct plugins *plugins; /* created on first use */
 	struct id_maker ids;
 	bool is_running;
 };
@@ -94,6 +95,9 @@ void client_remove(struct mosaic_client *c, struct client_part *part);
 void client_cond_init(pthread_cond_t *cond);
 struct timespec client_due(uint32_t timeout_ms);
 
+/* Creates c->plugins from plugin_path if it does not exist yet. The caller holds the lock, or the
+ * client has not been started. */
+NODISCARD int client_open_plugins(struct mosaic_client *c, struct mosaic_error *error);
 /* By name, from plugin_path or built in; options as balancer_open() takes them. [any] */
 NODISCARD int client_balancer(struct mosaic_client *c, const char *name, const char *options,
 			      struct balancer *out, struct mosaic_error *error);

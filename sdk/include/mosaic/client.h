@@ -74,6 +74,26 @@ struct mosaic_client_options {
 /* *out: to be destroyed. MOSAIC_E_INVAL: options. */
 MOSAIC_EXPORT int32_t mosaic_client_create(const struct mosaic_client_options *options,
 					   struct mosaic_client **out, struct mosaic_error *error);
+
+/* All members except struct_size may be NULL. The files are in PEM format. */
+struct mosaic_tls_options {
+	uint32_t struct_size;
+	uint32_t reserved0;
+	const char *trust;       /* authorities that sign the servers; NULL: those of the system */
+	const char *certificate; /* this client's certificate chain, for servers that require one */
+	const char *key;         /* its unencrypted private key; NULL: in the certificate file */
+	/* The name that every server's certificate must contain. NULL: the host name or IP address
+	 * that is dialed. */
+	const char *server_name;
+};
+/* Makes all connections of the client use TLS and verify the server. Call it once, before
+ * mosaic_client_start(), which reads the files. The options are copied. Returns MOSAIC_E_NOTFOUND
+ * if the plugin transport-tls is neither in plugin_path nor installed with the library or the
+ * program. After an error the client cannot be started, so it never falls back to plain text. */
+MOSAIC_EXPORT int32_t mosaic_client_use_tls(struct mosaic_client *client,
+					    const struct mosaic_tls_options *options,
+					    struct mosaic_error *error);
+
 /* Starts the thread, once. Needs no server: routes are asked for when they are needed. After an
  * error only destroy is left. */
 MOSAIC_EXPORT int32_t mosaic_client_start(struct mosaic_client *client, struct mosaic_error *error);

@@ -1,9 +1,9 @@
-/* What the files of this plugin share. Names begin with tcp_: programs may link plugins in. */
+/* What the files of this library share. Names begin with tcp_: programs may link plugins in. */
 #ifndef TRANSPORT_TCP_H
 #define TRANSPORT_TCP_H
 
-#include "../common/transport/frames.h"
-#include "../common/transport/link.h"
+#include "../transport/frames.h"
+#include "../transport/link.h"
 #include <mosaic/transport.h>
 #include <netdb.h>
 #include <sys/socket.h>
@@ -30,8 +30,36 @@ struct tcp_limiter {
 	uint32_t lines, suppressed;
 };
 
+/*
+ * An encryption layer between the socket and the frames. A connection that uses the layer has a
+ * `session`; all other connections are plain TCP. All functions run on the core thread.
+ */
+struct tcp_layer {
+	/* Called when the transport first uses the event loop, and when it closes. */
+	void (*start)(struct mosaic_transport *t);
+	void (*stop)(struct mosaic_transport *t);
+	/* Creates the session of an accepted connection, or ends the connection. After the
+	 * handshake the layer calls tcp_input_introduce(), unless the core already knows it. */
+	void (*accept)(struct mosaic_conn *c);
+	/* Creates the session of an outgoing connection, or ends the connection. The layer then
+	 * calls tcp_dial_complete(). */
+	void (*dial)(struct mosaic_conn *c, const char *address);
+	/* Consumes bytes from the socket and passes their plain text to tcp_input_plain(). */
+	void (*input)(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len);
+	/* Writes as much output (tcp_output_take()) as the socket accepts. */
+	void (*flush)(struct mosaic_conn *c);
+	/* The connection has ended, and its socket is about to be closed. */
+	void (*ended)(struct mosaic_conn *c);
+	/* The connection is about to be freed. */
+	void (*closed)(struct mosaic_conn *c);
+};
+
 struct mosaic_transport {
 	const struct mosaic_host *host;
+	const struct tcp_layer *layer; /* NULL: plain TCP only */
+	void *layer_state;
+	bool requires_layer;   /* plain incoming connections are rejected */
+	bool dials_with_layer; /* outgoing connections use the layer */
 	struct tcp_options options;
 	uv_loop_t *loop;
 	char *read_buffer;
@@ -100,6 +128,7 @@ struct mosaic_conn {
 	struct mosaic_transport *transport;
 	const struct mosaic_conn_events *events; /* NULL until the core knows it */
 	void *user;
+	void *session;                  /* the layer's; NULL on a plain connection */
 	struct mosaic_listen *listener; /* NULL when dialled */
 	struct link link;                 /* transport->idle[] or ->flushing */
 	struct link dirty;
@@ -111,6 +140,9 @@ struct mosaic_conn {
 	bool held;    /* back-pressure, or paused: nothing is read or delivered */
 	bool paused;  /* by the core */
 	bool refused; /* the core waits for writable() */
+	/* A raw-byte connection that the core knows but that has carried no byte yet. It can still
+	 * begin with a TLS handshake. */
+	bool is_undecided;
 
 	struct frames frames; /* input */
 
@@ -134,6 +166,10 @@ struct mosaic_conn {
 };
 
 /* transport.c */
+int32_t tcp_create(const struct mosaic_host *host, const void *opts, struct mosaic_transport **out,
+		   struct mosaic_error *error);
+int32_t tcp_close(struct mosaic_transport *t, struct mosaic_req *req);
+void tcp_destroy(struct mosaic_transport *t);
 void *tcp_alloc(struct mosaic_transport *t, size_t size); /* zeroed, or NULL */
 void tcp_free(struct mosaic_transport *t, void *ptr);
 void tcp_log(struct mosaic_transport *t, uint32_t level, const char *event, const char *format, ...)
@@ -153,6 +189,8 @@ void tcp_unlisten(struct mosaic_transport *t, struct mosaic_listen *api);
 
 /* dial.c */
 int32_t tcp_connect(struct mosaic_transport *t, struct mosaic_connect *req);
+/* Completes the connect request of a connection in TCP_CONNECTING, if it still has one. */
+void tcp_dial_complete(struct mosaic_conn *c, int32_t status, const char *why);
 void tcp_cancel_dials(struct mosaic_transport *t);
 
 /* resolve.c */
@@ -181,6 +219,7 @@ void tcp_flush_expired(struct mosaic_timer *timer);
 
 /* input.c */
 void tcp_input(struct mosaic_conn *c, uint8_t *bytes, uint32_t len);
+void tcp_input_plain(struct mosaic_conn *c, uint8_t *bytes, uint32_t len);
 /* Tells the core of an accepted connection; false: it has ended. */
 bool tcp_input_introduce(struct mosaic_conn *c);
 void tcp_input_resume(struct mosaic_conn *c);
@@ -193,6 +232,10 @@ void tcp_commit(struct mosaic_conn *c, uint32_t len);
 int32_t tcp_send_span(struct mosaic_conn *c, struct mosaic_out_span *span);
 uint64_t tcp_pending(const struct mosaic_conn *c);
 void tcp_output_flush(struct mosaic_conn *c);
+/* Moves up to `size` bytes of output into the buffer and returns their number. */
+uint32_t tcp_output_take(struct mosaic_conn *c, uint8_t *buffer, uint32_t size);
+/* Continues writing, and then reading, after an asynchronous write has completed. */
+void tcp_output_written(struct mosaic_conn *c);
 void tcp_output_mark(struct mosaic_conn *c); /* something is to be done at the end of this turn */
 void tcp_output_free(struct mosaic_conn *c);
 void tcp_output_turn(uv_prepare_t *prepare);

@@ -54,6 +54,7 @@ static void succeed(struct tcp_dial *d)
 	struct mosaic_connect *api = d->api;
 	struct mosaic_conn *c = d->conn;
 	dial_free(d);
+	c->req.connect.data = NULL;
 	c->state = TCP_OPEN;
 	c->frames.max_frame = api->max_frame;
 	c->events = api->events;
@@ -62,6 +63,15 @@ static void succeed(struct tcp_dial *d)
 	api->peer = c->peer;
 	api->req.status = 0;
 	api->req.done(&api->req);
+}
+
+void tcp_dial_complete(struct mosaic_conn *c, int32_t status, const char *why)
+{
+	struct tcp_dial *d = c->req.connect.data;
+	if (d && status == 0)
+		succeed(d);
+	else if (d)
+		fail(d, status, why);
 }
 
 static void try_next(struct tcp_dial *d, int last_error);
@@ -74,7 +84,10 @@ static void on_connected(uv_connect_t *req, int status)
 	if (status == 0)
 		status = tcp_conn_begin(d->conn);
 	if (status == 0) {
-		succeed(d);
+		if (d->transport->dials_with_layer)
+			d->transport->layer->dial(d->conn, d->api->address);
+		else
+			succeed(d);
 		return;
 	}
 	forget_attempt(d, uv_strerror(status));

@@ -132,6 +132,8 @@ static void on_closed(uv_handle_t *handle)
 	struct mosaic_conn *c = CONTAINER(handle, struct mosaic_conn, tcp);
 	struct mosaic_transport *t = c->transport;
 	tcp_output_free(c);
+	if (c->session)
+		t->layer->closed(c);
 	if (c->events)
 		c->events->closed(c->user, c, c->status, c->why);
 	t->n_conns--;
@@ -156,6 +158,8 @@ void tcp_conn_end(struct mosaic_conn *c, int32_t status, const char *why)
 	link_remove(&c->link);
 	link_remove(&c->dirty);
 	frames_fini(&c->frames);
+	if (c->session)
+		c->transport->layer->ended(c);
 	uv_close((uv_handle_t *)&c->tcp, on_closed);
 }
 

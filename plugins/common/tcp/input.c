@@ -1,8 +1,10 @@
 /*
- * What is read goes to the core: as frames (../common/transport/frames.h), or as it comes. After
+ * What is read goes to the core: as frames (../transport/frames.h), or as it comes. After
  * each call of the core the connection may have ended, or be held: then the rest waits.
  */
 #include "tcp.h"
+
+#define TLS_HANDSHAKE 0x16 /* the first byte of TLS; as a frame length it would mean 369 MB */
 
 static bool is_read(const struct mosaic_conn *c)
 {
@@ -105,6 +107,29 @@ bool tcp_input_introduce(struct mosaic_conn *c)
 	return c->state == TCP_OPEN;
 }
 
+/* Selects TLS or plain text by the first byte. Returns false if the connection has ended. */
+static bool select_protocol(struct mosaic_conn *c, uint8_t first)
+{
+	struct mosaic_transport *t = c->transport;
+	if (first == TLS_HANDSHAKE && t->layer) {
+		t->layer->accept(c);
+	} else if (first == TLS_HANDSHAKE) {
+		tcp_log_limited(t, MOSAIC_LOG_WARN, "tls_not_configured",
+				"peer=%s text=\"connection closed: the peer uses TLS, which needs "
+				"the plugin transport-tls\"",
+				c->peer.text);
+		tcp_conn_end(c, MOSAIC_E_UNSUPPORTED, "TLS is not configured");
+	} else if (t->requires_layer) {
+		tcp_log_limited(t, MOSAIC_LOG_WARN, "tls_required",
+				"peer=%s text=\"connection closed: the peer does not use TLS\"",
+				c->peer.text);
+		tcp_conn_end(c, MOSAIC_E_DENIED, "TLS is required");
+	} else if (c->state == TCP_PROBING) {
+		return tcp_input_introduce(c);
+	}
+	return c->state != TCP_ENDED;
+}
+
 /* How many bytes belonged to a PROXY header; negative: more is needed, or the connection ended. */
 static int first_bytes(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len)
 {
@@ -121,15 +146,7 @@ static int first_bytes(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len
 		c->proxied = true;
 	if (len == (uint32_t)n)
 		return n; /* the next byte decides */
-	if (bytes[n] == 0x16) { /* a TLS handshake record; as a length it would mean 369 MB */
-		tcp_log_limited(c->transport, MOSAIC_LOG_WARN, "tls_not_configured",
-				"peer=%s text=\"connection closed: the peer uses TLS, which this "
-				"transport does not support\"",
-				c->peer.text);
-		tcp_conn_end(c, MOSAIC_E_UNSUPPORTED, "TLS is not configured");
-		return TCP_PROXY_BAD;
-	}
-	return tcp_input_introduce(c) ? n : TCP_PROXY_BAD;
+	return select_protocol(c, bytes[n]) ? n : TCP_PROXY_BAD;
 }
 
 static void probe(struct mosaic_conn *c, uint8_t *bytes, uint32_t len)
@@ -152,17 +169,34 @@ static void probe(struct mosaic_conn *c, uint8_t *bytes, uint32_t len)
 					   : frames_begin(&c->frames, bytes, len);
 	first.bytes += n;
 	first.len -= (uint32_t)n;
+	if (c->session) {
+		c->transport->layer->input(c, first.bytes, first.len);
+		first.len = 0;
+	}
 	run(c, &first);
 }
 
-void tcp_input(struct mosaic_conn *c, uint8_t *bytes, uint32_t len)
+void tcp_input_plain(struct mosaic_conn *c, uint8_t *bytes, uint32_t len)
 {
-	if (c->state == TCP_PROBING) {
-		probe(c, bytes, len);
-	} else if (is_read(c)) {
+	if (is_read(c)) {
 		struct frames_run read = frames_begin(&c->frames, bytes, len);
 		run(c, &read);
 	} else if (c->state == TCP_OPEN && frames_keep(&c->frames, bytes, len) != 0) {
 		out_of_memory(c);
 	}
+}
+
+void tcp_input(struct mosaic_conn *c, uint8_t *bytes, uint32_t len)
+{
+	if (c->is_undecided) {
+		c->is_undecided = false;
+		if (!select_protocol(c, bytes[0]))
+			return;
+	}
+	if (c->session)
+		c->transport->layer->input(c, bytes, len);
+	else if (c->state == TCP_PROBING)
+		probe(c, bytes, len);
+	else
+		tcp_input_plain(c, bytes, len);
 }

@@ -3,12 +3,14 @@
  * What a turn of the loop produced leaves before the next poll with one writev; the rest is libuv's
  * to write, and its completion continues here.
  *
- *   1. pending is the sum of the pieces' lengths.
+ *   1. pending is the sum of the pieces' lengths, plus the ciphertext that a layer is writing.
  *   2. A chunk is freed when no piece lives in it and nothing is appended to it any more; when the
  *      output is empty the connection holds no chunk.
  *   3. While `writing`, only on_written() takes pieces away.
  */
 #include "tcp.h"
+
+#include <string.h>
 
 #define MAX_IOV 128u             /* pieces per write */
 #define MAX_WRITE (8u << 20)     /* bytes per write, a span that is longer goes alone */
@@ -124,6 +126,19 @@ static void consume(struct mosaic_conn *c, size_t n)
 	}
 }
 
+uint32_t tcp_output_take(struct mosaic_conn *c, uint8_t *buffer, uint32_t size)
+{
+	uint32_t len = 0;
+	while (c->first && len < size) {
+		uint32_t n = c->first->len < size - len ? c->first->len : size - len;
+		if (n > 0)
+			memcpy(buffer + len, c->first->ptr, n);
+		len += n;
+		consume(c, n);
+	}
+	return len;
+}
+
 /* ---- what the core calls ---- */
 
 void tcp_output_mark(struct mosaic_conn *c)
@@ -226,6 +241,13 @@ static uint32_t gather(const struct mosaic_conn *c, uv_buf_t *bufs, size_t *byte
 
 static void drained(struct mosaic_conn *c);
 
+void tcp_output_written(struct mosaic_conn *c)
+{
+	tcp_conn_active(c);
+	tcp_output_flush(c);
+	drained(c);
+}
+
 static void on_written(uv_write_t *req, int status)
 {
 	struct mosaic_conn *c = CONTAINER(req, struct mosaic_conn, req.write);
@@ -236,10 +258,8 @@ static void on_written(uv_write_t *req, int status)
 		tcp_conn_end(c, MOSAIC_E_IO, uv_strerror(status));
 		return;
 	}
-	tcp_conn_active(c);
 	consume(c, c->inflight);
-	tcp_output_flush(c);
-	drained(c);
+	tcp_output_written(c);
 }
 
 static void write_later(struct mosaic_conn *c)
@@ -256,12 +276,12 @@ static void write_later(struct mosaic_conn *c)
 	c->inflight = (uint32_t)bytes;
 }
 
-void tcp_output_flush(struct mosaic_conn *c)
+static void write_plain(struct mosaic_conn *c)
 {
 	uv_buf_t bufs[MAX_IOV];
 	size_t bytes;
-	c->room = NULL;
 	while (c->first && !c->writing && c->state != TCP_ENDED) {
+		c->is_undecided = false;
 		uint32_t n = gather(c, bufs, &bytes);
 		int rc = uv_try_write((uv_stream_t *)&c->tcp, bufs, n);
 		if (rc < 0 && rc != UV_EAGAIN) {
@@ -275,9 +295,18 @@ void tcp_output_flush(struct mosaic_conn *c)
 		if (rc < 0 || (size_t)rc < bytes)
 			write_later(c);
 	}
+}
+
+void tcp_output_flush(struct mosaic_conn *c)
+{
+	c->room = NULL;
+	if (c->session)
+		c->transport->layer->flush(c);
+	else
+		write_plain(c);
 	if (!c->first && c->state != TCP_ENDED) {
 		drop_chunk(c);
-		if (c->state == TCP_FLUSHING)
+		if (c->state == TCP_FLUSHING && !c->writing)
 			tcp_conn_end(c, 0, "");
 	}
 }

@@ -18,25 +18,6 @@
 
 #define LINES_PER_SECOND 20
 
-#define AT(member) offsetof(struct tcp_options, member)
-
-static const struct mosaic_option options[] = {
-	{ "listen", MOSAIC_T_ADDRESS, 0, AT(listen), NULL, NULL, NULL, NULL,
-	  "Address on which connections are accepted. Port 0 picks a free port" },
-	{ "maxConnections", MOSAIC_T_INT, 0, AT(max_connections), "65536", "1", "1048576", NULL,
-	  "Maximum number of open connections, incoming and outgoing together. Further connections "
-	  "are rejected" },
-	{ "highPending", MOSAIC_T_SIZE, 0, AT(high_pending), "1MiB", "4KiB", "1GiB", NULL,
-	  "Unsent output of a connection above which reading from that peer pauses" },
-	{ "maxPending", MOSAIC_T_SIZE, 0, AT(max_pending), "64MiB", "64KiB", "2GiB", NULL,
-	  "Maximum unsent output of a connection. Further output is rejected" },
-	{ "maxFrameMemory", MOSAIC_T_SIZE, 0, AT(max_frame_memory), "256MiB", "1MiB", NULL, NULL,
-	  "Maximum memory for partially received frames, across all connections" },
-	{ "idle", MOSAIC_T_DURATION, 0, AT(idle_ns), "120s", "0s", NULL, NULL,
-	  "Closes a connection after this long without a read or a write. 0s disables the "
-	  "timeout" },
-};
-
 void *tcp_alloc(struct mosaic_transport *t, size_t size)
 {
 	void *ptr = t->host->alloc(t->host, size);
@@ -119,10 +100,12 @@ void tcp_start(struct mosaic_transport *t)
 	uv_prepare_start(&t->prepare, tcp_output_turn);
 	uv_unref((uv_handle_t *)&t->prepare);
 	t->n_handles = 1;
+	if (t->layer)
+		t->layer->start(t);
 }
 
-static int32_t transport_create(const struct mosaic_host *host, const void *opts,
-				struct mosaic_transport **out, struct mosaic_error *error)
+int32_t tcp_create(const struct mosaic_host *host, const void *opts, struct mosaic_transport **out,
+		   struct mosaic_error *error)
 {
 	const struct mosaic_ext_libuv *ext = host->extension(host, MOSAIC_EXT_LIBUV);
 	if (!ext)
@@ -183,7 +166,7 @@ static void end_all(struct link *head)
 			     "the transport is closing");
 }
 
-static int32_t transport_close(struct mosaic_transport *t, struct mosaic_req *req)
+int32_t tcp_close(struct mosaic_transport *t, struct mosaic_req *req)
 {
 	if (t->close_req)
 		return MOSAIC_E_INVAL;
@@ -196,13 +179,15 @@ static int32_t transport_close(struct mosaic_transport *t, struct mosaic_req *re
 	for (uint32_t i = 0; i < IDLE_SLOTS; i++)
 		end_all(&t->idle[i]);
 	end_all(&t->flushing);
+	if (t->layer)
+		t->layer->stop(t);
 	t->host->timer_stop(t->host, &t->idle_timer);
 	t->host->timer_stop(t->host, &t->flush_timer);
 	uv_close((uv_handle_t *)&t->prepare, on_prepare_closed);
 	return MOSAIC_PENDING;
 }
 
-static void transport_destroy(struct mosaic_transport *t)
+void tcp_destroy(struct mosaic_transport *t)
 {
 	tcp_chunks_free(t);
 	if (t->spare_fd >= 0)
@@ -210,27 +195,3 @@ static void transport_destroy(struct mosaic_transport *t)
 	tcp_free(t, t->read_buffer);
 	t->host->free(t->host, t);
 }
-
-static const struct mosaic_transport_ops ops = {
-	.struct_size = sizeof(ops),
-	.create = transport_create,
-	.listen = tcp_listen,
-	.unlisten = tcp_unlisten,
-	.connect = tcp_connect,
-	.close = transport_close,
-	.destroy = transport_destroy,
-	.reserve = tcp_reserve,
-	.commit = tcp_commit,
-	.send_span = tcp_send_span,
-	.pending = tcp_pending,
-	.conn_close = tcp_conn_close,
-	.pause = tcp_pause,
-};
-
-MOSAIC_PLUGIN(MOSAIC_KIND_TRANSPORT, MOSAIC_OPTIONS(struct tcp_options, options),
-	      .name = "transport-tcp", .version = MOSAIC_VERSION, .vendor = "Mosaic",
-	      .license = "Apache-2.0",
-	      .summary = "TCP transport that batches reads and writes per connection on one "
-			 "event loop",
-	      .caps = MOSAIC_TRANSPORT_CAP_REMOTE | MOSAIC_TRANSPORT_CAP_BYTES | MOSAIC_CAP_THREADS,
-	      .ops = &ops);

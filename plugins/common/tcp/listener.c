@@ -71,8 +71,8 @@ static void admit(struct tcp_listener *l, int fd, const struct sockaddr *from)
 		rc = tcp_conn_begin(c);
 	if (rc != 0)
 		tcp_conn_end(c, MOSAIC_E_IO, uv_strerror(rc)); /* the core never knew it */
-	else if (c->frames.max_frame == 0)
-		(void)tcp_input_introduce(c); /* nothing says that the peer speaks first */
+	else if (c->frames.max_frame == 0 && !t->requires_layer) /* the peer may wait for us */
+		c->is_undecided = tcp_input_introduce(c) && t->layer;
 }
 
 /* It may have been lost while every descriptor was in use; it comes before new connections. */

@@ -1,0 +1,210 @@
+/*
+ * Handshakes. Their public-key operations take milliseconds, so they run on worker threads. One
+ * step feeds OpenSSL the bytes received so far; the core thread then sends what the step produced.
+ * The connection is not read from the moment a step is queued until it completes.
+ */
+#include "tls.h"
+
+#include <openssl/err.h>
+
+/* The workers also serve the store, which must not wait behind a burst of new connections. */
+#define MAX_PARALLEL_STEPS 2
+
+static void on_step_done(struct mosaic_req *req);
+
+/* Runs on a worker. Sets the status to 0 (established), MOSAIC_PENDING or MOSAIC_E_DENIED. */
+static void run_step(struct mosaic_work *work)
+{
+	struct tls_session *s = CONTAINER(work, struct tls_session, step);
+	int rc = SSL_do_handshake(s->ssl);
+	if (rc == 1) {
+		work->req.status = 0;
+	} else if (SSL_get_error(s->ssl, rc) == SSL_ERROR_WANT_READ) {
+		work->req.status = MOSAIC_PENDING;
+	} else {
+		tls_session_explain(s);
+		work->req.status = MOSAIC_E_DENIED;
+	}
+	/* The pool's threads outlive OpenSSL's cleanup at exit and would leak their state. */
+	OPENSSL_thread_stop();
+}
+
+static void start_steps(struct tls *tls)
+{
+	struct mosaic_transport *t = tls->transport;
+	while (tls->n_steps < MAX_PARALLEL_STEPS && !link_alone(&tls->runnable)) {
+		struct tls_session *s = CONTAINER(tls->runnable.next, struct tls_session, link);
+		link_remove(&s->link);
+		s->step_input = s->backlog;
+		s->backlog = (struct tls_buffer){ 0 };
+		s->input = (struct mosaic_slice){ s->step_input.bytes, s->step_input.len };
+		s->step = (struct mosaic_work){ { .done = on_step_done }, run_step };
+		s->is_stepping = t->host->work(t->host, &s->step) == 0;
+		if (!s->is_stepping) {
+			tcp_conn_end(s->conn, MOSAIC_E_NOMEM, "no worker for the TLS handshake");
+			continue;
+		}
+		tls->n_steps++;
+		t->n_handles++; /* close() waits for the worker */
+	}
+}
+
+static void queue_step(struct tls_session *s)
+{
+	tcp_conn_set_reading(s->conn, false);
+	if (!s->is_stepping && link_alone(&s->link))
+		link_move(&s->tls->runnable, &s->link);
+	start_steps(s->tls);
+}
+
+static void leave_handshake(struct tls_session *s)
+{
+	const struct mosaic_host *host = s->tls->transport->host;
+	host->timer_stop(host, &s->deadline);
+	link_remove(&s->link);
+	if (!s->is_outgoing)
+		s->tls->n_handshakes--;
+}
+
+/* The caller of an outgoing connection gets the reason as an error; the others are logged. */
+static void fail(struct tls_session *s, int32_t status, const char *why)
+{
+	if (!s->is_outgoing)
+		tcp_log_limited(s->tls->transport, MOSAIC_LOG_WARN, "tls_handshake_failed",
+				"peer=%s text=\"connection closed: %s\"", s->conn->peer.text, why);
+	tcp_conn_end(s->conn, status, why);
+}
+
+static void establish(struct tls_session *s)
+{
+	struct mosaic_conn *c = s->conn;
+	leave_handshake(s);
+	s->is_established = true;
+	if (c->state == TCP_CONNECTING)
+		tcp_dial_complete(c, 0, NULL);
+	else if (c->state == TCP_PROBING)
+		(void)tcp_input_introduce(c);
+	/* The first records may have arrived together with the end of the handshake. */
+	tls_decrypt(s, s->input);
+	tls_decrypt(s, (struct mosaic_slice){ s->backlog.bytes, s->backlog.len });
+	tls_buffer_free(s->tls, &s->backlog);
+	if (c->state == TCP_OPEN)
+		tcp_output_mark(c);
+}
+
+static void continue_after_step(struct tls_session *s, int32_t status)
+{
+	struct mosaic_conn *c = s->conn;
+	if (status < 0) {
+		fail(s, status, s->why);
+		return;
+	}
+	tls_flush(c);
+	if (c->state == TCP_ENDED)
+		return;
+	if (status == 0)
+		establish(s);
+	tls_buffer_free(s->tls, &s->step_input);
+	if (c->state == TCP_ENDED || c->state == TCP_FLUSHING)
+		return;
+	if (s->backlog.len > 0)
+		queue_step(s);
+	else if (!c->held)
+		tcp_conn_set_reading(c, true);
+}
+
+static void on_step_done(struct mosaic_req *req)
+{
+	struct tls_session *s = CONTAINER(req, struct tls_session, step.req);
+	struct tls *tls = s->tls;
+	s->is_stepping = false;
+	tls->n_steps--;
+	if (!s->conn)
+		tls_session_free(s);
+	else if (s->conn->state != TCP_ENDED)
+		continue_after_step(s, req->status);
+	start_steps(tls);
+	tcp_handle_closed(tls->transport);
+}
+
+static void on_deadline(struct mosaic_timer *timer)
+{
+	fail(timer->data, MOSAIC_E_TIMEOUT, "the TLS handshake timed out");
+}
+
+static struct tls_session *begin(struct mosaic_conn *c, const char *server)
+{
+	const struct mosaic_host *host = c->transport->host;
+	struct tls_session *s = tls_session_create(c, server);
+	if (!s)
+		return NULL;
+	c->session = s;
+	s->deadline = (struct mosaic_timer){ .fire = on_deadline, .data = s };
+	host->timer_start(host, &s->deadline, s->tls->options.handshake_timeout_ns);
+	return s;
+}
+
+void tls_accept(struct mosaic_conn *c)
+{
+	struct tls *tls = c->transport->layer_state;
+	if (tls->n_handshakes >= tls->options.max_handshakes) {
+		tcp_log_limited(c->transport, MOSAIC_LOG_WARN, "tls_handshakes_full",
+				"peer=%s maxHandshakes=%lld text=\"connection rejected: too many "
+				"TLS handshakes are in progress\"",
+				c->peer.text, (long long)tls->options.max_handshakes);
+		tcp_conn_end(c, MOSAIC_E_LIMIT, "too many TLS handshakes");
+	} else if (begin(c, NULL)) {
+		tls->n_handshakes++;
+	} else {
+		tcp_conn_end(c, MOSAIC_E_NOMEM, "out of memory for a TLS session");
+	}
+}
+
+void tls_dial(struct mosaic_conn *c, const char *address)
+{
+	const struct tls *tls = c->transport->layer_state;
+	char host[256] = "";
+	uint16_t port;
+	(void)tcp_address_split(address, host, sizeof(host), &port); /* connect() validated it */
+	const char *server_name = tls->options.server_name;
+	struct tls_session *s = begin(c, server_name ? server_name : host);
+	if (s)
+		queue_step(s);
+	else
+		tcp_dial_complete(c, MOSAIC_E_NOMEM, "cannot create a TLS session for this name");
+}
+
+void tls_input(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len)
+{
+	struct tls_session *s = c->session;
+	if (s->is_established)
+		tls_decrypt(s, (struct mosaic_slice){ bytes, len });
+	else if (tls_buffer_append(s->tls, &s->backlog, bytes, len))
+		queue_step(s);
+	else
+		tcp_conn_end(c, MOSAIC_E_NOMEM, "out of memory for the TLS handshake");
+}
+
+void tls_ended(struct mosaic_conn *c)
+{
+	struct tls_session *s = c->session;
+	tls_send_final(s);
+	if (s->is_established)
+		return;
+	leave_handshake(s);
+	/* A server without TLS closes the connection when it sees the handshake. */
+	bool was_dropped = c->status == MOSAIC_E_CLOSED || c->status == MOSAIC_E_IO;
+	if (s->is_outgoing)
+		tcp_dial_complete(c, was_dropped ? MOSAIC_E_IO : c->status,
+				  was_dropped ? "the server closed the connection during the TLS "
+						"handshake; check that it has TLS enabled"
+					      : c->why);
+}
+
+void tls_closed(struct mosaic_conn *c)
+{
+	struct tls_session *s = c->session;
+	s->conn = NULL;
+	if (!s->is_stepping)
+		tls_session_free(s);
+}

@@ -1,0 +1,110 @@
+/*
+ * Reloads the certificate files when they change, and warns before the certificate expires. Open
+ * connections keep the context that they were created with. The files are polled because they are
+ * often replaced by a rename or a changed symbolic link, with no signal to the process.
+ */
+#include "tls.h"
+
+#include <time.h>
+
+#define HOUR_MS UINT64_C(3600000)
+#define EXPIRY_NOTICE_S (INT64_C(7) * 24 * 3600)
+
+static void format_time(char *text, size_t size, int64_t seconds)
+{
+	const time_t time = seconds;
+	struct tm utc;
+	if (!gmtime_r(&time, &utc) || strftime(text, size, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0)
+		text[0] = '\0';
+}
+
+static void warn_of_expiry(struct tls *tls)
+{
+	const struct mosaic_host *host = tls->transport->host;
+	uint64_t now_ms = host->wall_ms(host);
+	int64_t left_s = tls->credentials.expires_s - (int64_t)(now_ms / 1000);
+	if (!tls->options.certificate || left_s > EXPIRY_NOTICE_S ||
+	    now_ms < tls->reload.next_expiry_warning_ms)
+		return;
+	tls->reload.next_expiry_warning_ms = now_ms + HOUR_MS;
+	char expires[32];
+	format_time(expires, sizeof(expires), tls->credentials.expires_s);
+	tcp_log(tls->transport, MOSAIC_LOG_WARN, "tls_certificate_expires",
+		"expires=%s text=\"the TLS certificate %s: replace its file\"", expires,
+		left_s > 0 ? "expires within seven days" : "has expired");
+}
+
+/* Runs on a worker. The version is read first, so a change during loading causes another load. */
+static void load_if_changed(struct mosaic_work *work)
+{
+	struct tls *tls = CONTAINER(work, struct tls, reload.work);
+	struct tls_reload *r = &tls->reload;
+	uint64_t version = tls_credentials_version(&tls->options);
+	work->req.status = 0;
+	if (version == r->version)
+		return;
+	r->version = version;
+	r->error.struct_size = sizeof(r->error);
+	work->req.status = tls_credentials_load(&tls->options, &r->loaded, &r->error);
+	OPENSSL_thread_stop();
+}
+
+static void report_failure(struct tls *tls)
+{
+	char *text = tls->reload.error.text;
+	for (char *at = text; *at != '\0'; at++)
+		if (*at == '"' || *at == '\\') /* a path must not end the quoted log field */
+			*at = '?';
+	tcp_log(tls->transport, MOSAIC_LOG_ERROR, "tls_reload_failed",
+		"text=\"the previous TLS files stay in use: %.440s\"", text);
+}
+
+static void schedule(struct tls *tls)
+{
+	const struct mosaic_host *host = tls->transport->host;
+	warn_of_expiry(tls);
+	host->timer_start(host, &tls->reload.timer, tls->options.reload_interval_ns);
+}
+
+static void on_checked(struct mosaic_req *req)
+{
+	struct tls *tls = CONTAINER(req, struct tls, reload.work.req);
+	struct tls_reload *r = &tls->reload;
+	if (req->status != 0)
+		report_failure(tls);
+	if (r->loaded.context) {
+		SSL_CTX_free(tls->credentials.context);
+		tls->credentials = r->loaded;
+		r->loaded.context = NULL;
+		r->next_expiry_warning_ms = 0;
+		tcp_log(tls->transport, MOSAIC_LOG_INFO, "tls_reloaded",
+			"text=\"new connections use the changed TLS files\"");
+	}
+	if (!tls->transport->close_req)
+		schedule(tls);
+	tcp_handle_closed(tls->transport);
+}
+
+static void on_timer(struct mosaic_timer *timer)
+{
+	struct tls *tls = timer->data;
+	const struct mosaic_host *host = tls->transport->host;
+	tls->reload.work = (struct mosaic_work){ { .done = on_checked }, load_if_changed };
+	if (host->work(host, &tls->reload.work) == 0)
+		tls->transport->n_handles++; /* close() waits for the worker */
+	else
+		schedule(tls);
+}
+
+void tls_reload_start(struct mosaic_transport *t)
+{
+	struct tls *tls = t->layer_state;
+	tls->reload.timer = (struct mosaic_timer){ .fire = on_timer, .data = tls };
+	schedule(tls);
+}
+
+void tls_reload_stop(struct mosaic_transport *t)
+{
+	struct tls *tls = t->layer_state;
+	t->host->timer_stop(t->host, &tls->reload.timer);
+}

@@ -1,0 +1,120 @@
+/* The state that the files of transport-tls share. README.md has the invariants. */
+#ifndef TRANSPORT_TLS_H
+#define TRANSPORT_TLS_H
+
+#include "tcp.h"
+
+#include <openssl/ssl.h>
+
+#define TLS_RECORD_BYTES (16u * 1024) /* the protocol's limit for the plain text of a record */
+#define TLS_WHY_BYTES 96
+
+enum tls_mode { TLS_MODE_REQUIRED, TLS_MODE_OPTIONAL };
+enum tls_dial { TLS_DIAL_TLS, TLS_DIAL_PLAIN };
+
+struct tls_options {
+	struct tcp_options tcp;
+	const char *certificate, *key, *trust, *server_name;
+	uint32_t mode; /* enum tls_mode */
+	uint32_t dial; /* enum tls_dial */
+	uint8_t requires_client_certificate;
+	int64_t max_handshakes;
+	uint64_t handshake_timeout_ns, reload_interval_ns;
+};
+
+/* Certificate, key and trusted authorities, as loaded from one version of their files. */
+struct tls_credentials {
+	SSL_CTX *context;
+	int64_t expires_s; /* of the certificate, in seconds since 1970; 0 if there is none */
+};
+
+/* Watches the files. During a check, a worker owns everything from `version` on. */
+struct tls_reload {
+	struct mosaic_timer timer;
+	struct mosaic_work work;
+	uint64_t next_expiry_warning_ms;
+	uint64_t version; /* of the files when they were last read */
+	struct tls_credentials loaded;
+	struct mosaic_error error;
+};
+
+struct tls {
+	struct mosaic_transport *transport;
+	struct tls_options options;
+	struct tls_credentials credentials;
+	struct tls_reload reload;
+	BIO_METHOD *bio_method;
+	uint32_t n_handshakes; /* incoming handshakes in progress */
+	uint32_t n_steps;      /* handshake steps on worker threads */
+	struct link runnable;  /* sessions whose next handshake step waits for a worker */
+	/* All connections share these buffers. One read can complete one earlier record. */
+	uint8_t decrypted[READ_BYTES + TLS_RECORD_BYTES];
+	uint8_t to_encrypt[TLS_RECORD_BYTES];
+};
+
+struct tls_buffer {
+	uint8_t *bytes;
+	uint32_t len, size;
+};
+
+struct tls_session {
+	struct tls *tls;
+	struct mosaic_conn *conn; /* NULL if it was freed during a handshake step */
+
+	/* While is_stepping, a worker thread owns this group. */
+	SSL *ssl;
+	struct mosaic_slice input; /* ciphertext that OpenSSL has not read yet */
+	struct tls_buffer output;  /* ciphertext that the socket has not been given yet */
+	char why[TLS_WHY_BYTES];   /* the reason why the last step failed */
+
+	bool is_outgoing, is_established, is_stepping;
+	struct tls_buffer step_input; /* the memory behind `input` during a step */
+	struct tls_buffer backlog;    /* ciphertext for the next step */
+	struct mosaic_work step;
+	struct link link; /* in tls.runnable */
+	struct mosaic_timer deadline;
+
+	struct tls_buffer writing; /* ciphertext that libuv is writing */
+	uv_write_t write;
+};
+
+/* credentials.c. These functions read files and may run on any thread. */
+
+/* Returns 0, or MOSAIC_E_INVAL with an error that names the option and the file. */
+int32_t tls_credentials_load(const struct tls_options *options, struct tls_credentials *out,
+			     struct mosaic_error *error);
+/* Returns a number that changes when one of the files is rewritten, replaced or removed. */
+uint64_t tls_credentials_version(const struct tls_options *options);
+/* Returns the text of the calling thread's oldest OpenSSL error, and clears all of its errors. */
+const char *tls_take_error(void);
+
+/* reload.c */
+void tls_reload_start(struct mosaic_transport *t);
+void tls_reload_stop(struct mosaic_transport *t);
+
+/* session.c */
+BIO_METHOD *tls_bio_method_create(void);
+/* Returns NULL if memory runs out. `host` is the server to verify, or NULL for an incoming
+ * connection. */
+struct tls_session *tls_session_create(struct mosaic_conn *c, const char *host);
+void tls_session_free(struct tls_session *s);
+/* Describes the failure of the last OpenSSL call in s->why. Call it on the same thread. */
+void tls_session_explain(struct tls_session *s);
+/* Returns false if memory runs out. */
+bool tls_buffer_append(struct tls *tls, struct tls_buffer *b, const void *bytes, size_t len);
+void tls_buffer_free(struct tls *tls, struct tls_buffer *b);
+
+/* records.c */
+void tls_decrypt(struct tls_session *s, struct mosaic_slice ciphertext);
+void tls_flush(struct mosaic_conn *c);
+/* Sends a pending alert or close_notify, if the socket accepts it immediately. */
+void tls_send_final(struct tls_session *s);
+
+/* handshake.c: the functions of struct tcp_layer with the same names. */
+void tls_accept(struct mosaic_conn *c);
+void tls_dial(struct mosaic_conn *c, const char *address);
+void tls_input(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len);
+void tls_ended(struct mosaic_conn *c);
+void tls_closed(struct mosaic_conn *c);
+
+#endif

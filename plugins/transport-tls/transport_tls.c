@@ -1,0 +1,132 @@
+/*
+ * TLS 1.2 and 1.3 as a layer of the library common/tcp.
+ *
+ * Normal path: the first byte of a connection selects TLS, the handshake runs in steps on worker
+ * threads (handshake.c), the core learns of the connection, and records are decrypted and encrypted
+ * on the core thread (records.c).
+ *
+ * Failure modes: a failed, slow or excess handshake closes that connection and is logged. Unusable
+ * certificate files prevent the start; at a reload the previous ones stay in use (reload.c).
+ */
+#include "descriptor.h"
+#include "tls.h"
+
+#define AT(member) offsetof(struct tls_options, member)
+
+static const struct mosaic_option options[] = {
+	TCP_OPTION_ROWS,
+	{ "certificate", MOSAIC_T_STRING, MOSAIC_O_REQUIRED | MOSAIC_O_PATH, AT(certificate), NULL,
+	  NULL, NULL, NULL,
+	  "PEM file with this node's certificate, followed by any intermediate certificates" },
+	{ "key", MOSAIC_T_STRING, MOSAIC_O_PATH, AT(key), NULL, NULL, NULL, NULL,
+	  "PEM file with the unencrypted private key. If unset, the key is read from the "
+	  "certificate file" },
+	{ "trust", MOSAIC_T_STRING, MOSAIC_O_PATH, AT(trust), NULL, NULL, NULL, NULL,
+	  "PEM file with the certificate authorities that peers are verified against. If unset, "
+	  "servers are verified against the system's authorities" },
+	{ "mode", MOSAIC_T_CHOICE, 0, AT(mode), "required", NULL, NULL, "required|optional",
+	  "Whether incoming connections must use TLS. With optional, the same ports also accept "
+	  "plain text" },
+	{ "requireClientCertificate", MOSAIC_T_BOOL, 0, AT(requires_client_certificate), "false",
+	  NULL, NULL, NULL,
+	  "Accepts only peers with a certificate that is signed by an authority in trust" },
+	{ "dial", MOSAIC_T_CHOICE, 0, AT(dial), "tls", NULL, NULL, "tls|plain",
+	  "Protocol of outgoing connections to NameServers and other brokers" },
+	{ "serverName", MOSAIC_T_STRING, 0, AT(server_name), NULL, NULL, NULL, NULL,
+	  "Name that the certificate of every dialed server must contain. If unset, it must "
+	  "contain the dialed host name or IP address" },
+	{ "maxHandshakes", MOSAIC_T_INT, 0, AT(max_handshakes), "1024", "1", "65536", NULL,
+	  "Maximum number of incoming handshakes in progress. Further TLS connections are "
+	  "rejected" },
+	{ "handshakeTimeout", MOSAIC_T_DURATION, 0, AT(handshake_timeout_ns), "10s", "10ms", "5m",
+	  NULL, "Closes a connection whose handshake takes longer than this" },
+	{ "reloadInterval", MOSAIC_T_DURATION, 0, AT(reload_interval_ns), "2s", "10ms", "24h", NULL,
+	  "Interval at which the certificate, key and trust files are checked for changes" },
+};
+
+static const struct tcp_layer layer = {
+	.start = tls_reload_start,
+	.stop = tls_reload_stop,
+	.accept = tls_accept,
+	.dial = tls_dial,
+	.input = tls_input,
+	.flush = tls_flush,
+	.ended = tls_ended,
+	.closed = tls_closed,
+};
+
+/* Rejects combinations that look secure but would admit anyone. */
+static int32_t check_options(const struct tls_options *o, struct mosaic_error *error)
+{
+	if (o->requires_client_certificate && o->mode != TLS_MODE_REQUIRED)
+		return tcp_error(error, MOSAIC_E_INVAL, 0,
+				 "requireClientCertificate needs \"mode\": \"required\"; otherwise "
+				 "a client could avoid the check by using plain text");
+	if (o->requires_client_certificate && !o->trust)
+		return tcp_error(error, MOSAIC_E_INVAL, 0,
+				 "requireClientCertificate needs the option trust; otherwise any "
+				 "publicly issued certificate would be accepted");
+	if (o->key && !o->certificate)
+		return tcp_error(error, MOSAIC_E_INVAL, 0, "a TLS key needs a certificate");
+	if (o->server_name && (o->server_name[0] == '\0' || o->server_name[0] == '.'))
+		return tcp_error(error, MOSAIC_E_INVAL, 0,
+				 "serverName must be a complete host name or an IP address");
+	return 0;
+}
+
+static void destroy(struct mosaic_transport *t)
+{
+	struct tls *tls = t->layer_state;
+	if (tls) {
+		SSL_CTX_free(tls->credentials.context);
+		BIO_meth_free(tls->bio_method);
+		tcp_free(t, tls);
+	}
+	tcp_destroy(t);
+}
+
+static int32_t add_layer(struct mosaic_transport *t, const struct tls_options *o,
+			 struct mosaic_error *error)
+{
+	struct tls *tls = tcp_alloc(t, sizeof(*tls));
+	t->layer_state = tls;
+	if (tls)
+		tls->bio_method = tls_bio_method_create();
+	if (!tls || !tls->bio_method)
+		return tcp_error(error, MOSAIC_E_NOMEM, 0, "out of memory for the transport");
+	t->layer = &layer;
+	t->requires_layer = o->mode == TLS_MODE_REQUIRED;
+	t->dials_with_layer = o->dial == TLS_DIAL_TLS;
+	tls->transport = t;
+	tls->options = *o;
+	link_init(&tls->runnable);
+	tls->reload.version = tls_credentials_version(o);
+	return tls_credentials_load(o, &tls->credentials, error);
+}
+
+/* The files are read here, so that `mosaic check` reports their problems. */
+static int32_t create(const struct mosaic_host *host, const void *opts,
+		      struct mosaic_transport **out, struct mosaic_error *error)
+{
+	struct mosaic_transport *t = NULL;
+	int32_t rc = check_options(opts, error);
+	if (rc == 0)
+		rc = tcp_create(host, opts, &t, error);
+	if (rc != 0)
+		return rc;
+	rc = add_layer(t, opts, error);
+	if (rc == 0)
+		*out = t;
+	else
+		destroy(t);
+	return rc;
+}
+
+static const struct mosaic_transport_ops ops = { TCP_OPS, .create = create, .destroy = destroy };
+
+MOSAIC_PLUGIN(MOSAIC_KIND_TRANSPORT, MOSAIC_OPTIONS(struct tls_options, options),
+	      .name = "transport-tls", .version = MOSAIC_VERSION, .vendor = "Mosaic",
+	      .license = "Apache-2.0",
+	      .summary = "TCP transport with TLS 1.2 and 1.3, client certificates and certificate "
+			 "reload",
+	      .caps = TCP_CAPS, .ops = &ops);
