@@ -45,6 +45,8 @@ struct commit_log {
 	struct mosaic_req room;
 	bool asked_for_room;
 	struct mosaic_stream *full; /* which stream last had no room: this one, or a queue's */
+	uint32_t n_walks;             /* of record_start.h that are in progress */
+	uint64_t record_starts[1024]; /* that these walks have passed; 0: none */
 };
 
 void commit_log_init(struct commit_log *log, const struct mosaic_host *host,

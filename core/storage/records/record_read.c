@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "records/damage.h"
 #include "records/queue_search.h"
+#include "records/record_start.h"
 
 /* Most records fit into the first read; a longer one is read again as long as it says. */
 #define FIRST_BYTES (64u * 1024)
@@ -9,8 +10,55 @@
  * damaged. */
 #define MOST_BYTES (64u << 20)
 #define WALK_BYTES (512u * 1024) /* of the log in view of who walks through it */
+#define WALKS_MAX 16 /* each one takes a slice of every event-loop iteration */
 
 static int record_step(struct record_read *r, uint32_t need, uint32_t want);
+
+/* Continues the walk to the record, and reads the record again once its position is proved. */
+static int walk_on(struct record_read *r)
+{
+	struct commit_log *log = r->log;
+	int rc = log->is_open ? record_start_prove(log, &r->unit, r->offset, &r->walked_to)
+			      : MOSAIC_E_CLOSED;
+	if (rc == MOSAIC_PENDING)
+		return rc;
+	cursor_drop(&r->unit);
+	if (rc == MOSAIC_E_AGAIN) {
+		log->host->post(log->host, &r->next_slice);
+		return MOSAIC_PENDING;
+	}
+	log->n_walks--;
+	r->queues = NULL;
+	return rc == 0 ? record_step(r, r->len, r->len) : rc;
+}
+
+static void walk_resumed(struct record_read *r)
+{
+	r->status = walk_on(r);
+	if (r->status != MOSAIC_PENDING)
+		r->done(r);
+}
+
+static void walk_fetched(struct cursor *c)
+{
+	walk_resumed(c->data);
+}
+
+static void walk_posted(struct mosaic_req *req)
+{
+	walk_resumed(req->data);
+}
+
+static int walk_begin(struct record_read *r)
+{
+	if (r->log->n_walks == WALKS_MAX)
+		return MOSAIC_E_AGAIN;
+	r->log->n_walks++;
+	r->walked_to = r->queues->last_unit_phys;
+	r->next_slice = (struct mosaic_req){ .done = walk_posted, .data = r };
+	cursor_init(&r->unit, r->log->ops, walk_fetched, r);
+	return walk_on(r);
+}
 
 /* It has the shape of a record: is it one, and is its body what it was? */
 static int record_prove(struct record_read *r)
@@ -25,11 +73,11 @@ static int record_prove(struct record_read *r)
 		damage_found(r->log, m->topic, m->queue_id, m->queue_offset, r->offset);
 		rc = MOSAIC_E_CORRUPT;
 	}
-	if (rc == MOSAIC_E_NOTFOUND && is_whole && r->needs_no_unit && r->needs_no_unit(r))
-		rc = 0;
+	bool may_walk =
+		rc == MOSAIC_E_NOTFOUND && is_whole && r->needs_no_unit && r->needs_no_unit(r);
 	if (rc != 0)
 		record_unpin(r);
-	return rc;
+	return may_walk ? walk_begin(r) : rc;
 }
 
 static void unit_fetched(struct cursor *unit)

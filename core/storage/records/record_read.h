@@ -13,7 +13,8 @@ struct queues;
 struct record_read {
 	void (*done)(struct record_read *r); /* only after MOSAIC_PENDING; status is set */
 	void *data;
-	/* For record_read_named(), may be NULL: whether `m` will do without a unit. */
+	/* For record_read_named(), may be NULL: whether `m` may lack a consume-queue entry. Its
+	 * position is then proved by walking the log (record_start.h). */
 	bool (*needs_no_unit)(const struct record_read *r);
 	int status;
 	struct message m; /* status 0: borrows from the store until record_unpin */
@@ -24,6 +25,8 @@ struct record_read {
 	struct mosaic_read read;
 	const struct queues *queues; /* NULL: a record is known to begin there */
 	struct cursor unit;
+	uint64_t walked_to;
+	struct mosaic_req next_slice;
 };
 
 /* 0: m and len are set; MOSAIC_PENDING: done() will run; MOSAIC_E_NOTFOUND, MOSAIC_E_CORRUPT (no
