@@ -3,6 +3,7 @@
 #include "broker/broker.h"
 #include "delay/levels.h"
 #include "metadata/names.h"
+#include "records/timer.h"
 
 #define RESERVE_TIME "reserve.time" /* TopicAttributes: hours, as the tiered store counts them */
 #define HOUR_MS INT64_C(3600000)
@@ -45,6 +46,14 @@ static void want_from(const struct tables *tables, struct mosaic_slice topic, in
 		q->wish.consumed = consumed;
 }
 
+/* Records in these topics are rewritten or tracked by the broker itself. The offsets that exist for
+ * them are kept for Apache RocketMQ, and stand still while one transaction is open. */
+static bool is_tracked_by_broker(struct mosaic_slice topic)
+{
+	return slice_is(topic, TOPIC_HALVES) || slice_is(topic, TOPIC_HALF_OPS) ||
+	       slice_is(topic, TIMER_TOPIC) || slice_is(topic, TOPIC_SCHEDULE);
+}
+
 /* A group counts for all queues of a topic once it has committed an offset of one. */
 static void want_offsets(const struct tables *tables)
 {
@@ -55,6 +64,8 @@ static void want_offsets(const struct tables *tables)
 		if (!at)
 			continue;
 		struct mosaic_slice name = slice(e->key.ptr, (size_t)(at - e->key.ptr));
+		if (is_tracked_by_broker(name))
+			continue;
 		const struct topic *topic = topics_find(tables->topics, name);
 		int32_t n = topic ? topic_queue_count(topic) : 0;
 		for (int32_t i = 0; i < n || (uint32_t)i < t->n; i++)

@@ -33,18 +33,6 @@ int64_t window_low(struct window *w)
 	return window_ids(w)->low;
 }
 
-uint64_t window_bytes(const struct window *w)
-{
-	return w->ids.count > 0 ? w->weight.bytes + w->weight.expected : 0;
-}
-
-void window_expect(struct window *w, uint64_t bytes)
-{
-	if (window_count(w) == 0)
-		w->weight = (struct weight){ 0 };
-	w->weight.expected += bytes;
-}
-
 /* While nothing waits nobody watches the clock, and nothing can be early. */
 int64_t window_now_ms(struct window *w)
 {

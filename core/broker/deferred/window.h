@@ -44,7 +44,6 @@ struct window_turn {
 struct window_ops {
 	enum window_kind kind;
 	const char *topic, *document; /* as in struct state_ops */
-	bool is_weighed; /* for window_bytes(): while it leads, records end in their turn alone */
 	/* When a record is due by window_now_ms(), from the tagsCode of its unit. Too early does no
 	 * harm, as act() sees the record; but one that was put off must not be due at once
 	 * again. */
@@ -84,10 +83,6 @@ struct state *window_state(const struct window *w);
 bool window_is_open(struct window *w, int64_t id);
 int64_t window_count(struct window *w); /* of the open ones */
 int64_t window_low(struct window *w);   /* the oldest open one; without any, the next id */
-/* Of the open records, while it leads; too few in the first moments, until their units are read. */
-uint64_t window_bytes(const struct window *w);
-/* A record of about this length is being appended: it counts until its unit is read. */
-void window_expect(struct window *w, uint64_t bytes);
 /* The wall clock as far as it is believed: a step back counts at once, a step forward of more than
  * a second when it has lasted for 30 s. So a clock that is wrong for a moment makes nothing
  * early. */

@@ -118,7 +118,6 @@ static void window_lead(void *window, bool leads)
 		agenda_start(&w->agenda);
 		queue_watch(state_queue(w->state), &w->watch);
 	}
-	w->weight = (struct weight){ 0 };
 	w->leads = leads;
 	if (w->ops->lead)
 		w->ops->lead(w->owner, leads);

@@ -12,12 +12,6 @@ struct lap {
 	uint64_t bytes;             /* carried since */
 };
 
-struct weight {
-	int64_t below;     /* an id */
-	uint64_t bytes;    /* of the open ones below it */
-	uint64_t expected; /* of the others */
-};
-
 #define WINDOW_AHEAD 128
 
 /* Reads one record after the other: window_read.c. */
@@ -51,7 +45,6 @@ struct window {
 	struct queue_watch watch;
 	struct mosaic_timer timer;
 	int64_t wakes_ms; /* when the timer fires, by the believed time */
-	struct weight weight;
 	struct cursor far_units;
 	struct window_reader reader;
 	bool is_serving; /* it was moved for a record that is due, not for carrying */

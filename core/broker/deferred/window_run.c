@@ -1,14 +1,12 @@
 /*
- * A run has four jobs, each for a bounded time:
+ * A run has three jobs, each for a bounded time:
  *
  *   search     reads units for the agenda
- *   weigh      reads units for window_bytes()
  *   serve_due  gives a turn to those that are due
  *   carry      gives one to those that lie where retention wants to delete
  *
  * A job keeps nothing over a read that pends: the next run finds the bytes in the cursor.
  */
-#include "base/num.h"
 #include "messages/burst.h"
 #include "deferred/window_priv.h"
 #include <inttypes.h>
@@ -40,8 +38,6 @@ static int give_turn(struct window_reader *r, struct window_turn *turn,
 		rc = w->ops->act(w->owner, turn);
 		turn->m = NULL;
 	}
-	if (turn->id < w->weight.below && !unit_is_nothing(unit) && !window_is_open(w, turn->id))
-		w->weight.bytes -= unit->size < w->weight.bytes ? unit->size : w->weight.bytes;
 	return rc;
 }
 
@@ -66,34 +62,12 @@ static int search(struct window *w)
 	return MORE;
 }
 
-static int weigh(struct window *w)
-{
-	struct queue *q = state_queue(w->state);
-	struct weight *weight = &w->weight;
-	struct queue_unit unit;
-	weight->below = num_max(weight->below, window_low(w));
-	for (uint32_t n = 0; weight->below < q->visible; n++, weight->below++) {
-		if (n == UNITS_AT_ONCE)
-			return MORE;
-		if (!open_ids_has(&w->ids, weight->below))
-			continue;
-		int rc = queue_unit_ahead(&w->far_units, q, weight->below, &unit);
-		if (rc != 0)
-			return rc;
-		uint64_t size = unit_is_nothing(&unit) ? 0 : unit.size;
-		weight->bytes += size;
-		weight->expected -= size < weight->expected ? size : weight->expected;
-	}
-	weight->expected = 0;
-	return 0;
-}
-
 static int serve_due(struct window *w, int64_t now_ms)
 {
-	uint64_t stop = log_end(w->log) + BYTES_AT_ONCE;
+	uint64_t bytes_read = 0;
 	struct queue_unit unit;
 	struct due_id first;
-	for (uint32_t n = 0; n < TURNS_AT_ONCE && log_end(w->log) < stop; n++) {
+	for (uint32_t n = 0; n < TURNS_AT_ONCE && bytes_read < BYTES_AT_ONCE; n++) {
 		if (!agenda_first(&w->agenda, &first) || first.ms > now_ms)
 			return 0;
 		struct window_turn turn = { .id = first.id, .due_ms = first.ms };
@@ -105,6 +79,7 @@ static int serve_due(struct window *w, int64_t now_ms)
 			window_read_ahead(w, now_ms);
 		if (rc != 0)
 			return rc;
+		bytes_read += unit.size;
 		if (agenda_first(&w->agenda, &first) && first.id == turn.id)
 			agenda_put_off(&w->agenda, turn.due_ms);
 	}
@@ -220,8 +195,6 @@ void window_run(struct window *w)
 		return;
 	}
 	int searched = w->far_units.is_waiting ? MOSAIC_PENDING : search(w);
-	if (searched == 0 && w->ops->is_weighed)
-		searched = weigh(w);
 	burst_end(w->log, w->holds);
 	if (turns == MORE || searched == MORE) {
 		run_after(w, now_ms, 0);

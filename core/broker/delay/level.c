@@ -248,6 +248,7 @@ static int level_act(struct follower *f, struct message *m)
 	struct level *l = f->data;
 	if (identity_is_fenced(l->all->tables.self))
 		return MOSAIC_E_AGAIN;
+	backlog_remove(l->all->backlog, m, 0); /* also if it has to be tried again */
 	find_topic_again(l, m);
 	if (delay_level_is_unsure(l)) {
 		if (!level_topic(l, m) && !is_topic_deleted(l, m) && left_of(f, &f->unit) > 0) {

@@ -14,6 +14,7 @@
 #include "base/num.h"
 #include "delay/levels_priv.h"
 #include "metadata/names.h"
+#include "wire/codes.h"
 #include <stdlib.h>
 
 /* A file that is newer than the log is not by more. */
@@ -22,6 +23,23 @@
 
 /* ---- life ---- */
 
+static struct queue *pending_queue(void *levels, uint32_t index, int64_t *first)
+{
+	const struct follower *f = &((struct levels *)levels)->levels[index].f;
+	*first = f->cursor;
+	return f->queue;
+}
+
+/* The owner of a retry is the retry topic of its consumer group. */
+static bool fits_disk_share(struct levels *s, const struct message *m)
+{
+	int64_t percent = sends_limits(s->sends)->max_delayed_disk_percent;
+	struct backlog_request disk = { m->topic, BACKLOG_BYTES, RECORD_FIXED_BYTES + m->body.len,
+					backlog_disk_share(s->backlog, percent),
+					"maxDelayedDiskPercent" };
+	return backlog_admits(s->backlog, &disk);
+}
+
 /* A message with a level goes to the schedule topic; where it was bound for goes with it. */
 static struct send_result levels_take(void *ctx, struct message *m, struct props_edit *props)
 {
@@ -29,6 +47,10 @@ static struct send_result levels_take(void *ctx, struct message *m, struct props
 	int32_t level = sends_delay_level(props);
 	if (level == 0 || slice_is(m->topic, TOPIC_SCHEDULE))
 		return send_status(0);
+	if (!fits_disk_share(s, m))
+		return send_refused(RES_SYSTEM_BUSY,
+				    "pending delayed messages and retries have reached their disk "
+				    "limit (maxDelayedDiskPercent)");
 	uint32_t n = num_format_i64(s->queue_text, m->queue_id);
 	int rc = props_edit_put(props, slice_str(PROP_REAL_TOPIC), m->topic);
 	if (rc == 0)
@@ -46,6 +68,12 @@ struct levels *levels_create(const struct tables *tables, struct sends *sends,
 	s->sends = sends;
 	s->claim = (struct send_claim){ .key = &prop_key_delay, .take = levels_take, .ctx = s };
 	sends_claim(sends, &s->claim);
+	s->backlog = backlog_create(&(struct backlog_config){ .tables = tables,
+							      .owner_property = PROP_REAL_TOPIC,
+							      .owner_kind = "topic",
+							      .n_queues = DELAY_LEVELS,
+							      .queue = pending_queue,
+							      .ctx = s });
 	s->document = documents_add(tables->documents, &levels_document, s, NULL);
 	s->position = DOCUMENT_NO_POSITION;
 	s->watch = (struct mosaic_timer){ .fire = delay_watch_clock, .data = s };
@@ -123,6 +151,7 @@ static void level_find(struct mosaic_timer *timer)
 void levels_start(struct levels *s)
 {
 	s->stopped = false;
+	backlog_set_active(s->backlog, true);
 	for (int32_t i = 0; i < DELAY_LEVELS; i++) {
 		struct level *l = &s->levels[i];
 		l->again = (struct mosaic_timer){ .fire = level_find, .data = l };
@@ -137,6 +166,7 @@ void levels_stop(struct levels *s)
 {
 	const struct mosaic_host *host = s->tables.host;
 	s->stopped = true;
+	backlog_set_active(s->backlog, false);
 	host->timer_stop(host, &s->watch);
 	for (uint32_t i = 0; i < DELAY_LEVELS; i++) {
 		const struct follower *f = &s->levels[i].f;
@@ -156,5 +186,6 @@ void levels_destroy(struct levels *s)
 {
 	for (uint32_t i = 0; i < DELAY_LEVELS; i++)
 		buf_free(&s->levels[i].props);
+	backlog_destroy(s->backlog);
 	free(s);
 }

@@ -4,6 +4,7 @@
 
 #include "delay/levels.h"
 #include "records/copy_search.h"
+#include "deferred/backlog.h"
 #include "deferred/follower.h"
 
 struct level {
@@ -29,6 +30,7 @@ struct levels {
 	struct tables tables;
 	struct sends *sends;
 	struct document *document;
+	struct backlog *backlog;
 	struct send_claim claim;
 	uint8_t queue_text[20]; /* of the message that is being stored */
 	bool stopped;

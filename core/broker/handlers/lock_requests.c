@@ -17,9 +17,14 @@ static bool read_client(const struct request *req, const json_t *body, struct mo
 {
 	*group = json_get_str(body, "consumerGroup");
 	*client_id = json_get_str(body, "clientId");
-	if (group->len > 0 && group->len <= LOCK_NAME_MAX && client_id->len > 0)
+	if (group->len == 0 || group->len > LOCK_NAME_MAX || client_id->len == 0)
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "consumerGroup or clientId is missing");
+	else if (client_id->len > CLIENT_ID_MAX) /* each lock keeps a copy of it */
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "clientId is longer than %d bytes",
+			     CLIENT_ID_MAX);
+	else
 		return true;
-	reply_remark(&req->ticket, RES_SYSTEM_ERROR, "consumerGroup or clientId is missing");
 	return false;
 }
 

@@ -13,14 +13,16 @@
  * with the tags that it had when it sent the pull.)
  *
  * Held pulls are bounded by the memory that they take, and by number where the configuration says
- * so. What comes beyond is refused.
+ * so. At a limit, the connections that hold many are refused (base/fair_share.h).
  */
 #include "messages/hold.h"
+#include "base/fair_share.h"
 #include "base/mem.h"
 #include <stdlib.h>
 #include <string.h>
 
 #define HELD_MS_MOST (3600 * 1000)
+#define RESERVE_PER_PEER 256 /* held requests; bounds the cost of a refusal */
 #define TELL_NS (60 * SECOND_NS) /* of pulls that are not held, at most so often */
 
 struct held {
@@ -111,14 +113,25 @@ static void held_gone(struct queue_watch *w)
 	held_run(CONTAINER_OF(w, struct held, watch));
 }
 
-static bool has_room(const struct holds *holds, uint32_t bytes)
+static bool has_room(const struct holds *holds, const struct peer *peer, uint32_t bytes)
 {
 	const struct message_limits *c = holds->limits;
-	return holds->stats.bytes + bytes <= c->max_held_bytes &&
-	       (c->max_held_pulls == 0 || holds->stats.count < c->max_held_pulls);
+	uint64_t max_bytes = fair_share(c->max_held_bytes, holds->stats.bytes + bytes - 1);
+	uint64_t max_count = fair_share(c->max_held_pulls > 0 ? c->max_held_pulls : UINT64_MAX,
+					holds->stats.count);
+	if (max_bytes == UINT64_MAX && max_count == UINT64_MAX)
+		return true;
+	uint64_t own_bytes = 0, own_count = 0;
+	LIST_FOR(it, &peer->held)
+	{
+		own_bytes += LIST_ENTRY(it, struct held, on_peer)->bytes;
+		if (++own_count == RESERVE_PER_PEER)
+			return false;
+	}
+	return own_bytes < max_bytes && own_count < max_count;
 }
 
-static void tell_refused(struct holds *holds)
+static void tell_refused(struct holds *holds, const struct peer *peer)
 {
 	struct holds_stats *s = &holds->stats;
 	uint64_t now = host_now_ns(holds->host);
@@ -126,11 +139,12 @@ static void tell_refused(struct holds *holds)
 	if (holds->told_refused > 0 && now - holds->told_ns < TELL_NS)
 		return;
 	LOG_WARN(holds->host, "pulls_not_held",
-		 "held=%u bytes=%llu refused=%llu text=\"the limit for suspended long-polling "
+		 "held=%u bytes=%llu refused=%llu peer=%s "
+		 "text=\"the limit for suspended long-polling "
 		 "pulls is reached, so some consumers receive messages a few seconds late. Raise "
 		 "maxHeldBytes or maxHeldPulls\"",
 		 s->count, (unsigned long long)s->bytes,
-		 (unsigned long long)(s->refused - holds->told_refused));
+		 (unsigned long long)(s->refused - holds->told_refused), peer->address.text);
 	holds->told_refused = s->refused;
 	holds->told_ns = now;
 }
@@ -142,9 +156,9 @@ bool holds_add(struct holds *holds, const struct request *req, const struct hold
 	uint32_t n_codes = sub->all ? 0 : sub->n_codes;
 	size_t size = sizeof(struct held) + n_codes * sizeof(int32_t);
 	uint32_t bytes = (uint32_t)(size + (kept ? kept->bytes : 0));
-	if (!kept || !has_room(holds, bytes)) {
+	if (!kept || !has_room(holds, req->ticket.peer, bytes)) {
 		kept_request_free(kept);
-		tell_refused(holds);
+		tell_refused(holds, req->ticket.peer);
 		return false;
 	}
 	struct held *h = mem_alloc(size);

@@ -15,6 +15,7 @@ struct message_limits {
 	uint32_t max_parked_sends;  /* requests that wait for room in the log */
 	uint64_t max_parked_bytes;  /* the same again for answers that wait at the gate */
 	uint32_t max_waiting_acks;  /* of these answers */
+	int64_t max_delayed_disk_percent; /* for messages with a delay level; 0: no limit */
 };
 
 extern const struct option_table message_option_table;

@@ -34,6 +34,10 @@ static const struct mosaic_option options[] = {
 	  "10000000", NULL,
 	  "Maximum number of responses that wait for a flush or for slaves. Further sends are "
 	  "rejected with SYSTEM_BUSY" },
+	{ "maxDelayedDiskPercent", MOSAIC_T_INT, VALUE_RELOAD, AT(max_delayed_disk_percent), "20",
+	  "1", "100", NULL,
+	  "Maximum percentage of the disk that pending messages with a delay level may use, "
+	  "including retries" },
 };
 
 const struct option_table message_option_table = OPTION_TABLE(options);

@@ -31,6 +31,11 @@ void sends_claim(struct sends *s, struct send_claim *claim)
 	s->special_keys |= prop_key_bit(claim->key);
 }
 
+const struct message_limits *sends_limits(const struct sends *s)
+{
+	return s->limits;
+}
+
 struct props_edit *sends_edit(struct sends *s)
 {
 	return &s->edit;

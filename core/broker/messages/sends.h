@@ -22,6 +22,7 @@ struct sends *sends_create(const struct tables *tables, const struct message_lim
 /* Answers everything that is parked with 14 SERVICE_NOT_AVAILABLE and the reason. */
 void sends_stop(struct sends *s, const char *why);
 void sends_destroy(struct sends *s);
+const struct message_limits *sends_limits(const struct sends *s);
 /* Requests that wait for room in the log, for the runtime info. */
 uint32_t sends_parked(const struct sends *s);
 

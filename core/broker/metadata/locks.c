@@ -5,11 +5,12 @@
  */
 #include "metadata/locks.h"
 #include "base/bytes.h"
+#include "base/fair_share.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include <stdlib.h>
 
-#define LOCKS_MAX 1000000 /* of all groups together */
+#define LOCKS_MAX 1000000 /* of all groups together: base/fair_share.h */
 #define PURGE_NS (10 * SECOND_NS) /* between two looks at all of them */
 #define WRITTEN_MOST (2u << 20) /* bytes, each second: some 15,000 locks */
 /* Clients trust a confirmed lock for 30 s, which must end before the lock expires. */
@@ -148,9 +149,9 @@ static struct lock *lock_add(struct locks *l, struct mosaic_slice group, struct 
 {
 	if (l->n_locks >= LOCKS_MAX)
 		purge_expired(l);
-	if (l->n_locks >= LOCKS_MAX)
-		return NULL;
 	struct lock_group *g = map_get(&l->groups, group);
+	if ((g ? map_count(&g->queues) : 0) >= fair_share(LOCKS_MAX, l->n_locks))
+		return NULL;
 	if (!g) {
 		g = mem_alloc(sizeof(*g));
 		map_put(&l->groups, group, g);

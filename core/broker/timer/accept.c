@@ -4,6 +4,9 @@
 #include "wire/recall_handle.h"
 #include <inttypes.h>
 
+/* Bounds the memory for the recalls of one slot: about 20 million of them. */
+#define RECALL_BYTES_MAX (UINT64_C(4) << 30)
+
 /* The first one that a message has counts. */
 static const struct {
 	const struct prop_key *key;
@@ -39,12 +42,42 @@ static struct send_result refuse_time(struct timers *t)
 	return send_refused(RES_MESSAGE_ILLEGAL, buf_cstr(&t->text));
 }
 
-/* Retention frees nothing of what waits: beyond their share, timers would stop all other sends. */
-static bool fill_their_share(const struct timers *t)
+static uint64_t disk_share(const struct timers *t)
 {
-	uint64_t most = log_retention(t->tables.log)->disk_bytes / 100 *
-			(uint64_t)t->options->max_disk_percent;
-	return most > 0 && window_bytes(t->window) >= most;
+	return backlog_disk_share(t->backlog, t->options->max_disk_percent);
+}
+
+/* Recalls have a budget of their own, so that a topic at its limit can still recall. */
+bool timers_admit_recall(struct timers *t, struct mosaic_slice topic, uint64_t bytes)
+{
+	uint64_t limit = disk_share(t) / 4;
+	if (limit == 0 || limit > RECALL_BYTES_MAX)
+		limit = RECALL_BYTES_MAX;
+	return backlog_admits(t->backlog,
+			      &(struct backlog_request){ topic, BACKLOG_RECALL_BYTES, bytes, limit,
+							 "timers.maxDiskPercent" });
+}
+
+/* Retention frees no pending message, so without limits timers could stop all other sends. */
+static struct send_result admit(struct timers *t, const struct message *m,
+				const struct props_edit *props)
+{
+	uint64_t bytes = RECORD_FIXED_BYTES + m->body.len;
+	struct backlog_request count = { m->topic, BACKLOG_MESSAGES, 1,
+					 (uint64_t)t->options->max_pending, "timers.maxPending" };
+	struct backlog_request disk = { m->topic, BACKLOG_BYTES, bytes, disk_share(t),
+					"timers.maxDiskPercent" };
+	bool is_recall = props_edit_find(props, PROP_TIMER_RECALLS).ptr != NULL;
+	if (!is_recall && !backlog_admits(t->backlog, &count))
+		return send_refused(RES_SYSTEM_ERROR,
+				    "timer message is under flow control: too many timer messages "
+				    "are pending (timers.maxPending)");
+	if (!(is_recall ? timers_admit_recall(t, m->topic, bytes)
+			: backlog_admits(t->backlog, &disk)))
+		return send_refused(RES_SYSTEM_ERROR,
+				    "timer message is under flow control: pending timer messages "
+				    "have reached their disk limit (timers.maxDiskPercent)");
+	return send_status(0);
 }
 
 static struct send_result check(struct timers *t, const struct props_edit *props, int64_t now_ms)
@@ -58,14 +91,6 @@ static struct send_result check(struct timers *t, const struct props_edit *props
 	    at_ms > now_ms + (int64_t)t->options->max_delay_ms ||
 	    (at_ms <= now_ms && props_edit_find(props, PROP_TIMER_RECALLS).ptr))
 		return refuse_time(t);
-	if (at_ms > now_ms && window_count(t->window) >= t->options->max_pending)
-		return send_refused(RES_SYSTEM_ERROR,
-				    "timer message is under flow control: too many timer messages "
-				    "are pending (timers.maxPending)");
-	if (at_ms > now_ms && fill_their_share(t))
-		return send_refused(RES_SYSTEM_ERROR,
-				    "timer message is under flow control: pending timer messages "
-				    "have reached their disk limit (timers.maxDiskPercent)");
 	return send_status(0);
 }
 
@@ -94,7 +119,6 @@ static struct send_result divert(struct timers *t, struct message *m, struct pro
 	    props_edit_put(props, slice_str(PROP_REAL_QUEUE_ID), id) != 0)
 		return send_status(MOSAIC_E_LIMIT);
 	struct send_result result = { .recall_handle = make_handle(t, m, props, slot_ms) };
-	window_expect(t->window, RECORD_FIXED_BYTES + m->body.len + props_edit_len(props));
 	window_bound_for(t->window, m->topic);
 	m->topic = slice_str(TIMER_TOPIC);
 	m->queue_id = 0;
@@ -118,7 +142,8 @@ static struct send_result take_timer(void *timers, struct message *m, struct pro
 	struct send_result result = check(t, props, now_ms);
 	if (result.status != 0 || !read_time(props, now_ms, &at_ms) || at_ms <= now_ms)
 		return result;
-	return divert(t, m, props, at_ms);
+	result = admit(t, m, props);
+	return result.status != 0 ? result : divert(t, m, props, at_ms);
 }
 
 void timers_claim(struct timers *t)

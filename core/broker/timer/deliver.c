@@ -294,6 +294,8 @@ int timers_act(void *timers, struct window_turn *turn)
 	int rc = serve(t, &x, turn);
 	if (rc == MOSAIC_E_LIMIT)
 		rc = skip(t, &x, "it is larger than a commit log segment");
+	if (!window_is_open(t->window, x.id))
+		backlog_remove(t->backlog, x.m, x.tags_code);
 	if (x.recalls.ptr && !window_is_open(t->window, x.id))
 		map_remove(&t->read, slice(&x.id, sizeof(x.id)));
 	document_changed(t->checkpoint);
@@ -309,6 +311,9 @@ void timers_lead(void *timers, bool leads)
 	int64_t next = queue_of(t)->max_offset;
 	map_free(&t->recalled);
 	map_free(&t->read);
+	map_free(&t->recent_recalls[0]);
+	map_free(&t->recent_recalls[1]);
+	backlog_set_active(t->backlog, leads);
 	t->fences[0] = (struct slot_fence){ next, INT64_MIN };
 	t->fences[1] = NO_FENCE;
 	t->hand_over_below = leads && t->options->hands_over ? next : 0;

@@ -12,7 +12,8 @@ static const struct mosaic_option options[] = {
 	  "Maximum delay of a timer message. A later delivery time is rejected "
 	  "(timerMaxDelaySec)" },
 	{ "maxPending", MOSAIC_T_INT, VALUE_RELOAD, AT(max_pending), "20000000", "1", "1000000000",
-	  NULL, "Maximum number of pending timer messages" },
+	  NULL, "Maximum number of pending timer messages, not counting recalled ones. At the "
+	  "limit, the topics that have many of them are rejected" },
 	{ "maxDiskPercent", MOSAIC_T_INT, VALUE_RELOAD, AT(max_disk_percent), "25", "1", "100",
 	  NULL, "Maximum percentage of the disk that pending timer messages may use, because "
 	  "retention does not delete them" },

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #define WAITING_MOST 100000 /* answers at the gate */
+#define RECENT_MAX 16384    /* in each of the two sets of recent recalls */
 
 struct recall_answer {
 	struct gate_wait gate;
@@ -88,7 +89,29 @@ static const char *check_handle(const struct timers *t, const struct recall_hand
 	return NULL;
 }
 
-/* Each message that may wait can be recalled, so recalls have a limit beside theirs. */
+/* Appends a recall unless it repeats a recent one. Sets *end to the end of its record. */
+static int append_once(struct timers *t, struct mosaic_slice handle, const struct recall_handle *h,
+		       int64_t slot_ms, uint64_t *end)
+{
+	struct map *recent = t->recent_recalls;
+	const void *first = map_get(&recent[0], handle);
+	*end = (uintptr_t)(first ? first : map_get(&recent[1], handle));
+	if (*end > 0)
+		return 0;
+	if (!timers_admit_recall(t, h->topic, RECORD_FIXED_BYTES + 2 * handle.len))
+		return MOSAIC_E_INVAL;
+	int rc = append_recall(t, h, slot_ms, end);
+	if (rc != 0)
+		return rc;
+	if (map_count(&recent[0]) == RECENT_MAX) {
+		map_free(&recent[1]);
+		recent[1] = recent[0];
+		recent[0] = (struct map)MAP_INIT;
+	}
+	map_put(&recent[0], handle, (void *)(uintptr_t)*end);
+	return 0;
+}
+
 static void recall(struct timers *t, const struct request *req, struct mosaic_slice topic,
 		   struct mosaic_slice handle)
 {
@@ -104,9 +127,14 @@ static void recall(struct timers *t, const struct request *req, struct mosaic_sl
 		reply_remark(to, RES_ILLEGAL_OPERATION, "%s", why);
 		return;
 	}
-	bool is_busy = gate->n_waits >= WAITING_MOST ||
-		       window_count(t->window) >= 2 * t->options->max_pending;
-	int rc = is_busy ? MOSAIC_E_AGAIN : append_recall(t, &h, slot_ms, &end);
+	bool is_busy = gate->n_waits >= WAITING_MOST;
+	int rc = is_busy ? MOSAIC_E_AGAIN : append_once(t, handle, &h, slot_ms, &end);
+	if (rc == MOSAIC_E_INVAL) {
+		reply_remark(to, RES_SYSTEM_BUSY,
+			     "recall failed, pending recalls have reached their disk limit "
+			     "(timers.maxDiskPercent)");
+		return;
+	}
 	if (rc == 0) {
 		answer_when_kept(gate, to, h.key, end);
 		return;

@@ -9,12 +9,18 @@ static const struct window_ops window_ops = {
 	.kind = WINDOW_TIMERS,
 	.topic = TIMER_TOPIC,
 	.document = "config/timers.state",
-	.is_weighed = true,
 	.due = timers_due,
 	.act = timers_act,
 	.opened = timers_opened,
 	.lead = timers_lead,
 };
+
+/* See timer_tags_code(). */
+static bool is_recall(void *timers, int64_t tags_code)
+{
+	const struct timers *t = timers;
+	return timer_is_time(tags_code) && tags_code % t->precision_ms == 0;
+}
 
 struct timers *timers_create(const struct tables *tables, const struct timer_options *options,
 			     struct sends *sends, struct holds *holds, struct states *states)
@@ -32,6 +38,12 @@ struct timers *timers_create(const struct tables *tables, const struct timer_opt
 		.states = states,
 		.holds = holds,
 		.most_near = options->most_near ? options->most_near : MOST_NEAR });
+	t->backlog = backlog_create(&(struct backlog_config){ .tables = tables,
+							      .owner_property = PROP_REAL_TOPIC,
+							      .owner_kind = "topic",
+							      .window = t->window,
+							      .is_recall = is_recall,
+							      .ctx = t });
 	t->checkpoint = documents_add(tables->documents, &timers_checkpoint, t, NULL);
 	timers_claim(t);
 	return t;
@@ -40,6 +52,9 @@ struct timers *timers_create(const struct tables *tables, const struct timer_opt
 void timers_destroy(struct timers *t)
 {
 	t->magic = 0;
+	map_free(&t->recent_recalls[0]);
+	map_free(&t->recent_recalls[1]);
+	backlog_destroy(t->backlog);
 	window_destroy(t->window);
 	map_free(&t->recalled);
 	map_free(&t->read);
@@ -52,7 +67,7 @@ void timers_destroy(struct timers *t)
 
 int64_t timers_pending(struct timers *t)
 {
-	return window_count(t->window);
+	return (int64_t)backlog_total(t->backlog, BACKLOG_MESSAGES);
 }
 
 int64_t timers_behind_ms(struct timers *t)

@@ -25,7 +25,7 @@ struct timers *timers_create(const struct tables *tables, const struct timer_opt
 			     struct sends *sends, struct holds *holds, struct states *states);
 void timers_destroy(struct timers *t);
 
-int64_t timers_pending(struct timers *t);   /* messages and recalls */
+int64_t timers_pending(struct timers *t);   /* on a master: without recalled messages */
 int64_t timers_behind_ms(struct timers *t); /* since when the next one is due */
 
 void timers_on_recall(void *timers, struct request *req);     /* 370 */

@@ -5,7 +5,7 @@
 #include "base/object.h"
 #include "records/timer.h"
 #include "timer/timers.h"
-#include "deferred/window.h"
+#include "deferred/backlog.h"
 
 #define TIMERS_MAGIC OBJECT_WORD('t', 'i', 'm', 'r')
 
@@ -26,6 +26,9 @@ struct timers {
 	int64_t precision_ms;
 	struct sends *sends;
 	struct window *window;
+	struct backlog *backlog;
+	/* Recent recall handles -> the end of their records. [1] is the older set. */
+	struct map recent_recalls[2];
 
 	struct send_claim claims[3];
 	uint8_t slot_text[20], queue_text[20]; /* of the message that is being stored */
@@ -53,6 +56,8 @@ struct timers {
 
 /* accept.c */
 void timers_claim(struct timers *t);
+/* Returns false if this topic may not add a recall record of this size. */
+bool timers_admit_recall(struct timers *t, struct mosaic_slice topic, uint64_t bytes);
 
 /* deliver.c */
 int64_t timers_due(void *timers, int64_t id, int64_t tags_code);

@@ -7,11 +7,6 @@
 #include "transaction/transactions_priv.h"
 #include <inttypes.h>
 
-/* Producers drop what they cannot queue: 5,000 questions a second at most, and fewer long ones. */
-#define PERIOD_NS (100 * MS_NS)
-#define PERIOD_BYTES (1u << 20)
-#define QUESTION_LEAST_BYTES (PERIOD_BYTES / 500)
-
 /* When it began is said by today's clock, however that was set since. */
 static struct half_life life_of(struct transactions *t, const struct window_turn *turn)
 {
@@ -41,19 +36,6 @@ static struct peer *pick_producer(struct transactions *t, const struct message *
 	for (int64_t n = (half->queue_offset + n_checks) % group->n_members; n > 0; n--)
 		it = it->next;
 	return LIST_ENTRY(it, struct client_member, in_group)->peer;
-}
-
-static bool budget_takes(struct transactions *t, const struct message *half)
-{
-	struct check_backs *c = &t->checks;
-	uint64_t period = host_now_ns(t->tables.host) / PERIOD_NS, bytes = record_len(half);
-	if (period != c->period)
-		c->spent = 0;
-	c->period = period;
-	if (c->spent >= PERIOD_BYTES)
-		return false;
-	c->spent += bytes > QUESTION_LEAST_BYTES ? bytes : QUESTION_LEAST_BYTES;
-	return true;
 }
 
 /* False: the producer does not read, and nothing was sent. */
@@ -119,15 +101,20 @@ static int give_up(struct transactions *t, const struct window_turn *turn, struc
 	struct message m = half_copy(t, turn->m, TOPIC_GIVEN_UP, life);
 	uint8_t id[MESSAGE_ID_MAX];
 	if (rc == 0)
-		rc = half_end(t, turn->id, &m);
+		rc = half_end(t, turn->m, &m);
+	if (rc == 0)
+		late_note_given_up(t, turn->id, m.phys_offset);
+	struct mosaic_slice group =
+		backlog_owner_for_log(props_find(turn->m->props, PROP_PRODUCER_GROUP));
 	if (rc == 0 && peer_log_takes(&t->checks.lines, t->tables.host))
 		LOG_WARN(t->tables.host, "transaction_given_up",
-			 "offset_id=%.*s checks=%" PRId64 " text=\"no producer committed or rolled "
+			 "offset_id=%.*s checks=%" PRId64 " group=%.*s "
+			 "text=\"no producer committed or rolled "
 			 "back the half message, so it was moved to " TOPIC_GIVEN_UP
 			 "; run mosaic admin resume OFFSET_ID to check it with its producer "
 			 "again\"",
 			 (int)message_offset_id(id, &m.store_host, m.phys_offset), (char *)id,
-			 life.n_checks);
+			 life.n_checks, SLICE_ARG(group));
 	return rc == MOSAIC_E_AGAIN ? rc : 0;
 }
 
@@ -167,7 +154,7 @@ int check_act(void *transactions, struct window_turn *turn)
 	if (turn->must_carry) {
 		window_bound_for(t->window, props_find(turn->m->props, PROP_REAL_TOPIC));
 		struct message copy = half_copy(t, turn->m, TOPIC_HALVES, life);
-		return half_end(t, turn->id, &copy);
+		return half_end(t, turn->m, &copy);
 	}
 	int64_t now_ms = window_now_ms(t->window), immune_ms = immunity_ms(t, turn->m);
 	int64_t age_ms = (int64_t)host_wall_ms(t->tables.host) - life.began_ms;
@@ -181,9 +168,10 @@ int check_act(void *transactions, struct window_turn *turn)
 	struct peer *producer = pick_producer(t, turn->m, life.n_checks);
 	if (!producer)
 		return has_waited_enough(t, age_ms) ? give_up(t, turn, life) : 0;
-	if (!budget_takes(t, turn->m))
-		return MOSAIC_E_AGAIN;
-	if (ask(t, producer, turn->m, ++life.n_checks))
+	int64_t delay_ms = pace_delay_ms(t, turn->m);
+	if (delay_ms > 0)
+		turn->due_ms = now_ms + delay_ms;
+	else if (ask(t, producer, turn->m, ++life.n_checks))
 		map_put(&t->checks.counts, NUMBER_KEY(turn->id), (void *)(uintptr_t)life.n_checks);
 	return 0;
 }

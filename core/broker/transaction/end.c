@@ -1,5 +1,8 @@
 /* END_TRANSACTION 37 (EndTransactionProcessor of 5.3.3): as a rule oneway. */
+#include "base/err.h"
 #include "transaction/transactions_priv.h"
+
+#define ALREADY_ENDED "the transaction has already ended"
 
 /* After a power cut the offsets that a producer knows may be those of another message. */
 static bool names_message(const struct header *h, const struct message *half)
@@ -16,8 +19,7 @@ static bool names_message(const struct header *h, const struct message *half)
 }
 
 /* NULL, or why the request cannot end this record. */
-static const char *fault_of(struct transactions *t, const struct header *h,
-			    const struct message *half)
+static const char *fault_of(const struct header *h, const struct message *half)
 {
 	int64_t id;
 	if (!slice_is(half->topic, TOPIC_HALVES) || !record_has_unit(half->sys_flag))
@@ -28,64 +30,74 @@ static const char *fault_of(struct transactions *t, const struct header *h,
 		return "The transaction state table offset wrong";
 	if (!names_message(h, half))
 		return "the half message at this offset has a different message id";
-	if (!window_is_open(t->window, id))
-		return "the transaction has already ended";
 	return NULL;
 }
 
-static void confirm_rollback_again(void *transactions, struct request *req);
-
-/* Responds to a rollback once its op record, the only trace of a rollback, is in the log. */
-static void confirm_rollback(struct transactions *t, const struct request *req)
+static int publish(struct transactions *t, const struct message *half)
 {
-	int rc = half_ops_write(t);
-	if (rc == 0)
-		sends_answer_kept(t->sends, req);
-	else if (rc == MOSAIC_E_AGAIN)
-		sends_await_space(t->sends, req, confirm_rollback_again, t);
-	else
-		reply_remark(&req->ticket, RES_FLUSH_DISK_TIMEOUT,
-			     "the transaction was rolled back, but the commit log cannot accept "
-			     "the rollback record now");
-}
-
-static void confirm_rollback_again(void *transactions, struct request *req)
-{
-	confirm_rollback(OBJECT_OF(transactions, transactions, TRANSACTIONS_MAGIC), req);
-}
-
-static struct send_result roll_back(struct transactions *t, const struct request *req,
-				    const struct message *half)
-{
-	const char *fault = fault_of(t, &req->header, half);
-	if (fault)
-		return send_refused(RES_SYSTEM_ERROR, fault);
-	int rc = half_end(t, half->queue_offset, NULL);
-	if (rc != 0 || req->ticket.oneway)
-		return send_status(rc);
-	confirm_rollback(t, req);
-	return send_status(MOSAIC_PENDING);
-}
-
-static struct send_result commit(struct transactions *t, const struct request *req,
-				 const struct message *half)
-{
-	const char *fault = fault_of(t, &req->header, half);
-	if (fault)
-		return send_refused(RES_SYSTEM_ERROR, fault);
-	if (half_is_orphan(t, half))
-		return send_status(MOSAIC_E_NOTFOUND);
 	struct message m = *half;
 	half_restore(&m);
 	m.sys_flag = (m.sys_flag & ~SYS_TRANSACTION_MASK) | SYS_TRANSACTION_COMMIT;
 	const struct topic *topic = topics_find(t->tables.topics, m.topic);
 	if (topic && topic->write_queues > 0 && m.queue_id >= topic_queue_count(topic))
 		m.queue_id %= topic->write_queues; /* its queue was taken away */
-	int rc = half_end(t, half->queue_offset, &m);
+	int rc = half_end(t, half, &m);
 	/* A half whose topic is gone is given up in the end. A full disk must not lead to that. */
 	if (rc == MOSAIC_E_NOSPACE)
 		map_remove(&t->checks.counts, NUMBER_KEY(half->queue_offset));
+	return rc;
+}
+
+static struct send_result refuse(const struct request *req, const char *reason)
+{
+	inbox_log_lost_commit(req, reason);
+	return send_refused(RES_SYSTEM_ERROR, reason);
+}
+
+static struct send_result decide(struct transactions *t, const struct request *req,
+				 const struct message *named, bool is_commit)
+{
+	const char *fault = fault_of(&req->header, named);
+	int64_t id = named->queue_offset;
+	struct message half = *named;
+	if (fault)
+		return refuse(req, fault);
+	if (late_is_repeat(t, id, is_commit))
+		return send_status(0);
+	if (is_commit && half_is_orphan(t, named)) {
+		inbox_log_lost_commit(req, "its topic was deleted");
+		return send_status(MOSAIC_E_NOTFOUND);
+	}
+	int rc = window_is_open(t->window, id) ? 0 : late_reopen(t, named, &half.queue_offset);
+	/* A second decision is normal when a check-back crosses the first one. */
+	if (rc == MOSAIC_E_NOTFOUND && id >= t->late.known_from && !late_is_repeat(t, id, false))
+		return send_refused(RES_SYSTEM_ERROR, ALREADY_ENDED);
+	if (rc == MOSAIC_E_NOTFOUND)
+		return refuse(req, ALREADY_ENDED);
+	if (rc == 0)
+		rc = is_commit ? publish(t, &half) : half_end(t, &half, NULL);
+	if (rc == 0)
+		late_note_decision(t, id, is_commit);
+	else if (rc != MOSAIC_E_AGAIN)
+		inbox_log_lost_commit(req, status_text(rc));
 	return send_status(rc);
+}
+
+static struct send_result roll_back(struct transactions *t, const struct request *req,
+				    const struct message *half)
+{
+	struct send_result result = decide(t, req, half, false);
+	if (result.status == 0 && !req->ticket.oneway && half_ops_write(t) != 0)
+		return send_refused(RES_FLUSH_DISK_TIMEOUT,
+				    "the transaction was rolled back, but the commit log cannot "
+				    "accept the rollback record now");
+	return result;
+}
+
+static struct send_result commit(struct transactions *t, const struct request *req,
+				 const struct message *half)
+{
+	return decide(t, req, half, true);
 }
 
 void transactions_on_end(void *transactions, struct request *req)

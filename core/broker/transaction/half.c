@@ -1,4 +1,5 @@
 /* A half message as TransactionalMessageBridge of 5.3.3 stores it, and the copies of it. */
+#include "records/timer.h"
 #include "transaction/transactions_priv.h"
 
 /* By so much a copy may be longer than its half: the properties of its life, and its topic. */
@@ -22,16 +23,34 @@ int64_t half_number(const struct message *half, const char *name, int64_t fallba
 
 /* ---- its beginning ---- */
 
-struct send_result half_admit(struct transactions *t)
+struct send_result half_admit(struct transactions *t, struct mosaic_slice group, uint64_t bytes)
 {
+	uint64_t max_bytes = backlog_disk_share(t->backlog, t->options->max_disk_percent);
+	struct backlog_request count = { group, BACKLOG_MESSAGES, 1, t->options->max_open,
+					 "transactions.maxOpen" };
+	struct backlog_request disk = { group, BACKLOG_BYTES, RECORD_FIXED_BYTES + bytes, max_bytes,
+					"transactions.maxDiskPercent" };
 	if (!t->options->is_enabled)
 		return send_refused(RES_NO_PERMISSION,
 				    "sending transaction message is forbidden "
 				    "(transactions.enabled)");
-	if (window_count(t->window) >= t->options->max_open)
+	if (!backlog_admits(t->backlog, &count))
 		return send_refused(RES_SYSTEM_BUSY,
 				    "too many transactions are open (transactions.maxOpen)");
+	if (!backlog_admits(t->backlog, &disk))
+		return send_refused(RES_SYSTEM_BUSY,
+				    "open transactions have reached their disk limit "
+				    "(transactions.maxDiskPercent)");
 	return send_status(0);
+}
+
+/* A delivered timer message keeps its time, which no longer applies (timer/accept.c). */
+static bool has_delivery_time(const struct props_edit *props)
+{
+	return (props_edit_get(props, &prop_key_timer_delay_sec).ptr ||
+		props_edit_get(props, &prop_key_timer_delay_ms).ptr ||
+		props_edit_get(props, &prop_key_timer_deliver_ms).ptr) &&
+	       !props_edit_find(props, PROP_TIMER_SLOT).ptr;
 }
 
 /* NULL, or why it can be no half. */
@@ -39,9 +58,7 @@ static const char *fault_of(const struct props_edit *props)
 {
 	if (!props_edit_find(props, PROP_PRODUCER_GROUP).ptr)
 		return "the message is illegal, a transactional message needs the PGROUP property";
-	if (sends_delay_level(props) > 0 || props_edit_get(props, &prop_key_timer_delay_sec).ptr ||
-	    props_edit_get(props, &prop_key_timer_delay_ms).ptr ||
-	    props_edit_get(props, &prop_key_timer_deliver_ms).ptr)
+	if (sends_delay_level(props) > 0 || has_delivery_time(props))
 		return "the message is illegal, a transactional message cannot be delayed";
 	return NULL;
 }
@@ -63,7 +80,8 @@ struct send_result half_take(void *transactions, struct message *m, struct props
 			(m->sys_flag & SYS_TRANSACTION_MASK) != SYS_TRANSACTION_PREPARED;
 	if (is_retry || !num_parse_bool(props_edit_get(props, &prop_key_tran_msg)))
 		return send_status(0);
-	struct send_result admitted = half_admit(t);
+	struct send_result admitted =
+		half_admit(t, props_edit_find(props, PROP_PRODUCER_GROUP), m->body.len);
 	if (admitted.status != 0)
 		return admitted;
 	const char *fault = fault_of(props);
@@ -124,8 +142,9 @@ bool half_is_orphan(const struct transactions *t, const struct message *half)
 				  (uint64_t)half->phys_offset);
 }
 
-int half_end(struct transactions *t, int64_t id, struct message *outcome)
+int half_end(struct transactions *t, const struct message *half, struct message *outcome)
 {
+	int64_t id = half->queue_offset;
 	if (outcome) {
 		uint64_t end;
 		outcome->prepared_offset = window_mark(t->window, id);
@@ -134,6 +153,7 @@ int half_end(struct transactions *t, int64_t id, struct message *outcome)
 			return rc;
 	}
 	window_done(t->window, id);
+	backlog_remove(t->backlog, half, 0);
 	map_remove(&t->checks.counts, NUMBER_KEY(id));
 	half_ops_add(t, id, !outcome);
 	return 0;

@@ -25,6 +25,22 @@ struct inbox_job {
 
 /* ---- one request ---- */
 
+void inbox_log_lost_commit(const struct request *req, const char *reason)
+{
+	const struct header *h = &req->header;
+	int32_t verdict;
+	int64_t offset;
+	if (header_i32(h, "commitOrRollback", &verdict) != 0 || verdict != SYS_TRANSACTION_COMMIT ||
+	    header_i64(h, "commitLogOffset", &offset) != 0)
+		return;
+	struct mosaic_slice group = backlog_owner_for_log(header_str(h, "producerGroup"));
+	peer_warn(req->ticket.peer, "commit_not_applied",
+		  "group=%.*s offset=%lld reason=\"%s\" text=\"this commit published no message. "
+		  "If the transaction was given up, find it in " TOPIC_GIVEN_UP " and run mosaic "
+		  "admin resume\"",
+		  SLICE_ARG(group), (long long)offset, reason);
+}
+
 static void answer(struct transactions *t, const struct request *req, struct send_result result)
 {
 	if (req->ticket.oneway || result.status == MOSAIC_PENDING) /* the job responds itself */
@@ -41,6 +57,7 @@ static bool job_finish(struct transactions *t, const struct inbox_job *job,
 {
 	struct inbox *in = &t->inbox;
 	if (read_status != 0) {
+		inbox_log_lost_commit(req, "no half message can be read at this offset");
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "Find prepared transaction message failed");
 		return true;

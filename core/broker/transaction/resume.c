@@ -4,23 +4,35 @@
  */
 #include "transaction/transactions_priv.h"
 
+int resume_append(struct transactions *t, const struct message *m, int64_t given_up, int64_t mark,
+		  int64_t *id)
+{
+	uint64_t end;
+	struct half_life life = { .n_checks = 0, .began_ms = -1, .resumes = given_up };
+	struct message half = half_copy(t, m, TOPIC_HALVES, life);
+	half.prepared_offset = mark;
+	int rc = sends_append(t->sends, &half, &end);
+	if (rc != 0)
+		return rc;
+	map_put(&t->resumed, NUMBER_KEY(given_up), t);
+	*id = half.queue_offset;
+	return 0;
+}
+
 static struct send_result resume(struct transactions *t, const struct request *req,
 				 const struct message *m)
 {
-	uint64_t end;
+	int64_t id;
 	(void)req;
 	if (!slice_is(m->topic, TOPIC_GIVEN_UP) || !record_has_unit(m->sys_flag))
 		return send_refused(RES_SYSTEM_ERROR,
 				    "only a message in " TOPIC_GIVEN_UP " can be resumed");
 	if (map_get(&t->resumed, NUMBER_KEY(m->phys_offset)))
 		return send_status(0);
-	struct half_life life = { .n_checks = 0, .began_ms = -1, .resumes = m->phys_offset };
-	struct message half = half_copy(t, m, TOPIC_HALVES, life);
-	struct send_result result = half_admit(t);
+	struct send_result result =
+		half_admit(t, props_find(m->props, PROP_PRODUCER_GROUP), m->body.len);
 	if (result.status == 0)
-		result.status = sends_append(t->sends, &half, &end);
-	if (result.status == 0)
-		map_put(&t->resumed, NUMBER_KEY(m->phys_offset), t);
+		result.status = resume_append(t, m, m->phys_offset, 0, &id);
 	return result;
 }
 

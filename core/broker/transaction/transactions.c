@@ -8,7 +8,8 @@
  * Failure modes: the producer's answer stays out, or cannot be stored: check.c asks, and at last
  * gives up; the broker is killed, or its slave takes over: the log is replayed, below.
  *
- * Saved behind the window: 8 worked_below | 4 + n the next op record | 8 for each resumed half
+ * Saved behind the window: 8 worked_below | 4 + n the next op record | the part of late.c |
+ * 8 for each resumed half
  */
 #include "base/mem.h"
 #include "transaction/transactions_priv.h"
@@ -25,6 +26,7 @@ static void halves_save(void *transactions, struct buf *out)
 	put_be32(head + 8, (uint32_t)t->ops.unwritten.len);
 	buf_append(out, head, sizeof(head));
 	buf_append_slice(out, buf_slice(&t->ops.unwritten));
+	late_save(t, out);
 	resume_save(t, out);
 }
 
@@ -36,7 +38,9 @@ static int halves_load(void *transactions, struct mosaic_slice saved)
 	t->apache.worked_below = (int64_t)get_be64(saved.ptr);
 	buf_append(&t->ops.unwritten, saved.ptr + SAVED_HEAD_BYTES, get_be32(saved.ptr + 8));
 	size_t used = SAVED_HEAD_BYTES + t->ops.unwritten.len;
-	return resume_load(t, slice(saved.ptr + used, saved.len - used));
+	saved = slice(saved.ptr + used, saved.len - used);
+	late_load(t, &saved);
+	return resume_load(t, saved);
 }
 
 static void halves_clear(void *transactions)
@@ -45,6 +49,8 @@ static void halves_clear(void *transactions)
 	buf_free(&t->ops.unwritten);
 	map_free(&t->checks.counts);
 	map_free(&t->resumed);
+	late_clear(t);
+	pace_clear(t);
 	map_free(&t->apache.ids);
 	t->apache = (struct apache_halves){ .ids = MAP_INIT };
 }
@@ -53,6 +59,7 @@ static void halves_replay(void *transactions, const struct message *m)
 {
 	half_ops_replay(transactions, m);
 	resume_replay(transactions, m);
+	late_replay(transactions, m);
 	apache_halves_replay(transactions, m);
 }
 
@@ -68,6 +75,8 @@ static void halves_lead(void *transactions, bool leads)
 			 transactions_open(t));
 	map_free(&t->checks.counts);
 	t->checks.leads_since_ns = host_now_ns(t->tables.host);
+	pace_clear(t);
+	backlog_set_active(t->backlog, leads);
 	half_ops_lead(t, leads);
 	inbox_lead(t, leads);
 }
@@ -105,6 +114,10 @@ struct transactions *transactions_create(const struct tables *tables,
 						       .states = states,
 						       .holds = holds,
 						       .most_near = 2 * options->max_open + 8 });
+	t->backlog = backlog_create(&(struct backlog_config){ .tables = tables,
+							      .owner_property = PROP_PRODUCER_GROUP,
+							      .owner_kind = "group",
+							      .window = t->window });
 	sends_claim(sends, &t->claim);
 	half_ops_init(t);
 	inbox_init(t);
@@ -115,6 +128,7 @@ void transactions_destroy(struct transactions *t)
 {
 	inbox_lead(t, false);
 	halves_clear(t);
+	backlog_destroy(t->backlog);
 	window_destroy(t->window);
 	buf_free(&t->props);
 	buf_free(&t->record);

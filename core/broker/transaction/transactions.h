@@ -15,6 +15,7 @@ struct transaction_options {
 	uint64_t max_age_ms; /* of a half whose group has no producer */
 	int32_t max_checks;
 	uint32_t max_open;
+	int64_t max_disk_percent; /* 0: no limit */
 };
 
 extern const struct option_table transaction_option_table;

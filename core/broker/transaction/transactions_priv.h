@@ -9,7 +9,7 @@
 #include "records/record_read.h"
 #include "metadata/names.h"
 #include "transaction/transactions.h"
-#include "deferred/window.h"
+#include "deferred/backlog.h"
 #include "wire/codes.h"
 
 #define PROP_PRODUCER_GROUP "PGROUP"
@@ -41,7 +41,8 @@ struct op_writer {
 struct check_backs {
 	struct map counts; /* id -> how often it was asked about, if ever since the start */
 	uint64_t leads_since_ns;
-	uint64_t period, spent; /* of the budget for questions */
+	struct map paces;  /* producer group -> struct check_pace */
+	uint32_t sweep_at; /* idle groups are removed when there are this many */
 	struct mosaic_req topics_saved;
 	bool waits_for_topic, has_topic; /* of those that are given up */
 	struct peer_log lines;
@@ -54,6 +55,14 @@ struct apache_halves {
 	int64_t next_id;       /* of the replay */
 };
 
+struct late_ends {
+	struct map given_up;  /* id -> log offset of its record in TOPIC_GIVEN_UP, + 1 */
+	int64_t known_from;   /* ids below may have been given up although the map lacks them */
+	const void *reopened; /* the value in given_up that was resumed last, and its new id */
+	int64_t reopened_as;
+	int64_t *decisions; /* the most recent ones, indexed by id; NULL: none */
+};
+
 #define TRANSACTIONS_MAGIC OBJECT_WORD('t', 'r', 'a', 'n')
 
 struct transactions {
@@ -63,6 +72,8 @@ struct transactions {
 	struct sends *sends;
 	struct holds *holds;
 	struct window *window;
+	struct backlog *backlog;
+	struct late_ends late;
 	struct send_claim claim;
 	struct inbox inbox;
 	struct op_writer ops;
@@ -89,8 +100,9 @@ void half_ops_lead(struct transactions *t, bool leads);
 int64_t half_number(const struct message *half, const char *name, int64_t fallback);
 /* A send_claim. */
 struct send_result half_take(void *transactions, struct message *m, struct props_edit *props);
-/* Whether one more half may be open. */
-NODISCARD struct send_result half_admit(struct transactions *t);
+/* Checks whether a producer group may open one more half message with a body of this size. */
+NODISCARD struct send_result half_admit(struct transactions *t, struct mosaic_slice group,
+					uint64_t bytes);
 /* What a copy tells of the life of its half; -1: nothing. */
 struct half_life {
 	int64_t n_checks, began_ms, resumes;
@@ -103,7 +115,8 @@ void half_restore(struct message *m);
 /* Its topic was deleted, though there may be one of that name again. */
 bool half_is_orphan(const struct transactions *t, const struct message *half);
 /* Ends an open half; outcome NULL: by a rollback. After an error of sends_append() it is open. */
-NODISCARD int half_end(struct transactions *t, int64_t id, struct message *outcome);
+NODISCARD int half_end(struct transactions *t, const struct message *half,
+		       struct message *outcome);
 
 /* ---- inbox.c ---- */
 
@@ -117,11 +130,37 @@ void inbox_add(struct transactions *t, const struct request *req, int64_t phys_o
 	       inbox_fn run);
 void inbox_lead(struct transactions *t, bool leads);
 
+/* Logs a commit that was not applied. Producers send commits one-way and see no response. */
+void inbox_log_lost_commit(const struct request *req, const char *reason);
+
+/* ---- pace.c ---- */
+
+/* Returns 0 if a check-back for this half message may be sent now, or the time to postpone it. */
+int64_t pace_delay_ms(struct transactions *t, const struct message *half);
+void pace_clear(struct transactions *t);
+
+/* ---- late.c ---- */
+
+void late_note_decision(struct transactions *t, int64_t id, bool is_commit);
+bool late_is_repeat(const struct transactions *t, int64_t id, bool is_commit);
+void late_note_given_up(struct transactions *t, int64_t id, int64_t phys_offset);
+/* Resumes a half message that was given up, and sets *id to the new one. Returns MOSAIC_E_NOTFOUND
+ * if it ended in another way or was resumed before, or an error of sends_append(). */
+NODISCARD int late_reopen(struct transactions *t, const struct message *half, int64_t *id);
+void late_replay(struct transactions *t, const struct message *m);
+void late_save(struct transactions *t, struct buf *out);
+void late_load(struct transactions *t, struct mosaic_slice *saved); /* consumes its part */
+void late_clear(struct transactions *t);
+
 /* ---- check.c, resume.c, apache.c: their shares of struct window_ops ---- */
 
 int64_t check_due(void *transactions, int64_t id, int64_t tags_code);
 int check_act(void *transactions, struct window_turn *turn);
 
+/* Appends m as the new half message for the given-up record at this offset, and sets *id. With
+ * STATE_MARK as the mark, it is accepted on a full disk. */
+NODISCARD int resume_append(struct transactions *t, const struct message *m, int64_t given_up,
+			    int64_t mark, int64_t *id);
 void resume_replay(struct transactions *t, const struct message *m);
 void resume_save(struct transactions *t, struct buf *out);
 NODISCARD int resume_load(struct transactions *t, struct mosaic_slice saved);

@@ -57,12 +57,29 @@ static void delayed_messages_are_wanted(void **state)
 	rig_close(&r);
 }
 
+static void an_open_transaction_does_not_count_as_unconsumed(void **state)
+{
+	static const char *const topics[] = { TOPIC_HALVES, TOPIC_HALF_OPS };
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	for (size_t i = 0; i < ARRAY_LEN(topics); i++) {
+		assert_non_null(log_queue(r.log, slice_str(topics[i]), 0));
+		offsets_commit(r.broker->tables.offsets, slice_str(topics[i]),
+			       slice_str(GROUP_TRANSACTIONS), 0, 0);
+		keep_look(r.broker);
+		assert_true(wish(&r, topics[i], 0)->consumed == INT64_MAX);
+	}
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(reserve_time_is_in_hours),
 		cmocka_unit_test(the_slowest_group_counts_in_all_queues),
 		cmocka_unit_test(delayed_messages_are_wanted),
+		cmocka_unit_test(an_open_transaction_does_not_count_as_unconsumed),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -191,6 +191,27 @@ static void a_recall_takes_back_its_message_and_no_other(void **state)
 	assert_int_equal(recall("T", w.handle), RES_NO_PERMISSION);
 }
 
+static void recalled_messages_do_not_count_and_a_repeat_writes_nothing(void **state)
+{
+	(void)state;
+	w.options.timers.max_pending = 2;
+	restart();
+	send_in(9000, "kept");
+	for (char key[] = "a"; key[0] <= 'j'; key[0]++) {
+		send_in(5000, key);
+		assert_int_equal(pending(), 2);
+		assert_int_equal(recall("T", w.handle), RES_SUCCESS);
+		uint64_t log_bytes = log_end(w.r.log);
+		assert_int_equal(recall("T", w.handle), RES_SUCCESS);
+		assert_int_equal(log_end(w.r.log), log_bytes);
+	}
+	restart();
+	assert_int_equal(pending(), 1);
+	after(5000, "");
+	assert_int_equal(pending(), 1);
+	after(4000, "kept");
+}
+
 static void handle_and_recall_are_answered_when_they_are_durable(void **state)
 {
 	(void)state;
@@ -523,6 +544,7 @@ int main(void)
 		CASE(messages_come_when_their_slot_ends),
 		CASE(refusals_have_apaches_codes),
 		CASE(a_recall_takes_back_its_message_and_no_other),
+		CASE(recalled_messages_do_not_count_and_a_repeat_writes_nothing),
 		CASE(handle_and_recall_are_answered_when_they_are_durable),
 		CASE(a_clock_that_leaps_ahead_is_believed_when_it_stays),
 		CASE(many_more_than_fit_into_memory_come_in_order),

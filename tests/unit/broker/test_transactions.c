@@ -55,8 +55,12 @@ static void only_a_commit_shows_the_message_and_the_first_answer_wins(void **sta
 	assert_queue(s, "T", 1, "");
 	shop_tell(s, no, ROLLBACK);
 	shop_tell(s, yes, COMMIT);
-	assert_int_equal(shop_end(s, yes, COMMIT), RES_SYSTEM_ERROR);
+	assert_int_equal(shop_end(s, yes, COMMIT), RES_SUCCESS);
+	assert_int_equal(shop_end(s, no, ROLLBACK), RES_SUCCESS);
+	assert_int_equal(shop_end(s, yes, ROLLBACK), RES_SYSTEM_ERROR);
+	assert_false(fake_host_logged(&s->r.host, "commit_not_applied"));
 	assert_int_equal(shop_end(s, no, COMMIT), RES_SYSTEM_ERROR);
+	assert_true(fake_host_logged(&s->r.host, "commit_not_applied group=PG"));
 	assert_asked(s, 100000, "");
 	assert_queue(s, "T", 1, "yes");
 	assert_int_equal(first_of(s, "T", 1, "paid").sys_flag, SYS_TRANSACTION_COMMIT);
@@ -143,6 +147,52 @@ static void producers_are_asked_in_time_and_the_half_is_given_up_and_resumed_onc
 			shop_restart(s, i == 1 ? MOSAIC_CRASH_PROCESS : STOP, 0);
 	}
 	assert_asked(s, 7000, "a:1");
+}
+
+static void the_first_decision_applies_also_after_the_half_was_given_up(void **state)
+{
+	struct shop *s = *state;
+	struct known_half a = shop_send(s, "a", ""), b = shop_send(s, "b", "");
+	struct known_half c = shop_send(s, "c", ""), no = shop_send(s, "no", "");
+	fake_host_advance_ms(&s->r.host, MAX_AGE_MS + 31000);
+	assert_queue(s, TOPIC_GIVEN_UP, 0, "a b c no");
+	assert_int_equal(shop_end(s, a, COMMIT), RES_SUCCESS);
+	shop_restart(s, MOSAIC_CRASH_PROCESS, 0);
+	shop_tell(s, b, COMMIT);
+	shop_tell(s, no, ROLLBACK);
+	shop_restart(s, STOP, 0);
+	log_retention(s->r.log)->is_full = true;
+	shop_tell(s, c, COMMIT);
+	shop_restart(s, MOSAIC_CRASH_PROCESS, 0);
+	const struct known_half all[] = { a, b, c, no };
+	for (size_t i = 0; i < ARRAY_LEN(all); i++)
+		assert_int_equal(shop_end(s, all[i], COMMIT), RES_SYSTEM_ERROR);
+	assert_int_equal(shop_resume(s, first_of(s, TOPIC_GIVEN_UP, 0, "*").phys_offset), 0);
+	assert_int_equal(shop_n_open(s), 0);
+	assert_queue(s, "T", 1, "a b c");
+}
+
+static void a_delivered_timer_message_can_be_sent_on_as_a_half(void **state)
+{
+	struct shop *s = *state;
+	shop_tell(s, shop_send(s, "a", "TIMER_DELAY_SEC\0015\2TIMER_OUT_MS\0011"), COMMIT);
+	assert_queue(s, "T", 1, "a");
+}
+
+static void check_backs_do_not_wait_for_those_of_another_group(void **state)
+{
+	struct shop *s = *state;
+	struct mosaic_conn *busy = rig_dial(&s->r);
+	rig_producer(&s->r, busy, "busy", "Busy");
+	for (int i = 0; i < 3000; i++)
+		assert_int_equal(code_of_send(s, "TRAN_MSG\1true\2PGROUP\1Busy"), RES_SUCCESS);
+	shop_send(s, "a", "");
+	assert_asked(s, 6010, "a:1");
+	fake_host_advance_ms(&s->r.host, 800);
+	int n = 0;
+	for (struct fake_frame f; fake_conn_next(busy, &f);)
+		n++;
+	assert_int_equal(n, 3000);
 }
 
 static void without_a_producer_nothing_counts_but_the_age(void **state)
@@ -490,6 +540,7 @@ static void a_record_inside_a_body_is_none(void **state)
 		{ .topic = slice_str(TOPIC_HALVES) },
 		{ .topic = slice_str(TOPIC_GIVEN_UP) },
 		{ .topic = slice_str("T") },
+		{ .topic = slice_str("Nowhere") },
 		{ .topic = slice_str("T"), .queue_offset = -1 },
 		{ .topic = slice_str("T"), .queue_offset = INT64_MAX },
 		{ .topic = slice_str("T"), .sys_flag = SYS_TRANSACTION_ROLLBACK },
@@ -501,6 +552,21 @@ static void a_record_inside_a_body_is_none(void **state)
 	assert_int_equal(s->r.log->bytes.damage.n, 0);
 	assert_int_equal(shop_end(s, h, COMMIT), RES_SUCCESS);
 	assert_queue(s, "T", 1, "a");
+}
+
+static void only_real_records_of_a_deleted_topic_are_found(void **state)
+{
+	struct shop *s = *state;
+	for (int i = 0; i < 3000; i++) /* more than one slice of the walk */
+		assert_int_equal(code_of_send(s, ""), RES_SUCCESS);
+	int64_t real = (int64_t)log_end(s->r.log);
+	int64_t fake = send_lookalike(s, (struct message){ .topic = slice_str("T") }, true);
+	topics_delete(s->r.broker->tables.topics, slice_str("T"));
+	shop_send(s, "a", "");
+	cool_disk(&s->r);
+	assert_no_record_at(s, fake);
+	assert_int_equal(send_to_the_dead(s, real), RES_SUCCESS);
+	assert_int_equal(s->r.log->bytes.n_walks, 0);
 }
 
 static void flip_byte(struct shop *s, uint64_t at)
@@ -564,6 +630,10 @@ int main(void)
 		CASE(an_answer_for_something_else_changes_nothing),
 		CASE(what_can_be_no_half_is_refused),
 		CASE(producers_are_asked_in_time_and_the_half_is_given_up_and_resumed_once),
+		CASE(the_first_decision_applies_also_after_the_half_was_given_up),
+		CASE(a_delivered_timer_message_can_be_sent_on_as_a_half),
+		CASE(check_backs_do_not_wait_for_those_of_another_group),
+		CASE(only_real_records_of_a_deleted_topic_are_found),
 		CASE(without_a_producer_nothing_counts_but_the_age),
 		CASE(a_clock_that_is_set_neither_puts_off_questions_nor_gives_up_halves),
 		CASE(the_producers_of_a_group_take_turns),

@@ -216,6 +216,9 @@ static void end_deal(struct trial *t, int n, enum fate fate)
 	struct deal *d = &t->books.deals[n];
 	const struct known_half *h = &t->known[n];
 	bool counts = d->fate == OPEN && d->id == h->id && d->at == h->phys_offset;
+	/* A late decision resumes the half message first; test_transactions.c covers that. */
+	if (d->fate == GIVEN_UP && d->id == h->id)
+		return;
 	enum fate expected = counts ? fate : d->fate; /* 3 */
 	shop_tell(&t->shop, *h, fate == COMMITTED ? COMMIT : ROLLBACK);
 	if (expected == ROLLED_BACK)

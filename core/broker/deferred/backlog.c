@@ -1,0 +1,376 @@
+#include "deferred/backlog.h"
+#include "base/fair_share.h"
+#include "base/mem.h"
+#include "base/num.h"
+#include "metadata/names.h"
+#include "records/queue_search.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define SLICE_IDS 8192
+#define SLICE_RECORDS 256
+#define READ_AHEAD_BYTES (64u << 10)
+#define LOG_INTERVAL_NS (60 * SECOND_NS) /* for one owner */
+#define MORE (MOSAIC_PENDING + 1)
+
+/* The owners' names are chosen by clients and can be long, so maps use their hashes as keys. */
+#define KEY_OF(hash) slice(&(hash), sizeof(uint64_t))
+
+struct usage {
+	uint64_t of[BACKLOG_MEASURES]; /* recalls are not yet subtracted from the messages */
+	uint64_t logged_ns;
+};
+
+enum scan_kind { SCAN_TOTAL, SCAN_OWNERS, N_SCANS };
+
+struct scan {
+	struct cursor entries;
+	uint32_t at; /* the index of the queue at which the next slice starts */
+};
+
+struct position {
+	int64_t first;            /* no record below is pending */
+	int64_t counted[N_SCANS]; /* each scan has counted the pending records below */
+};
+
+struct backlog {
+	struct backlog_config config;
+	const struct mosaic_host *host;
+	struct log *log;
+	bool is_active, needs_owners;
+	struct usage total;
+	struct map owners;
+	/* What owners were granted from the reserve while their records were still being read.
+	 * Without it, one owner could take the whole reserve during a slow scan. */
+	struct map granted;
+	struct scan scans[N_SCANS];
+	struct cursor records;
+	struct mosaic_timer timer;
+	struct peer_log lines;
+	struct position positions[];
+};
+
+/* ---- counting ---- */
+
+static void adjust(struct usage *u, bool is_recall, uint64_t bytes, bool is_added)
+{
+	uint64_t *count = &u->of[is_recall ? BACKLOG_RECALLS : BACKLOG_MESSAGES];
+	uint64_t *size = &u->of[is_recall ? BACKLOG_RECALL_BYTES : BACKLOG_BYTES];
+	if (is_added) {
+		*count += 1;
+		*size += bytes;
+	} else {
+		*count -= *count > 0;
+		*size = *count > 0 && *size > bytes ? *size - bytes : 0;
+	}
+}
+
+static uint64_t n_records(const struct usage *u)
+{
+	return u->of[BACKLOG_MESSAGES] + u->of[BACKLOG_RECALLS];
+}
+
+static uint64_t amount_of(const struct usage *u, enum backlog_measure measure)
+{
+	if (!u)
+		return 0;
+	uint64_t recalls = measure == BACKLOG_MESSAGES ? u->of[BACKLOG_RECALLS] : 0;
+	return u->of[measure] > recalls ? u->of[measure] - recalls : 0;
+}
+
+static struct usage *find_or_add(struct map *usages, uint64_t hash)
+{
+	struct usage *u = map_get(usages, KEY_OF(hash));
+	if (!u) {
+		u = mem_alloc(sizeof(*u));
+		map_put(usages, KEY_OF(hash), u);
+	}
+	return u;
+}
+
+static void free_usages(struct map *usages)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(usages, &pos));)
+		free(e->value);
+	map_free(usages);
+}
+
+static void forget_counts(struct backlog *b)
+{
+	free_usages(&b->owners);
+	free_usages(&b->granted);
+	b->total = (struct usage){ 0 };
+	b->needs_owners = false;
+	for (uint32_t i = 0; i < b->config.n_queues; i++)
+		b->positions[i] = (struct position){ .first = b->positions[i].first };
+}
+
+static uint64_t owner_of(const struct backlog *b, const struct message *m)
+{
+	struct mosaic_slice name = props_find(m->props, b->config.owner_property);
+	return hash_bytes(name.ptr, name.len);
+}
+
+static bool is_recall(const struct backlog *b, int64_t tags_code)
+{
+	return b->config.is_recall && b->config.is_recall(b->config.ctx, tags_code);
+}
+
+void backlog_remove(struct backlog *b, const struct message *m, int64_t tags_code)
+{
+	if (!b->is_active || (uint32_t)m->queue_id >= b->config.n_queues)
+		return;
+	struct position *p = &b->positions[m->queue_id];
+	if (!b->config.window) {
+		if (m->queue_offset < p->first)
+			return;
+		p->first = m->queue_offset + 1;
+	}
+	if (m->queue_offset < p->counted[SCAN_TOTAL])
+		adjust(&b->total, is_recall(b, tags_code), record_len(m), false);
+	if (m->queue_offset >= p->counted[SCAN_OWNERS])
+		return;
+	uint64_t hash = owner_of(b, m);
+	struct usage *u = find_or_add(&b->owners, hash);
+	adjust(u, is_recall(b, tags_code), record_len(m), false);
+	if (n_records(u) == 0)
+		free(map_remove(&b->owners, KEY_OF(hash)));
+}
+
+/* ---- scanning ---- */
+
+/* Returns a queue, and updates its first pending offset. */
+static struct queue *queue_at(struct backlog *b, uint32_t index)
+{
+	struct position *p = &b->positions[index];
+	if (b->config.window) {
+		p->first = window_low(b->config.window);
+		return state_queue(window_state(b->config.window));
+	}
+	int64_t first;
+	struct queue *q = b->config.queue(b->config.ctx, index, &first);
+	p->first = num_min(num_max(p->first, num_max(first, q->min_offset)), q->max_offset);
+	return q;
+}
+
+static uint64_t count_pending(struct backlog *b)
+{
+	if (b->config.window)
+		return (uint64_t)window_count(b->config.window);
+	int64_t n = 0;
+	for (uint32_t i = 0; i < b->config.n_queues; i++) {
+		const struct queue *q = queue_at(b, i);
+		n += q->max_offset - b->positions[i].first;
+	}
+	return (uint64_t)n;
+}
+
+/* Returns MOSAIC_PENDING, or 0 also if the record cannot be read. */
+static int add_to_owner(struct backlog *b, const struct queue_unit *entry)
+{
+	const uint8_t *bytes;
+	uint32_t have, len;
+	struct message m;
+	if (unit_is_nothing(entry))
+		return 0;
+	int rc = cursor_get(&b->records, log_bytes(b->log)->stream, entry->phys_offset, entry->size,
+			    entry->size > READ_AHEAD_BYTES ? entry->size : READ_AHEAD_BYTES, &bytes,
+			    &have);
+	if (rc == 0 && record_decode(bytes, have, false, &m, &len) == RECORD_MESSAGE)
+		adjust(find_or_add(&b->owners, owner_of(b, &m)), is_recall(b, entry->tags_code),
+		       len, true);
+	return rc == MOSAIC_PENDING ? rc : 0;
+}
+
+/* Returns 0 at the end of the queue, MORE if the budget is spent, MOSAIC_PENDING or an error. */
+static int scan_queue(struct backlog *b, enum scan_kind kind, uint32_t index, int32_t *budget)
+{
+	struct queue *q = queue_at(b, index);
+	int64_t *id = &b->positions[index].counted[kind];
+	struct queue_unit entry;
+	for (*id = num_max(*id, b->positions[index].first); *id < q->visible; ++*id) {
+		if (--*budget < 0)
+			return MORE;
+		if (b->config.window && !window_is_open(b->config.window, *id))
+			continue;
+		int rc = queue_unit_ahead(&b->scans[kind].entries, q, *id, &entry);
+		if (rc == 0 && kind == SCAN_OWNERS) {
+			*budget -= SLICE_IDS / SLICE_RECORDS;
+			rc = add_to_owner(b, &entry);
+		} else if (rc == 0) {
+			adjust(&b->total, is_recall(b, entry.tags_code),
+			       unit_is_nothing(&entry) ? 0 : entry.size, true);
+		}
+		if (rc != 0)
+			return rc;
+	}
+	return 0;
+}
+
+static void unpin(struct cursor *c)
+{
+	if (!c->is_waiting)
+		cursor_drop(c);
+}
+
+/* Runs one slice. Returns true if the scan has reached the end of every queue. */
+static bool scan(struct backlog *b, enum scan_kind kind)
+{
+	struct scan *s = &b->scans[kind];
+	int32_t budget = SLICE_IDS;
+	int rc = 0;
+	if (s->entries.is_waiting || (kind == SCAN_OWNERS && b->records.is_waiting))
+		return false;
+	for (uint32_t n = 0; rc == 0 && n < b->config.n_queues; n++) {
+		rc = scan_queue(b, kind, s->at, &budget);
+		s->at = rc == 0 ? (s->at + 1) % b->config.n_queues : s->at;
+	}
+	if (rc == MORE)
+		b->host->timer_start(b->host, &b->timer, 0);
+	if (rc != MOSAIC_PENDING) {
+		unpin(&s->entries);
+		if (kind == SCAN_OWNERS)
+			unpin(&b->records);
+	}
+	return rc == 0;
+}
+
+/* Returns true if more records are counted than are pending. A record that is not yet published can
+ * only hide such a difference for a while. */
+static bool has_missed_removals(struct backlog *b)
+{
+	return n_records(&b->total) > count_pending(b);
+}
+
+/* Returns true if the usage of every owner is known. */
+static bool catch_up(struct backlog *b)
+{
+	if (!b->is_active || !log_bytes(b->log)->is_open) {
+		unpin(&b->scans[SCAN_TOTAL].entries);
+		unpin(&b->scans[SCAN_OWNERS].entries);
+		unpin(&b->records);
+		return false;
+	}
+	if (has_missed_removals(b))
+		forget_counts(b);
+	scan(b, SCAN_TOTAL);
+	if (!b->needs_owners) {
+		unpin(&b->scans[SCAN_OWNERS].entries);
+		unpin(&b->records);
+	}
+	if (!b->needs_owners || !scan(b, SCAN_OWNERS))
+		return false;
+	free_usages(&b->granted);
+	return true;
+}
+
+static void timer_fired(struct mosaic_timer *timer)
+{
+	catch_up(timer->data);
+}
+
+static void read_completed(struct cursor *c)
+{
+	catch_up(c->data);
+}
+
+/* ---- admission ---- */
+
+uint64_t backlog_total(struct backlog *b, enum backlog_measure measure)
+{
+	catch_up(b);
+	struct usage total = b->total;
+	if (measure == BACKLOG_MESSAGES) /* includes the records that are not yet scanned */
+		total.of[measure] = count_pending(b) - total.of[BACKLOG_RECALLS];
+	return amount_of(&total, measure);
+}
+
+uint64_t backlog_disk_share(const struct backlog *b, int64_t percent)
+{
+	return log_retention(b->log)->disk_bytes / 100 * (uint64_t)percent;
+}
+
+struct mosaic_slice backlog_owner_for_log(struct mosaic_slice name)
+{
+	for (size_t i = 0; i < name.len; i++)
+		if (name.ptr[i] <= ' ' || name.ptr[i] > '~' || name.ptr[i] == '"')
+			return slice_str("(unprintable)");
+	if (name.len == 0)
+		return slice_str("(none)");
+	return slice(name.ptr, name.len < TOPIC_NAME_LOADED_MAX ? name.len : TOPIC_NAME_LOADED_MAX);
+}
+
+static void log_refusal(struct backlog *b, const struct backlog_request *r, struct usage *own,
+			uint64_t total)
+{
+	uint64_t now_ns = host_now_ns(b->host);
+	uint64_t *logged_ns = own ? &own->logged_ns : &b->total.logged_ns;
+	if ((*logged_ns > 0 && now_ns - *logged_ns < LOG_INTERVAL_NS) ||
+	    !peer_log_takes(&b->lines, b->host))
+		return;
+	*logged_ns = now_ns;
+	struct mosaic_slice name = backlog_owner_for_log(r->owner);
+	LOG_WARN(b->host, "pending_limit_reached",
+		 "%s=%.*s option=%s own=%" PRIu64 " total=%" PRIu64 " limit=%" PRIu64
+		 " text=\"new messages of this kind are rejected for this %s until fewer are "
+		 "pending\"",
+		 b->config.owner_kind, SLICE_ARG(name), r->option, amount_of(own, r->measure),
+		 total, r->limit, b->config.owner_kind);
+}
+
+bool backlog_admits(struct backlog *b, const struct backlog_request *r)
+{
+	if (r->limit == 0)
+		return true;
+	uint64_t total = backlog_total(b, r->measure);
+	b->needs_owners |= total > r->limit / 2;
+	if (total < r->limit)
+		return true;
+	bool knows_owners = catch_up(b);
+	uint64_t hash = hash_bytes(r->owner.ptr, r->owner.len);
+	struct usage *own = map_get(&b->owners, KEY_OF(hash));
+	uint64_t held = amount_of(own, r->measure) +
+			amount_of(map_get(&b->granted, KEY_OF(hash)), r->measure);
+	if (!b->is_active || held >= fair_share(r->limit, total)) {
+		log_refusal(b, r, own, total);
+		return false;
+	}
+	if (!knows_owners)
+		find_or_add(&b->granted, hash)->of[r->measure] += r->amount;
+	return true;
+}
+
+/* ---- lifecycle ---- */
+
+struct backlog *backlog_create(const struct backlog_config *config)
+{
+	uint32_t n_queues = config->window ? 1 : config->n_queues;
+	struct backlog *b = mem_alloc(sizeof(*b) + n_queues * sizeof(b->positions[0]));
+	b->config = *config;
+	b->config.n_queues = n_queues;
+	b->host = config->tables->host;
+	b->log = config->tables->log;
+	b->timer = (struct mosaic_timer){ .fire = timer_fired, .data = b };
+	for (int kind = 0; kind < N_SCANS; kind++)
+		cursor_init(&b->scans[kind].entries, log_bytes(b->log)->ops, read_completed, b);
+	cursor_init(&b->records, log_bytes(b->log)->ops, read_completed, b);
+	return b;
+}
+
+void backlog_set_active(struct backlog *b, bool is_active)
+{
+	forget_counts(b);
+	memset(b->positions, 0, b->config.n_queues * sizeof(b->positions[0]));
+	b->is_active = is_active;
+	if (is_active && count_pending(b) > 0)
+		b->host->timer_start(b->host, &b->timer, 0);
+	else
+		b->host->timer_stop(b->host, &b->timer);
+}
+
+void backlog_destroy(struct backlog *b)
+{
+	forget_counts(b);
+	free(b);
+}
