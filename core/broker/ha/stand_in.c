@@ -1,6 +1,7 @@
 #include "ha/stand_in.h"
 #include "base/mem.h"
 #include "metadata/names.h"
+#include "records/timer.h"
 #include "wire/codes.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -22,7 +23,10 @@ struct delivery {
 	char address[ROSTER_ADDRESS]; /* of a master that has `topic`; "": to be looked for */
 	int32_t n_queues;
 	uint32_t n_failed; /* chooses the next NameServer and master */
+	uint32_t n_masters, n_tries; /* that have the topic; that this message has failed at */
 	bool is_failing;
+	bool is_marked;      /* the message is sent as a timer message that is already due */
+	bool has_tried_both; /* with and without that mark, at this master */
 };
 
 struct stand_in {
@@ -31,7 +35,8 @@ struct stand_in {
 	uint64_t level_ns; /* when it last had all that the master had; 0: never */
 	bool is_on;
 	struct delivery deliveries[1 + DELAY_LEVELS];
-	struct forwarded with_timer; /* how far timers are when theirs has arrived */
+	struct forwarded timers; /* progress since is_on; end is 0 before the first timer */
+	int64_t slot_ms;         /* of the timer that is being sent */
 };
 
 static bool is_master_gone(const struct stand_in *s)
@@ -41,30 +46,51 @@ static bool is_master_gone(const struct stand_in *s)
 
 /* ---- one message ---- */
 
+/* Goes on to the next timer. Returns false if too many are undelivered to skip this one. */
+static bool timer_end(struct delivery *d, bool is_delivered)
+{
+	struct stand_in *s = d->all;
+	if (!forwarded_advance(&s->timers, s->slot_ms, (uint64_t)d->m->phys_offset, is_delivered))
+		return false;
+	d->m = NULL;
+	roll_call_hear_timers(s->rc, s->timers);
+	timers_forward_next(s->rc->timers, is_delivered);
+	return true;
+}
+
 static void delivery_end(struct delivery *d, int status)
 {
 	struct stand_in *s = d->all;
 	int32_t level = (int32_t)(d - s->deliveries);
-	d->m = NULL;
 	d->is_failing = false;
-	if (level != TIMERS) {
-		levels_forwarded(s->rc->levels, level, status);
-	} else if (status == 0) {
-		roll_call_hear_timers(s->rc, s->with_timer);
-		timers_forward_next(s->rc->timers);
+	if (level == TIMERS && status == 0) {
+		(void)timer_end(d, true);
+		return;
 	}
+	d->m = NULL;
+	if (level != TIMERS)
+		levels_forwarded(s->rc->levels, level, status);
 }
 
+/* Tries the next master. After the last one, a level waits and a timer lets the later ones pass. */
 static void delivery_failed(struct delivery *d, const char *why)
 {
-	const struct mosaic_host *host = d->all->host;
-	if (!d->is_failing)
-		LOG_WARN(host, "delayed_messages_wait", "level=%d topic=%.*s why=\"%s\"",
-			 (int)(d - d->all->deliveries), SLICE_ARG(d->m->topic), why);
-	d->is_failing = true;
+	struct stand_in *s = d->all;
+	int level = (int)(d - s->deliveries);
 	d->address[0] = 0;
+	d->has_tried_both = false;
 	d->n_failed++;
-	host->timer_start(host, &d->next, RETRY_NS);
+	if (++d->n_tries < d->n_masters) {
+		s->host->timer_start(s->host, &d->next, 0);
+		return;
+	}
+	if (!d->is_failing && !forwarded_has_skipped(&s->timers, (uint64_t)d->m->phys_offset))
+		LOG_WARN(s->host, "delayed_messages_wait", "level=%d topic=%.*s why=\"%s\"", level,
+			 SLICE_ARG(d->m->topic), why);
+	d->is_failing = true;
+	d->n_tries = 0;
+	if (level != TIMERS || !timer_end(d, false))
+		s->host->timer_start(s->host, &d->next, RETRY_NS);
 }
 
 static void put_message(struct question *q, struct call_writer *cw)
@@ -84,12 +110,32 @@ static void put_message(struct question *q, struct call_writer *cw)
 	header_put_i64(&cw->w, "l", INT32_MAX); /* that it is no dead letter was decided before */
 }
 
+/* A message whose slave is late is stored, and sending it again would only repeat it. Without a
+ * msgId, SLAVE_NOT_AVAILABLE is a refusal. FLUSH_DISK_TIMEOUT may stand for a failed sync. */
+static bool is_stored(const struct header *response)
+{
+	bool lacks_copy = response->code == RES_FLUSH_SLAVE_TIMEOUT ||
+			  response->code == RES_SLAVE_NOT_AVAILABLE;
+	return response->code == RES_SUCCESS || (lacks_copy && header_find(response, "msgId"));
+}
+
 static void sent(struct question *q, enum question_outcome outcome)
 {
-	if (outcome == QUESTION_ANSWERED && q->call.response->code == RES_SUCCESS)
-		delivery_end(q->data, 0);
-	else
-		delivery_failed(q->data, "the other master did not acknowledge the message");
+	struct delivery *d = q->data;
+	const struct header *response = outcome == QUESTION_ANSWERED ? q->call.response : NULL;
+	if (response && is_stored(response)) {
+		delivery_end(d, 0);
+	} else if (response && response->code == RES_MESSAGE_ILLEGAL && !d->has_tried_both) {
+		/* Routes do not show whether the topic accepts only the message type DELAY. */
+		d->has_tried_both = true;
+		d->is_marked = !d->is_marked;
+		d->all->host->timer_start(d->all->host, &d->next, 0);
+	} else {
+		char why[80];
+		snprintf(why, sizeof(why), "the other master responded with code %d",
+			 response ? response->code : 0);
+		delivery_failed(d, response ? why : "the other master did not respond");
+	}
 }
 
 /* Takes it as the target if it is a master of this cluster that may be written to. */
@@ -119,11 +165,17 @@ static void routed(struct question *q, enum question_outcome outcome)
 	struct delivery *d = q->data;
 	json_t *route = question_json(q, outcome);
 	const json_t *brokers = json_object_get(route, "brokerDatas");
-	size_t n = json_array_size(brokers), i = 0;
-	while (i < n && !try_broker(d, route, json_array_get(brokers, (i + d->n_failed) % n)))
-		i++;
+	const json_t *broker;
+	size_t i;
+	d->n_masters = 0;
+	json_array_foreach (brokers, i, broker)
+		d->n_masters += try_broker(d, route, broker);
+	uint32_t n_before = d->n_masters > 0 ? d->n_failed % d->n_masters : 0;
+	json_array_foreach (brokers, i, broker)
+		if (try_broker(d, route, broker) && n_before-- == 0)
+			break;
 	json_decref(route);
-	if (i < n)
+	if (d->n_masters > 0)
 		d->all->host->timer_start(d->all->host, &d->next, 0);
 	else
 		delivery_failed(d, "no other known master has the topic");
@@ -132,6 +184,25 @@ static void routed(struct question *q, enum question_outcome outcome)
 static void put_topic(struct question *q, struct call_writer *cw)
 {
 	header_put(&cw->w, "topic", ((struct delivery *)q->data)->m->topic);
+}
+
+/* With these the other master would keep it back once more, or answer before it is safe. */
+static bool is_left_out(struct mosaic_slice name)
+{
+	return slice_is(name, PROP_DELAY) || slice_is(name, PROP_REAL_TOPIC) ||
+	       slice_is(name, PROP_REAL_QUEUE_ID) || slice_is(name, PROP_TRAN_MSG) ||
+	       slice_is(name, PROP_WAIT) || slice_has_prefix(name, "TIMER_");
+}
+
+/* A delivery time gives the message the type DELAY. With a slot beside it, a broker treats the
+ * message as one that has already waited, even if timers are disabled there. */
+static void build_props(struct delivery *d)
+{
+	long long now_ms = (long long)host_wall_ms(d->all->host);
+	props_copy_without(d->m->props, is_left_out, &d->props);
+	if (d->is_marked)
+		buf_printf(&d->props, "%s\1%lld\2" PROP_TIMER_SLOT "\1%lld\2",
+			   prop_key_timer_deliver_ms.text, now_ms, now_ms);
 }
 
 static void go_on(struct mosaic_timer *timer)
@@ -143,6 +214,7 @@ static void go_on(struct mosaic_timer *timer)
 		stand_in_end(d->all);
 		return;
 	}
+	build_props(d);
 	if (d->address[0])
 		*q = (struct question){ .address = d->address, .code = REQ_SEND_MESSAGE_V2,
 					.body = d->m->body, .put_fields = put_message,
@@ -157,36 +229,43 @@ static void go_on(struct mosaic_timer *timer)
 	question_ask(q, ANSWER_NS);
 }
 
-/* With these the other master would keep it back once more, or answer before it is safe. */
-static bool is_left_out(struct mosaic_slice name)
-{
-	return slice_is(name, PROP_DELAY) || slice_is(name, PROP_REAL_TOPIC) ||
-	       slice_is(name, PROP_REAL_QUEUE_ID) || slice_is(name, PROP_TRAN_MSG) ||
-	       slice_is(name, PROP_WAIT) || slice_has_prefix(name, "TIMER_");
-}
-
 static void forward(void *ctx, int32_t level, const struct message *m)
 {
 	struct stand_in *s = ctx;
 	struct delivery *d = &s->deliveries[level];
-	if (!slice_eq(buf_slice(&d->topic), m->topic))
+	if (!slice_eq(buf_slice(&d->topic), m->topic)) {
 		d->address[0] = 0;
+		d->is_marked = false;
+	}
+	d->has_tried_both = false;
+	d->n_tries = 0;
 	buf_clear(&d->topic);
 	buf_append_slice(&d->topic, m->topic);
-	props_copy_without(m->props, is_left_out, &d->props);
 	d->m = m;
 	s->host->timer_start(s->host, &d->next, 0);
+}
+
+/* Continues the known progress only if it describes the same log: for a longer log, its cursor
+ * would cover timers that were never forwarded. */
+static void begin_timers(struct stand_in *s)
+{
+	const struct log *log = s->rc->tables->log;
+	const struct forwarded *known = &s->rc->roster->timers;
+	uint32_t epoch = replica_tip(s->rc->replica).epoch;
+	if (known->end == log_revealed(log) && known->epoch == epoch)
+		s->timers = *known;
+	else
+		s->timers = (struct forwarded){ .begin = log_begin(log),
+						.end = log_revealed(log),
+						.epoch = epoch };
 }
 
 static void forward_timer(void *ctx, const struct message *m, int64_t slot_ms)
 {
 	struct stand_in *s = ctx;
-	const struct log *log = s->rc->tables->log;
-	s->with_timer = (struct forwarded){ .slot_ms = slot_ms,
-					    .offset = (uint64_t)m->phys_offset,
-					    .begin = log_begin(log),
-					    .end = log_revealed(log),
-					    .epoch = replica_tip(s->rc->replica).epoch };
+	if (s->timers.end == 0)
+		begin_timers(s);
+	s->slot_ms = slot_ms;
 	forward(s, TIMERS, m);
 }
 
@@ -225,6 +304,7 @@ void stand_in_end(struct stand_in *s)
 	if (!s->is_on)
 		return;
 	s->is_on = false;
+	s->timers = (struct forwarded){ 0 };
 	levels_stop(s->rc->levels);
 	timers_forward(s->rc->timers, NULL, NULL);
 	for (struct delivery *d = s->deliveries; d <= s->deliveries + DELAY_LEVELS; d++) {

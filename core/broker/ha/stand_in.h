@@ -7,8 +7,9 @@
  * Timers are one more level, with a cursor of their own kind (struct forwarded).
  * The master takes these cursors at its roll calls, the first one before it delivers anything.
  *
- * Failure modes: while no other master takes a message its level waits, and that is logged once; a
- * message whose answer is lost is sent again. All [core].
+ * Failure modes: if no other master accepts a message, its level waits and that is logged once. A
+ * timer is instead skipped and retried, and the cursor lists it as undelivered. A message whose
+ * response is lost is sent again. All [core].
  */
 #ifndef HA_STAND_IN_H
 #define HA_STAND_IN_H

@@ -69,6 +69,8 @@ int64_t timers_due(void *timers, int64_t id, int64_t tags_code)
 		return WINDOW_OVER;
 	if (t->options->hands_over)
 		return INT64_MAX - 1;
+	if (timers_retry_ms(t, id) > 0)
+		return timers_retry_ms(t, id);
 	return tags_code + t->precision_ms + (is_recall_read(t, id) ? 1 : -1);
 }
 
@@ -265,6 +267,10 @@ static int serve(struct timers *t, const struct timer *x, struct window_turn *tu
 		return skip(t, x, "its topic was deleted");
 	if (!x->recalls.ptr && timers_was_forwarded(t, x->m, x->slot_ms))
 		return window_drop(t->window, x->id);
+	if (t->forward && timers_retry_ms(t, x->id) > window_now_ms(t->window)) {
+		turn->due_ms = timers_retry_ms(t, x->id);
+		return 0;
+	}
 	if (turn->must_carry || turn->due_ms == AT_ONCE)
 		return t->forward ? MOSAIC_E_AGAIN : carry(t, x);
 	if (is_fenced(t, x->slot_ms))

@@ -44,6 +44,7 @@ struct timers {
 	struct message sent; /* the one that was given to it last */
 	struct buf sent_bytes;
 	bool is_sending;
+	struct map retries; /* id of a timer that could not be forwarded -> its next due time */
 	struct forwarded forwarded;
 
 	struct document *checkpoint;
@@ -68,6 +69,8 @@ void timers_fence(struct timers *t, int64_t slot_ms);
 
 /* forward.c */
 bool timers_was_forwarded(const struct timers *t, const struct message *m, int64_t slot_ms);
+/* Returns when a timer that could not be forwarded is tried again, or 0 for any other timer. */
+int64_t timers_retry_ms(const struct timers *t, int64_t id);
 /* MOSAIC_PENDING until it has arrived, then 0. */
 int timers_send_away(struct timers *t, const struct message *m, int64_t slot_ms);
 
