@@ -55,9 +55,8 @@ mosaic_module(broker/timer USES deferred messages metadata log records rpc wire 
 mosaic_module(broker/cluster USES metadata log records rpc wire base
 	PUBLIC neighbours.h question.h registrar.h)
 mosaic_module(broker/ha USES cluster timer delay messages metadata log records rpc wire base
-	PUBLIC history.h lock_sync.h
-	master_look.h roll_call.h roster.h stand_in.h state_copy.h succession.h table_copy.h
-	table_server.h)
+	PUBLIC handover.h history.h lock_sync.h master_look.h roll_call.h roster.h stand_in.h
+	state_copy.h succession.h table_copy.h table_server.h)
 mosaic_module(broker/reply USES cluster messages metadata log records rpc wire base
 	PUBLIC replies.h)
 mosaic_module(broker/static_topic USES cluster messages metadata log records rpc wire base

@@ -125,6 +125,7 @@ const struct request_row broker_rows[] = {
 	OF(registrar, MOSAIC_CONTEST, registrar_on_contest, OF_NODES, ANY, NULL, NULL),
 	ROW(MOSAIC_GET_TABLE_COPY, ha_on_table_copy, OF_NODES, ANY, NULL, NULL),
 	ROW(GET_BROKER_HA_STATUS, ha_on_status, OF_NODES, ANY, NULL, NULL),
+	ROW(MOSAIC_HAND_OVER, ha_on_hand_over, ADMINISTRATES, ANY, NULL, NULL),
 	ROW(GET_BROKER_EPOCH_CACHE, ha_on_epochs, OF_NODES, ANY, NULL, NULL),
 	ROW(EXCHANGE_BROKER_HA_INFO, ha_on_exchange, OF_NODES, ANY, NULL, NULL),
 	ROW(RESET_MASTER_FLUSH_OFFSET, ha_on_reset_flushed, ADMINISTRATES, ANY, NULL, NULL),

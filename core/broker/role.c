@@ -23,6 +23,11 @@ static void start_appending(struct broker *b)
 	changes_start_appending(b->tables.changes);
 }
 
+static void stop_appending(struct broker *b)
+{
+	changes_stop_appending(b->tables.changes);
+}
+
 static void start_copying(struct broker *b)
 {
 	b->tables.changes->is_slave = true;
@@ -32,7 +37,7 @@ static void stop_sends(struct broker *b)
 {
 	replies_stop(b->replies);
 	sends_stop(b->sends, b->is_closing ? "the broker is shutting down"
-					   : "the broker has become a slave");
+					   : "the broker is giving up the master role");
 }
 
 static void stop_holds(struct broker *b)
@@ -110,7 +115,7 @@ static const struct role_service {
 	void (*stop)(struct broker *b);
 } services[] = {
 	{ ROLE_MASTER | ROLE_WAITING, start_mastering, stop_mastering },
-	{ ROLE_MASTER, start_appending, NULL },
+	{ ROLE_MASTER, start_appending, stop_appending },
 	{ ROLE_SLAVE, start_copying, NULL },
 	{ ROLE_MASTER, NULL, stop_sends }, /* that wait for room or for their topic */
 	{ ROLE_ANY, NULL, stop_holds },
@@ -129,7 +134,8 @@ static bool can_follow(enum broker_role from, enum broker_role to)
 {
 	return from == ROLE_NONE || to == ROLE_NONE || (from == ROLE_SLAVE && to == ROLE_MASTER) ||
 	       (from == ROLE_MASTER && to == ROLE_SLAVE) ||
-	       (from == ROLE_WAITING && to == ROLE_MASTER);
+	       (from == ROLE_WAITING && to == ROLE_MASTER) ||
+	       (from == ROLE_MASTER && to == ROLE_WAITING);
 }
 
 void broker_set_role(struct broker *b, enum broker_role from, enum broker_role to, int64_t id)

@@ -9,7 +9,8 @@
  *   ROLE_SLAVE    no                   what it copies     wait for the master's copies
  *
  * A reader is a broker with an id above 0 that copies nobody: it serves what it has. A master waits
- * while slaves may still bring back what it has lost; its node refuses for it. All [core].
+ * while slaves may still bring back what it has lost, and during a handover; its node refuses for
+ * it. All [core].
  */
 #ifndef BROKER_ROLE_H
 #define BROKER_ROLE_H

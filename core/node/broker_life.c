@@ -148,6 +148,7 @@ static void stopped(struct mosaic_req *step)
 	life->locks = locks_create(host_of(life));
 	locks_swap(life->locks, life->service.broker->tables.locks);
 	life->config.restored_to = life->service.config.restored_to;
+	life->config.has_just_offered = life->service.config.has_just_offered;
 	broker_service_kind.destroy(&life->service);
 	host_of(life)->post(host_of(life), then(life, begin));
 }

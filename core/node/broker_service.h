@@ -31,6 +31,7 @@ struct broker_service_config {
 	void (*reopen)(void *ctx);
 	void *life_ctx; /* of both */
 	uint64_t restored_to; /* so far an earlier life has copied the log back from a slave */
+	bool has_just_offered; /* the broker is reopening to offer its role to a successor */
 	/* What clients dial, and what records and message ids carry; port 0: the port that was
 	 * bound. */
 	struct mosaic_address address;

@@ -34,6 +34,7 @@ static void master_known(void *ctx, const struct master_log *master)
 	r->why_not = why;
 	replica_set_classic(&r->replica, master->is_classic, master->begin);
 	replica_follow(&r->replica, why ? NULL : r->ha_address);
+	slave_progress_update(n);
 }
 
 void following_master_is(void *ctx, const char *address, const char *ha_address)
@@ -155,6 +156,8 @@ void following_judge(struct broker_service *n)
 		replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);
 	} else if (replica_copies(&link)) {
 		roster_follow(&r->roster, master->log_term);
+		roster_set_epoch_before(&r->roster, master->epoch_before);
+		slave_progress_update(n);
 		replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);
 	} else if (link.state == MOSAIC_REPLICA_STUCK) {
 		replica_set_cuts(&r->replica, cuts_for(r, master));

@@ -43,6 +43,7 @@ static enum verdict judge(struct broker_service *n, const struct standing **who)
 		.address = n->address,
 		.end = end > n->config.restored_to ? end : n->config.restored_to,
 		.epoch = r->part == PART_LEADS ? r->replica.file.epochs.highest : 0,
+		.last_epoch = r->replica.loaded.epoch,
 		.has_acked = has_acked(n),
 	};
 	return succession_judge(&c, &r->roll_call.roll, who);
@@ -57,6 +58,16 @@ static int64_t give_way(struct broker_service *n, enum verdict verdict, const st
 			 "by=%s term=%" PRId64 " id=%" PRId64 " text=\"another broker was promoted "
 			 "to master: this broker is now its slave\"",
 			 roster->leader, roster->term, id);
+	else if (verdict == VERDICT_NO_OFFER)
+		LOG_INFO(roster->host, "handover_postponed",
+			 "id=%" PRId64 " text=\"the former master did not confirm the handover, so "
+			 "this broker remains a slave for now\"", id);
+	else if (verdict == VERDICT_STALE)
+		LOG_ERROR(roster->host, "not_promoted",
+			  "replica=%s id=%" PRId64 " text=\"that replica has newer messages and "
+			  "its commit log has diverged, so this broker remains a slave: "
+			  "promote that replica, or stop it to give up its messages\"",
+			  who->address, id);
 	else
 		LOG_ERROR(roster->host, "not_promoted",
 			  "master=%s id=%" PRId64 " text=\"the current master is still running, so "
@@ -88,19 +99,37 @@ static void serve(struct broker_service *n, enum verdict verdict)
 	struct mosaic_replication_status status = log_replication(n->log);
 	bool lacks_slaves = status.counted < status.wanted && !status.is_alone;
 	bool is_cut_off = verdict == VERDICT_PAUSE, waits = must_wait(n);
+	bool is_paused = waits || r->roster.handover.state != HANDOVER_NONE;
 	if (is_cut_off && !r->is_cut_off)
 		LOG_ERROR(r->roster.host, "master_cut_off",
 			  "text=\"no slave and no NameServer is reachable, so a slave may have "
 			  "been promoted: sends are rejected until one of them responds\"");
-	if (!is_cut_off && !waits && (r->is_cut_off || b->role == ROLE_WAITING))
+	if (!is_cut_off && !is_paused && (r->is_cut_off || b->role == ROLE_WAITING))
 		LOG_INFO(r->roster.host, "master_in_touch", "text=\"sends are accepted again\"");
 	r->is_cut_off = is_cut_off;
 	b->config.self.is_unsure = is_cut_off || waits || (lacks_slaves && !has_acked(n));
-	if (b->role == ROLE_WAITING && !waits)
+	if (b->role == ROLE_WAITING && !is_paused)
 		broker_set_role(b, ROLE_WAITING, ROLE_MASTER, BROKER_MASTER_ID);
 	r->awaits_old_master &= host_now_ns(r->roster.host) - r->leads_since_ns < GIVES_WAY_NS;
-	bool refuses = is_cut_off || waits || r->awaits_old_master;
+	bool refuses = is_cut_off || is_paused || r->awaits_old_master;
 	fence_set(&r->fence, refuses ? FENCE_REFUSES : FENCE_OPEN, &n->handler);
+}
+
+static void log_waiting(const struct replication *r)
+{
+	const struct roster *roster = &r->roster;
+	struct buf slaves = BUF_INIT;
+	for (const struct roster_member *m = roster->members; m < roster->members + roster->n; m++)
+		if (succession_is_missing(roster, &r->roll_call.roll, m))
+			buf_printf(&slaves, "%s%s (id %" PRId64 ")", slaves.len > 0 ? ", " : "",
+				   m->address, m->id);
+	LOG_WARN(roster->host, "master_waits",
+		 "slaves=%s text=\"this master crashed, and an unreachable slave may hold "
+		 "acknowledged messages that are missing here: sends are rejected until that slave "
+		 "responds. If it is retired or permanently lost, start another slave with its id, "
+		 "or give its id to a running slave: mosaic admin set HOST:PORT brokerId=ID\"",
+		 slaves.len > 0 ? buf_cstr(&slaves) : "any");
+	buf_free(&slaves);
 }
 
 void leading_begin(struct broker_service *n)
@@ -113,11 +142,7 @@ void leading_begin(struct broker_service *n)
 	serve(n, judge(n, &who));
 	n->broker->opens_waiting = roster->may_lack;
 	if (roster->may_lack)
-		LOG_WARN(roster->host, "master_waits",
-			 "text=\"this master crashed, and an unreachable slave may hold "
-			 "acknowledged messages that are missing here: sends are rejected until "
-			 "that slave responds. If it is permanently lost, start another slave with "
-			 "its id\"");
+		log_waiting(&n->replication);
 }
 
 /* ---- getting back what was lost ---- */
@@ -177,8 +202,9 @@ enum replication_part leading_choose(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
 	const struct standing *who;
+	roster_resume_if_withdrawn(&r->roster);
 	enum verdict verdict = judge(n, &who);
-	if (verdict == VERDICT_REPLACED || verdict == VERDICT_TAKEN) {
+	if (verdict_demotes(verdict)) {
 		n->broker->config.self.broker_id = give_way(n, verdict, who);
 		return PART_FOLLOWS;
 	}
@@ -193,6 +219,7 @@ enum replication_part leading_choose(struct broker_service *n)
 		history_at_opening(&r->roster, &r->roll_call.roll, r->replica.loaded.end);
 	r->awaits_old_master =
 		r->roster.was_slave && succession_is_master_silent(&r->roster, &r->roll_call.roll);
+	roster_end_handover(&r->roster);
 	roster_lead(&r->roster, n->address);
 	n->broker->config.registrar.term = r->roster.term;
 	return PART_LEADS;
@@ -215,7 +242,7 @@ void leading_judge(struct broker_service *n)
 	struct replication *r = &n->replication;
 	const struct standing *who;
 	enum verdict verdict = judge(n, &who);
-	if (verdict == VERDICT_REPLACED || verdict == VERDICT_TAKEN) {
+	if (verdict_demotes(verdict)) {
 		broker_end_requests(n->broker);
 		(void)give_way(n, verdict, who);
 		n->config.reopen(n->config.life_ctx);

@@ -109,6 +109,7 @@ static void replicas_changed(void *ctx)
 		return;
 	if (r->stand_in && log_replica_at(n->log, 0, &master) && replica_copies(&master))
 		stand_in_end(r->stand_in); /* before the log grows */
+	slave_progress_update(n);
 	r->called_ns = 0;
 	r->roster.host->timer_start(r->roster.host, &r->beat, 0);
 }
@@ -159,6 +160,7 @@ static void opened(struct mosaic_req *req)
 		roll_call_hear_timers(&r->roll_call, r->roster.timers);
 		if (r->part == PART_LEADS)
 			leading_begin(n);
+		handing_over_open(n);
 		r->roster.host->timer_start(r->roster.host, &r->beat, 0);
 	} else {
 		*r->err = r->replica.err;
@@ -282,6 +284,8 @@ void replication_join_broker(struct broker_service *n)
 						 .replica = &r->replica };
 	n->broker->control->table_server = &r->table_server;
 	n->broker->control->roll_call = &r->roll_call;
+	n->broker->control->hand_over = handing_over_request;
+	n->broker->control->hand_over_ctx = n;
 }
 
 /* ---- figures ---- */
@@ -337,6 +341,11 @@ void replication_info(const struct broker_service *n,
 	put_metadata_info(n, put, to);
 	put(to, "mosaicAwaitsOldMaster", r->awaits_old_master);
 	put(to, "mosaicTerm", r->roster.log_term);
+	if (!r->has_replica)
+		return;
+	put(to, "mosaicCaughtUp", slave_progress_has_caught_up(n));
+	put(to, "mosaicLogEpoch", replica_tip(&r->replica).epoch);
+	put(to, "mosaicLogEnd", (int64_t)replica_tip(&r->replica).end);
 }
 
 /* ---- stop ---- */
@@ -351,6 +360,7 @@ void replication_stop(struct broker_service *n, struct mosaic_req *req)
 	if (r->has_replica) {
 		fence_set(&r->fence, FENCE_REFUSES, &n->handler);
 		r->roster.host->timer_stop(r->roster.host, &r->beat);
+		handing_over_stop(n);
 		roll_call_stop(&r->roll_call);
 		table_server_stop(&r->table_server);
 		master_look_stop(&r->look);

@@ -18,11 +18,19 @@
 #include "ha/table_server.h"
 #include "loop/host_events.h"
 #include "node/fence.h"
+#include "node/handing_over.h"
 
 struct broker_service;
 
 /* What the broker does until it closes. */
 enum replication_part { PART_UNDECIDED, PART_LEADS, PART_FOLLOWS, PART_RESTORES };
+
+/* Where the master's log ended when this slave first copied from it in `term`. */
+struct slave_progress {
+	bool has_target;
+	int64_t term;
+	uint64_t target;
+};
 
 struct replication {
 	const struct mosaic_host *host;
@@ -45,6 +53,8 @@ struct replication {
 	char *ha_address;              /* where the master's log is to be had; NULL: not known */
 	const char *why_not;           /* that is not copied; NULL: it is */
 	bool is_leader_up;             /* who was promoted last answers as the master */
+	struct slave_progress progress;
+	struct handing_over handing_over;
 	char listen[300];
 	struct mosaic_req step;
 	struct mosaic_req *waiter;

@@ -25,4 +25,11 @@ void following_master_opens(struct roll_call *rc, struct mosaic_slice address);
 /* After each roll call. */
 void following_judge(struct broker_service *n);
 
+/* ---- slave_progress.c ---- */
+
+/* Call this when a slave's connection to its master, or its knowledge of the master, changes. */
+void slave_progress_update(struct broker_service *n);
+/* Returns true if the slave has every message that it ever confirmed to the current master. */
+bool slave_progress_has_caught_up(const struct broker_service *n);
+
 #endif

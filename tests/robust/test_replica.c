@@ -400,7 +400,7 @@ static void promote_says_what_may_be_lost_before_it_is(void **state)
 	await_level(&p);
 	snprintf(has, sizeof(has), "up to offset %llu\n", (unsigned long long)log_end(&p.master));
 	assert_int_equal(promote(&p, text, sizeof(text), "--dry-run"), 0);
-	assert_true(strstr(text, has) && strstr(text, "All replicas respond"));
+	assert_true(strstr(text, has) && strstr(text, "nothing is lost"));
 	child_kill(&p.master);
 	assert_int_equal(promote(&p, text, sizeof(text), NULL), 1);
 	assert_true(strstr(text, "May be lost: all") && strstr(text, "use --force"));

@@ -75,6 +75,13 @@ foreach(name succession stand_in operations consumers)
 	target_sources(sim_${name} PRIVATE scene.c)
 endforeach()
 
+# The real logic of `mosaic promote` against whole brokers.
+mosaic_test(sim_promote test_promote.c sim LIBS sim_cluster)
+target_sources(sim_promote PRIVATE scene.c ${CMAKE_SOURCE_DIR}/tools/admin/promotion.c
+	${CMAKE_SOURCE_DIR}/tools/admin/promotion_plan.c
+	${CMAKE_SOURCE_DIR}/tools/admin/replica_survey.c)
+target_include_directories(sim_promote PRIVATE ${CMAKE_SOURCE_DIR}/tools)
+
 # What a sanitizer slows down gets fewer seeds; more are run by hand: sim --runs 100000.
 set(runs 80)
 if(MOSAIC_SANITIZE)

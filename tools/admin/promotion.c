@@ -6,7 +6,6 @@
 
 #define STEP_TIMEOUT_NS (30 * SECOND_NS)
 #define POLL_NS (50 * MS_NS)
-#define REQ_MOSAIC_HAND_OVER 700004
 
 static uint64_t step_deadline(const struct promotion_plan *plan)
 {

@@ -138,6 +138,7 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 static void take_standing(struct roll_call *rc, struct standing *s, const json_t *ours)
 {
 	const char *leader = json_string_value(json_object_get(ours, "leader"));
+	s->confirms_offer = json_get_bool(ours, "confirmsOffer", false);
 	s->end = (uint64_t)json_get_i64(ours, "end", 0);
 	s->epoch = (uint32_t)json_get_i64(ours, "epoch", 0);
 	s->epoch_before = (uint32_t)json_get_i64(ours, "epochBefore", 0);

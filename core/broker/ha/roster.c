@@ -98,6 +98,26 @@ void roster_follow(struct roster *r, int64_t log_term)
 	roster_set_may_lack(r, false);
 }
 
+void roster_set_epoch_before(struct roster *r, uint32_t epoch)
+{
+	if (r->epoch_before != epoch)
+		document_changed(r->document);
+	r->epoch_before = epoch;
+}
+
+void roster_resume_if_withdrawn(struct roster *r)
+{
+	if (r->handover.state == HANDOVER_WITHDRAWN)
+		serve(r, false, r->log_term);
+}
+
+void roster_end_handover(struct roster *r)
+{
+	if (r->handover.state != HANDOVER_NONE)
+		document_changed(r->document);
+	r->handover.state = HANDOVER_NONE;
+}
+
 void roster_set_may_lack(struct roster *r, bool may_lack)
 {
 	if (r->may_lack != may_lack)
@@ -115,6 +135,7 @@ static void roster_save(void *table, struct buf *out)
 	jw_object(&w);
 	jw_put_i64(&w, "epoch", r->epoch);
 	jw_put_i64(&w, "epochBefore", r->epoch_before);
+	handover_write(&r->handover, &w);
 	jw_put_cstr(&w, "leader", r->leader);
 	jw_put_i64(&w, "logTerm", r->log_term);
 	jw_put_bool(&w, "mayLack", r->may_lack);
@@ -143,6 +164,7 @@ static int roster_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	r->epoch_before = (uint32_t)json_get_i64(root, "epochBefore", 0);
 	r->may_lack = json_get_bool(root, "mayLack", false);
 	r->timers = forwarded_read(root);
+	r->handover = handover_read(root);
 	json_object_foreach (json_object_get(root, "members"), address, id)
 		roster_add(r, address, json_integer_value(id));
 	json_decref(root);

@@ -9,6 +9,7 @@
 #ifndef HA_ROSTER_H
 #define HA_ROSTER_H
 
+#include "ha/handover.h"
 #include "timer/timers.h"
 
 #define ROSTER_MOST 32   /* other replicas; who was not heard of for longest makes room */
@@ -27,10 +28,11 @@ struct roster {
 	char leader[ROSTER_ADDRESS]; /* its master */
 	int64_t log_term; /* in which this log was last the master's, or a copy of it */
 	uint32_t epoch;   /* the highest that was heard of */
-	uint32_t epoch_before; /* the same, when this broker was promoted */
+	uint32_t epoch_before; /* the same, when the master of log_term was promoted */
 	bool was_slave;   /* when it served last: to open as a master is a promotion */
 	bool may_lack;    /* a master has crashed, and too few slaves were asked since */
 	struct forwarded timers; /* what a slave has delivered for its master */
+	struct handover handover;
 	struct roster_member members[ROSTER_MOST];
 	uint32_t n;
 };
@@ -47,6 +49,13 @@ void roster_hear(struct roster *r, int64_t term, const char *leader, uint32_t ep
 void roster_lead(struct roster *r, const char *address);
 /* It serves as a slave, whose log is of this term. */
 void roster_follow(struct roster *r, int64_t log_term);
+/* Records on a slave the epoch_before of the master that it copies from. */
+void roster_set_epoch_before(struct roster *r, uint32_t epoch);
+/* Makes a broker that has withdrawn its offer the master of its old term again. Call it when the
+ * broker opens with id 0, so that this does not count as a promotion. */
+void roster_resume_if_withdrawn(struct roster *r);
+/* Ends a saved handover when the broker starts to serve as the master. */
+void roster_end_handover(struct roster *r);
 void roster_set_may_lack(struct roster *r, bool may_lack);
 /* The lowest id of a slave that no other member has. */
 int64_t roster_free_id(const struct roster *r);

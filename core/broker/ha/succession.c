@@ -15,22 +15,49 @@ static const struct standing *find_master(const struct roll *roll)
 	return NULL;
 }
 
-/* What a log of an older term has more was given up by the promotion. A slave may have copied
- * in the new term before it has saved that: its epoch shows it. */
+/* Orders logs by when they were last written. Length decides only within an epoch. */
+static bool is_newer(const struct standing *a, const struct standing *b)
+{
+	if (a->log_term != b->log_term)
+		return a->log_term > b->log_term;
+	return a->epoch != b->epoch ? a->epoch > b->epoch : a->end > b->end;
+}
+
+/* The extra messages of a log of an older term were given up by the promotion. A slave may have
+ * copied messages of the new term before it saved that term; its epoch shows this. */
 static const struct standing *find_longest(const struct candidate *c, const struct roll *roll)
 {
 	const struct standing *best = NULL;
 	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++) {
-		bool is_given_up = s->log_term < c->roster->log_term &&
-				   (c->roster->was_slave || s->epoch <= c->roster->epoch_before);
+		bool is_given_up =
+			s->log_term < c->roster->log_term && s->epoch <= c->roster->epoch_before;
 		if (!s->has_ours || s->end <= c->end || s->epoch == 0 || s->epoch == c->epoch ||
 		    is_given_up)
 			continue;
-		if (!best || s->log_term > best->log_term ||
-		    (s->log_term == best->log_term && s->end > best->end))
+		if (!best || is_newer(s, best))
 			best = s;
 	}
 	return best;
+}
+
+/* A promotion would make that replica truncate the messages that were acknowledged last. */
+static const struct standing *find_newer_diverged(const struct candidate *c,
+						  const struct roll *roll)
+{
+	const struct standing own = { .log_term = c->roster->log_term, .epoch = c->last_epoch };
+	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
+		if (s->epoch != 0 && own.epoch != 0 && !s->has_ours && !s->is_in_ours &&
+		    is_newer(s, &own))
+			return s;
+	return NULL;
+}
+
+static bool is_offer_confirmed(const struct candidate *c, const struct roll *roll)
+{
+	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
+		if (s->confirms_offer && s->log_term >= c->roster->term)
+			return true;
+	return false;
 }
 
 /* Anybody who answers would know of a promotion; a replica that is down is no master. */
@@ -54,6 +81,14 @@ enum verdict succession_judge(const struct candidate *c, const struct roll *roll
 	/* One of an older term gives way by itself; in the same term NameServers decide. */
 	if (*who)
 		return c->roster->was_slave ? VERDICT_TAKEN : VERDICT_LEAD;
+	if (c->roster->handover.state == HANDOVER_ACCEPTED) {
+		if (!is_offer_confirmed(c, roll))
+			return VERDICT_NO_OFFER;
+	} else if (c->roster->was_slave) {
+		*who = find_newer_diverged(c, roll);
+		if (*who)
+			return VERDICT_STALE;
+	}
 	*who = c->has_acked ? NULL : find_longest(c, roll);
 	if (*who)
 		return VERDICT_RESTORE;
@@ -77,14 +112,18 @@ static bool has_answered(const struct roster *roster, const struct roll *roll, i
 	return false;
 }
 
+bool succession_is_missing(const struct roster *roster, const struct roll *roll,
+			   const struct roster_member *member)
+{
+	return member->id != BROKER_MASTER_ID && !has_answered(roster, roll, member->id);
+}
+
 bool succession_has_quorum(const struct roster *roster, const struct roll *roll, uint32_t acks)
 {
 	uint32_t n_heard = 0, n_missing = 0;
 	for (uint32_t i = 0; i < roster->n; i++) {
-		if (has_answered(roster, roll, roster->members[i].id))
-			n_heard++;
-		else if (roster->members[i].id != BROKER_MASTER_ID)
-			n_missing++;
+		n_heard += has_answered(roster, roll, roster->members[i].id);
+		n_missing += succession_is_missing(roster, roll, &roster->members[i]);
 	}
 	return n_heard > 0 && n_missing < acks;
 }

@@ -14,6 +14,7 @@ struct standing {
 	char address[ROSTER_ADDRESS];
 	enum question_outcome outcome; /* not ANSWERED: all that follows is 0 */
 	bool is_master;
+	bool confirms_offer; /* it hands the master role over to this broker */
 	int64_t id;
 	int64_t log_term;
 	uint64_t end;   /* of its whole records */
@@ -43,6 +44,7 @@ struct candidate {
 	const char *address;
 	uint64_t end;   /* a slave with no more than this has nothing to give back */
 	uint32_t epoch; /* that it writes; 0: none yet */
+	uint32_t last_epoch; /* of its last record */
 	bool has_acked; /* messages, since it was opened: its log cannot go back any more */
 };
 
@@ -51,14 +53,24 @@ enum verdict {
 	VERDICT_PAUSE,    /* it is cut off, and another one may have been promoted */
 	VERDICT_RESTORE,  /* `who` has messages that this log has lost */
 	VERDICT_REPLACED, /* another one was promoted */
-	VERDICT_TAKEN     /* it was to be promoted, and `who` is still the master */
+	VERDICT_TAKEN,    /* it was to be promoted, and `who` is still the master */
+	VERDICT_STALE,    /* it was to be promoted, but `who` has a newer log that has diverged */
+	VERDICT_NO_OFFER  /* it has accepted a handover that the former master does not confirm */
 };
 
 enum verdict succession_judge(const struct candidate *c, const struct roll *roll,
 			      const struct standing **who);
+/* Returns true if the verdict makes the candidate a slave. */
+static inline bool verdict_demotes(enum verdict verdict)
+{
+	return verdict != VERDICT_LEAD && verdict != VERDICT_PAUSE && verdict != VERDICT_RESTORE;
+}
 bool succession_is_replaced(const struct roster *roster, const char *address);
 /* Whether each message that `acks` slaves have acknowledged is at one that has answered. */
 bool succession_has_quorum(const struct roster *roster, const struct roll *roll, uint32_t acks);
+/* Returns true if the member is a slave and no replica with its id has responded. */
+bool succession_is_missing(const struct roster *roster, const struct roll *roll,
+			   const struct roster_member *member);
 /* Whether one that was last known as the master may be at work behind a broken network. */
 bool succession_is_master_silent(const struct roster *roster, const struct roll *roll);
 /* Whether a slave is registered nowhere because another replica has its id. */

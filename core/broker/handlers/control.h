@@ -31,6 +31,9 @@ struct control {
 	struct settings *settings;
 	struct roll_call *roll_call; /* NULL: the broker has no replication */
 	struct table_server *table_server; /* likewise */
+	/* Starts or continues a handover; NULL if the broker has no replication. */
+	int (*hand_over)(void *ctx, struct mosaic_slice successor, struct mosaic_error *err);
+	void *hand_over_ctx;
 	int64_t boot_ms;
 	bool is_closing;
 	/* Rows of "name" and value for GET_BROKER_RUNTIME_INFO that only the node knows (loop

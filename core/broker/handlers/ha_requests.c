@@ -2,6 +2,7 @@
  * How a broker stands among its replicas, in RocketMQ's forms: 907 (`mqadmin haStatus`, and the
  * roll call), 1007 (`mqadmin getBrokerEpoch`), 906 and 908 (of enableSlaveActingMaster).
  */
+#include "base/err.h"
 #include "handlers/control.h"
 #include "handlers/requests.h"
 #include "wire/codes.h"
@@ -50,6 +51,7 @@ static void put_slaves(const struct log *log, struct json_writer *w, bool is_mas
 /* Lets tools find the replicas that are down, which no NameServer lists. */
 static void put_members(const struct roster *roster, struct json_writer *w)
 {
+	jw_put_bool(w, "canHandOver", true);
 	jw_put_bool(w, "mayLack", roster->may_lack);
 	jw_key(w, "members");
 	jw_object(w);
@@ -73,9 +75,11 @@ void ha_on_status(void *control, struct request *req)
 	if (c->roll_call && header_find(&req->header, "mosaicEpoch")) {
 		jw_key(&w, "mosaic");
 		jw_object(&w);
+		struct roster *roster = c->roll_call->roster;
 		roll_call_answer(c->roll_call, &req->header, &w);
+		handover_respond(&roster->handover, roster->term, &req->header, &w);
 		if (header_bool(&req->header, "mosaicMembers", false))
-			put_members(c->roll_call->roster, &w);
+			put_members(roster, &w);
 		jw_object_end(&w);
 	}
 	jw_object_end(&w);
@@ -91,6 +95,19 @@ void ha_on_table_copy(void *control, struct request *req)
 	else
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
 			     "this broker has no replication plugin");
+}
+
+void ha_on_hand_over(void *control, struct request *req)
+{
+	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct mosaic_error err = ERR_INIT;
+	if (!c->hand_over)
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "this broker has no replication plugin");
+	else if (c->hand_over(c->hand_over_ctx, header_str(&req->header, "successor"), &err) != 0)
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "%s", err.text);
+	else
+		reply_code(&req->ticket, RES_SUCCESS);
 }
 
 void ha_on_epochs(void *control, struct request *req)

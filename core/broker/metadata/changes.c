@@ -255,6 +255,12 @@ void changes_start_appending(struct changes *c)
 	write_soon(c);
 }
 
+void changes_stop_appending(struct changes *c)
+{
+	write_now(c);
+	c->may_append = false;
+}
+
 void changes_start_recording(struct changes *c)
 {
 	if (c->is_recording || !c->is_master)

@@ -132,6 +132,8 @@ bool changes_allow_offsets(const struct changes *c, int64_t stamp);
 void changes_start_master(struct changes *c);
 /* Allows appends. Until then records stay pending. */
 void changes_start_appending(struct changes *c);
+/* Appends the pending records. Later ones wait in memory until changes_start_appending(). */
+void changes_stop_appending(struct changes *c);
 /* Records changes from now on, because a slave asks for table copies. */
 void changes_start_recording(struct changes *c);
 /* Ends the master's role. Appends what it can and discards the rest. */

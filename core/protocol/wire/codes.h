@@ -136,6 +136,9 @@ enum request_code {
 	REQ_MOSAIC_GIVE_WAY = 700002,
 	/* Slave -> master: consumer offsets, and the tables if they differ (ha/table_copy.h). */
 	REQ_MOSAIC_GET_TABLE_COPY = 700003,
+	/* Operator -> master, then former master -> successor: a handover to the replica at the
+	 * address in `successor` (ha/handover.h). */
+	REQ_MOSAIC_HAND_OVER = 700004,
 };
 
 /* So long a place that two brokers have contested is kept for the one that had it, when it has

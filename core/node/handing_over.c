@@ -1,0 +1,262 @@
+/*
+ * Failure modes: if the successor does not catch up within PAUSE_TIMEOUT_NS or does not claim the
+ * offer within OFFER_TIMEOUT_NS, the master resumes. If the successor fails after its claim, it may
+ * already be the master, so the offer stands until the successor is back or a promotion is forced.
+ */
+#include "handlers/settings.h"
+#include "node/broker_service.h"
+#include "wire/codes.h"
+#include <stdio.h>
+
+#define PAUSE_TIMEOUT_NS (5 * SECOND_NS)
+#define PAUSE_POLL_NS (20 * MS_NS)
+#define OFFER_TIMEOUT_NS (10 * SECOND_NS)
+#define OFFER_REPEAT_NS (500 * MS_NS)
+#define RESPONSE_TIMEOUT_NS SECOND_NS
+
+static const struct mosaic_host *host_of(const struct broker_service *n)
+{
+	return n->replication.roster.host;
+}
+
+static void set_state(struct broker_service *n, enum handover_state state)
+{
+	n->replication.roster.handover.state = state;
+	document_changed(n->replication.roster.document);
+}
+
+/* The roster is saved before the id, so a broker with the new id also has the new state. */
+static void reopen_with_id(struct broker_service *n, int64_t id)
+{
+	settings_set_id(n->broker->settings, id);
+	n->config.reopen(n->config.life_ctx);
+}
+
+static void log_rollback(const struct broker_service *n, const char *reason)
+{
+	LOG_INFO(host_of(n), "handover_rolled_back",
+		 "successor=%s reason=\"%s\" text=\"this broker remains the master: check the "
+		 "successor, then run mosaic promote again\"",
+		 n->replication.roster.handover.successor, reason);
+}
+
+static void put_successor(struct question *q, struct call_writer *cw)
+{
+	header_put_str(&cw->w, "successor", q->address);
+}
+
+static void ask_successor(struct broker_service *n, int32_t code,
+			  void (*done)(struct question *q, enum question_outcome outcome))
+{
+	struct replication *r = &n->replication;
+	r->handing_over.question =
+		(struct question){ .dialer = &r->roll_call.dialer,
+				   .address = r->roster.handover.successor,
+				   .code = code,
+				   .room = CALL_ROOM + HEADER_FIELD_ROOM(9, HANDOVER_ADDRESS),
+				   .put_fields = put_successor,
+				   .done = done,
+				   .data = n };
+	question_ask(&r->handing_over.question, RESPONSE_TIMEOUT_NS);
+}
+
+static void continue_in(struct broker_service *n, uint64_t delay_ns)
+{
+	host_of(n)->timer_start(host_of(n), &n->replication.handing_over.timer, delay_ns);
+}
+
+/* ---- the paused master ---- */
+
+struct successor_check {
+	const json_t *successor; /* its runtime metrics */
+	const char *lacks;
+};
+
+static void compare_metric(void *ctx, const char *name, int64_t own)
+{
+	static const struct {
+		const char *name, *lacks;
+	} rows[] = { { "mosaicLogEpoch", "the successor did not receive the last messages" },
+		     { "mosaicLogEnd", "the successor did not receive the last messages" },
+		     { "mosaicTopicsChecksum", "the successor's topics differ" },
+		     { "mosaicGroupsChecksum", "the successor's consumer groups differ" },
+		     { "mosaicModesChecksum", "the successor's request modes differ" } };
+	struct successor_check *c = ctx;
+	for (size_t i = 0; i < ARRAY_LEN(rows) && !c->lacks; i++)
+		if (strcmp(name, rows[i].name) == 0 &&
+		    json_get_i64(c->successor, name, ~own) != own)
+			c->lacks = rows[i].lacks;
+}
+
+/* The broker stops responding at once, so the offer is seen only if it was saved and loaded. */
+static void offer(struct broker_service *n)
+{
+	broker_end_requests(n->broker);
+	set_state(n, HANDOVER_OFFERED);
+	n->config.has_just_offered = true;
+	reopen_with_id(n, roster_free_id(&n->replication.roster));
+}
+
+static void successor_queried(struct question *q, enum question_outcome outcome)
+{
+	struct broker_service *n = OBJECT_OF(q->data, broker_service, BROKER_SERVICE_MAGIC);
+	json_t *root = question_json(q, outcome);
+	struct successor_check c = { .successor = json_object_get(root, "table") };
+	if (c.successor)
+		n->broker->config.runtime_info(n, compare_metric, &c);
+	else
+		c.lacks = "the successor does not respond";
+	json_decref(root);
+	n->replication.handing_over.lacks = c.lacks;
+	if (c.lacks)
+		continue_in(n, PAUSE_POLL_NS);
+	else if (n->broker->role == ROLE_WAITING) /* not if it is closing for another reason */
+		offer(n);
+}
+
+/* After a rollback, leading.c resumes the master when the next poll of the replicas ends. */
+static void continue_pause(struct broker_service *n)
+{
+	const struct handing_over *h = &n->replication.handing_over;
+	if (host_now_ns(host_of(n)) < h->deadline_ns) {
+		ask_successor(n, REQ_GET_BROKER_RUNTIME_INFO, successor_queried);
+		return;
+	}
+	log_rollback(n, h->lacks);
+	set_state(n, HANDOVER_NONE);
+}
+
+static int check_master(const struct broker_service *n, const char *successor,
+			struct mosaic_error *err)
+{
+	const struct replication *r = &n->replication;
+	bool is_member = false;
+	for (uint32_t i = 0; i < r->roster.n; i++)
+		is_member |= strcmp(r->roster.members[i].address, successor) == 0;
+	if (!is_member)
+		return err_set(err, MOSAIC_E_NOTFOUND, "%s is not a known slave of this master",
+			       successor);
+	if (r->roster.handover.state != HANDOVER_NONE)
+		return err_set(err, MOSAIC_E_AGAIN, "a handover to %s is already in progress",
+			       r->roster.handover.successor);
+	if (n->broker->role != ROLE_MASTER || r->is_cut_off || r->awaits_old_master)
+		return err_set(err, MOSAIC_E_AGAIN,
+			       "this master is not accepting messages yet; try again when it is");
+	if (!(n->config.store.plugin->desc.caps & (MOSAIC_STORE_CAP_SYNC | MOSAIC_STORE_CAP_CRASH)))
+		return err_set(err, MOSAIC_E_UNSUPPORTED,
+			       "this broker's store would lose its contents in a role change");
+	return 0;
+}
+
+static void pause_master(struct broker_service *n, const char *successor)
+{
+	struct replication *r = &n->replication;
+	struct handover *handover = &r->roster.handover;
+	*handover = (struct handover){ .state = HANDOVER_PAUSED, .term = r->roster.log_term };
+	snprintf(handover->successor, sizeof(handover->successor), "%s", successor);
+	LOG_INFO(host_of(n), "handover_started",
+		 "successor=%s text=\"sends are rejected until the successor has taken over\"",
+		 successor);
+	fence_set(&r->fence, FENCE_REFUSES, &n->handler);
+	broker_set_role(n->broker, ROLE_MASTER, ROLE_WAITING, BROKER_MASTER_ID);
+	r->handing_over.deadline_ns = host_now_ns(host_of(n)) + PAUSE_TIMEOUT_NS;
+	r->handing_over.lacks = "the master was suspended";
+	continue_in(n, 0);
+}
+
+/* ---- the former master ---- */
+
+static bool copies_from_master(const struct broker_service *n)
+{
+	struct mosaic_replica master;
+	return log_replica_at(n->log, 0, &master) && replica_copies(&master);
+}
+
+static void offer_sent(struct question *q, enum question_outcome outcome)
+{
+	(void)outcome; /* only the successor's claim counts */
+	continue_in(OBJECT_OF(q->data, broker_service, BROKER_SERVICE_MAGIC), OFFER_REPEAT_NS);
+}
+
+static void continue_offer(struct broker_service *n)
+{
+	const struct replication *r = &n->replication;
+	const struct handover *handover = &r->roster.handover;
+	bool is_overdue =
+		handover->is_unclaimed && host_now_ns(host_of(n)) >= r->handing_over.deadline_ns;
+	if (r->roster.term > handover->term || copies_from_master(n)) {
+		set_state(n, HANDOVER_NONE);
+	} else if (handover->state == HANDOVER_WITHDRAWN || is_overdue) {
+		log_rollback(n, "the successor did not take over");
+		set_state(n, HANDOVER_WITHDRAWN);
+		reopen_with_id(n, BROKER_MASTER_ID);
+	} else {
+		ask_successor(n, REQ_MOSAIC_HAND_OVER, offer_sent);
+	}
+}
+
+/* ---- the successor ---- */
+
+static int accept_offer(struct broker_service *n, struct mosaic_error *err)
+{
+	if (n->replication.part != PART_FOLLOWS)
+		return 0; /* it has taken over, and the sender has not noticed yet */
+	if (copies_from_master(n))
+		return err_set(err, MOSAIC_E_AGAIN, "this slave is still connected to its master");
+	LOG_INFO(host_of(n), "handover_accepted", "text=\"this slave reopens as the master\"");
+	set_state(n, HANDOVER_ACCEPTED);
+	reopen_with_id(n, BROKER_MASTER_ID);
+	return 0;
+}
+
+/* ---- entry points ---- */
+
+int handing_over_request(void *service, struct mosaic_slice successor, struct mosaic_error *err)
+{
+	struct broker_service *n = OBJECT_OF(service, broker_service, BROKER_SERVICE_MAGIC);
+	char address[HANDOVER_ADDRESS];
+	if (successor.len == 0 || successor.len >= sizeof(address))
+		return err_set(err, MOSAIC_E_INVAL, "successor must be the address of a slave");
+	if (!n->config.reopen)
+		return err_set(err, MOSAIC_E_UNSUPPORTED, "this broker cannot change its role");
+	snprintf(address, sizeof(address), "%.*s", SLICE_ARG(successor));
+	if (strcmp(address, n->address) == 0)
+		return accept_offer(n, err);
+	if (n->replication.part != PART_LEADS)
+		return err_set(err, MOSAIC_E_CLOSED, "this broker is not the master");
+	int rc = check_master(n, address, err);
+	if (rc == 0)
+		pause_master(n, address);
+	return rc;
+}
+
+static void timer_fired(struct mosaic_timer *timer)
+{
+	struct broker_service *n = OBJECT_OF(timer->data, broker_service, BROKER_SERVICE_MAGIC);
+	enum handover_state state = n->replication.roster.handover.state;
+	if (state == HANDOVER_PAUSED)
+		continue_pause(n);
+	else if (state == HANDOVER_OFFERED || state == HANDOVER_WITHDRAWN)
+		continue_offer(n);
+}
+
+void handing_over_open(struct broker_service *n)
+{
+	struct replication *r = &n->replication;
+	r->handing_over.timer = (struct mosaic_timer){ .fire = timer_fired, .data = n };
+	r->handing_over.deadline_ns = host_now_ns(host_of(n)) + OFFER_TIMEOUT_NS;
+	r->roster.handover.is_unclaimed = n->config.has_just_offered;
+	n->config.has_just_offered = false;
+	if (r->part != PART_FOLLOWS || r->roster.handover.state == HANDOVER_NONE)
+		return;
+	if (r->roster.handover.state == HANDOVER_ACCEPTED)
+		set_state(n, HANDOVER_NONE); /* the offer was not confirmed */
+	else
+		continue_in(n, 0);
+}
+
+void handing_over_stop(struct broker_service *n)
+{
+	host_of(n)->timer_stop(host_of(n), &n->replication.handing_over.timer);
+	question_cancel(&n->replication.handing_over.question);
+}

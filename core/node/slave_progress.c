@@ -1,0 +1,30 @@
+/* Records what a slave learns from its connection to the master, for use after a failover. */
+#include "node/replication_priv.h"
+
+/* The term is recorded as soon as the slave copies from the master. If it waited for the next poll
+ * of the replicas, which can take seconds, a failover could rank this log below a stale one. */
+void slave_progress_update(struct broker_service *n)
+{
+	struct replication *r = &n->replication;
+	struct slave_progress *progress = &r->progress;
+	struct mosaic_replica master;
+	if (r->part != PART_FOLLOWS || !log_replica_at(n->log, 0, &master) ||
+	    !replica_copies(&master) || !r->ha_address ||
+	    strcmp(master.address, r->ha_address) != 0)
+		return;
+	if (r->look.address && r->look.found.term > r->roster.log_term) {
+		roster_hear(&r->roster, r->look.found.term, r->look.address, 0);
+		roster_follow(&r->roster, r->look.found.term);
+	}
+	if (!progress->has_target || progress->term != r->roster.log_term)
+		*progress = (struct slave_progress){ .has_target = true,
+						     .term = r->roster.log_term,
+						     .target = master.received };
+}
+
+bool slave_progress_has_caught_up(const struct broker_service *n)
+{
+	const struct replication *r = &n->replication;
+	return r->progress.has_target && r->progress.term == r->roster.log_term &&
+	       log_end(n->log) >= r->progress.target;
+}
