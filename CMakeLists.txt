@@ -40,7 +40,7 @@ mosaic_module(broker/metadata USES log records rpc wire base
 	PUBLIC attributes.h clients.h data_version.h deleted.h documents.h earlier_life.h groups.h
 	identity.h limits.h locks.h modes.h names.h offsets.h stats.h subscription.h system_topics.h
 	tables.h topics.h filters.h mappings.h agreement.h changes.h change_apply.h change_body.h
-	queue_ends.h snapshot.h)
+	foreign_entries.h queue_ends.h snapshot.h)
 mosaic_module(broker/messages USES metadata log records rpc wire base
 	PUBLIC burst.h gather.h hold.h limits.h pulls.h send_back.h sends.h)
 mosaic_module(broker/deferred USES messages metadata log records rpc wire base)
@@ -63,7 +63,7 @@ mosaic_module(broker/static_topic USES cluster messages metadata log records rpc
 	PUBLIC moved.h)
 mosaic_module(broker/handlers USES ha cluster transaction pop timer delay messages metadata log
 	index records rpc wire base
-	PUBLIC control.h requests.h settings.h)
+	PUBLIC control.h requests.h settings.h sliced.h)
 mosaic_module(broker USES handlers static_topic ha cluster transaction pop reply timer delay
 	deferred messages metadata log records dispatch rpc wire base
 	PUBLIC broker.h keep.h role.h unfinished.h)

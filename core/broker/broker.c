@@ -77,6 +77,7 @@ static struct control *create_control(const struct broker *b)
 			       .boot_ms = (int64_t)host_wall_ms(b->config.host),
 			       .runtime_info = b->config.runtime_info,
 			       .runtime_info_ctx = b->config.runtime_info_ctx };
+	c->slicer = slicer_create(b->config.host, c);
 	return c;
 }
 
@@ -128,6 +129,7 @@ void broker_destroy(struct broker *b)
 	if (!b)
 		return;
 	b->magic = b->control->magic = 0;
+	slicer_destroy(b->control->slicer);
 	free(b->control);
 	settings_destroy(b->settings);
 	moved_destroy(b->moved);

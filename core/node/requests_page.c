@@ -28,6 +28,13 @@ static void print_field(const char *name, struct buf *out)
 	buf_printf(out, name ? " | `%s`" : " | %s", name ? name : "");
 }
 
+static const char *at_slave(const struct request_row *row)
+{
+	if (row->never_at & LEFT_TO_MASTER)
+		return "a slave responds with SUCCESS and waits for its master's change";
+	return row->never_at & AT_SLAVE ? "by a slave" : "";
+}
+
 static void print_table(const char *title, const struct request_row *rows, uint32_t n,
 			struct buf *out)
 {
@@ -47,7 +54,7 @@ static void print_table(const char *title, const struct request_row *rows, uint3
 		buf_printf(out, "| %d | %s | %s", row->code, row->name, kinds[row->kind]);
 		print_field(row->topic, out);
 		print_field(row->group, out);
-		buf_printf(out, " | %s%s |\n", row->never_at & AT_SLAVE ? "by a slave" : "",
+		buf_printf(out, " | %s%s |\n", at_slave(row),
 			   row->never_at & AT_VIP_PORT ? "on the VIP port" : "");
 	}
 	free(sorted);

@@ -2,7 +2,6 @@
 #include "base/fair_share.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "metadata/names.h"
 #include "records/queue_search.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -291,16 +290,6 @@ uint64_t backlog_disk_share(const struct backlog *b, int64_t percent)
 	return log_retention(b->log)->disk_bytes / 100 * (uint64_t)percent;
 }
 
-struct mosaic_slice backlog_owner_for_log(struct mosaic_slice name)
-{
-	for (size_t i = 0; i < name.len; i++)
-		if (name.ptr[i] <= ' ' || name.ptr[i] > '~' || name.ptr[i] == '"')
-			return slice_str("(unprintable)");
-	if (name.len == 0)
-		return slice_str("(none)");
-	return slice(name.ptr, name.len < TOPIC_NAME_LOADED_MAX ? name.len : TOPIC_NAME_LOADED_MAX);
-}
-
 static void log_refusal(struct backlog *b, const struct backlog_request *r, struct usage *own,
 			uint64_t total)
 {
@@ -310,12 +299,11 @@ static void log_refusal(struct backlog *b, const struct backlog_request *r, stru
 	    !peer_log_takes(&b->lines, b->host))
 		return;
 	*logged_ns = now_ns;
-	struct mosaic_slice name = backlog_owner_for_log(r->owner);
 	LOG_WARN(b->host, "pending_limit_reached",
 		 "%s=%.*s option=%s own=%" PRIu64 " total=%" PRIu64 " limit=%" PRIu64
 		 " text=\"new messages of this kind are rejected for this %s until fewer are "
 		 "pending\"",
-		 b->config.owner_kind, SLICE_ARG(name), r->option, amount_of(own, r->measure),
+		 b->config.owner_kind, SLICE_ARG(r->owner), r->option, amount_of(own, r->measure),
 		 total, r->limit, b->config.owner_kind);
 }
 

@@ -58,7 +58,5 @@ void backlog_remove(struct backlog *b, const struct message *m, int64_t tags_cod
 uint64_t backlog_total(struct backlog *b, enum backlog_measure measure);
 /* Returns a percentage of the disk in bytes, or 0 if the size of the disk is unknown. */
 uint64_t backlog_disk_share(const struct backlog *b, int64_t percent);
-/* Returns a name that a client chose, or a placeholder if it could forge a field of a log line. */
-struct mosaic_slice backlog_owner_for_log(struct mosaic_slice name);
 
 #endif

@@ -10,70 +10,101 @@
 
 /* ---- 300, 343 ---- */
 
-/* A list of names without repetition. */
-struct names {
-	struct map seen;
-	struct json_writer w;
-};
-
-static void add_name(void *ctx, struct mosaic_slice name)
+/* Returns false, after responding, if the request lacks this field. */
+static bool has_field(const struct sliced *s, const char *name)
 {
-	struct names *names = ctx;
-	if (!map_put(&names->seen, name, names))
-		jw_str(&names->w, name);
+	bool is_there = header_find(&s->req->header, name) != NULL;
+	if (!is_there)
+		reply_missing(&s->req->ticket, name);
+	return is_there;
+}
+
+static enum sliced_result end_names(struct sliced *s)
+{
+	jw_array_end(&s->w);
+	jw_object_end(&s->w);
+	return SLICED_NEXT;
+}
+
+/* The state is the set of the groups that are listed so far. */
+static void add_group(struct sliced *s, struct mosaic_slice group)
+{
+	if (!map_put(s->state, group, s))
+		jw_str(&s->w, group);
+}
+
+static void free_groups(void *listed)
+{
+	map_free(listed);
+}
+
+static enum sliced_result begin_groups(struct sliced *s)
+{
+	if (!has_field(s, "topic"))
+		return SLICED_ANSWERED;
+	jw_object(&s->w);
+	jw_key(&s->w, "groupList");
+	jw_array(&s->w);
+	return SLICED_NEXT;
+}
+
+static enum sliced_result groups_that_subscribe(struct sliced *s)
+{
+	const struct map_entry *e = sliced_next(s, &s->control->tables.clients->consumers);
+	if (e && consumer_group_subscription(e->value, header_str(&s->req->header, "topic")))
+		add_group(s, e->key);
+	return e ? SLICED_AGAIN : SLICED_NEXT;
+}
+
+static enum sliced_result groups_with_offsets(struct sliced *s)
+{
+	const struct map_entry *e = sliced_next(s, &s->control->tables.offsets->table);
+	struct mosaic_slice topic, group;
+	if (e && offset_key_split(e->key, &topic, &group) &&
+	    slice_eq(topic, header_str(&s->req->header, "topic")))
+		add_group(s, group);
+	return e ? SLICED_AGAIN : SLICED_NEXT;
 }
 
 /* The groups that subscribe to a topic now or have offsets of it. */
 void admin_on_who_consumes(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	const struct mosaic_slice *topic = header_find(&req->header, "topic");
-	struct buf body = BUF_INIT;
-	struct names names = { 0 };
-	struct map_entry *e;
-	if (!topic) {
-		reply_missing(&req->ticket, "topic");
-		return;
-	}
-	jw_init(&names.w, &body);
-	jw_object(&names.w);
-	jw_key(&names.w, "groupList");
-	jw_array(&names.w);
-	for (uint32_t pos = 0; (e = map_next(&c->tables.clients->consumers, &pos));)
-		if (consumer_group_subscription(e->value, *topic))
-			add_name(&names, e->key);
-	if (topic->len > 0)
-		offsets_each_group(c->tables.offsets, *topic, add_name, &names);
-	jw_array_end(&names.w);
-	jw_object_end(&names.w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
-	map_free(&names.seen);
-	buf_free(&body);
+	static const struct sliced_ops ops = {
+		.phases = { begin_groups, groups_that_subscribe, groups_with_offsets, end_names },
+		.state_bytes = sizeof(struct map),
+		.release = free_groups,
+	};
+	control_run_sliced(control, req, &ops);
+}
+
+static enum sliced_result begin_topics(struct sliced *s)
+{
+	if (!has_field(s, "group"))
+		return SLICED_ANSWERED;
+	jw_object(&s->w);
+	jw_put_cstr(&s->w, "brokerAddr", s->control->tables.self->address);
+	jw_key(&s->w, "topicList");
+	jw_array(&s->w);
+	return SLICED_NEXT;
+}
+
+static enum sliced_result topics_with_offsets(struct sliced *s)
+{
+	const struct map_entry *e = sliced_next(s, &s->control->tables.offsets->table);
+	struct mosaic_slice topic, group;
+	if (e && offset_key_split(e->key, &topic, &group) &&
+	    slice_eq(group, header_str(&s->req->header, "group")))
+		jw_str(&s->w, topic);
+	return e ? SLICED_AGAIN : SLICED_NEXT;
 }
 
 /* The topics a group has offsets of. */
 void admin_on_topics_of_group(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	const struct mosaic_slice *group = header_find(&req->header, "group");
-	struct buf body = BUF_INIT;
-	struct names names = { 0 };
-	if (!group) {
-		reply_missing(&req->ticket, "group");
-		return;
-	}
-	jw_init(&names.w, &body);
-	jw_object(&names.w);
-	jw_put_cstr(&names.w, "brokerAddr", c->tables.self->address);
-	jw_key(&names.w, "topicList");
-	jw_array(&names.w);
-	if (group->len > 0)
-		offsets_each_topic(c->tables.offsets, *group, add_name, &names);
-	jw_array_end(&names.w);
-	jw_object_end(&names.w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
-	map_free(&names.seen);
-	buf_free(&body);
+	static const struct sliced_ops ops = {
+		.phases = { begin_topics, topics_with_offsets, end_names },
+	};
+	control_run_sliced(control, req, &ops);
 }
 
 /* ---- 315 VIEW_BROKER_STATS_DATA ---- */

@@ -191,28 +191,35 @@ static void write_producer(const struct client_member *m, struct json_writer *w)
 	jw_object_end(w);
 }
 
+static enum sliced_result producers_head(struct sliced *s)
+{
+	jw_object(&s->w);
+	jw_key(&s->w, "data");
+	jw_object(&s->w);
+	return SLICED_NEXT;
+}
+
+static enum sliced_result producer_groups(struct sliced *s)
+{
+	const struct map_entry *e = sliced_next(s, &s->control->tables.clients->producers);
+	if (!e) {
+		jw_object_end(&s->w);
+		jw_object_end(&s->w);
+		return SLICED_NEXT;
+	}
+	const struct producer_group *g = e->value;
+	jw_key_slice(&s->w, e->key);
+	jw_array(&s->w);
+	LIST_FOR(it, &g->members)
+		write_producer(LIST_ENTRY(it, struct client_member, in_group), &s->w);
+	jw_array_end(&s->w);
+	return SLICED_AGAIN;
+}
+
 void client_on_all_producers(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	struct buf body = BUF_INIT;
-	struct json_writer w;
-	struct map_entry *e;
-	jw_init(&w, &body);
-	jw_object(&w);
-	jw_key(&w, "data");
-	jw_object(&w);
-	for (uint32_t pos = 0; (e = map_next(&c->tables.clients->producers, &pos));) {
-		const struct producer_group *g = e->value;
-		jw_key_slice(&w, e->key);
-		jw_array(&w);
-		LIST_FOR(it, &g->members)
-			write_producer(LIST_ENTRY(it, struct client_member, in_group), &w);
-		jw_array_end(&w);
-	}
-	jw_object_end(&w);
-	jw_object_end(&w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
-	buf_free(&body);
+	static const struct sliced_ops ops = { .phases = { producers_head, producer_groups } };
+	control_run_sliced(control, req, &ops);
 }
 
 void client_on_subscription(void *control, struct request *req)

@@ -10,6 +10,7 @@
 #include "ha/roll_call.h"
 #include "ha/table_server.h"
 #include "handlers/settings.h"
+#include "handlers/sliced.h"
 #include "delay/levels.h"
 #include "messages/sends.h"
 #include "pop/pops.h"
@@ -28,6 +29,7 @@ struct control {
 	struct timers *timers;
 	struct registrar *registrar;
 	struct transactions *transactions;
+	struct slicer *slicer;
 	struct settings *settings;
 	struct roll_call *roll_call; /* NULL: the broker has no replication */
 	struct table_server *table_server; /* likewise */
@@ -42,5 +44,12 @@ struct control {
 			     void *to);
 	void *runtime_info_ctx;
 };
+
+/* Responds in slices (sliced.h). `control` is the first argument of a handler. */
+static inline void control_run_sliced(void *control, const struct request *req,
+				      const struct sliced_ops *ops)
+{
+	slicer_run(OBJECT_OF(control, control, CONTROL_MAGIC)->slicer, req, ops);
+}
 
 #endif

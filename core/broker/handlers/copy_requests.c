@@ -8,76 +8,103 @@
 
 /* ---- 308 QUERY_CORRECTION_OFFSET ---- */
 
+#define LOOKUP_NS 100
+
 /* Of each queue, the lowest offset of a group that still has its message. */
 struct lowest {
-	const struct tables *tables;
-	struct mosaic_slice topic;
-	struct map left_out; /* groups: a set */
-	int32_t n_queues;
+	struct mosaic_slice topic, group, unread_filter; /* borrowed from the request */
+	struct map left_out;                             /* groups: a set */
+	int32_t n_queues, next_written;
 	int64_t *offsets; /* -1: none */
 };
 
-static void take_group(void *lowest, struct mosaic_slice group)
+static void lowest_release(void *state)
 {
-	struct lowest *l = lowest;
-	if (map_get(&l->left_out, group))
-		return;
-	for (int32_t id = 0; id < l->n_queues; id++) {
-		const struct queue *q = log_queue_find(l->tables->log, l->topic, id);
-		int64_t offset = offsets_get(l->tables->offsets, l->topic, group, id);
-		bool is_lower = l->offsets[id] < 0 || offset < l->offsets[id];
-		if (is_lower && offset >= (q ? q->min_offset : 0))
-			l->offsets[id] = offset;
-	}
+	struct lowest *l = state;
+	map_free(&l->left_out);
+	free(l->offsets);
 }
 
-/* Where the group that is compared is behind even that, the answer is the largest number. */
-static void write_corrections(const struct lowest *l, struct mosaic_slice group, struct buf *out)
+static enum sliced_result compare_head(struct sliced *s)
 {
-	struct json_writer w;
-	jw_init(&w, out);
-	jw_object(&w);
-	jw_key(&w, "correctionOffsets");
-	jw_object(&w);
-	for (int32_t id = 0; id < l->n_queues; id++) {
-		int64_t own = offsets_get(l->tables->offsets, l->topic, group, id);
-		if (l->offsets[id] < 0)
-			continue;
-		jw_key_int(&w, id);
-		jw_i64(&w, own >= 0 && own < l->offsets[id] ? INT64_MAX : l->offsets[id]);
+	struct lowest *l = s->state;
+	l->topic = header_str(&s->req->header, "topic");
+	l->group = header_str(&s->req->header, "compareGroup");
+	l->unread_filter = header_str(&s->req->header, "filterGroups");
+	if (!l->group.ptr || !l->topic.ptr) {
+		reply_missing(&s->req->ticket, l->group.ptr ? "topic" : "compareGroup");
+		return SLICED_ANSWERED;
 	}
-	jw_object_end(&w);
-	jw_object_end(&w);
+	const struct topic *topic = topics_find(s->control->tables.topics, l->topic);
+	l->n_queues = topic ? topic_queue_count(topic) : 0;
+	l->offsets = mem_alloc(((size_t)l->n_queues + 1) * sizeof(*l->offsets));
+	for (int32_t id = 0; id < l->n_queues; id++)
+		l->offsets[id] = -1;
+	jw_object(&s->w);
+	jw_key(&s->w, "correctionOffsets");
+	jw_object(&s->w);
+	return SLICED_NEXT;
 }
 
 /* Apache's broker deletes the offsets of filterGroups on the way. Here they only do not count. */
+static enum sliced_result read_filter(struct sliced *s)
+{
+	struct lowest *l = s->state;
+	if (l->unread_filter.len == 0)
+		return SLICED_NEXT;
+	struct mosaic_slice name = slice_take_item(&l->unread_filter);
+	if (groups_find(s->control->tables.groups, name))
+		map_put(&l->left_out, name, l);
+	return SLICED_AGAIN;
+}
+
+static enum sliced_result take_group(struct sliced *s)
+{
+	struct lowest *l = s->state;
+	const struct map_entry *e = sliced_next(s, &s->control->tables.offsets->table);
+	struct mosaic_slice topic, group;
+	if (!e)
+		return SLICED_NEXT;
+	if (!offset_key_split(e->key, &topic, &group) || !slice_eq(topic, l->topic) ||
+	    map_get(&l->left_out, group))
+		return SLICED_AGAIN;
+	const struct offset_table *t = e->value;
+	for (int32_t id = 0; id < l->n_queues && (uint32_t)id < t->n; id++) {
+		const struct queue *q = log_queue_find(s->control->tables.log, topic, id);
+		bool is_lower = l->offsets[id] < 0 || t->offsets[id] < l->offsets[id];
+		if (is_lower && t->offsets[id] >= (q ? q->min_offset : 0))
+			l->offsets[id] = t->offsets[id];
+		s->cost_ns += LOOKUP_NS;
+	}
+	return SLICED_AGAIN;
+}
+
+/* Where the group that is compared is behind even that, the answer is the largest number. */
+static enum sliced_result write_correction(struct sliced *s)
+{
+	struct lowest *l = s->state;
+	int32_t id = l->next_written++;
+	if (id == l->n_queues) {
+		jw_object_end(&s->w);
+		jw_object_end(&s->w);
+		return SLICED_NEXT;
+	}
+	int64_t own = offsets_get(s->control->tables.offsets, l->topic, l->group, id);
+	if (l->offsets[id] >= 0) {
+		jw_key_int(&s->w, id);
+		jw_i64(&s->w, own >= 0 && own < l->offsets[id] ? INT64_MAX : l->offsets[id]);
+	}
+	return SLICED_AGAIN;
+}
+
 void offset_on_compare(void *control, struct request *req)
 {
-	const struct tables *t = &OBJECT_OF(control, control, CONTROL_MAGIC)->tables;
-	struct mosaic_slice group = header_str(&req->header, "compareGroup");
-	struct mosaic_slice list = header_str(&req->header, "filterGroups");
-	struct lowest l = { t, header_str(&req->header, "topic"), .left_out = MAP_INIT };
-	struct buf body = BUF_INIT;
-	if (!group.ptr || !l.topic.ptr) {
-		reply_missing(&req->ticket, group.ptr ? "topic" : "compareGroup");
-		return;
-	}
-	while (list.len > 0) {
-		struct mosaic_slice name = slice_take_item(&list);
-		if (groups_find(t->groups, name))
-			map_put(&l.left_out, name, &l);
-	}
-	const struct topic *topic = topics_find(t->topics, l.topic);
-	l.n_queues = topic ? topic_queue_count(topic) : 0;
-	l.offsets = mem_alloc(((size_t)l.n_queues + 1) * sizeof(*l.offsets));
-	for (int32_t id = 0; id < l.n_queues; id++)
-		l.offsets[id] = -1;
-	offsets_each_group(t->offsets, l.topic, take_group, &l);
-	write_corrections(&l, group, &body);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
-	buf_free(&body);
-	map_free(&l.left_out);
-	free(l.offsets);
+	static const struct sliced_ops ops = {
+		.phases = { compare_head, read_filter, take_group, write_correction },
+		.state_bytes = sizeof(struct lowest),
+		.release = lowest_release,
+	};
+	control_run_sliced(control, req, &ops);
 }
 
 /* ---- 314 CLONE_GROUP_OFFSET ---- */
@@ -98,24 +125,39 @@ static void copy_topic(const struct tables *t, const struct topic *topic, struct
 }
 
 /* Without a topic: of all. Unless "offline", only of those that the group's members read now. */
+static enum sliced_result copy_next_topic(struct sliced *s)
+{
+	const struct tables *t = &s->control->tables;
+	const struct header *h = &s->req->header;
+	const struct map_entry *e = sliced_next(s, &t->topics->table);
+	struct mosaic_slice from = header_str(h, "srcGroup"), only = header_str(h, "topic");
+	if (!e || (only.len > 0 && !slice_eq(only, e->key)))
+		return e ? SLICED_AGAIN : SLICED_NEXT;
+	const struct consumer_group *members = clients_consumers(t->clients, from);
+	if (header_bool(h, "offline", false) || !members ||
+	    consumer_group_subscription(members, e->key))
+		copy_topic(t, e->value, from, header_str(h, "destGroup"));
+	s->cost_ns += 4 * LOOKUP_NS * (uint64_t)(1 + topic_queue_count(e->value));
+	return SLICED_AGAIN;
+}
+
+static enum sliced_result copy_end(struct sliced *s)
+{
+	answer_when_saved(s->control, s->req, s->control->tables.offsets->document);
+	return SLICED_ANSWERED;
+}
+
 void offset_on_copy(void *control, struct request *req)
 {
+	static const struct sliced_ops ops = { .phases = { copy_next_topic, copy_end },
+					       .changes_tables = true };
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
 	const struct header *h = &req->header;
 	struct mosaic_slice from = header_str(h, "srcGroup"), to = header_str(h, "destGroup");
-	struct mosaic_slice only = header_str(h, "topic");
-	struct map_entry *e;
 	if (from.len == 0 || to.len == 0 || to.len > GROUP_NAME_MAX || !name_is_legal(to)) {
 		reply_missing(&req->ticket, from.len == 0 ? "srcGroup" : "destGroup");
 		return;
 	}
-	if (answer_if_changes_full(c, req))
-		return;
-	bool is_offline = header_bool(h, "offline", false);
-	const struct consumer_group *members = clients_consumers(c->tables.clients, from);
-	for (uint32_t pos = 0; (e = map_next(&c->tables.topics->table, &pos));)
-		if ((only.len == 0 || slice_eq(only, e->key)) &&
-		    (is_offline || !members || consumer_group_subscription(members, e->key)))
-			copy_topic(&c->tables, e->value, from, to);
-	answer_when_saved(c, req, c->tables.offsets->document);
+	if (!answer_if_changes_full(c, req))
+		control_run_sliced(c, req, &ops);
 }

@@ -1,4 +1,4 @@
-/* Requests about subscription groups: 200 201 207 225 352 353. */
+/* Requests about subscription groups: 200 207 225 352 353. */
 #include "base/err.h"
 #include "handlers/answer_when_saved.h"
 #include "handlers/control.h"
@@ -51,17 +51,6 @@ void group_on_update_list(void *control, struct request *req)
 	else
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "%s", err.text);
 	json_decref(body);
-}
-
-void group_on_get_all(void *control, struct request *req)
-{
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	struct buf body = BUF_INIT;
-	struct json_writer w;
-	jw_init(&w, &body);
-	groups_write(c->tables.groups, &w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
-	buf_free(&body);
 }
 
 void group_on_get(void *control, struct request *req)

@@ -1,4 +1,4 @@
-/* Requests about offsets of consumers: 14 15 43; and of delay levels: 45. */
+/* Requests about offsets of consumers: 14 15; and of delay levels: 45. */
 #include "base/err.h"
 #include "base/mem.h"
 #include "handlers/control.h"
@@ -196,17 +196,6 @@ void offset_on_update(void *control, struct request *req)
 		offsets_commit(c->tables.offsets, *topic, *group, queue_id, offset);
 		reply_code(&req->ticket, RES_SUCCESS);
 	}
-}
-
-void offset_on_get_all(void *control, struct request *req)
-{
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	struct buf body = BUF_INIT;
-	struct json_writer w;
-	jw_init(&w, &body);
-	offsets_write(c->tables.offsets, &w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
-	buf_free(&body);
 }
 
 void offset_on_get_delays(void *control, struct request *req)

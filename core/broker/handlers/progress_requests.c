@@ -1,21 +1,48 @@
 /*
- * Answers about the progress of topics and groups that must look at records or search queues first:
- * 202 GET_TOPIC_STATS_INFO, 303 QUERY_CONSUME_TIME_SPAN, 208 GET_CONSUME_STATS and
- * 317 GET_BROKER_CONSUME_STATS.
+ * The progress of topics and groups: GET_TOPIC_STATS_INFO, QUERY_CONSUME_TIME_SPAN,
+ * GET_CONSUME_STATS and GET_BROKER_CONSUME_STATS.
+ *
+ * Each response is built in slices (sliced.h). It has one row for each queue, and a row takes two
+ * steps: the first reads the store times of some messages, and the second writes the row.
  */
-#include "base/err.h"
 #include "base/mem.h"
 #include "handlers/control.h"
 #include "handlers/message_times.h"
 #include "handlers/queue_fields.h"
 #include "handlers/requests.h"
 #include "wire/codes.h"
-#include "wire/json.h"
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 
 #define QUEUES_MAX 80000 /* in one answer: about as many as a frame holds */
+
+struct queue_report {
+	/* The rows in progress: the first n_queues of this topic, as this group sees them. */
+	struct buf topic, group;
+	int32_t queue_id, n_queues;
+	struct message_times times; /* of the current row; empty before its first step */
+	uint32_t n_rows;
+	int64_t n_unread, n_in_flight;
+	double tps;
+	struct buf topics; /* of GET_CONSUME_STATS, each one followed by ';' */
+	size_t list_at;    /* in `topics`, or in the request's topicList */
+	bool is_reader_open;
+};
+
+struct row_kind {
+	/* Adds the messages whose store times the row needs, at least one, with want_time(). */
+	void (*choose)(struct sliced *s, const struct queue *q);
+	void (*write)(struct sliced *s, const struct queue *q);
+};
+
+static void report_release(void *state)
+{
+	struct queue_report *p = state;
+	message_times_free(&p->times);
+	buf_free(&p->topic);
+	buf_free(&p->group);
+	buf_free(&p->topics);
+}
 
 static void put_double(struct json_writer *w, const char *name, double value)
 {
@@ -25,339 +52,407 @@ static void put_double(struct json_writer *w, const char *name, double value)
 	jw_raw(w, slice_str(text));
 }
 
-/* A group that reads a topic; its queues are the items first .. end of the times. */
-struct topic_reader {
-	char *group;
-	uint32_t first, end;
-	double tps;
-};
+/* ---- rows ---- */
 
-/* One answer under way: the times of some messages of each queue. */
-struct progress_job {
-	struct message_times times;
-	struct control *control;
-	struct ticket ticket;
-	struct topic_reader *readers; /* 208, 317 */
-	uint32_t n_readers, cap_readers;
-	int64_t n_unread, n_in_flight; /* of the readers that are written */
-	double tps;
-};
-
-static struct progress_job *progress_create(struct control *c, const struct request *req,
-					void (*done)(struct message_times *t))
+static void begin_rows(struct queue_report *p, struct mosaic_slice topic, struct mosaic_slice group,
+		       int32_t n_queues)
 {
-	struct progress_job *p = mem_alloc(sizeof(*p));
-	p->control = c;
-	p->ticket = ticket_keep(&req->ticket);
-	p->times.done = done;
-	p->times.data = p;
-	return p;
+	buf_clear(&p->topic);
+	buf_append_slice(&p->topic, topic);
+	buf_clear(&p->group);
+	buf_append_slice(&p->group, group);
+	p->queue_id = 0;
+	p->n_queues = n_queues;
 }
 
-static void progress_free(struct progress_job *p)
+static void want_time(struct queue_report *p, int64_t offset)
 {
-	message_times_free(&p->times);
-	ticket_drop(&p->ticket);
-	for (uint32_t i = 0; i < p->n_readers; i++)
-		free(p->readers[i].group);
-	free(p->readers);
-	free(p);
+	message_times_add(&p->times, buf_slice(&p->topic), p->queue_id, offset);
 }
 
-static void progress_answer(struct progress_job *p, struct buf *body)
+static void times_read(struct message_times *t)
 {
-	reply_body(&p->ticket, RES_SUCCESS, buf_slice(body));
-	buf_free(body);
-	progress_free(p);
+	sliced_resume(t->data);
 }
 
-/* NULL: the request names none that is there, and that was answered. */
-static const struct topic *topic_asked(const struct control *c, const struct request *req)
+/* Returns SLICED_NEXT when the topic has no more rows. */
+static enum sliced_result step_row(struct sliced *s, const struct row_kind *kind)
 {
-	const struct mosaic_slice *name = header_find(&req->header, "topic");
-	const struct topic *topic = name ? topics_find(c->tables.topics, *name) : NULL;
-	if (!name)
-		reply_missing(&req->ticket, "topic");
-	else if (!topic)
-		reply_remark(&req->ticket, RES_TOPIC_NOT_EXIST, "topic[%.*s] not exist",
-			     SLICE_ARG(*name));
-	return topic;
-}
-
-static const struct queue *queue_at(const struct progress_job *p, const struct message_time *item)
-{
-	return log_queue_find(p->control->tables.log, slice_str(item->topic), item->queue_id);
-}
-
-/* ---- 202 ---- */
-
-static void topic_stats_read(struct message_times *t)
-{
-	struct progress_job *p = t->data;
-	struct buf body = BUF_INIT;
-	struct json_writer w;
-	jw_init(&w, &body);
-	jw_object(&w);
-	jw_key(&w, "offsetTable");
-	jw_object(&w);
-	for (uint32_t i = 0; i < t->n; i++) {
-		const struct queue *q = queue_at(p, &t->items[i]);
-		write_queue_key(p->control->tables.self->name, t->items[i].topic,
-				t->items[i].queue_id, &w);
-		jw_object(&w);
-		jw_put_i64(&w, "lastUpdateTimestamp", t->items[i].ms < 0 ? 0 : t->items[i].ms);
-		jw_put_i64(&w, "maxOffset", q ? q->visible : 0);
-		jw_put_i64(&w, "minOffset", q ? q->min_offset : 0);
-		jw_object_end(&w);
+	struct queue_report *p = s->state;
+	struct log *log = s->control->tables.log;
+	if (p->queue_id >= p->n_queues)
+		return SLICED_NEXT;
+	const struct queue *q = log_queue_find(log, buf_slice(&p->topic), p->queue_id);
+	if (p->times.n > 0) {
+		kind->write(s, q);
+		for (uint32_t i = 0; i < p->times.n; i++)
+			s->cost_ns += SLICED_READ_NS(p->times.items[i].bytes);
+		message_times_free(&p->times);
+		p->queue_id++;
+		return SLICED_AGAIN;
 	}
-	jw_object_end(&w);
-	put_double(&w, "topicPutTps", p->tps);
-	jw_object_end(&w);
-	progress_answer(p, &body);
+	if (++p->n_rows > QUEUES_MAX) {
+		reply_remark(&s->req->ticket, RES_SYSTEM_ERROR,
+			     "the response would exceed %d queues: query one group and topic at a "
+			     "time", QUEUES_MAX);
+		return SLICED_ANSWERED;
+	}
+	kind->choose(s, q);
+	p->times.done = times_read;
+	p->times.data = s;
+	message_times_read(&p->times, log);
+	return SLICED_WAIT;
+}
+
+static void write_row_key(struct sliced *s)
+{
+	struct queue_report *p = s->state;
+	write_queue_key(s->control->tables.self->name, buf_cstr(&p->topic), p->queue_id, &s->w);
+}
+
+/* Selects all queues of the request's topic. Returns false, after responding, if there is none. */
+static bool begin_topic(struct sliced *s, struct mosaic_slice group)
+{
+	const struct mosaic_slice *name = header_find(&s->req->header, "topic");
+	const struct topic *topic = name ? topics_find(s->control->tables.topics, *name) : NULL;
+	if (!name)
+		reply_missing(&s->req->ticket, "topic");
+	else if (!topic)
+		reply_remark(&s->req->ticket, RES_TOPIC_NOT_EXIST, "topic[%.*s] not exist",
+			     SLICE_ARG(*name));
+	else /* Apache's broker lists the queues that can be written and those that can be read. */
+		begin_rows(s->state, *name, group, topic_queue_count(topic));
+	return topic != NULL;
+}
+
+/* ---- GET_TOPIC_STATS_INFO ---- */
+
+static void choose_newest(struct sliced *s, const struct queue *q)
+{
+	want_time(s->state, q ? q->visible - 1 : -1);
+}
+
+static void write_queue_range(struct sliced *s, const struct queue *q)
+{
+	int64_t ms = ((struct queue_report *)s->state)->times.items[0].ms;
+	write_row_key(s);
+	jw_object(&s->w);
+	jw_put_i64(&s->w, "lastUpdateTimestamp", ms < 0 ? 0 : ms);
+	jw_put_i64(&s->w, "maxOffset", q ? q->visible : 0);
+	jw_put_i64(&s->w, "minOffset", q ? q->min_offset : 0);
+	jw_object_end(&s->w);
+}
+
+static enum sliced_result topic_stats_head(struct sliced *s)
+{
+	if (!begin_topic(s, slice_str("")))
+		return SLICED_ANSWERED;
+	jw_object(&s->w);
+	jw_key(&s->w, "offsetTable");
+	jw_object(&s->w);
+	return SLICED_NEXT;
+}
+
+static enum sliced_result topic_stats_rows(struct sliced *s)
+{
+	return step_row(s, &(struct row_kind){ choose_newest, write_queue_range });
+}
+
+static enum sliced_result topic_stats_tail(struct sliced *s)
+{
+	struct broker_stats *stats = s->control->tables.stats;
+	struct mosaic_slice topic = header_str(&s->req->header, "topic");
+	jw_object_end(&s->w);
+	put_double(&s->w, "topicPutTps", stats_item_tps(stats, stats_topic_puts(stats, topic)));
+	jw_object_end(&s->w);
+	return SLICED_NEXT;
 }
 
 void admin_on_topic_stats(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	const struct topic *topic = topic_asked(c, req);
-	if (!topic)
-		return;
-	struct mosaic_slice name = slice(topic->name, topic->name_len);
-	struct progress_job *p = progress_create(c, req, topic_stats_read);
-	p->tps = stats_item_tps(c->tables.stats, stats_topic_puts(c->tables.stats, name));
-	/* Apache's broker lists the queues that can be written and those that can be read. */
-	for (int32_t i = 0; i < topic_queue_count(topic); i++) {
-		const struct queue *q = log_queue_find(c->tables.log, name, i);
-		message_times_add(&p->times, name, i, q ? q->visible - 1 : -1);
-	}
-	message_times_read(&p->times, c->tables.log);
+	static const struct sliced_ops ops = {
+		.phases = { topic_stats_head, topic_stats_rows, topic_stats_tail },
+		.state_bytes = sizeof(struct queue_report),
+		.release = report_release,
+	};
+	control_run_sliced(control, req, &ops);
 }
 
-/* ---- 303 ---- */
+/* ---- QUERY_CONSUME_TIME_SPAN ---- */
 
-/* The messages of one queue whose times are read. */
 enum { SPAN_OLDEST, SPAN_NEWEST, SPAN_CONSUMED, SPAN_NEXT, SPAN_TIMES };
 
-static void time_spans_read(struct message_times *t)
+static void choose_span(struct sliced *s, const struct queue *q)
 {
-	struct progress_job *p = t->data;
-	const struct tables *tables = &p->control->tables;
-	int64_t now_ms = (int64_t)host_wall_ms(tables->host);
-	struct buf body = BUF_INIT;
-	struct json_writer w;
-	jw_init(&w, &body);
-	jw_object(&w);
-	jw_key(&w, "consumeTimeSpanSet");
-	jw_array(&w);
-	for (uint32_t i = 0; i < t->n; i += SPAN_TIMES) {
-		const struct message_time *span = &t->items[i];
-		int64_t next_ms = span[SPAN_NEXT].ms;
-		jw_object(&w);
-		jw_put_i64(&w, "consumeTimeStamp", span[SPAN_CONSUMED].ms);
-		jw_put_i64(&w, "delayTime", next_ms < 0 || next_ms > now_ms ? 0 : now_ms - next_ms);
-		jw_put_i64(&w, "maxTimeStamp", span[SPAN_NEWEST].ms);
-		jw_key(&w, "messageQueue");
-		write_queue(tables->self->name, span->topic, span->queue_id, &w);
-		jw_put_i64(&w, "minTimeStamp", span[SPAN_OLDEST].ms);
-		jw_object_end(&w);
-	}
-	jw_array_end(&w);
-	jw_object_end(&w);
-	progress_answer(p, &body);
+	struct queue_report *p = s->state;
+	int64_t oldest = q ? q->min_offset : 0;
+	int64_t next = offsets_get(s->control->tables.offsets, buf_slice(&p->topic),
+				   buf_slice(&p->group), p->queue_id);
+	const int64_t offsets[SPAN_TIMES] = {
+		[SPAN_OLDEST] = oldest,
+		[SPAN_NEWEST] = q ? q->visible - 1 : -1,
+		[SPAN_CONSUMED] = next > oldest ? next - 1 : oldest,
+		[SPAN_NEXT] = next > oldest ? next : oldest,
+	};
+	for (size_t k = 0; k < SPAN_TIMES; k++)
+		want_time(p, offsets[k]);
+}
+
+static void write_span(struct sliced *s, const struct queue *q)
+{
+	const struct tables *tables = &s->control->tables;
+	const struct message_time *span = ((struct queue_report *)s->state)->times.items;
+	int64_t now_ms = (int64_t)host_wall_ms(tables->host), next_ms = span[SPAN_NEXT].ms;
+	(void)q;
+	jw_object(&s->w);
+	jw_put_i64(&s->w, "consumeTimeStamp", span[SPAN_CONSUMED].ms);
+	jw_put_i64(&s->w, "delayTime", next_ms < 0 || next_ms > now_ms ? 0 : now_ms - next_ms);
+	jw_put_i64(&s->w, "maxTimeStamp", span[SPAN_NEWEST].ms);
+	jw_key(&s->w, "messageQueue");
+	write_queue(tables->self->name, span->topic, span->queue_id, &s->w);
+	jw_put_i64(&s->w, "minTimeStamp", span[SPAN_OLDEST].ms);
+	jw_object_end(&s->w);
+}
+
+static enum sliced_result spans_head(struct sliced *s)
+{
+	const struct mosaic_slice *group = header_find(&s->req->header, "group");
+	if (!group)
+		reply_missing(&s->req->ticket, "group");
+	if (!group || !begin_topic(s, *group))
+		return SLICED_ANSWERED;
+	jw_object(&s->w);
+	jw_key(&s->w, "consumeTimeSpanSet");
+	jw_array(&s->w);
+	return SLICED_NEXT;
+}
+
+static enum sliced_result spans_rows(struct sliced *s)
+{
+	return step_row(s, &(struct row_kind){ choose_span, write_span });
+}
+
+static enum sliced_result spans_tail(struct sliced *s)
+{
+	jw_array_end(&s->w);
+	jw_object_end(&s->w);
+	return SLICED_NEXT;
 }
 
 void admin_on_time_spans(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	const struct mosaic_slice *group = header_find(&req->header, "group");
-	if (!group) {
-		reply_missing(&req->ticket, "group");
-		return;
-	}
-	const struct topic *topic = topic_asked(c, req);
-	if (!topic)
-		return;
-	struct mosaic_slice name = slice(topic->name, topic->name_len);
-	struct progress_job *p = progress_create(c, req, time_spans_read);
-	for (int32_t i = 0; i < topic_queue_count(topic); i++) {
-		const struct queue *q = log_queue_find(c->tables.log, name, i);
-		int64_t oldest = q ? q->min_offset : 0;
-		int64_t next = offsets_get(c->tables.offsets, name, *group, i);
-		const int64_t offsets[SPAN_TIMES] = {
-			[SPAN_OLDEST] = oldest,
-			[SPAN_NEWEST] = q ? q->visible - 1 : -1,
-			[SPAN_CONSUMED] = next > oldest ? next - 1 : oldest,
-			[SPAN_NEXT] = next > oldest ? next : oldest,
-		};
-		for (size_t k = 0; k < SPAN_TIMES; k++)
-			message_times_add(&p->times, name, i, offsets[k]);
-	}
-	message_times_read(&p->times, c->tables.log);
+	static const struct sliced_ops ops = {
+		.phases = { spans_head, spans_rows, spans_tail },
+		.state_bytes = sizeof(struct queue_report),
+		.release = report_release,
+	};
+	control_run_sliced(control, req, &ops);
 }
 
-/* ---- 208, 317 ---- */
+/* ---- the rows of a group that reads a topic ---- */
 
-static void add_reader(struct progress_job *p, struct mosaic_slice name, struct mosaic_slice group)
+static void choose_consumed(struct sliced *s, const struct queue *q)
 {
-	struct control *c = p->control;
-	const struct topic *topic = topics_find(c->tables.topics, name);
-	const struct consumer_group *online = clients_consumers(c->tables.clients, group);
-	if (!topic || p->times.n > QUEUES_MAX)
-		return;
-	/* A group that is here now and does not subscribe any more has no progress there. */
+	struct queue_report *p = s->state;
+	int64_t offset = offsets_get(s->control->tables.offsets, buf_slice(&p->topic),
+				     buf_slice(&p->group), p->queue_id);
+	if (offset < 0) /* nothing committed: all that the queue has is unread */
+		offset = q && q->min_offset > 0 ? q->min_offset : 0;
+	want_time(p, offset - 1);
+}
+
+static void write_offsets(struct sliced *s, const struct queue *q)
+{
+	struct queue_report *p = s->state;
+	const struct message_time *item = p->times.items;
+	int64_t end = q ? q->visible : 0, consumed = item->index + 1;
+	int64_t pulled = offsets_get_pulled(s->control->tables.offsets, buf_slice(&p->topic),
+					    buf_slice(&p->group), p->queue_id);
+	/* Their difference is shown as "in flight": never negative. */
+	pulled = pulled < consumed ? consumed : pulled;
+	write_row_key(s);
+	jw_object(&s->w);
+	jw_put_i64(&s->w, "brokerOffset", end);
+	jw_put_i64(&s->w, "consumerOffset", consumed);
+	jw_put_i64(&s->w, "lastTimestamp", item->ms < 0 ? 0 : item->ms);
+	jw_put_i64(&s->w, "pullOffset", pulled);
+	jw_object_end(&s->w);
+	if (consumed < end) {
+		p->n_unread += end - consumed;
+		p->n_in_flight += (pulled < end ? pulled : end) - consumed;
+	}
+}
+
+static const struct row_kind offset_rows = { choose_consumed, write_offsets };
+
+/* Returns NULL if the topic does not exist, or if the group is online without subscribing to it. */
+static const struct topic *topic_read_by(const struct tables *t, struct mosaic_slice name,
+					 struct mosaic_slice group)
+{
+	const struct consumer_group *online = clients_consumers(t->clients, group);
 	if (online && map_count(&online->subscriptions) > 0 &&
 	    !consumer_group_subscription(online, name))
-		return;
-	if (p->n_readers == p->cap_readers) {
-		p->cap_readers = p->cap_readers ? 2 * p->cap_readers : 4;
-		p->readers = mem_resize(p->readers, p->cap_readers * sizeof(p->readers[0]));
-	}
-	struct topic_reader *r = &p->readers[p->n_readers++];
-	r->group = slice_dup(group);
-	r->first = p->times.n;
-	for (int32_t i = 0; i < topic->read_queues; i++) {
-		const struct queue *q = log_queue_find(c->tables.log, name, i);
-		int64_t offset = offsets_get(c->tables.offsets, name, group, i);
-		if (offset < 0) /* nothing committed: all that the queue has is unread */
-			offset = q && q->min_offset > 0 ? q->min_offset : 0;
-		message_times_add(&p->times, name, i, offset - 1);
-	}
-	r->end = p->times.n;
-	r->tps = stats_item_tps(c->tables.stats, stats_group_gets(c->tables.stats, name, group));
+		return NULL;
+	return topics_find(t->topics, name);
 }
 
-static void read_readers(struct progress_job *p)
+static double read_tps(const struct tables *t, struct mosaic_slice topic, struct mosaic_slice group)
 {
-	if (p->times.n <= QUEUES_MAX) {
-		message_times_read(&p->times, p->control->tables.log);
-		return;
-	}
-	reply_remark(&p->ticket, RES_SYSTEM_ERROR,
-		     "the response would exceed %d queues: query one group and topic at a time",
-		     QUEUES_MAX);
-	progress_free(p);
+	return stats_item_tps(t->stats, stats_group_gets(t->stats, topic, group));
 }
 
-static void write_offsets(struct progress_job *p, const struct topic_reader *r,
-			  struct json_writer *w)
+static void begin_consume_stats(struct json_writer *w, double tps)
 {
-	const struct tables *tables = &p->control->tables;
-	for (uint32_t i = r->first; i < r->end; i++) {
-		const struct message_time *item = &p->times.items[i];
-		const struct queue *q = queue_at(p, item);
-		int64_t end = q ? q->visible : 0, consumed = item->index + 1;
-		int64_t pulled = offsets_get_pulled(tables->offsets, slice_str(item->topic),
-						    slice_str(r->group), item->queue_id);
-		/* Their difference is shown as "in flight": never negative. */
-		pulled = pulled < consumed ? consumed : pulled;
-		write_queue_key(tables->self->name, item->topic, item->queue_id, w);
-		jw_object(w);
-		jw_put_i64(w, "brokerOffset", end);
-		jw_put_i64(w, "consumerOffset", consumed);
-		jw_put_i64(w, "lastTimestamp", item->ms < 0 ? 0 : item->ms);
-		jw_put_i64(w, "pullOffset", pulled);
-		jw_object_end(w);
-		if (consumed < end) {
-			p->n_unread += end - consumed;
-			p->n_in_flight += (pulled < end ? pulled : end) - consumed;
-		}
-	}
-}
-
-/* One ConsumeStats of the readers first .. end. */
-static void write_consume_stats(struct progress_job *p, uint32_t first, uint32_t end,
-				struct json_writer *w)
-{
-	double tps = 0;
-	for (uint32_t i = first; i < end; i++)
-		tps += p->readers[i].tps;
 	jw_object(w);
 	put_double(w, "consumeTps", tps);
 	jw_key(w, "offsetTable");
 	jw_object(w);
-	for (uint32_t i = first; i < end; i++)
-		write_offsets(p, &p->readers[i], w);
+}
+
+static void end_consume_stats(struct json_writer *w)
+{
 	jw_object_end(w);
 	jw_object_end(w);
 }
 
-static void consume_stats_read(struct message_times *t)
+/* ---- GET_CONSUME_STATS ---- */
+
+/* Returns the item at *at of a list that is separated by ';', and moves *at past it. */
+static struct mosaic_slice take_listed(struct mosaic_slice list, size_t *at)
 {
-	struct progress_job *p = t->data;
-	struct buf body = BUF_INIT;
-	struct json_writer w;
-	jw_init(&w, &body);
-	write_consume_stats(p, 0, p->n_readers, &w);
-	progress_answer(p, &body);
+	const uint8_t *begin = list.ptr + *at, *end = memchr(begin, ';', list.len - *at);
+	size_t len = end ? (size_t)(end - begin) : list.len - *at;
+	*at += len + (end != NULL);
+	return slice(begin, len);
+}
+
+static void select_topic(struct sliced *s, struct mosaic_slice topic, struct mosaic_slice group)
+{
+	struct queue_report *p = s->state;
+	if (!topic_read_by(&s->control->tables, topic, group))
+		return;
+	buf_append_slice(&p->topics, topic);
+	buf_append_byte(&p->topics, ';');
+	p->tps += read_tps(&s->control->tables, topic, group);
+}
+
+/* The rate of all topics comes first in the response, so they are selected before any row. */
+static enum sliced_result group_stats_head(struct sliced *s)
+{
+	struct queue_report *p = s->state;
+	const struct mosaic_slice *group = header_find(&s->req->header, "consumerGroup");
+	struct mosaic_slice topic = header_str(&s->req->header, "topic"), of;
+	struct mosaic_slice list = header_str(&s->req->header, "topicList");
+	const struct map_entry *e;
+	if (!group) {
+		reply_missing(&s->req->ticket, "consumerGroup");
+		return SLICED_ANSWERED;
+	}
+	if (topic.len > 0) {
+		select_topic(s, topic, *group);
+	} else if (p->list_at < list.len) {
+		select_topic(s, take_listed(list, &p->list_at), *group);
+		return SLICED_AGAIN;
+	} else if (list.len == 0 && (e = sliced_next(s, &s->control->tables.offsets->table))) {
+		if (offset_key_split(e->key, &topic, &of) && slice_eq(of, *group))
+			select_topic(s, topic, of);
+		return SLICED_AGAIN;
+	}
+	p->list_at = 0;
+	begin_consume_stats(&s->w, p->tps);
+	return SLICED_NEXT;
+}
+
+static enum sliced_result group_stats_rows(struct sliced *s)
+{
+	struct queue_report *p = s->state;
+	enum sliced_result result = step_row(s, &offset_rows);
+	if (result != SLICED_NEXT)
+		return result;
+	if (p->list_at == p->topics.len) {
+		end_consume_stats(&s->w);
+		return SLICED_NEXT;
+	}
+	struct mosaic_slice name = take_listed(buf_slice(&p->topics), &p->list_at);
+	const struct topic *topic = topics_find(s->control->tables.topics, name);
+	begin_rows(p, name, header_str(&s->req->header, "consumerGroup"),
+		   topic ? topic->read_queues : 0);
+	return SLICED_AGAIN;
 }
 
 void admin_on_consume_stats(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	const struct mosaic_slice *group = header_find(&req->header, "consumerGroup");
-	struct mosaic_slice topic = header_str(&req->header, "topic"), of;
-	struct mosaic_slice list = header_str(&req->header, "topicList");
-	if (!group) {
-		reply_missing(&req->ticket, "consumerGroup");
-		return;
-	}
-	struct progress_job *p = progress_create(c, req, consume_stats_read);
-	if (topic.len > 0) {
-		add_reader(p, topic, *group);
-	} else if (list.len > 0) {
-		while (list.len > 0) {
-			const uint8_t *end = memchr(list.ptr, ';', list.len);
-			size_t len = end ? (size_t)(end - list.ptr) : list.len;
-			if (len > 0)
-				add_reader(p, slice(list.ptr, len), *group);
-			len += end != NULL;
-			list = slice(list.ptr + len, list.len - len);
-		}
-	} else {
-		for (uint32_t pos = 0; offsets_next(c->tables.offsets, &pos, &topic, &of);)
-			if (slice_eq(of, *group))
-				add_reader(p, topic, of);
-	}
-	read_readers(p);
+	static const struct sliced_ops ops = {
+		.phases = { group_stats_head, group_stats_rows },
+		.state_bytes = sizeof(struct queue_report),
+		.release = report_release,
+	};
+	control_run_sliced(control, req, &ops);
+}
+
+/* ---- GET_BROKER_CONSUME_STATS ---- */
+
+static enum sliced_result all_stats_head(struct sliced *s)
+{
+	jw_object(&s->w);
+	jw_put_cstr(&s->w, "brokerAddr", s->control->tables.self->address);
+	jw_key(&s->w, "consumeStatsList");
+	jw_array(&s->w);
+	return SLICED_NEXT;
 }
 
 /* A group with several topics is in the list once for each: tools walk through all of it. */
-static void all_consume_stats_read(struct message_times *t)
+static void open_reader(struct sliced *s, struct mosaic_slice name, struct mosaic_slice group)
 {
-	struct progress_job *p = t->data;
-	struct buf body = BUF_INIT;
-	struct json_writer w;
-	jw_init(&w, &body);
-	jw_object(&w);
-	jw_put_cstr(&w, "brokerAddr", p->control->tables.self->address);
-	jw_key(&w, "consumeStatsList");
-	jw_array(&w);
-	for (uint32_t i = 0; i < p->n_readers; i++) {
-		jw_object(&w);
-		jw_key(&w, p->readers[i].group);
-		jw_array(&w);
-		write_consume_stats(p, i, i + 1, &w);
-		jw_array_end(&w);
-		jw_object_end(&w);
+	struct queue_report *p = s->state;
+	const struct tables *t = &s->control->tables;
+	const struct topic *topic = topic_read_by(t, name, group);
+	if (!topic || !groups_find(t->groups, group) ||
+	    (!topic->order && header_bool(&s->req->header, "isOrder", false)))
+		return;
+	p->is_reader_open = true;
+	begin_rows(p, name, group, topic->read_queues);
+	jw_object(&s->w);
+	jw_key_slice(&s->w, group);
+	jw_array(&s->w);
+	begin_consume_stats(&s->w, read_tps(t, name, group));
+}
+
+static enum sliced_result all_stats_rows(struct sliced *s)
+{
+	struct queue_report *p = s->state;
+	struct mosaic_slice topic, group;
+	enum sliced_result result = step_row(s, &offset_rows);
+	if (result != SLICED_NEXT)
+		return result;
+	if (p->is_reader_open) {
+		end_consume_stats(&s->w);
+		jw_array_end(&s->w);
+		jw_object_end(&s->w);
+		p->is_reader_open = false;
 	}
-	jw_array_end(&w);
-	jw_put_i64(&w, "totalDiff", p->n_unread);
-	jw_put_i64(&w, "totalInflightDiff", p->n_in_flight);
-	jw_object_end(&w);
-	progress_answer(p, &body);
+	const struct map_entry *e = sliced_next(s, &s->control->tables.offsets->table);
+	if (e && offset_key_split(e->key, &topic, &group))
+		open_reader(s, topic, group);
+	return e ? SLICED_AGAIN : SLICED_NEXT;
+}
+
+static enum sliced_result all_stats_tail(struct sliced *s)
+{
+	const struct queue_report *p = s->state;
+	jw_array_end(&s->w);
+	jw_put_i64(&s->w, "totalDiff", p->n_unread);
+	jw_put_i64(&s->w, "totalInflightDiff", p->n_in_flight);
+	jw_object_end(&s->w);
+	return SLICED_NEXT;
 }
 
 void admin_on_all_consume_stats(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	bool only_ordered = header_bool(&req->header, "isOrder", false);
-	struct progress_job *p = progress_create(c, req, all_consume_stats_read);
-	struct mosaic_slice name, group;
-	for (uint32_t pos = 0; offsets_next(c->tables.offsets, &pos, &name, &group);) {
-		const struct topic *topic = topics_find(c->tables.topics, name);
-		if (topic && (topic->order || !only_ordered) &&
-		    groups_find(c->tables.groups, group))
-			add_reader(p, name, group);
-	}
-	read_readers(p);
+	static const struct sliced_ops ops = {
+		.phases = { all_stats_head, all_stats_rows, all_stats_tail },
+		.state_bytes = sizeof(struct queue_report),
+		.release = report_release,
+	};
+	control_run_sliced(control, req, &ops);
 }

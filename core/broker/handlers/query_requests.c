@@ -1,8 +1,7 @@
 /*
  * Requests for messages by key, 12, and by offset, 33 (QueryMessageProcessor, 5.3.3):
  *
- *   query_on_key -> the index finds offsets -> by_key_found -> their records one by one,
- *   by_key_next -> by_key_answer
+ *   by_key_search (the index) -> by_key_sort -> by_key_read (one record in each step: sliced.h)
  *
  * Records are given as they lie in the commit log. Whether a record has the key and not only its
  * hash is for the client to see, as with Apache's broker. What was deleted with its topic is not
@@ -28,72 +27,52 @@
 /* ---- 12 QUERY_MESSAGE ---- */
 
 struct by_key {
-	struct control *control;
-	struct ticket ticket;
 	struct index_query query;
 	struct record_read record;
 	uint64_t topic_begin; /* records before it were deleted with their topic */
 	uint32_t at;          /* in the offsets of the query */
-	int status;  /* 0, or why something could not be looked at */
-	struct buf body;
+	int status;           /* 0, or why something could not be looked at */
+	bool has_searched;
 };
 
-static void by_key_answer(struct by_key *k)
+static void index_searched(struct mosaic_req *req)
 {
-	static const char not_found[] = "can not find message, maybe time range not correct";
-	bool has_index = log_index(k->control->tables.log) != NULL;
-	bool is_found = k->body.len > 0;
-	int32_t code = is_found ? RES_SUCCESS : RES_QUERY_NOT_FOUND;
-	struct reply r;
-	if (!is_found && k->status != 0)
-		reply_remark(&k->ticket, RES_SYSTEM_ERROR, "the store cannot be searched: %s",
-			     status_text(k->status));
-	else if (reply_begin(&r, &k->ticket, code, REPLY_ROOM, (uint32_t)k->body.len)) {
-		header_put_i64(&r.w, "indexLastUpdateTimestamp", k->query.last_ms);
-		header_put_i64(&r.w, "indexLastUpdatePhyoffset", k->query.last_phys);
-		if (!is_found)
-			header_put_remark(&r.w, slice_str(has_index ? not_found : REMARK_NO_INDEX));
-		reply_end_copy(&r, buf_slice(&k->body));
+	sliced_resume(req->data);
+}
+
+static enum sliced_result by_key_search(struct sliced *s)
+{
+	struct by_key *k = s->state;
+	const struct header *h = &s->req->header;
+	int64_t begin_ms, end_ms;
+	int32_t max;
+	if (k->has_searched)
+		return SLICED_NEXT;
+	const char *missing = !header_find(h, "topic")                          ? "topic"
+			      : !header_find(h, "key")                          ? "key"
+			      : header_i32(h, "maxNum", &max) != 0              ? "maxNum"
+			      : header_i64(h, "beginTimestamp", &begin_ms) != 0 ? "beginTimestamp"
+			      : header_i64(h, "endTimestamp", &end_ms) != 0     ? "endTimestamp"
+										: NULL;
+	if (missing) {
+		reply_missing(&s->req->ticket, missing);
+		return SLICED_ANSWERED;
 	}
-	buf_free(&k->body);
-	ticket_drop(&k->ticket);
-	free(k);
-}
-
-static void by_key_take(struct by_key *k)
-{
-	if (k->body.len + k->record.len <= BODY_MAX)
-		buf_append(&k->body, k->record.read.ptr, k->record.len);
-	record_unpin(&k->record);
-}
-
-/* The read of one record has ended. */
-static void by_key_looked(struct by_key *k, int status)
-{
-	if (status == 0)
-		by_key_take(k);
-	else if (status != MOSAIC_E_NOTFOUND && status != MOSAIC_E_CORRUPT)
-		k->status = status;
-	k->at++;
-}
-
-static void by_key_next(struct by_key *k)
-{
-	while (k->at < k->query.n) {
-		int rc = record_read(log_bytes(k->control->tables.log),
-				     k->query.phys_offsets[k->at], &k->record);
-		if (rc == MOSAIC_PENDING)
-			return;
-		by_key_looked(k, rc);
-	}
-	by_key_answer(k);
-}
-
-static void by_key_read(struct record_read *record)
-{
-	struct by_key *k = record->data;
-	by_key_looked(k, record->status);
-	by_key_next(k);
+	if (slice_is(header_str(h, "_UNIQUE_KEY_QUERY"), "true"))
+		max = UNIQUE_KEY_MAX;
+	k->has_searched = true;
+	k->topic_begin = deleted_topic_begin(s->control->tables.deleted, header_str(h, "topic"));
+	k->query.req = (struct mosaic_req){ .done = index_searched, .data = s };
+	k->query.hash = index_key_hash(index_topic_hash(header_str(h, "topic")),
+				       header_str(h, "key"));
+	k->query.begin_ms = begin_ms;
+	k->query.end_ms = end_ms;
+	k->query.max = max > 0 ? (uint32_t)max : 0;
+	int rc = index_query(log_index(s->control->tables.log), &k->query);
+	if (rc == MOSAIC_PENDING)
+		return SLICED_WAIT;
+	k->query.req.status = rc;
+	return SLICED_NEXT;
 }
 
 static int compare_offsets(const void *a, const void *b)
@@ -102,56 +81,86 @@ static int compare_offsets(const void *a, const void *b)
 	return (*x > *y) - (*x < *y);
 }
 
-static void by_key_found(struct mosaic_req *req)
+static enum sliced_result by_key_sort(struct sliced *s)
 {
-	struct by_key *k = req->data;
-	if (req->status < 0)
-		LOG_WARN(k->control->tables.host, "query_failed", "status=%d", req->status);
-	k->status = req->status < 0 ? req->status : 0;
+	struct by_key *k = s->state;
+	k->status = k->query.req.status < 0 ? k->query.req.status : 0;
+	if (k->status < 0)
+		LOG_WARN(s->control->tables.host, "query_failed", "status=%d", k->status);
 	if (k->query.n == 0) /* as DefaultMessageStore.queryMessage: it has not looked so far */
 		k->query.last_ms = k->query.last_phys = 0;
 	qsort(k->query.phys_offsets, k->query.n, sizeof(k->query.phys_offsets[0]),
 	      compare_offsets);
 	while (k->at < k->query.n && k->query.phys_offsets[k->at] < k->topic_begin)
 		k->at++;
-	by_key_next(k);
+	return SLICED_NEXT;
+}
+
+/* Copies the record at once, so that no pin outlives a request that is aborted. */
+static void record_came(struct record_read *record)
+{
+	struct sliced *s = record->data;
+	struct by_key *k = s->state;
+	if (record->status == 0 && s->body.len + record->len <= BODY_MAX)
+		buf_append(&s->body, record->read.ptr, record->len);
+	if (record->status == 0) {
+		s->cost_ns += SLICED_READ_NS(record->len);
+		record_unpin(record);
+	} else if (record->status != MOSAIC_E_NOTFOUND && record->status != MOSAIC_E_CORRUPT) {
+		k->status = record->status;
+	}
+	sliced_resume(s);
+}
+
+static enum sliced_result by_key_read(struct sliced *s)
+{
+	struct by_key *k = s->state;
+	if (k->at == k->query.n)
+		return SLICED_NEXT;
+	k->record = (struct record_read){ .done = record_came, .data = s };
+	int rc = record_read(log_bytes(s->control->tables.log), k->query.phys_offsets[k->at++],
+			     &k->record);
+	if (rc != MOSAIC_PENDING) {
+		k->record.status = rc;
+		record_came(&k->record);
+	}
+	return SLICED_WAIT;
+}
+
+static void by_key_put_fields(struct sliced *s, struct header_writer *to)
+{
+	const struct by_key *k = s->state;
+	header_put_i64(to, "indexLastUpdateTimestamp", k->query.last_ms);
+	header_put_i64(to, "indexLastUpdatePhyoffset", k->query.last_phys);
+}
+
+static enum sliced_result by_key_end(struct sliced *s)
+{
+	static const char not_found[] = "can not find message, maybe time range not correct";
+	const struct by_key *k = s->state;
+	bool has_index = log_index(s->control->tables.log) != NULL;
+	struct reply r;
+	if (s->body.len > 0)
+		return SLICED_NEXT;
+	if (k->status != 0) {
+		reply_remark(&s->req->ticket, RES_SYSTEM_ERROR, "the store cannot be searched: %s",
+			     status_text(k->status));
+	} else if (reply_begin(&r, &s->req->ticket, RES_QUERY_NOT_FOUND, REPLY_ROOM, 0)) {
+		by_key_put_fields(s, &r.w);
+		header_put_remark(&r.w, slice_str(has_index ? not_found : REMARK_NO_INDEX));
+		reply_end(&r);
+	}
+	return SLICED_ANSWERED;
 }
 
 void query_on_key(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	const struct header *h = &req->header;
-	int64_t begin_ms, end_ms;
-	int32_t max;
-	const char *missing = !header_find(h, "topic")                          ? "topic"
-			      : !header_find(h, "key")                          ? "key"
-			      : header_i32(h, "maxNum", &max) != 0              ? "maxNum"
-			      : header_i64(h, "beginTimestamp", &begin_ms) != 0 ? "beginTimestamp"
-			      : header_i64(h, "endTimestamp", &end_ms) != 0     ? "endTimestamp"
-										: NULL;
-	if (missing) {
-		reply_missing(&req->ticket, missing);
-		return;
-	}
-	if (slice_is(header_str(h, "_UNIQUE_KEY_QUERY"), "true"))
-		max = UNIQUE_KEY_MAX;
-	struct by_key *k = mem_alloc(sizeof(*k));
-	k->control = c;
-	k->ticket = ticket_keep(&req->ticket);
-	k->record.done = by_key_read;
-	k->record.data = k;
-	k->topic_begin = deleted_topic_begin(c->tables.deleted, header_str(h, "topic"));
-	k->query.req = (struct mosaic_req){ .done = by_key_found, .data = k };
-	k->query.hash = index_key_hash(index_topic_hash(header_str(h, "topic")),
-				       header_str(h, "key"));
-	k->query.begin_ms = begin_ms;
-	k->query.end_ms = end_ms;
-	k->query.max = max > 0 ? (uint32_t)max : 0;
-	int rc = index_query(log_index(c->tables.log), &k->query);
-	if (rc == MOSAIC_PENDING)
-		return;
-	k->query.req.status = rc;
-	by_key_found(&k->query.req);
+	static const struct sliced_ops ops = {
+		.phases = { by_key_search, by_key_sort, by_key_read, by_key_end },
+		.state_bytes = sizeof(struct by_key),
+		.put_fields = by_key_put_fields,
+	};
+	control_run_sliced(control, req, &ops);
 }
 
 /* ---- 33 VIEW_MESSAGE_BY_ID ---- */

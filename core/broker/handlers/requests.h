@@ -18,14 +18,12 @@ void client_on_subscription(void *control, struct request *req);   /* 345 */
 void topic_on_update(void *control, struct request *req);      /* 17 */
 void topic_on_update_static(void *control, struct request *req); /* 513 */
 void topic_on_update_list(void *control, struct request *req); /* 18 */
-void topic_on_get_all(void *control, struct request *req);     /* 21 */
 void topic_on_delete(void *control, struct request *req);      /* 215 */
 void topic_on_system_list(void *control, struct request *req); /* 305 */
 void topic_on_get(void *control, struct request *req);         /* 351 */
 
 /* group_requests.c */
 void group_on_update(void *control, struct request *req);      /* 200 */
-void group_on_get_all(void *control, struct request *req);     /* 201 */
 void group_on_delete(void *control, struct request *req);      /* 207 */
 void group_on_update_list(void *control, struct request *req); /* 225 */
 void group_on_get(void *control, struct request *req);         /* 352 */
@@ -34,9 +32,13 @@ void group_on_forbidden(void *control, struct request *req);   /* 353 */
 /* offset_requests.c */
 void offset_on_query(void *control, struct request *req);   /* 14 */
 void offset_on_update(void *control, struct request *req);  /* 15 */
-void offset_on_get_all(void *control, struct request *req); /* 43 */
 /* 45: how far delay levels are; slaves ask */
 void offset_on_get_delays(void *control, struct request *req);
+
+/* table_requests.c */
+void topic_on_get_all(void *control, struct request *req);  /* 21 */
+void offset_on_get_all(void *control, struct request *req); /* 43 */
+void group_on_get_all(void *control, struct request *req);  /* 201 */
 
 /* copy_requests.c */
 void offset_on_compare(void *control, struct request *req); /* 308 */

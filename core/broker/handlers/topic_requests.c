@@ -1,4 +1,4 @@
-/* Requests about topics: 17 18 21 215 305 351 513. */
+/* Requests about topics: 17 18 215 305 351 513. */
 #include "base/err.h"
 #include "base/mem.h"
 #include "handlers/answer_when_saved.h"
@@ -220,36 +220,7 @@ void topic_on_update_list(void *control, struct request *req)
 	buf_free(&remark);
 }
 
-/* ---- 21, 305, 351 ---- */
-
-void topic_on_get_all(void *control, struct request *req)
-{
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	struct buf body = BUF_INIT;
-	struct json_writer w;
-	struct map_entry *e;
-	jw_init(&w, &body);
-	jw_object(&w);
-	jw_key(&w, "dataVersion");
-	data_version_write(&c->tables.topics->version, &w);
-	jw_key(&w, "mappingDataVersion");
-	data_version_write(&c->tables.topics->version, &w); /* they change with the topics */
-	deletions_write_begins(&c->tables.deleted->list, &w);
-	jw_key(&w, "topicConfigTable");
-	jw_object(&w);
-	for (uint32_t pos = 0; (e = map_next(&c->tables.topics->table, &pos));) {
-		jw_key_slice(&w, e->key);
-		topic_write(e->value, -1, &w);
-	}
-	jw_object_end(&w);
-	jw_key(&w, "topicQueueMappingDetailMap");
-	mappings_write(c->tables.topics, &w);
-	jw_key(&w, "topicQueueMappingInfoMap");
-	jw_raw(&w, slice_str("{}"));
-	jw_object_end(&w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
-	buf_free(&body);
-}
+/* ---- 305, 351 ---- */
 
 void topic_on_system_list(void *control, struct request *req)
 {

@@ -66,8 +66,8 @@ bool groups_delete(struct groups *g, struct mosaic_slice name);
 /* Makes the groups that were created on this slave regular ones, because it is the master now. */
 void groups_adopt_local(struct groups *g);
 void group_write(const struct group *group, struct json_writer *w);
-/* The whole table as groups_save writes it, in one line: the answer to 201. */
-void groups_write(const struct groups *g, struct json_writer *w);
+/* Writes the value of forbiddenTable. */
+void groups_write_forbidden(const struct groups *g, struct json_writer *w);
 extern const struct document_row groups_document; /* config/subscriptionGroup.json */
 
 #endif

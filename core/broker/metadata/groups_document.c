@@ -7,7 +7,7 @@
 #define LOCAL_GROUPS "mosaicLocalGroups"
 
 /* {"group":{"topic":bits}}: entries of one group are written together. */
-static void write_forbidden(const struct groups *g, struct json_writer *w)
+void groups_write_forbidden(const struct groups *g, struct json_writer *w)
 {
 	struct map_entry **all = map_sorted(&g->forbidden);
 	struct mosaic_slice open = slice(NULL, 0);
@@ -38,7 +38,7 @@ static void write_members(const struct groups *g, struct json_writer *w)
 	jw_key(w, "dataVersion");
 	data_version_write(&g->version, w);
 	jw_key(w, "forbiddenTable");
-	write_forbidden(g, w);
+	groups_write_forbidden(g, w);
 	jw_key(w, "subscriptionGroupTable");
 	jw_object(w);
 	for (uint32_t pos = 0; (e = map_next(&g->table, &pos));) {
@@ -46,13 +46,6 @@ static void write_members(const struct groups *g, struct json_writer *w)
 		group_write(e->value, w);
 	}
 	foreign_write(g->foreign, w);
-	jw_object_end(w);
-}
-
-void groups_write(const struct groups *g, struct json_writer *w)
-{
-	jw_object(w);
-	write_members(g, w);
 	jw_object_end(w);
 }
 

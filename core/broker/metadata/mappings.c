@@ -285,7 +285,7 @@ void mapping_write_info(const struct topic *topic, struct json_writer *w)
 	jw_object_end(w);
 }
 
-void mappings_write(const struct topics *t, struct json_writer *w)
+static void mappings_write(const struct topics *t, struct json_writer *w)
 {
 	struct map_entry *e;
 	jw_object(w);

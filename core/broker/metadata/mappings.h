@@ -56,8 +56,7 @@ static inline bool mapping_resolve(const struct topics *t, const struct topic *t
 
 /* The TopicQueueMappingInfo of a static topic: what NameServers tell clients. */
 void mapping_write_info(const struct topic *topic, struct json_writer *w);
-/* All mappings, by the names of their topics; and the way back. */
-void mappings_write(const struct topics *t, struct json_writer *w);
+/* Takes all mappings from an object whose keys are the names of their topics. */
 void mappings_take(struct topics *t, const json_t *by_topic);
 
 extern const struct document_row mappings_document; /* config/topicQueueMapping.json */

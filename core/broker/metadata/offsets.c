@@ -316,33 +316,6 @@ void offsets_keep(struct offsets *o, const json_t *table)
 	}
 }
 
-bool offsets_next(const struct offsets *o, uint32_t *pos, struct mosaic_slice *topic,
-		  struct mosaic_slice *group)
-{
-	for (struct map_entry *e; (e = map_next(&o->table, pos));)
-		if (offset_key_split(e->key, topic, group))
-			return true;
-	return false;
-}
-
-void offsets_each_topic(const struct offsets *o, struct mosaic_slice group,
-			void (*each)(void *ctx, struct mosaic_slice topic), void *ctx)
-{
-	struct mosaic_slice topic, of;
-	for (uint32_t pos = 0; offsets_next(o, &pos, &topic, &of);)
-		if (slice_eq(of, group))
-			each(ctx, topic);
-}
-
-void offsets_each_group(const struct offsets *o, struct mosaic_slice topic,
-			void (*each)(void *ctx, struct mosaic_slice group), void *ctx)
-{
-	struct mosaic_slice of, group;
-	for (uint32_t pos = 0; offsets_next(o, &pos, &of, &group);)
-		if (slice_eq(of, topic))
-			each(ctx, group);
-}
-
 struct offsets *offsets_create(const struct mosaic_host *host, struct log *log,
 			       struct deleted *deleted, struct topics *topics)
 {

@@ -86,16 +86,12 @@ void offsets_delete_topic(struct offsets *o, struct mosaic_slice topic);
 void offsets_rewind(struct offsets *o, const struct queue *q);
 /* Those that this offsetTable (43) does not have are forgotten, as if they had never been. */
 void offsets_keep(struct offsets *o, const json_t *table);
-/* Walks all pairs that have offsets, from *pos = 0 on; false behind the last. */
-bool offsets_next(const struct offsets *o, uint32_t *pos, struct mosaic_slice *topic,
-		  struct mosaic_slice *group);
-/* All topics a group has offsets of: calls each() for every one. */
-void offsets_each_topic(const struct offsets *o, struct mosaic_slice group,
-			void (*each)(void *ctx, struct mosaic_slice topic), void *ctx);
-/* All groups that have offsets of a topic. */
-void offsets_each_group(const struct offsets *o, struct mosaic_slice topic,
-			void (*each)(void *ctx, struct mosaic_slice group), void *ctx);
-/* The document as one value: the answer to 43 and the file. */
+/* Splits a key of `table`. Returns false for keys of another form ("topic@group@broadcast"). */
+bool offset_key_split(struct mosaic_slice key, struct mosaic_slice *topic,
+		      struct mosaic_slice *group);
+/* Writes an object with the offset of each queue that has one. */
+void offset_table_write(const struct offset_table *t, struct json_writer *w);
+/* Writes the whole table in the format of GET_ALL_CONSUMER_OFFSET. */
 void offsets_write(const struct offsets *o, struct json_writer *w);
 /* Writes the pending resets as one object, in the format of the offset table. */
 void offsets_write_resets(const struct offsets *o, struct json_writer *w);

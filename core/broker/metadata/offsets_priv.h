@@ -9,9 +9,6 @@
 /* False: no real key or queue id, or too many tables. */
 bool offset_tables_set(struct map *tables, struct mosaic_slice key, int32_t queue_id,
 		       int64_t offset);
-/* Splits "topic@group"; false for keys of another form ("topic@group@broadcast"). */
-bool offset_key_split(struct mosaic_slice key, struct mosaic_slice *topic,
-		      struct mosaic_slice *group);
 void offsets_write_members(const struct offsets *o, struct json_writer *w);
 void offset_tables_free(struct map *tables);
 void offsets_changed(struct offsets *o);

@@ -33,7 +33,7 @@ void inbox_log_lost_commit(const struct request *req, const char *reason)
 	if (header_i32(h, "commitOrRollback", &verdict) != 0 || verdict != SYS_TRANSACTION_COMMIT ||
 	    header_i64(h, "commitLogOffset", &offset) != 0)
 		return;
-	struct mosaic_slice group = backlog_owner_for_log(header_str(h, "producerGroup"));
+	struct mosaic_slice group = header_str(h, "producerGroup");
 	peer_warn(req->ticket.peer, "commit_not_applied",
 		  "group=%.*s offset=%lld reason=\"%s\" text=\"this commit published no message. "
 		  "If the transaction was given up, find it in " TOPIC_GIVEN_UP " and run mosaic "

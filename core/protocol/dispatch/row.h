@@ -17,7 +17,10 @@ enum request_kind {
 /* Places where some requests are refused; bits, as a place may be several of them. */
 enum request_place {
 	AT_SLAVE = 1,   /* a broker that copies another one */
-	AT_VIP_PORT = 2 /* a broker's port less 2 */
+	AT_VIP_PORT = 2, /* a broker's port less 2 */
+	/* Not a place. With AT_SLAVE: a slave responds with SUCCESS and does nothing. RocketMQ's
+	 * tools send deletions to every replica and stop at the first error. */
+	LEFT_TO_MASTER = 4
 };
 
 /* One row of a service's table of requests. `service` is the service's own struct. */

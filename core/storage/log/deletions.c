@@ -115,7 +115,6 @@ void deletions_forget(struct deletions *d, uint64_t log_begin, uint64_t n)
 #define TOPICS_LOG "mosaicLog"
 #define TOPIC_NUMBER "mosaicDeletions"
 #define TOPIC_LOG_END "mosaicLogOffset"
-#define WAITING_FROM "mosaicWaitingFrom"
 
 void deletions_write_log(const struct deletions *d, struct json_writer *w)
 {
@@ -131,7 +130,7 @@ void deletions_write_topic(const struct deletions *d, struct mosaic_slice topic,
 		return;
 	jw_put_i64(w, TOPIC_NUMBER, (int64_t)entry->number);
 	jw_put_i64(w, TOPIC_LOG_END, (int64_t)entry->log_end);
-	jw_put_i64(w, WAITING_FROM, (int64_t)entry->waiting_from);
+	jw_put_i64(w, DELETIONS_WAITING_FROM, (int64_t)entry->waiting_from);
 }
 
 bool deletions_take_topics(struct deletions *d, const json_t *document)
@@ -148,7 +147,8 @@ bool deletions_take_topics(struct deletions *d, const json_t *document)
 			continue;
 		*entry_of(&d->topics, slice_str(name)) =
 			(struct deletion){ (uint64_t)number, (uint64_t)log_end,
-					   read_upto(value, WAITING_FROM, (uint64_t)log_end) };
+					   read_upto(value, DELETIONS_WAITING_FROM,
+						     (uint64_t)log_end) };
 		deletions_count(d, (uint64_t)number);
 	}
 	return true;
@@ -156,32 +156,9 @@ bool deletions_take_topics(struct deletions *d, const json_t *document)
 
 /* ---- for slaves ---- */
 
-#define TOPIC_BEGINS "mosaicTopicBegins"
-#define APACHE_END "mosaicApacheEnd"
-
-void deletions_write_begins(const struct deletions *d, struct json_writer *w)
-{
-	struct map_entry *e;
-	jw_key(w, TOPIC_BEGINS);
-	jw_object(w);
-	for (uint32_t pos = 0; (e = map_next(&d->topics, &pos));) {
-		jw_key_slice(w, e->key);
-		jw_i64(w, (int64_t)((const struct deletion *)e->value)->log_end);
-	}
-	jw_object_end(w);
-	jw_key(w, WAITING_FROM);
-	jw_object(w);
-	for (uint32_t pos = 0; (e = map_next(&d->topics, &pos));) {
-		jw_key_slice(w, e->key);
-		jw_i64(w, (int64_t)((const struct deletion *)e->value)->waiting_from);
-	}
-	jw_object_end(w);
-	jw_put_i64(w, APACHE_END, (int64_t)d->apache_end);
-}
-
 void deletions_take_guesses(struct deletions *d, const json_t *answer)
 {
-	const json_t *guesses = json_object_get(answer, WAITING_FROM);
+	const json_t *guesses = json_object_get(answer, DELETIONS_WAITING_FROM);
 	struct map_entry *e;
 	for (uint32_t pos = 0; guesses && (e = map_next(&d->topics, &pos));) {
 		struct deletion *entry = e->value;
@@ -189,12 +166,12 @@ void deletions_take_guesses(struct deletions *d, const json_t *answer)
 		uint64_t from = (uint64_t)json_integer_value(said);
 		entry->waiting_from = from < entry->log_end ? from : entry->log_end;
 	}
-	d->apache_end = (uint64_t)num_max(json_get_i64(answer, APACHE_END, 0), 0);
+	d->apache_end = (uint64_t)num_max(json_get_i64(answer, DELETIONS_APACHE_END, 0), 0);
 }
 
 const json_t *deletions_begins(const json_t *answer)
 {
-	return json_object_get(answer, TOPIC_BEGINS);
+	return json_object_get(answer, DELETIONS_TOPIC_BEGINS);
 }
 
 /* ---- the document ---- */

@@ -79,7 +79,9 @@ bool deletions_take_topics(struct deletions *d, const json_t *document);
 
 /* What slaves are told beside the topics (21): where in the log each name begins, also of topics
  * that are gone. Apache's brokers and tools ignore it. */
-void deletions_write_begins(const struct deletions *d, struct json_writer *w);
+#define DELETIONS_TOPIC_BEGINS "mosaicTopicBegins" /* name -> log_end */
+#define DELETIONS_WAITING_FROM "mosaicWaitingFrom" /* name -> waiting_from */
+#define DELETIONS_APACHE_END "mosaicApacheEnd"
 /* The object with these; NULL: the master is Apache's broker, or an older one. */
 const json_t *deletions_begins(const json_t *answer);
 /* Marks the begins that are guesses, after they were taken. So is each that the response does not

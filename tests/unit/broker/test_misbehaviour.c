@@ -112,6 +112,25 @@ static void many_long_polls(struct world *w)
 		rig_post_pull(w->bad, "Bad", 1, 0, "*", 3000000);
 }
 
+static void many_administrative_requests(struct world *w)
+{
+	static char topics[16000];
+	for (size_t i = 0; i + 1 < sizeof(topics); i++)
+		topics[i] = "Nothing;"[i % 8];
+	for (int i = 0; i < 300; i++)
+		fake_conn_request(w->bad, REQ_GET_CONSUME_STATS, NO_BODY, "consumerGroup", "Bad",
+				  "topicList", topics, NULL);
+}
+
+/* Each lock would keep a copy of the ID. */
+static void locks_with_a_huge_client_id(struct world *w)
+{
+	struct buf body = BUF_INIT;
+	buf_printf(&body, "{\"consumerGroup\":\"Bad\",\"clientId\":\"%0100000d\",\"mqSet\":[]}", 0);
+	fake_conn_request(w->bad, REQ_LOCK_BATCH_MQ, buf_slice(&body), NULL);
+	buf_free(&body);
+}
+
 static const struct kind {
 	const char *name;
 	void (*misbehave)(struct world *w); /* one round of it */
@@ -125,6 +144,8 @@ static const struct kind {
 	KIND(recalls_of_nothing, "topic=Bad option=timers.maxDiskPercent"),
 	KIND(long_delays, "topic=Bad option=maxDelayedDiskPercent"),
 	KIND(one_message_sent_back_repeatedly, "topic=%RETRY%Bad option=maxDelayedDiskPercent"),
+	KIND(many_administrative_requests, "admin_requests_refused"),
+	KIND(locks_with_a_huge_client_id, ""),
 	KIND(many_long_polls, "pulls_not_held"),
 };
 
@@ -203,11 +224,18 @@ static void transactions_work(struct world *w)
 	good_receives(w, "Good", &w->next, "committed");
 }
 
+static void statistics_work(struct world *w)
+{
+	fake_conn_request(w->good, REQ_GET_TOPIC_STATS_INFO, NO_BODY, "topic", "Good", NULL);
+	good_call(w);
+}
+
 /* Everything that the good client does in each round. */
 static void (*const services[])(struct world *w) = {
 	transactions_work,
 	long_poll_and_retry_work,
 	timers_and_delays_work,
+	statistics_work,
 };
 
 static void assert_bounded(struct world *w)

@@ -28,6 +28,8 @@ static void the_broker_refuses_what_apaches_does(void **state)
 	}
 	assert_true(row_of(REQ_UPDATE_AND_CREATE_TOPIC)->never_at & AT_SLAVE);
 	assert_true(row_of(REQ_DELETE_TOPIC_IN_BROKER)->never_at & AT_SLAVE);
+	assert_true(row_of(REQ_DELETE_TOPIC_IN_BROKER)->never_at & LEFT_TO_MASTER);
+	assert_true(row_of(REQ_DELETE_SUBSCRIPTIONGROUP)->never_at & LEFT_TO_MASTER);
 	assert_false(row_of(REQ_GET_BROKER_RUNTIME_INFO)->never_at & AT_SLAVE);
 	assert_false(row_of(REQ_UPDATE_CONSUMER_OFFSET)->never_at & AT_SLAVE);
 }

@@ -432,6 +432,43 @@ static void those_that_wait_get_a_share_of_the_disk(void **state)
 	assert_in_range(count_taken("TIMER_DELAY_SEC\00110"), 99, 101);
 }
 
+static void a_slow_disk_does_not_let_one_topic_take_the_reserve(void **state)
+{
+	int n = 0;
+	(void)state;
+	w.options.timers.max_pending = 400;
+	restart();
+	for (int i = 0; i < 400; i++)
+		send_in(600000, "x");
+	restart();
+	w.ops.read = read_slowly;
+	while (send_with("TIMER_DELAY_SEC\001600", "x") == RES_SUCCESS)
+		assert_true(++n <= 50);
+	rig_post(w.c, "Other", 0, "TIMER_DELAY_SEC\001600", "x");
+	assert_int_equal(rig_wait(&w.r, w.c).header.code, RES_SUCCESS);
+	fake_host_advance_ms(&w.r.host, 1000);
+	w.ops.read = w.r.store_ops->read;
+}
+
+static void damaged_records_stop_counting(void **state)
+{
+	struct mosaic_read read = { 0 };
+	(void)state;
+	w.options.timers.max_pending = 1;
+	restart();
+	send_in(1000, "damaged");
+	assert_int_equal(send_with("TIMER_DELAY_SEC\0019", "x"), RES_SYSTEM_ERROR);
+	assert_int_equal(commit_log_read(log_bytes(w.r.log), 0, 100, &read), 0);
+	((uint8_t *)(uintptr_t)read.ptr)[90] ^= 1;
+	commit_log_unpin(log_bytes(w.r.log), &read);
+	after(1000, "");
+	assert_int_equal(rig_set_topic(&w.r, w.c, "Other", "1", "").header.code, RES_SUCCESS);
+	assert_int_equal(pending(), 0);
+	rig_post(w.c, "Other", 0, "TIMER_DELAY_SEC\0019", "x");
+	assert_int_equal(rig_answer(&w.r, w.c).header.code, RES_SUCCESS);
+	send_in(1000, "from the reserve");
+}
+
 static void a_disk_that_is_too_full_for_sends_still_gets_what_is_due(void **state)
 {
 	(void)state;
@@ -558,6 +595,8 @@ int main(void)
 		CASE(a_damaged_record_costs_itself_alone),
 		CASE(a_log_that_is_full_of_timers_is_not_copied_round_and_round),
 		CASE(those_that_wait_get_a_share_of_the_disk),
+		CASE(a_slow_disk_does_not_let_one_topic_take_the_reserve),
+		CASE(damaged_records_stop_counting),
 		CASE(a_disk_that_is_too_full_for_sends_still_gets_what_is_due),
 		CASE(a_slave_of_apache_goes_on_where_that_was),
 		CASE(so_does_one_with_units_that_apache_wrote),

@@ -33,9 +33,17 @@ static void answer_fine(void *service, struct request *req)
 	reply_code(&req->ticket, RES_SUCCESS);
 }
 
+static void must_not_run(void *service, struct request *req)
+{
+	(void)service;
+	fail_msg("request %d reached its handler", req->header.code);
+}
+
 static const struct request_row rows[] = {
 	REQUEST_ROW(SEND_MESSAGE, answer_fine, PUBLISHES, AT_SLAVE, "topic", NULL),
 	REQUEST_ROW(UPDATE_AND_CREATE_TOPIC, answer_fine, ADMINISTRATES, AT_SLAVE, "topic", NULL),
+	REQUEST_ROW(DELETE_TOPIC_IN_BROKER, must_not_run, ADMINISTRATES, AT_SLAVE | LEFT_TO_MASTER,
+		    "topic", NULL),
 	REQUEST_ROW(PULL_MESSAGE, answer_fine, SUBSCRIBES, AT_VIP_PORT, "topic", NULL),
 	REQUEST_ROW(PEEK_MESSAGE, answer_fine, SUBSCRIBES, AT_VIP_PORT, "topic", NULL),
 };
@@ -81,6 +89,7 @@ static void codes_are_answered_where_they_may_be(void **state)
 	assert_int_equal(ask(&s, c, AT_VIP_PORT, REQ_SEND_MESSAGE), 0);
 	assert_int_equal(ask(&s, c, AT_SLAVE, REQ_SEND_MESSAGE), RES_SERVICE_NOT_AVAILABLE);
 	assert_int_equal(ask(&s, c, AT_SLAVE, REQ_UPDATE_AND_CREATE_TOPIC), RES_SYSTEM_ERROR);
+	assert_int_equal(ask(&s, c, AT_SLAVE, REQ_DELETE_TOPIC_IN_BROKER), RES_SUCCESS);
 	assert_int_equal(ask(&s, c, AT_SLAVE, REQ_PULL_MESSAGE), 0);
 	assert_int_equal(ask(&s, c, AT_VIP_PORT, REQ_PULL_MESSAGE), RES_REQUEST_CODE_NOT_SUPPORTED);
 	assert_int_equal(ask(&s, c, AT_VIP_PORT, REQ_PEEK_MESSAGE), RES_REQUEST_CODE_NOT_SUPPORTED);

@@ -9,16 +9,9 @@ static void happened(struct deletions *d, struct map *to, const char *name, uint
 static void a_slave_learns_which_deletions_are_guesses(void **state)
 {
 	(void)state;
-	struct deletions master = { .apache_end = 50 }, slave = { 0 };
-	struct buf text = BUF_INIT;
-	struct json_writer w;
-	happened(&master, &master.topics, "A", 100);
-	deletions_guess(&master, slice_str("A"), 300);
-	jw_init(&w, &text);
-	jw_object(&w);
-	deletions_write_begins(&master, &w);
-	jw_object_end(&w);
-	json_t *answer = json_read(buf_slice(&text), NULL);
+	struct deletions slave = { 0 };
+	json_t *answer = json_pack("{s{si} s{si} si}", DELETIONS_TOPIC_BEGINS, "A", 300,
+				   DELETIONS_WAITING_FROM, "A", 100, DELETIONS_APACHE_END, 50);
 	happened(&slave, &slave.topics, "A", 300);
 	happened(&slave, &slave.topics, "B", 400);
 	deletions_take_guesses(&slave, answer);
@@ -28,8 +21,6 @@ static void a_slave_learns_which_deletions_are_guesses(void **state)
 	assert_true(deletions_fit(&slave, 20));
 	assert_int_equal(deletions_waiting_from(&slave, slice_str("A"), false), 20);
 	json_decref(answer);
-	buf_free(&text);
-	deletions_free(&master);
 	deletions_free(&slave);
 }
 

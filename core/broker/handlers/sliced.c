@@ -1,0 +1,295 @@
+#include "handlers/sliced.h"
+#include "base/fair_share.h"
+#include "base/mem.h"
+#include "wire/codes.h"
+#include <stdlib.h>
+
+/* Work is estimated instead of timed, so that a simulated broker behaves like a real one. */
+#define SLICE_NS MS_NS
+#define STEP_NS 100
+#define BYTE_NS 6
+
+#define QUEUED_BYTES_MAX (4u << 20) /* requests of one connection */
+#define BODY_BYTES_MAX (64u << 20)  /* bodies of all connections: base/fair_share.h */
+#define COPY_BYTES_MAX (64u << 10)  /* a longer body is handed to the transport */
+#define RESTARTS_MAX 8
+
+struct sliced_job {
+	struct sliced s;
+	struct list link;
+	struct sliced_lane *lane;
+	struct kept_request *kept;
+	const struct sliced_ops *ops;
+	uint32_t phase;
+	uint32_t pos;       /* of sliced_next() */
+	uint64_t last_hash; /* of the entry before pos */
+	bool has_lost_position, is_waiting, is_resumed;
+	size_t counted_bytes; /* its part of slicer.body_bytes */
+};
+
+/* The requests of one connection. Only the first one runs. */
+struct sliced_lane {
+	struct list link; /* in slicer.ready, unless the first job waits */
+	struct list jobs;
+	struct slicer *slicer;
+	uintptr_t key;
+	size_t queued_bytes;
+};
+
+struct slicer {
+	const struct mosaic_host *host;
+	struct control *control;
+	struct map lanes; /* the address of a peer -> struct sliced_lane */
+	struct list ready;
+	struct mosaic_timer next_iteration;
+	uint64_t spent_ns; /* in this iteration */
+	uint64_t body_bytes;
+	bool is_stopped;
+};
+
+#define KEY_OF(address) slice(&(address), sizeof(uintptr_t))
+
+/* ---- one job ---- */
+
+struct map_entry *sliced_next(struct sliced *s, const struct map *map)
+{
+	struct sliced_job *job = CONTAINER_OF(s, struct sliced_job, s);
+	/* A removed entry keeps its place and its hash until an insertion compacts the map. */
+	if (job->pos > 0 &&
+	    (job->pos > map->n_entries || map->entries[job->pos - 1].hash != job->last_hash)) {
+		job->has_lost_position = true;
+		return NULL;
+	}
+	struct map_entry *e = map_next(map, &job->pos);
+	if (job->pos > 0)
+		job->last_hash = map->entries[job->pos - 1].hash;
+	return e;
+}
+
+static void release_body(struct mosaic_out_span *span)
+{
+	free(span->data);
+	free(span);
+}
+
+static void respond(struct sliced_job *job)
+{
+	struct buf *body = &job->s.body;
+	bool is_copied = body->len <= COPY_BYTES_MAX;
+	struct reply r;
+	if (!reply_begin(&r, &job->s.req->ticket, RES_SUCCESS, REPLY_ROOM,
+			 is_copied ? (uint32_t)body->len : 0))
+		return;
+	if (job->ops->put_fields)
+		job->ops->put_fields(&job->s, &r.w);
+	if (is_copied) {
+		reply_end_copy(&r, buf_slice(body));
+		return;
+	}
+	struct mosaic_out_span *span = mem_alloc(sizeof(*span));
+	*span = (struct mosaic_out_span){ .ptr = body->data,
+					  .len = (uint32_t)body->len,
+					  .release = release_body,
+					  .data = body->data };
+	*body = (struct buf)BUF_INIT;
+	reply_end_spans(&r, span, span->len);
+}
+
+static void restart(struct sliced_job *job)
+{
+	if (job->ops->release)
+		job->ops->release(job->s.state);
+	memset(job->s.state, 0, job->ops->state_bytes);
+	buf_clear(&job->s.body);
+	jw_init(&job->s.w, &job->s.body);
+	job->phase = job->pos = 0;
+	job->has_lost_position = false;
+	job->s.n_restarts++;
+}
+
+/* Returns true, after responding, if the job must not continue. */
+static bool is_aborted(const struct slicer *slicer, const struct sliced_job *job)
+{
+	const struct ticket *to = &job->s.req->ticket;
+	size_t own = job->s.body.len;
+	if (slicer->is_stopped) {
+		reply_remark(to, RES_SERVICE_NOT_AVAILABLE,
+			     "service not available now: the broker is stopping");
+	} else if (job->s.n_restarts > RESTARTS_MAX) {
+		reply_remark(to, RES_SYSTEM_BUSY,
+			     "the table changed too often while it was read: try again");
+	} else if (own > COPY_BYTES_MAX && own >= fair_share(BODY_BYTES_MAX, slicer->body_bytes)) {
+		reply_remark(to, RES_SYSTEM_BUSY,
+			     "the responses in progress exceed %u MiB: request less at a time",
+			     BODY_BYTES_MAX >> 20);
+	} else {
+		return !peer_is_open(to->peer) && !job->ops->changes_tables;
+	}
+	return true;
+}
+
+/* Runs one step. Returns false if the job has ended. */
+static bool step(struct slicer *slicer, struct sliced_job *job)
+{
+	struct sliced *s = &job->s;
+	slicer->spent_ns += STEP_NS;
+	if (is_aborted(slicer, job))
+		return false;
+	s->cost_ns = 0;
+	job->is_resumed = false;
+	enum sliced_result result = job->ops->phases[job->phase](s);
+	slicer->spent_ns += s->cost_ns + BYTE_NS * (s->body.len - job->counted_bytes);
+	if (result == SLICED_ANSWERED)
+		return false;
+	job->is_waiting = result == SLICED_WAIT && !job->is_resumed;
+	if (result == SLICED_RESTART || job->has_lost_position) {
+		restart(job);
+	} else if (result == SLICED_NEXT) {
+		job->phase++;
+		job->pos = 0;
+	}
+	slicer->body_bytes = slicer->body_bytes - job->counted_bytes + s->body.len;
+	job->counted_bytes = s->body.len;
+	if (job->phase < SLICED_PHASES_MAX && job->ops->phases[job->phase])
+		return true;
+	respond(job);
+	return false;
+}
+
+static void job_free(struct sliced_job *job)
+{
+	job->lane->slicer->body_bytes -= job->counted_bytes;
+	job->lane->queued_bytes -= job->kept->bytes;
+	list_remove(&job->link);
+	if (job->ops->release)
+		job->ops->release(job->s.state);
+	free(job->s.state);
+	buf_free(&job->s.body);
+	kept_request_free(job->kept);
+	free(job);
+}
+
+/* ---- scheduling ---- */
+
+static bool has_time(const struct slicer *slicer)
+{
+	return slicer->spent_ns < SLICE_NS || slicer->is_stopped;
+}
+
+/* Runs the first job of a lane that is in no list, and schedules the lane again. */
+static void run_lane(struct slicer *slicer, struct sliced_lane *lane)
+{
+	struct sliced_job *job = LIST_ENTRY(lane->jobs.next, struct sliced_job, link);
+	bool is_alive = true;
+	while (is_alive && !job->is_waiting && has_time(slicer))
+		is_alive = step(slicer, job);
+	if (is_alive && job->is_waiting)
+		return;
+	if (!is_alive)
+		job_free(job);
+	if (list_empty(&lane->jobs))
+		free(map_remove(&slicer->lanes, KEY_OF(lane->key)));
+	else
+		list_add_tail(&slicer->ready, &lane->link);
+}
+
+static void run_ready(struct slicer *slicer)
+{
+	while (!list_empty(&slicer->ready) && has_time(slicer)) {
+		struct sliced_lane *lane = LIST_ENTRY(slicer->ready.next, struct sliced_lane, link);
+		list_remove(&lane->link);
+		run_lane(slicer, lane);
+	}
+	if (slicer->spent_ns > 0 && !slicer->is_stopped && slicer->next_iteration.due_ns == 0)
+		slicer->host->timer_start(slicer->host, &slicer->next_iteration, 0);
+}
+
+static void iteration_began(struct mosaic_timer *timer)
+{
+	struct slicer *slicer = timer->data;
+	slicer->spent_ns = 0;
+	run_ready(slicer);
+}
+
+void sliced_resume(struct sliced *s)
+{
+	struct sliced_job *job = CONTAINER_OF(s, struct sliced_job, s);
+	struct slicer *slicer = job->lane->slicer;
+	job->is_resumed = true;
+	if (!job->is_waiting)
+		return;
+	job->is_waiting = false;
+	list_add_tail(&slicer->ready, &job->lane->link);
+	run_ready(slicer);
+}
+
+static struct sliced_lane *lane_add(struct slicer *slicer, uintptr_t key)
+{
+	struct sliced_lane *lane = mem_alloc(sizeof(*lane));
+	lane->slicer = slicer;
+	lane->key = key;
+	list_init(&lane->jobs);
+	list_add_tail(&slicer->ready, &lane->link);
+	map_put(&slicer->lanes, KEY_OF(key), lane);
+	return lane;
+}
+
+void slicer_run(struct slicer *slicer, const struct request *req, const struct sliced_ops *ops)
+{
+	uintptr_t key = (uintptr_t)req->ticket.peer;
+	struct sliced_lane *lane = map_get(&slicer->lanes, KEY_OF(key));
+	bool is_full = lane && lane->queued_bytes >= QUEUED_BYTES_MAX;
+	struct kept_request *kept = is_full ? NULL : request_keep(req);
+	if (!kept) {
+		peer_warn(req->ticket.peer, "admin_requests_refused",
+			  "peer=%s code=%d text=\"this connection sends administrative requests "
+			  "faster than the broker answers them\"",
+			  req->ticket.peer->address.text, req->header.code);
+		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
+			     "too many administrative requests of this connection are queued");
+		return;
+	}
+	struct sliced_job *job = mem_alloc(sizeof(*job));
+	job->s = (struct sliced){ .control = slicer->control,
+				  .req = &kept->req,
+				  .state = mem_alloc(ops->state_bytes + 1) };
+	jw_init(&job->s.w, &job->s.body);
+	job->kept = kept;
+	job->ops = ops;
+	job->lane = lane ? lane : lane_add(slicer, key);
+	job->lane->queued_bytes += kept->bytes;
+	list_add_tail(&job->lane->jobs, &job->link);
+	run_ready(slicer);
+}
+
+/* ---- lifecycle ---- */
+
+struct slicer *slicer_create(const struct mosaic_host *host, struct control *control)
+{
+	struct slicer *slicer = mem_alloc(sizeof(*slicer));
+	slicer->host = host;
+	slicer->control = control;
+	slicer->next_iteration = (struct mosaic_timer){ .fire = iteration_began, .data = slicer };
+	list_init(&slicer->ready);
+	return slicer;
+}
+
+void slicer_stop(struct slicer *slicer)
+{
+	slicer->is_stopped = true;
+	slicer->host->timer_stop(slicer->host, &slicer->next_iteration);
+	run_ready(slicer);
+}
+
+void slicer_destroy(struct slicer *slicer)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&slicer->lanes, &pos));) {
+		struct sliced_lane *lane = e->value;
+		LIST_FOR_SAFE(it, &lane->jobs)
+			job_free(LIST_ENTRY(it, struct sliced_job, link));
+		free(lane);
+	}
+	map_free(&slicer->lanes);
+	free(slicer);
+}

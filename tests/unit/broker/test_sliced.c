@@ -1,0 +1,171 @@
+/* Large administrative responses are built in slices. The tests count event-loop iterations. */
+#include "control_rig.h"
+#include "slow_disk.h"
+
+#define N_TOPICS 10000
+#define N_QUEUES 2
+
+static struct rig r;
+static struct mosaic_conn *tool;
+
+static struct mosaic_slice name_of(const char *prefix, int i)
+{
+	static char name[2][32];
+	char *text = name[prefix[0] == 'G'];
+	snprintf(text, sizeof(name[0]), "%s%d", prefix, i);
+	return slice_str(text);
+}
+
+/* Topic Ti is read by the groups Gi and All. Wide has many queues with one message each. */
+static int set_up(void **state)
+{
+	(void)state;
+	rig_open(&r, NULL);
+	const struct tables *t = &r.broker->tables;
+	r.broker->config.tables.max_topics = r.broker->config.tables.max_groups = 10 * N_TOPICS;
+	tool = rig_dial(&r);
+	groups_find_or_add(t->groups, slice_str("All"));
+	for (int i = 0; i < N_TOPICS; i++) {
+		assert_non_null(topics_add(t->topics, name_of("T", i), N_QUEUES, 6, false));
+		groups_find_or_add(t->groups, name_of("G", i));
+		offsets_commit(t->offsets, name_of("T", i), name_of("G", i), 0, 0);
+		offsets_commit(t->offsets, name_of("T", i), slice_str("All"), 1, 0);
+	}
+	rig_set_topic(&r, tool, "Wide", "1000", "");
+	for (int i = 0; i < 1000; i++)
+		rig_send(&r, tool, "Wide", i, "", "x");
+	fake_host_advance_ms(&r.host, 10000);
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	rig_close(&r);
+	return 0;
+}
+
+/* Runs the next timer that is due now, which stands for one iteration. */
+static bool iterate(void)
+{
+	struct mosaic_timer *timer = timer_heap_pop(&r.host.timers, r.host.now_ns);
+	if (timer)
+		timer->fire(timer);
+	return timer != NULL;
+}
+
+static void post(int32_t code)
+{
+	fake_conn_request(tool, code, NO_BODY, "topic", code == REQ_GET_CONSUME_STATS ? "" : "Wide",
+			  "consumerGroup", "All", "group", "All", "compareGroup", "All", "srcGroup",
+			  "All", "destGroup", "Copy", "timestamp", "1", NULL);
+}
+
+static void each_large_request_takes_several_iterations(void **state)
+{
+	static const struct {
+		int32_t code;
+		uint32_t min_iterations;
+	} requests[] = {
+		{ REQ_GET_BROKER_CONSUME_STATS, 50 },
+		{ REQ_GET_CONSUME_STATS, 25 },
+		{ REQ_GET_TOPIC_STATS_INFO, 2 },
+		{ REQ_QUERY_CONSUME_TIME_SPAN, 4 },
+		{ REQ_GET_ALL_TOPIC_CONFIG, 10 },
+		{ REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, 10 },
+		{ REQ_GET_ALL_CONSUMER_OFFSET, 10 },
+		{ REQ_QUERY_TOPIC_CONSUME_BY_WHO, 2 },
+		{ REQ_QUERY_TOPICS_BY_CONSUMER, 2 },
+		{ REQ_QUERY_CORRECTION_OFFSET, 2 },
+		{ REQ_CLONE_GROUP_OFFSET, 1 },
+		{ REQ_INVOKE_BROKER_TO_RESET_OFFSET, 10 },
+	};
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(requests); i++) {
+		uint32_t n = 0;
+		post(requests[i].code);
+		while (iterate())
+			n++;
+		if (n <= requests[i].min_iterations)
+			fail_msg("request %d took only %u iterations", requests[i].code, n);
+		assert_int_equal(rig_wait(&r, tool).header.code, RES_SUCCESS);
+	}
+}
+
+static void other_connections_are_served_meanwhile(void **state)
+{
+	struct mosaic_conn *other = rig_dial(&r);
+	struct fake_frame f;
+	(void)state;
+	post(REQ_GET_BROKER_CONSUME_STATS);
+	fake_conn_request(other, REQ_GET_TOPIC_STATS_INFO, NO_BODY, "topic", "T1", NULL);
+	assert_true(iterate() && iterate());
+	assert_true(fake_conn_next(other, &f));
+	assert_false(fake_conn_next(tool, &f));
+	assert_int_equal(rig_wait(&r, tool).header.code, RES_SUCCESS);
+}
+
+static void the_sliced_offsets_equal_the_whole_table(void **state)
+{
+	struct buf whole = BUF_INIT;
+	struct json_writer w;
+	(void)state;
+	jw_init(&w, &whole);
+	offsets_write(r.broker->tables.offsets, &w);
+	post(REQ_GET_ALL_CONSUMER_OFFSET);
+	assert_true(slice_eq(rig_wait(&r, tool).body, buf_slice(&whole)));
+	buf_free(&whole);
+}
+
+static void no_entry_is_skipped_when_the_table_is_compacted(void **state)
+{
+	struct groups *groups = r.broker->tables.groups;
+	(void)state;
+	post(REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG);
+	for (int i = 0; i < 100; i++)
+		groups_delete(groups, name_of("G", i));
+	for (int i = 0; i < N_TOPICS; i++)
+		groups_find_or_add(groups, name_of("New", i));
+	struct fake_frame f = rig_wait(&r, tool);
+	json_t *body = rig_json(&f);
+	const json_t *table = json_object_get(body, "subscriptionGroupTable");
+	for (int i = 100; i < N_TOPICS; i++)
+		assert_non_null(json_object_get(table, (const char *)name_of("G", i).ptr));
+	json_decref(body);
+}
+
+static void a_closed_connection_costs_no_more_work(void **state)
+{
+	struct mosaic_conn *gone = rig_dial(&r);
+	(void)state;
+	cool_disk(&r);
+	fake_conn_request(gone, REQ_GET_TOPIC_STATS_INFO, NO_BODY, "topic", "Wide", NULL);
+	fake_conn_close(gone);
+	fake_host_run(&r.host);
+	assert_in_range(slow_disk.n_pended, 1, 4);
+	r.log->bytes.ops = r.store_ops;
+}
+
+/* This case must be the last one. */
+static void a_stop_ends_the_requests_in_progress(void **state)
+{
+	(void)state;
+	post(REQ_GET_BROKER_CONSUME_STATS);
+	post(REQ_GET_ALL_TOPIC_CONFIG);
+	broker_end_requests(r.broker);
+	assert_int_equal(rig_answer(&r, tool).header.code, RES_SERVICE_NOT_AVAILABLE);
+	assert_int_equal(rig_answer(&r, tool).header.code, RES_SERVICE_NOT_AVAILABLE);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(each_large_request_takes_several_iterations),
+		cmocka_unit_test(other_connections_are_served_meanwhile),
+		cmocka_unit_test(the_sliced_offsets_equal_the_whole_table),
+		cmocka_unit_test(no_entry_is_skipped_when_the_table_is_compacted),
+		cmocka_unit_test(a_closed_connection_costs_no_more_work),
+		cmocka_unit_test(a_stop_ends_the_requests_in_progress),
+	};
+	return cmocka_run_group_tests(tests, set_up, tear_down);
+}
