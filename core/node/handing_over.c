@@ -25,13 +25,6 @@ static void set_state(struct broker_service *n, enum handover_state state)
 	document_changed(n->replication.roster.document);
 }
 
-/* The roster is saved before the id, so a broker with the new id also has the new state. */
-static void reopen_with_id(struct broker_service *n, int64_t id)
-{
-	settings_set_id(n->broker->settings, id);
-	n->config.reopen(n->config.life_ctx);
-}
-
 static void log_rollback(const struct broker_service *n, const char *reason)
 {
 	LOG_INFO(host_of(n), "handover_rolled_back",
@@ -65,6 +58,52 @@ static void continue_in(struct broker_service *n, uint64_t delay_ns)
 	host_of(n)->timer_start(host_of(n), &n->replication.handing_over.timer, delay_ns);
 }
 
+/* ---- changing the role ---- */
+
+static void state_not_saved(struct broker_service *n, enum handover_state state)
+{
+	if (state == HANDOVER_WITHDRAWN) {
+		continue_in(n, OFFER_REPEAT_NS);
+		return;
+	}
+	set_state(n, HANDOVER_NONE);
+	if (state == HANDOVER_OFFERED) {
+		log_rollback(n, "the handover could not be saved to disk");
+		n->config.reopen(n->config.life_ctx); /* it has stopped serving */
+	}
+}
+
+static void state_saved(struct mosaic_req *save)
+{
+	struct broker_service *n = OBJECT_OF(save->data, broker_service, BROKER_SERVICE_MAGIC);
+	struct replication *r = &n->replication;
+	enum handover_state state = r->roster.handover.state;
+	r->handing_over.is_saving = false;
+	if (r->handing_over.is_stopped)
+		return;
+	if (save->status != 0) {
+		state_not_saved(n, state);
+		return;
+	}
+	n->config.has_just_offered = state == HANDOVER_OFFERED;
+	settings_set_id(n->broker->settings,
+			state == HANDOVER_OFFERED ? roster_free_id(&r->roster) : BROKER_MASTER_ID);
+	n->config.reopen(n->config.life_ctx);
+}
+
+/* Saves the state, and only then changes the id and reopens. After a crash, the new id without the
+ * state would look like an operator's change: a plain slave, or a forced promotion. */
+static void change_role(struct broker_service *n, enum handover_state state)
+{
+	struct handing_over *h = &n->replication.handing_over;
+	if (h->is_saving)
+		return;
+	h->is_saving = true;
+	h->save = (struct mosaic_req){ .done = state_saved, .data = n };
+	set_state(n, state);
+	document_saved(n->replication.roster.document, &h->save);
+}
+
 /* ---- the paused master ---- */
 
 struct successor_check {
@@ -92,9 +131,7 @@ static void compare_metric(void *ctx, const char *name, int64_t own)
 static void offer(struct broker_service *n)
 {
 	broker_end_requests(n->broker);
-	set_state(n, HANDOVER_OFFERED);
-	n->config.has_just_offered = true;
-	reopen_with_id(n, roster_free_id(&n->replication.roster));
+	change_role(n, HANDOVER_OFFERED);
 }
 
 static void successor_queried(struct question *q, enum question_outcome outcome)
@@ -187,9 +224,9 @@ static void continue_offer(struct broker_service *n)
 	if (r->roster.term > handover->term || copies_from_master(n)) {
 		set_state(n, HANDOVER_NONE);
 	} else if (handover->state == HANDOVER_WITHDRAWN || is_overdue) {
-		log_rollback(n, "the successor did not take over");
-		set_state(n, HANDOVER_WITHDRAWN);
-		reopen_with_id(n, BROKER_MASTER_ID);
+		if (handover->state == HANDOVER_OFFERED)
+			log_rollback(n, "the successor did not take over");
+		change_role(n, HANDOVER_WITHDRAWN);
 	} else {
 		ask_successor(n, REQ_MOSAIC_HAND_OVER, offer_sent);
 	}
@@ -201,11 +238,12 @@ static int accept_offer(struct broker_service *n, struct mosaic_error *err)
 {
 	if (n->replication.part != PART_FOLLOWS)
 		return 0; /* it has taken over, and the sender has not noticed yet */
+	if (n->replication.roster.handover.state != HANDOVER_NONE)
+		return err_set(err, MOSAIC_E_AGAIN, "a handover is already in progress");
 	if (copies_from_master(n))
 		return err_set(err, MOSAIC_E_AGAIN, "this slave is still connected to its master");
 	LOG_INFO(host_of(n), "handover_accepted", "text=\"this slave reopens as the master\"");
-	set_state(n, HANDOVER_ACCEPTED);
-	reopen_with_id(n, BROKER_MASTER_ID);
+	change_role(n, HANDOVER_ACCEPTED);
 	return 0;
 }
 
@@ -257,6 +295,7 @@ void handing_over_open(struct broker_service *n)
 
 void handing_over_stop(struct broker_service *n)
 {
+	n->replication.handing_over.is_stopped = true;
 	host_of(n)->timer_stop(host_of(n), &n->replication.handing_over.timer);
 	question_cancel(&n->replication.handing_over.question);
 }

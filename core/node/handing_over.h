@@ -11,6 +11,8 @@ struct handing_over {
 	struct question question; /* to the successor */
 	uint64_t deadline_ns;     /* for the rollback of the current step */
 	const char *lacks;        /* what the successor lacked when it was last queried */
+	struct mosaic_req save;   /* of the roster, before the id changes */
+	bool is_saving, is_stopped;
 };
 
 /* Continues a saved handover. Called when the replication plugin has opened. */

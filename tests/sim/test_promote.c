@@ -251,6 +251,40 @@ static void a_handover_ends_by_itself_after_a_fault_at_any_step(void **state)
 	assert_true(n_outcomes[A] > 0 && n_outcomes[B] > 0);
 }
 
+/* Without a delay, all files of a broker would be saved at the same instant. */
+static struct world *slow_disks_create(void)
+{
+	struct world *w = world_create(ASYNC);
+	w->cluster.config.delay_ns = MS_NS;
+	for (enum who who = A; who <= B; who++) {
+		stop(w, who);
+		start(w, who);
+	}
+	pass_ms(w, 2000);
+	return w;
+}
+
+/* A role change writes two files, and a crash between them must not leave the group stuck. */
+static void a_handover_survives_a_crash_of_both_brokers_at_any_moment(void **state)
+{
+	(void)state;
+	bool was_complete = false;
+	for (uint64_t n_events = 1; !was_complete; n_events += 2) {
+		struct world *w = slow_disks_create();
+		const struct sim *sim = &w->cluster.sim;
+		assert_true(n_events < 2000);
+		assert_int_equal(request_handover(w, A, B), RES_SUCCESS);
+		for (uint64_t last = sim->n_events + n_events; sim->n_events < last;)
+			cluster_run(&w->cluster, sim->queue[0]->due_ns - sim->now_ns);
+		was_complete = roster_of(w, B)->term > 0 && w->members[B]->broker->service.is_open;
+		begin_fault(w, RESTART_BOTH);
+		end_fault(w);
+		pass_ms(w, 3000);
+		assert_int_equal(is_master(w, A) + is_master(w, B), 1);
+		world_destroy(w);
+	}
+}
+
 static void the_master_resumes_if_its_successor_is_lost_before_the_claim(void **state)
 {
 	(void)state;
@@ -480,6 +514,7 @@ int main(void)
 		cmocka_unit_test(a_handover_loses_nothing_and_can_be_reversed),
 		cmocka_unit_test(a_handover_ends_by_itself_if_the_command_is_killed),
 		cmocka_unit_test(a_handover_ends_by_itself_after_a_fault_at_any_step),
+		cmocka_unit_test(a_handover_survives_a_crash_of_both_brokers_at_any_moment),
 		cmocka_unit_test(the_master_resumes_if_its_successor_is_lost_before_the_claim),
 		cmocka_unit_test(a_handover_waits_for_equal_tables),
 		cmocka_unit_test(invalid_handover_requests_change_nothing),
