@@ -154,7 +154,7 @@ void offset_on_copy(void *control, struct request *req)
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
 	const struct header *h = &req->header;
 	struct mosaic_slice from = header_str(h, "srcGroup"), to = header_str(h, "destGroup");
-	if (from.len == 0 || to.len == 0 || to.len > GROUP_NAME_MAX || !name_is_legal(to)) {
+	if (from.len == 0 || !groups_name_is_legal(c->tables.groups, to)) {
 		reply_missing(&req->ticket, from.len == 0 ? "srcGroup" : "destGroup");
 		return;
 	}

@@ -106,18 +106,19 @@ static struct subscription *read_subscription(struct heartbeat *h, const struct 
 	struct mosaic_slice expression = json_get_str(data, "subString");
 	struct mosaic_slice type = json_get_str(data, "expressionType");
 	int64_t version = json_get_i64(data, "subVersion", 0);
-	const char *why = sub_refusal(g, topic, expression);
 	struct buf joined = BUF_INIT;
 	struct subscription *sub;
 	if (topic.len == 0)
 		return NULL;
-	if (why) {
-		refuse_part(h, slice(g->name, g->name_len), topic, why);
-		return NULL;
-	}
 	if (!expression.ptr) {
 		join_tags(json_object_get(data, "tagsSet"), &joined);
 		expression = buf_slice(&joined);
+	}
+	const char *why = sub_refusal(g, topic, expression);
+	if (why) {
+		refuse_part(h, slice(g->name, g->name_len), topic, why);
+		buf_free(&joined);
+		return NULL;
 	}
 	sub = mem_alloc(sizeof(*sub));
 	subscription_init(sub, h->control->tables.filters, topic, expression, type, version);

@@ -44,7 +44,7 @@ struct held {
 	bool asks_again; /* nothing that it wants has come */
 	bool all;
 	uint32_t n_codes;
-	int32_t codes[];
+	int32_t codes[]; /* sorted */
 };
 
 struct holds {
@@ -93,12 +93,7 @@ static void held_timeout(struct mosaic_timer *timer)
 
 static bool held_wants(const struct held *h, int64_t tags_code)
 {
-	if (h->all)
-		return true;
-	for (uint32_t i = 0; i < h->n_codes; i++)
-		if (h->codes[i] == tags_code)
-			return true;
-	return false;
+	return h->all || tag_codes_contain(h->codes, h->n_codes, tags_code);
 }
 
 static void held_revealed(struct queue_watch *w, int64_t next_offset, int64_t tags_code)
@@ -174,7 +169,7 @@ bool holds_add(struct holds *holds, const struct request *req, const struct hold
 	h->all = sub->all;
 	h->n_codes = n_codes;
 	if (n_codes > 0)
-		memcpy(h->codes, sub->codes, n_codes * sizeof(h->codes[0]));
+		memcpy(h->codes, sub->sorted_codes, n_codes * sizeof(h->codes[0]));
 	h->timer.fire = held_timeout;
 	h->timer.data = h;
 	h->watch.revealed = held_revealed;
@@ -252,6 +247,18 @@ void hold_line_serve(struct hold_line *line,
 			held_drop(h);
 		else
 			return;
+	}
+}
+
+void hold_line_serve_any(struct hold_line *line,
+			 bool (*serve)(struct hold_line *line, const struct request *req))
+{
+	struct list *next = line->requests.next;
+	for (uint32_t n = line->count; n > 0; n--) { /* the line is freed with its last request */
+		struct held *h = LIST_ENTRY(next, struct held, watch.link);
+		next = next->next;
+		if (!h->asks_again && serve(line, &h->kept->req))
+			held_drop(h);
 	}
 }
 

@@ -32,6 +32,9 @@ struct hold_line {
 /* One after the other, as long as serve() says that it has dealt with the request. */
 void hold_line_serve(struct hold_line *line,
 		     bool (*serve)(struct hold_line *line, const struct request *req));
+/* Calls serve() for every request in the line, and removes those that it has dealt with. */
+void hold_line_serve_any(struct hold_line *line,
+			 bool (*serve)(struct hold_line *line, const struct request *req));
 
 /* What a request waits for: a message that matches `sub`, at `offset` or behind it. */
 struct hold {

@@ -88,6 +88,35 @@ static int ask_filter(const struct served_type *t, struct mosaic_compilation *c,
 	return t->filter.ops->compile(t->filter.instance, c, err);
 }
 
+/* Sorts by one byte after another. qsort() would take milliseconds for a long list. */
+static void sort_codes(int32_t *codes, uint32_t n)
+{
+	int32_t *scratch = mem_alloc(n * sizeof(*codes));
+	for (uint32_t shift = 0; shift < 32; shift += 8) {
+		uint32_t flip = shift == 24 ? 0x80 : 0; /* negative codes come first */
+		uint32_t starts[257] = { 0 };
+		for (uint32_t i = 0; i < n; i++)
+			starts[(((uint32_t)codes[i] >> shift & 0xff) ^ flip) + 1]++;
+		for (uint32_t digit = 1; digit < 256; digit++)
+			starts[digit] += starts[digit - 1];
+		for (uint32_t i = 0; i < n; i++)
+			scratch[starts[((uint32_t)codes[i] >> shift & 0xff) ^ flip]++] = codes[i];
+		memcpy(codes, scratch, n * sizeof(*codes));
+	}
+	free(scratch);
+}
+
+/* Both arrays of codes are one allocation. */
+static void hash_tags(struct selector *s)
+{
+	s->codes = mem_alloc(2 * sizeof(s->codes[0]) * s->n_tags);
+	int32_t *sorted = s->codes + s->n_tags;
+	for (uint32_t i = 0; i < s->n_tags; i++)
+		s->codes[i] = sorted[i] = hash_java(s->tags[i]);
+	sort_codes(sorted, s->n_tags);
+	s->sorted_codes = sorted;
+}
+
 static struct selector *compile(struct served_type *t, struct mosaic_slice expression, char **why)
 {
 	struct mosaic_compilation c = { .struct_size = sizeof(c), .expression = expression };
@@ -107,10 +136,9 @@ static struct selector *compile(struct served_type *t, struct mosaic_slice expre
 				.compiled = c.selector,
 				.len = expression.len };
 	memcpy(s->expression, expression.ptr, expression.len);
-	s->codes = s->n_tags > 0 ? mem_alloc(s->n_tags * sizeof(s->codes[0])) : NULL;
-	for (uint32_t i = 0; i < s->n_tags; i++)
-		s->codes[i] = hash_java(s->tags[i]);
-	s->bytes = sizeof(*s) + 2 * expression.len + s->n_tags * sizeof(s->codes[0]) +
+	if (s->n_tags > 0)
+		hash_tags(s);
+	s->bytes = sizeof(*s) + 2 * expression.len + 2 * sizeof(s->codes[0]) * s->n_tags +
 		   (c.bytes > 0 ? c.bytes : GROWTH_GUESS * expression.len);
 	t->bytes += s->bytes;
 	map_put(&t->selectors, expression, s);

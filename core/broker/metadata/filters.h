@@ -25,6 +25,7 @@ struct selector {
 	bool reads_messages;             /* the tag does not decide alone: ask a matcher */
 	const struct mosaic_slice *tags; /* NULL: any */
 	int32_t *codes;                  /* Java's hash codes of the tags */
+	const int32_t *sorted_codes;     /* the same in ascending order */
 	uint32_t n_tags;
 	/* private */
 	uint32_t n_refs;

@@ -77,6 +77,12 @@ static void publish_group(struct groups *g, const char *name)
 	publish_groups(g);
 }
 
+bool groups_name_is_legal(const struct groups *g, struct mosaic_slice name)
+{
+	return name.len <= GROUP_NAME_MAX &&
+	       (name_is_legal(name) || (g->limits->has_light_queues && light_name_is_legal(name)));
+}
+
 struct group *groups_find_or_add(struct groups *g, struct mosaic_slice name)
 {
 	struct group *group = groups_find(g, name);
@@ -85,8 +91,8 @@ struct group *groups_find_or_add(struct groups *g, struct mosaic_slice name)
 	if (!g->limits->auto_create_group && !slice_has_prefix(name, SYSTEM_GROUP_PREFIX) &&
 	    !(g->limits->has_light_queues && is_light_queue(name)))
 		return NULL;
-	if (name.len > GROUP_NAME_MAX || !name_is_legal(name) ||
-	    map_count(&g->table) >= g->limits->max_groups || changes_are_full(g->changes))
+	if (!groups_name_is_legal(g, name) || map_count(&g->table) >= g->limits->max_groups ||
+	    changes_are_full(g->changes))
 		return NULL;
 	group = groups_insert(g, name);
 	group->is_local = g->changes->is_slave;
@@ -130,8 +136,7 @@ int groups_set(struct groups *g, const json_t *config, struct group **out, struc
 {
 	struct mosaic_slice name = json_get_str(config, "groupName");
 	struct group *group = name.ptr ? groups_find(g, name) : NULL;
-	if (!json_is_object(config) || name.len == 0 || name.len > GROUP_NAME_LOADED_MAX ||
-	    !name_is_legal(name))
+	if (!json_is_object(config) || !groups_name_is_legal(g, name))
 		return err_set(err, MOSAIC_E_INVAL,
 			       "the group name must have 1 to %d characters matching "
 			       "^[%%|a-zA-Z0-9_-]+$", GROUP_NAME_LOADED_MAX);
@@ -161,6 +166,8 @@ bool groups_delete(struct groups *g, struct mosaic_slice name)
 		return false;
 	LOG_INFO(g->host, "group_deleted", "group=%s", group->name);
 	publish_group(g, group->name);
+	if (g->watched_by)
+		g->watched_by->deleted(g->watched_by, slice(group->name, group->name_len));
 	group_free(group);
 	return true;
 }

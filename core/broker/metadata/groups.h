@@ -28,11 +28,17 @@ struct group {
 	uint32_t checksum; /* of its change body (snapshot.h); 0: not computed */
 };
 
+/* Is notified after a group has been deleted. */
+struct groups_watch {
+	void (*deleted)(struct groups_watch *w, struct mosaic_slice name);
+};
+
 struct groups {
 	const struct mosaic_host *host;
 	const struct table_limits *limits;
 	struct changes *changes;
 	struct document *document;
+	struct groups_watch *watched_by; /* may be NULL */
 	struct map table;     /* name -> struct group */
 	/* "group@topic" -> bits as (void *)(uintptr_t), never 0; GROUP_FORBID_READ is the one in
 	 * use */
@@ -45,6 +51,9 @@ struct groups *groups_create(const struct mosaic_host *host, const struct table_
 			     struct changes *changes);
 void groups_destroy(struct groups *g);
 struct group *groups_find(const struct groups *g, struct mosaic_slice name);
+/* Returns true if a group may have this name. With light queues, a name that starts with %LMQ%
+ * follows their rule, because MQTT gateways append a client id to that prefix. */
+bool groups_name_is_legal(const struct groups *g, struct mosaic_slice name);
 /* findSubscriptionGroupConfig: also creates, when autoCreateSubscriptionGroup says so and the name
  * is legal. */
 struct group *groups_find_or_add(struct groups *g, struct mosaic_slice name);

@@ -12,6 +12,7 @@ void subscription_select_by(struct subscription *sub, struct selector *selector)
 	sub->all = !selector->tags;
 	sub->n_codes = selector->n_tags;
 	sub->codes = selector->codes;
+	sub->sorted_codes = selector->sorted_codes;
 }
 
 void subscription_init(struct subscription *sub, struct filters *filters, struct mosaic_slice topic,
@@ -20,6 +21,9 @@ void subscription_init(struct subscription *sub, struct filters *filters, struct
 	if (type.len == 0)
 		type = slice_str(TYPE_TAG);
 	bool all = slice_is(type, TYPE_TAG) && (expression.len == 0 || slice_is(expression, "*"));
+	bool is_too_long = slice_is(type, TYPE_TAG) && expression.len > TAG_EXPRESSION_MAX;
+	if (is_too_long)
+		expression.len = TAG_EXPRESSION_MAX;
 	*sub = (struct subscription){
 		.topic = slice_dup(topic),
 		.expression = slice_dup(all ? slice_str("*") : expression),
@@ -27,7 +31,9 @@ void subscription_init(struct subscription *sub, struct filters *filters, struct
 		.version = version,
 		.all = all,
 	};
-	if (!all)
+	if (is_too_long)
+		sub->status = MOSAIC_E_LIMIT;
+	else if (!all)
 		sub->status = filters_compile(filters, type, expression, &sub->selector, &sub->why);
 	if (sub->selector)
 		subscription_select_by(sub, sub->selector);
@@ -45,6 +51,11 @@ void subscription_refuse(const struct subscription *sub, const struct ticket *ti
 		reply_remark(ticket, RES_SYSTEM_ERROR,
 			     "The broker does not support consumer to filter message by %s",
 			     sub->type);
+	else if (sub->status == MOSAIC_E_LIMIT)
+		reply_remark(ticket, code,
+			     PARSE_FAILED ": the tag expression is longer than %d bytes; subscribe "
+					  "to fewer tags",
+			     TAG_EXPRESSION_MAX);
 	else if (sub->expression[0] == '\0' || strcmp(sub->type, TYPE_TAG) == 0)
 		reply_remark(ticket, code, PARSE_FAILED);
 	else

@@ -16,7 +16,9 @@
 #include "wire/receipt.h"
 #include <inttypes.h>
 
-#define BATCH_BYTES_MOST (256 * 1024) /* some 2,000 receipts of different pops */
+/* These keep a batch to a few milliseconds on the core thread. Parsing its JSON costs most. */
+#define BATCH_BYTES_MOST (64 * 1024) /* the receipts of about 500 pops */
+#define BATCH_MESSAGES_MAX 8192
 
 /* ---- one receipt ---- */
 
@@ -153,6 +155,15 @@ static void add_batch_ack(struct pops *pops, const struct batch_ack *b)
 	}
 }
 
+static size_t count_bits(const struct buf *bits)
+{
+	size_t n = 0;
+	for (size_t i = 0; i < bits->len; i++)
+		if (bits->data[i] != 0)
+			n += (size_t)__builtin_popcount(bits->data[i]);
+	return n;
+}
+
 /* All of them, or none if one cannot be read. */
 static void add_batch(struct pops *pops, const struct request *req, const json_t *body)
 {
@@ -160,14 +171,19 @@ static void add_batch(struct pops *pops, const struct request *req, const json_t
 	struct mosaic_slice broker = json_get_str(body, "brokerName");
 	bool is_ours = !broker.ptr || slice_is(broker, pops->tables.self->name);
 	struct batch_ack b = { .entry.kind = ENTRY_ACK };
-	size_t n = json_array_size(acks), n_good = 0;
-	while (n_good < n && read_batch_ack(json_array_get(acks, n_good), &b))
-		n_good++;
+	size_t n = json_array_size(acks), n_good = 0, n_messages = 0;
+	for (; n_good < n && read_batch_ack(json_array_get(acks, n_good), &b); n_good++)
+		n_messages += count_bits(&b.bits);
 	if (n == 0) {
 		reply_code(&req->ticket, RES_NO_MESSAGE);
 	} else if (n_good < n) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "acks[%zu] is malformed: no message was acknowledged", n_good);
+	} else if (n_messages > BATCH_MESSAGES_MAX) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "the batch names %zu messages, but the limit is %d: no message was "
+			     "acknowledged, split the batch",
+			     n_messages, BATCH_MESSAGES_MAX);
 	} else {
 		for (size_t i = 0; is_ours && read_batch_ack(json_array_get(acks, i), &b); i++)
 			add_batch_ack(pops, &b);

@@ -9,6 +9,8 @@ void align_drop_account(struct journal *j, const struct account *a)
 void align_restart_lane(struct journal *j, const struct account *a, int32_t queue_id,
 			int64_t offset)
 {
+	const struct queue *q = log_queue_find(j->tables->log, a->topic, queue_id);
+	offset = num_min(offset, q ? q->max_offset : 0);
 	journal_force(j, &(struct entry){ ENTRY_RESET, a->topic, a->group, queue_id, offset,
 					  .set = offsets_new_version(j->tables->offsets) });
 }
@@ -26,14 +28,13 @@ bool align_account(struct journal *j, struct account *a)
 		if (!lane)
 			continue;
 		const struct queue *q = log_queue_find(t->log, a->topic, id);
-		int64_t end = q ? q->max_offset : 0;
 		bool has_newer = q && q->max_phys > lane->changed_at;
-		if (lane->next <= end)
+		if (lane->next <= (q ? q->max_offset : 0))
 			lane->must_check_queue = has_newer;
 		else if (has_newer) /* the group has popped none of them */
 			align_restart_lane(j, a, id, q->min_offset);
 		else
-			align_restart_lane(j, a, id, num_min(lane->committed, end));
+			align_restart_lane(j, a, id, lane->committed);
 	}
 	return true;
 }

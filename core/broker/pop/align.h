@@ -22,7 +22,8 @@ bool align_account(struct journal *j, struct account *a);
 /* Before a record is replayed, drops the accounts that it names and that belong to an earlier
  * incarnation of their topic. */
 void align_replay(struct journal *j, const struct ledger_record *r);
-/* Ends all leases of a lane, and makes the messages from `offset` on fresh. */
+/* Ends all leases of a lane, and makes the messages from `offset` on fresh. An offset beyond the
+ * end of the queue counts as that end. */
 void align_restart_lane(struct journal *j, const struct account *a, int32_t queue_id,
 			int64_t offset);
 /* Removes an account from the ledger and frees it. */

@@ -18,7 +18,6 @@ struct page {
 static void owed_free(struct owed *owed)
 {
 	owed->journal->n_owed--;
-	owed->journal->bytes -= owed->bytes;
 	if (owed->release)
 		owed->release(owed);
 	ticket_drop(&owed->to);
@@ -62,7 +61,6 @@ void journal_owe(struct journal *j, const struct ticket *to, struct owed *owed)
 	owed->gate.done = owed_kept;
 	list_add_tail(&j->owed, &owed->gate.link);
 	j->n_owed++;
-	j->bytes += owed->bytes;
 }
 
 bool journal_admits(struct journal *j, const struct ticket *to)

@@ -22,7 +22,6 @@ struct owed {
 	struct gate_wait gate; /* private */
 	struct journal *journal;
 	struct ticket to;
-	size_t bytes; /* in: of memory beside itself */
 	/* In: the entries are written; `code` is that of a send that has come so far: 0, or which
 	 * promise is not kept. */
 	void (*answer)(struct owed *owed, int32_t code);
@@ -41,7 +40,7 @@ struct journal {
 	struct list pages; /* private from here: records that are not written */
 	struct list owed;  /* gate.link of those who wait for them */
 	uint32_t n_owed;   /* with those at the gate */
-	size_t bytes;      /* of pages and answers */
+	size_t bytes;      /* of pages */
 	uint64_t end;      /* of the last record */
 	struct mosaic_timer retry;
 };

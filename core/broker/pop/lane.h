@@ -17,6 +17,7 @@ struct lease {
 	/* Pop times in the receipts of this attempt: a change of the invisible time makes one
 	 * more. */
 	int64_t first_pop_ms, last_pop_ms;
+	int64_t origin_pop_ms; /* pop time of the first attempt, for 1ST_POP_TIME */
 	int32_t attempt;   /* 0: the first */
 	bool is_suspended; /* given back untried: the next attempt has the same number */
 	bool side;         /* not that of its lane: the running save has still to write it */

@@ -39,7 +39,21 @@ static struct account *get_account(struct ledger *l, struct mosaic_slice topic,
 	a->topic = slice(a->names + 1, topic.len);
 	a->group = slice(a->names + 1 + topic.len, group.len);
 	map_put(&l->accounts, write_key(a->names, topic, group), a);
+	a->holder = map_get(&l->holders, group);
+	if (!a->holder) {
+		a->holder = mem_alloc(sizeof(*a->holder));
+		map_put(&l->holders, group, a->holder);
+	}
+	a->holder->n_accounts++;
 	return a;
+}
+
+/* Updates the sums after a lane has changed from n_before to n_after leases. */
+static void count_leases(struct ledger *l, struct account *a, uint32_t n_before, uint32_t n_after)
+{
+	a->n_leases += n_after - n_before;
+	a->holder->n_leases += n_after - n_before;
+	l->n_leases += n_after - n_before;
 }
 
 static struct lane *get_lane(struct account *a, uint32_t queue_id)
@@ -56,7 +70,9 @@ static struct lane *get_lane(struct account *a, uint32_t queue_id)
 static void drop_account(struct ledger *l, struct account *a)
 {
 	map_remove(&l->accounts, slice(a->names, 1 + a->topic.len + a->group.len));
-	l->n_leases -= a->n_leases;
+	count_leases(l, a, a->n_leases, 0);
+	if (--a->holder->n_accounts == 0)
+		free(map_remove(&l->holders, a->group));
 	for (uint32_t i = 0; i < a->n_lanes; i++) {
 		if (a->lanes[i])
 			lane_end_all(a->lanes[i]);
@@ -72,6 +88,7 @@ void ledger_free(struct ledger *l)
 	for (uint32_t pos = 0; (e = map_next(&l->accounts, &pos));)
 		drop_account(l, e->value);
 	map_free(&l->accounts);
+	map_free(&l->holders);
 	free(l->saving.accounts);
 	*l = (struct ledger){ .accounts = MAP_INIT };
 }
@@ -126,7 +143,8 @@ static void apply_to_set(struct lane *lane, const struct entry *e, int64_t due_n
 			lane_add(lane, &(struct lease){ .offset = offset,
 							.due_ns = due_ns,
 							.first_pop_ms = e->pop_ms,
-							.last_pop_ms = e->pop_ms });
+							.last_pop_ms = e->pop_ms,
+							.origin_pop_ms = e->pop_ms });
 			lane->next = num_max(lane->next, offset + 1);
 		}
 	}
@@ -175,8 +193,7 @@ struct lane *ledger_apply_entry(struct ledger *l, const struct entry *e,
 	uint32_t before = lane->n_leases;
 	apply_to_lane(lane, e, r->stored_ns);
 	a->changed_at = lane->changed_at = r->at;
-	a->n_leases = a->n_leases - before + lane->n_leases;
-	l->n_leases = l->n_leases - before + lane->n_leases;
+	count_leases(l, a, before, lane->n_leases);
 	return lane;
 }
 
@@ -210,10 +227,11 @@ static int compare_leases(const void *a, const void *b)
 }
 
 /* How many there are. A lane takes them cheaply in the order of their offsets. */
-static uint32_t load_leases(struct lane *lane, struct unpacker *u, int64_t saved_ns)
+static uint32_t load_leases(struct lane *lane, struct unpacker *u, int64_t saved_ns,
+			    uint64_t version)
 {
 	uint32_t n = (uint32_t)unpack(u, 4);
-	u->is_bad |= n > u->rest.len / SAVED_LEASE_BYTES;
+	u->is_bad |= n > u->rest.len / (version == 1 ? SAVED_LEASE_BYTES_V1 : SAVED_LEASE_BYTES);
 	if (u->is_bad || n == 0)
 		return 0;
 	struct lease *leases = mem_alloc(n * sizeof(*leases));
@@ -224,6 +242,7 @@ static uint32_t load_leases(struct lane *lane, struct unpacker *u, int64_t saved
 		lease->last_pop_ms = unpack_offset(u);
 		lease->attempt = (int32_t)(unpack(u, 4) & INT32_MAX);
 		lease->is_suspended = unpack(u, 1) != 0;
+		lease->origin_pop_ms = version == 1 ? lease->first_pop_ms : unpack_offset(u);
 	}
 	qsort(leases, n, sizeof(*leases), compare_leases);
 	for (uint32_t i = 0; i < n; i++)
@@ -232,7 +251,7 @@ static uint32_t load_leases(struct lane *lane, struct unpacker *u, int64_t saved
 	return n;
 }
 
-static void load_lane(struct ledger *l, struct unpacker *u, int64_t saved_ns)
+static void load_lane(struct ledger *l, struct unpacker *u, int64_t saved_ns, uint64_t version)
 {
 	struct mosaic_slice topic = unpack_name(u);
 	struct account *a = get_account(l, topic, unpack_name(u));
@@ -244,20 +263,19 @@ static void load_lane(struct ledger *l, struct unpacker *u, int64_t saved_ns)
 	lane->committed = unpack_offset(u);
 	lane->attempt_id = unpack(u, 8);
 	lane->reset_version = (int64_t)unpack(u, 8);
-	uint32_t n = load_leases(lane, u, saved_ns);
-	a->n_leases += n;
-	l->n_leases += n;
+	count_leases(l, a, 0, load_leases(lane, u, saved_ns, version));
 }
 
 int ledger_load(struct ledger *l, struct ledger_now now, struct mosaic_slice saved)
 {
 	struct unpacker u = { .rest = saved };
-	if (unpack(&u, 1) != LEDGER_DOCUMENT_VERSION)
+	uint64_t version = unpack(&u, 1);
+	if (version < 1 || version > LEDGER_DOCUMENT_VERSION)
 		return MOSAIC_E_CORRUPT;
 	int64_t saved_ns = ledger_then_ns(now, unpack_offset(&u));
 	l->next_record = unpack_offset(&u);
 	l->has_gap = unpack(&u, 1) != 0;
 	while (u.rest.len > 0 && !u.is_bad)
-		load_lane(l, &u, saved_ns);
+		load_lane(l, &u, saved_ns, version);
 	return u.is_bad ? MOSAIC_E_CORRUPT : 0;
 }

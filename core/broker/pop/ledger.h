@@ -10,9 +10,16 @@
 #include "pop/entry.h"
 #include "pop/lane.h"
 
+/* The sum of a group's accounts. */
+struct holder {
+	uint32_t n_accounts, n_leases;
+	uint64_t limit_logged_ns; /* used by quota.c */
+};
+
 /* A group that has popped messages of a topic. */
 struct account {
 	struct mosaic_slice topic, group; /* in `names` */
+	struct holder *holder;
 	uint64_t changed_at; /* in the log: the last record that has an entry of it */
 	uint32_t n_leases;
 	uint32_t n_lanes;
@@ -34,6 +41,7 @@ struct ledger_saving {
 struct ledger {
 	struct ledger_saving saving;
 	struct map accounts;
+	struct map holders; /* group -> struct holder */
 	uint32_t n_leases;
 	int64_t next_record; /* in the ledger's queue */
 	bool has_gap;        /* a record is missing, so what seems done may not be */

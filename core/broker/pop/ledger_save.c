@@ -20,6 +20,7 @@ static void save_lease(const struct ledger_saving *s, struct lane *lane, struct 
 	put_be64(p + 20, (uint64_t)lease->last_pop_ms);
 	put_be32(p + 28, (uint32_t)lease->attempt);
 	p[32] = lease->is_suspended;
+	put_be64(p + 33, (uint64_t)lease->origin_pop_ms);
 	lease->side = lane->side;
 	lane->save_at += SAVED_LEASE_BYTES;
 	lane->n_unsaved--;

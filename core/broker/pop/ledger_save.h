@@ -5,8 +5,10 @@
  *   all     1 version | 8 wall clock | 8 next record | 1 has a gap | lanes
  *   lane    1 + n topic | 1 + n group | 8 changed at | 2 queue id | 8 next | 8 committed |
  *           8 attempt id | 8 reset version | 4 number of leases | leases, in any order
- *   lease   8 offset | 4 ms until it is due | 8 first pop time | 8 last | 4 attempt | 1 suspended
+ *   lease   8 offset | 4 ms until it is due | 8 first pop time | 8 last | 4 attempt |
+ *           1 suspended | 8 pop time of the first attempt
  *
+ * Version 1 lacks the last field. A broker that knows only version 1 replays the log instead.
  * All [core].
  */
 #ifndef POP_LEDGER_SAVE_H
@@ -14,8 +16,9 @@
 
 #include "pop/ledger.h"
 
-#define LEDGER_DOCUMENT_VERSION 1
-#define SAVED_LEASE_BYTES 33
+#define LEDGER_DOCUMENT_VERSION 2
+#define SAVED_LEASE_BYTES 41
+#define SAVED_LEASE_BYTES_V1 33
 
 /* `out` is borrowed until the save is complete. */
 void ledger_save_begin(struct ledger *l, struct ledger_now now, struct buf *out);

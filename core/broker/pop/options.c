@@ -10,11 +10,11 @@ static const struct mosaic_option options[] = {
 	  "Assigns pop mode to groups that use broker-side queue assignment, unless setConsumeMode "
 	  "specifies another mode" },
 	{ "maxUnacked", VALUE_INT32, 0, AT(max_leases), "1000000", "1", "10000000", NULL,
-	  "Maximum number of popped, unacknowledged messages, which use 50 to 150 bytes of memory "
-	  "each. At the limit, only messages whose invisible time has expired are delivered" },
+	  "Maximum number of popped, unacknowledged messages, which use 60 to 170 bytes of memory "
+	  "each. One group can hold at most half of them. A group at its limit receives only "
+	  "messages whose invisible time has expired" },
 	{ "maxUnackedPerGroup", VALUE_INT32, 0, AT(max_group_leases), "250000", "1", "10000000",
-	  NULL, "Maximum number of popped, unacknowledged messages per group and topic, so that "
-	  "one group cannot block the others" },
+	  NULL, "Maximum number of popped, unacknowledged messages per group and topic" },
 };
 
 const struct option_table pop_option_table = OPTION_TABLE(options);

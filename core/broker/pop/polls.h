@@ -9,6 +9,7 @@
 
 #include "messages/hold.h"
 #include "metadata/tables.h"
+#include "pop/scan.h"
 
 #define POLL_ALL_QUEUES (-1)
 
@@ -20,6 +21,7 @@ struct poll_key {
 struct polls {
 	const struct tables *tables;
 	struct holds *holds;
+	struct scans *scans;
 	/* True: it is dealt with. Else it goes on waiting: for news, or until *again_ns of the
 	 * running clock (INT64_MAX: for news alone). */
 	bool (*retry)(void *ctx, const struct request *req, int64_t *again_ns);
@@ -30,6 +32,10 @@ struct polls {
 	struct map sources; /* private from here */
 	struct list awake_sources, awake_lines;
 	struct mosaic_timer soon;
+	struct list all_sources; /* the first n_unfitted must be compared with their topics */
+	uint32_t n_unfitted;
+	uint32_t n_topics;  /* at the last change of the topic table */
+	struct map repeats; /* the attempt ids that are being served */
 };
 
 void polls_init(struct polls *p); /* the members above are set */
@@ -40,6 +46,11 @@ bool polls_add(struct polls *p, const struct poll_key *key, const struct request
 uint32_t polls_count(const struct polls *p, const struct poll_key *key);
 /* The group may find something in this queue that is no new message. */
 void polls_wake(struct polls *p, const struct poll_key *key);
+/* An ordered pop has leased messages of this queue. Waiting repeats of it get them too, wherever
+ * they are in their line. */
+void polls_wake_repeats(struct polls *p, const struct poll_key *key, uint64_t attempt_id);
+/* Returns the hash of an ordered request's attemptId, or 0 if it has none. */
+uint64_t polls_attempt_id(const struct request *req);
 /* Topics may have other queues now. */
 void polls_topics_changed(struct polls *p);
 /* Those that are awake try now, rather than in the next turn. The caller ends the burst. */

@@ -18,6 +18,8 @@
 #define LATE_MS 500    /* behind its poll time: its client has given up */
 #define COLD_TRIES 128 /* each warms one read; data that keeps going cold ends here */
 #define NO_ROOM_NS (5 * (int64_t)MS_NS)
+#define OUTBOX_RETRY_NS (20 * (int64_t)MS_NS)
+#define SEARCH_MS 1000 /* a pop without a poll time waits this long to search a wide topic */
 
 static void pop_warmed(struct gather *g, int32_t status);
 
@@ -46,9 +48,28 @@ static int take_with_read(struct pop *p)
 	return p->is_cold ? pop_wait_warm(p) : rc;
 }
 
+/* Returns false if the request can wait for memory. Otherwise refuses it, so that it does not block
+ * the polls of its group that wait behind it. */
+static bool pop_refuse_unread(struct pop *p, enum outbox_verdict verdict)
+{
+	if (verdict == OUTBOX_FULL && p->left_ms > 0) {
+		p->again_ns = (int64_t)host_now_ns(p->pops->tables.host) + OUTBOX_RETRY_NS;
+		return false;
+	}
+	reply_remark(&p->req->ticket, RES_SYSTEM_BUSY,
+		     "too many pop responses are unsent (maxParkedBytes): read the earlier "
+		     "responses and try again");
+	return true;
+}
+
 /* False: there is nothing for it now, and it has no answer. */
 static bool pop_try(struct pop *p)
 {
+	if (p->req->header.code != REQ_NOTIFICATION) {
+		enum outbox_verdict verdict = outbox_check(&p->pops->outbox, p->req->ticket.peer);
+		if (verdict != OUTBOX_OPEN)
+			return pop_refuse_unread(p, verdict);
+	}
 	struct journal *journal = &p->pops->journal;
 	int rc = journal_write(journal); /* the acks that came before it count */
 	if (rc == 0)
@@ -71,8 +92,8 @@ static bool pop_try(struct pop *p)
 
 static void pop_wait(const struct pop *p)
 {
-	if (p->left_ms <= 0 ||
-	    !polls_add(&p->pops->polls, &p->key, p->req, p->left_ms, p->again_ns))
+	int64_t wait_ms = p->left_ms <= 0 && p->is_unfinished ? SEARCH_MS : p->left_ms;
+	if (wait_ms <= 0 || !polls_add(&p->pops->polls, &p->key, p->req, wait_ms, p->again_ns))
 		pop_answer_nothing(p->pops, p->req, p->left_ms > 0, p->n_left);
 }
 
@@ -133,6 +154,10 @@ bool pop_poll_retry(void *pops, const struct request *req, int64_t *again_ns)
 	if (!pop_begin(&p, pops, req))
 		return true;
 	bool is_dealt_with = pop_try(&p);
+	if (!is_dealt_with && p.left_ms <= 0 && !p.is_unfinished) {
+		pop_answer_nothing(p.pops, req, false, p.n_left);
+		is_dealt_with = true;
+	}
 	*again_ns = p.again_ns;
 	subscription_fini(&p.sub);
 	return is_dealt_with;

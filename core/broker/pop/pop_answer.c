@@ -17,19 +17,30 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#define PROP_FIRST_POP_TIME "1ST_POP_TIME"
+
 struct answer {
 	struct owed owed;
 	bool is_peek, is_ordered;
 	int64_t pop_ms, invisible_ms, n_left;
 	struct buf starts, offsets, counts, records;
+	struct outbox_charge charge;
+};
+
+/* The body of a response while the transport holds it. */
+struct sent_records {
+	struct mosaic_out_span span;
+	struct outbox_charge charge;
 };
 
 /* ---- sending ---- */
 
 static void records_sent(struct mosaic_out_span *span)
 {
+	struct sent_records *sent = CONTAINER_OF(span, struct sent_records, span);
+	outbox_release(&sent->charge);
 	free(span->data);
-	free(span);
+	free(sent);
 }
 
 static void put_info(struct reply *r, const char *name, struct buf *info)
@@ -59,13 +70,16 @@ static void answer_write(struct answer *a, const struct ticket *to, int32_t code
 		reply_end(&r);
 		return;
 	}
-	struct mosaic_out_span *span = mem_alloc(sizeof(*span));
-	*span = (struct mosaic_out_span){ .ptr = a->records.data,
-					  .len = (uint32_t)a->records.len,
-					  .release = records_sent,
-					  .data = a->records.data };
+	struct sent_records *sent = mem_alloc(sizeof(*sent));
+	sent->span = (struct mosaic_out_span){ .ptr = a->records.data,
+					       .len = (uint32_t)a->records.len,
+					       .release = records_sent,
+					       .data = a->records.data };
+	sent->charge = a->charge;
 	a->records = (struct buf)BUF_INIT;
-	reply_end_spans(&r, span, (uint32_t)span->len);
+	a->charge = (struct outbox_charge){ 0 };
+	outbox_send(&sent->charge);
+	reply_end_spans(&r, &sent->span, sent->span.len);
 }
 
 /* Also when disk or slave are late: a lease that gets lost lets its message come early, no more. */
@@ -82,6 +96,7 @@ static void answer_release(struct owed *owed)
 	buf_free(&a->offsets);
 	buf_free(&a->counts);
 	buf_free(&a->records);
+	outbox_release(&a->charge);
 }
 
 static void answer_notification(const struct request *req, bool has_message, bool is_full)
@@ -178,10 +193,22 @@ static void disguise(const struct pop *p, const struct pick *pick, struct messag
 	m->props = buf_slice(props);
 }
 
+/* A message from a retry topic of Apache RocketMQ already has the property. */
+static void add_first_pop_time(const struct pick *pick, struct message *m, struct buf *props)
+{
+	if (props_find(m->props, PROP_FIRST_POP_TIME).ptr)
+		return;
+	buf_clear(props);
+	buf_printf(props, PROP_FIRST_POP_TIME "\1%lld\2", (long long)pick->origin_pop_ms);
+	buf_append_slice(props, m->props);
+	if (props->len <= PROPS_MAX)
+		m->props = buf_slice(props);
+}
+
 static void rewrite_records(const struct pop *p, struct buf *out)
 {
 	const uint8_t *at = p->records.data;
-	struct buf props = BUF_INIT;
+	struct buf props = BUF_INIT, timed_props = BUF_INIT;
 	for (const struct pick *pick = p->picks; pick < p->picks + p->n_picks; at += pick++->size) {
 		struct message m;
 		uint32_t len = 0;
@@ -194,17 +221,21 @@ static void rewrite_records(const struct pop *p, struct buf *out)
 			m.reconsume_times = INT32_MAX;
 		if (is_stranger(p, pick))
 			disguise(p, pick, &m, &props);
+		if (pick->origin_pop_ms > 0)
+			add_first_pop_time(pick, &m, &timed_props);
 		len = record_len(&m);
 		record_encode(buf_room(out, len), len, &m);
 		out->len += len;
 	}
 	buf_free(&props);
+	buf_free(&timed_props);
 }
 
 static void take_records(struct pop *p, struct buf *out)
 {
 	for (uint32_t i = 0; i < p->n_picks; i++)
-		if (p->picks[i].attempt > 0 || is_stranger(p, &p->picks[i])) {
+		if (p->picks[i].attempt > 0 || p->picks[i].origin_pop_ms > 0 ||
+		    is_stranger(p, &p->picks[i])) {
 			rewrite_records(p, out);
 			return;
 		}
@@ -244,9 +275,7 @@ void pop_answer(struct pop *p)
 		return;
 	}
 	struct answer *a = mem_alloc(sizeof(*a));
-	*a = (struct answer){ .owed = { .bytes = p->records.len,
-					.answer = answer_found,
-					.release = answer_release },
+	*a = (struct answer){ .owed = { .answer = answer_found, .release = answer_release },
 			      .is_peek = p->only_looks,
 			      .is_ordered = p->is_ordered,
 			      .pop_ms = p->pop_ms,
@@ -257,5 +286,6 @@ void pop_answer(struct pop *p)
 	for (uint32_t i = 0; i < p->n_picks; i++)
 		describe(p, &p->picks[i], a);
 	take_records(p, &a->records);
+	a->charge = outbox_charge(&p->pops->outbox, p->req->ticket.peer, a->records.len);
 	journal_owe(&p->pops->journal, &p->req->ticket, &a->owed);
 }

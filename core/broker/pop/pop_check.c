@@ -59,12 +59,14 @@ bool pop_read_key(const struct request *req, struct poll_key *key)
 	return false;
 }
 
-/* The poll time counts from bornTime, by the client's clock; one that is ahead gains nothing. */
+/* The poll time counts from bornTime, by the client's clock; one that is ahead gains nothing.
+ * Without bornTime it counts from now. */
 static bool read_poll_time(struct pop *p)
 {
-	int64_t poll_ms, born_ms;
+	int64_t poll_ms, born_ms = 0;
 	if (!read_number(p->req, "pollTime", &poll_ms) ||
-	    !read_number(p->req, "bornTime", &born_ms))
+	    (header_find(&p->req->header, "bornTime") &&
+	     !read_number(p->req, "bornTime", &born_ms)))
 		return false;
 	p->left_ms = num_max(poll_ms, 0);
 	if (born_ms > 0)
@@ -75,14 +77,12 @@ static bool read_poll_time(struct pop *p)
 static bool read_fields(struct pop *p)
 {
 	const struct header *h = &p->req->header;
-	struct mosaic_slice attempt = header_str(h, "attemptId");
 	int32_t init_mode;
 	p->pop_ms = (int64_t)host_wall_ms(p->pops->tables.host);
 	p->only_looks = h->code != REQ_POP_MESSAGE;
 	p->is_ordered = header_bool(h, "order", false);
 	p->is_from_last = header_i32(h, "initMode", &init_mode) == 0 && init_mode != INIT_MODE_MIN;
-	if (p->is_ordered && attempt.len > 0)
-		p->attempt_id = hash_bytes(attempt.ptr, attempt.len) | 1;
+	p->attempt_id = polls_attempt_id(p->req);
 	p->max_count = 1;
 	if (!pop_read_key(p->req, &p->key))
 		return false;
@@ -148,7 +148,9 @@ bool pop_open(struct pop *p)
 	p->topic = pop_check_key(p->pops, p->req, &p->key);
 	if (!p->topic)
 		return false;
+	/* Unlike in a pull, an empty expression of any type selects all messages. */
+	struct mosaic_slice expression = header_str(h, "exp");
+	struct mosaic_slice type = expression.len > 0 ? header_str(h, "expType") : slice_str("");
 	return subscription_of_request(&p->sub, p->pops->tables.filters, &p->req->ticket,
-				       p->key.topic, header_str(h, "exp"),
-				       header_str(h, "expType"));
+				       p->key.topic, expression, type);
 }

@@ -21,11 +21,16 @@ static void lane_changed(void *service, const struct entry *e, struct lane *lane
 		offsets_commit(offsets, e->topic, e->group, e->queue_id, lane->committed);
 	if (e->kind != ENTRY_ACK) /* tools show what lies between the two as "in flight" */
 		offsets_pulled(offsets, e->topic, e->group, e->queue_id, lane->next);
+	const struct poll_key key = { e->topic, e->group, e->queue_id };
+	quota_start_sweep(&p->quota);
+	if (e->kind == ENTRY_POP && e->attempt_id != 0)
+		polls_wake_repeats(&p->polls, &key, e->attempt_id);
 	if (e->kind == ENTRY_POP || e->kind == ENTRY_PASS ||
 	    (e->kind == ENTRY_ACK && !lane->has_blocked))
 		return;
 	lane->has_blocked = false;
-	polls_wake(&p->polls, &(struct poll_key){ e->topic, e->group, e->queue_id });
+	scans_mark(&p->scans, e->topic, e->group, e->queue_id);
+	polls_wake(&p->polls, &key);
 }
 
 /* ---- from the tables to the ledger ---- */
@@ -42,6 +47,10 @@ static void offsets_going(struct offsets_watch *w, struct mosaic_slice name, boo
 	struct map_entry *e;
 	if (!state_leads(p->journal.state))
 		return;
+	if (is_group)
+		scans_forget_group(&p->scans, name);
+	else
+		scans_forget_topic(&p->scans, name);
 	/* A pop that waits for space in the log may have no account yet. */
 	journal_flush(&p->journal);
 	for (uint32_t pos = 0; (e = map_next(&p->ledger.accounts, &pos));) {
@@ -54,6 +63,24 @@ static void offsets_going(struct offsets_watch *w, struct mosaic_slice name, boo
 	write_now(p);
 }
 
+/* The group's offsets may stay, but no consumer will acknowledge its leases. */
+static void group_deleted(struct groups_watch *w, struct mosaic_slice name)
+{
+	struct pops *p = CONTAINER_OF(w, struct pops, groups_watch);
+	struct map_entry *e;
+	if (!state_leads(p->journal.state))
+		return;
+	scans_forget_group(&p->scans, name);
+	journal_flush(&p->journal);
+	bool has_popped = map_get(&p->ledger.holders, name) != NULL;
+	for (uint32_t pos = 0; has_popped && (e = map_next(&p->ledger.accounts, &pos));) {
+		const struct account *a = e->value;
+		if (slice_eq(a->group, name))
+			quota_release(&p->quota, a);
+	}
+	write_now(p);
+}
+
 /* A step back must be in the log, or a start would take it for an offset that was saved late. A
  * step forward is found by the next pop. */
 static void offset_moving(struct offsets_watch *w, struct mosaic_slice topic,
@@ -62,6 +89,7 @@ static void offset_moving(struct offsets_watch *w, struct mosaic_slice topic,
 {
 	struct pops *p = CONTAINER_OF(w, struct pops, offsets_watch);
 	const struct lane *lane = account_lane(ledger_find(&p->ledger, topic, group), queue_id);
+	scans_mark(&p->scans, topic, group, queue_id);
 	if (is_reset)
 		polls_wake(&p->polls, &(struct poll_key){ topic, group, queue_id });
 	if (!lane || offset < 0 || !(is_reset || offset < lane->committed) ||
@@ -143,6 +171,8 @@ static void pops_lead(void *service, bool leads)
 	revive_stop(p->revive);
 	journal_stop(&p->journal);
 	polls_stop(&p->polls);
+	scans_clear(&p->scans);
+	quota_stop(&p->quota);
 	log_run_end(p->tables.log);
 }
 
@@ -208,6 +238,7 @@ struct pops *pops_create(const struct pops_config *c)
 			    .options = c->options,
 			    .limits = c->limits,
 			    .topics_watch = { .changed = topics_changed },
+			    .groups_watch = { .deleted = group_deleted },
 			    .offsets_watch = { .moving = offset_moving, .going = offsets_going } };
 	p->journal = (struct journal){ .tables = &p->tables,
 				       .limits = c->limits,
@@ -218,14 +249,19 @@ struct pops *pops_create(const struct pops_config *c)
 				       .ctx = p };
 	p->polls = (struct polls){ .tables = &p->tables,
 				   .holds = c->holds,
+				   .scans = &p->scans,
 				   .retry = pop_poll_retry,
 				   .end = pop_poll_end,
 				   .ctx = p };
+	p->quota = (struct quota){ &p->journal, c->options, .stats = &p->stats };
 	journal_init(&p->journal);
+	quota_init(&p->quota);
+	outbox_init(&p->outbox, p->tables.host, c->limits);
 	polls_init(&p->polls);
 	p->revive = revive_create(&p->journal, c->holds);
 	topics_watch(p->tables.topics, &p->topics_watch);
 	p->tables.offsets->watched_by = &p->offsets_watch;
+	p->tables.groups->watched_by = &p->groups_watch;
 	return p;
 }
 
@@ -233,8 +269,11 @@ void pops_destroy(struct pops *p)
 {
 	p->magic = 0;
 	p->tables.offsets->watched_by = NULL;
+	p->tables.groups->watched_by = NULL;
 	topics_unwatch(&p->topics_watch);
 	revive_destroy(p->revive);
+	scans_clear(&p->scans);
+	outbox_free(&p->outbox);
 	ledger_free(&p->ledger);
 	free(p->read);
 	free(p);

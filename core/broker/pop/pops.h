@@ -39,6 +39,7 @@ struct pop_stats {
 	uint64_t popped, popped_again, acked;
 	uint64_t stale; /* acks and changes whose receipt fitted no lease */
 	uint64_t lost;  /* deleted or damaged before they were acknowledged */
+	uint64_t queues_searched; /* in queues: a measure of the work of all pops */
 };
 struct pop_stats pops_stats(const struct pops *p);
 

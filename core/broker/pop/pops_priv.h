@@ -5,8 +5,11 @@
 #include "base/object.h"
 #include "messages/gather.h"
 #include "pop/journal.h"
+#include "pop/outbox.h"
 #include "pop/polls.h"
 #include "pop/pops.h"
+#include "pop/quota.h"
+#include "pop/scan.h"
 
 #define POPS_MAGIC OBJECT_WORD('p', 'o', 'p', 's')
 #define POP_COUNT_MAX 32
@@ -39,12 +42,15 @@ struct pops {
 	struct ledger ledger;
 	struct journal journal;
 	struct polls polls;
+	struct quota quota;
+	struct outbox outbox;
+	struct scans scans;
 	struct revive *revive;
 	struct topics_watch topics_watch;
 	struct offsets_watch offsets_watch;
+	struct groups_watch groups_watch;
 	struct pop_read *read; /* for the next request; may be NULL */
 	struct pop_stats stats;
-	uint64_t full_told_ns, lost_told_ns; /* of lines in the log */
 };
 
 /* One message of an answer. */
@@ -53,6 +59,7 @@ struct pick {
 	int32_t queue_id;
 	int32_t attempt;
 	int64_t offset;
+	int64_t origin_pop_ms; /* of a redelivery: its first pop time; else 0 */
 	uint32_t size;        /* of its record */
 	enum entry_kind kind; /* ENTRY_POP, or ENTRY_CHANGE: the same attempt once more */
 };
@@ -79,6 +86,7 @@ struct pop {
 	int64_t again_ns;   /* there may be more then, without any news; LANE_NEVER */
 	int64_t cost;       /* of its reads */
 	bool has_passed;    /* progress without picks: it skipped messages or checked a queue */
+	bool is_unfinished; /* it has not searched all queues of a wide topic yet (scan.h) */
 	bool is_cold;       /* pops->read pends */
 };
 

@@ -1,5 +1,6 @@
 /*
- * Which messages a pop gets. Queue after queue, from one chosen by chance:
+ * Selects the messages of a pop. It searches one queue after another, starting at a random one, or
+ * the candidate queues of a wide topic (scan.h):
  *
  *   check_queue  once for each lane: whether its queue was replaced (align.h)
  *   find_fresh   where the group's fresh messages begin, by the ledger and by its offset
@@ -14,13 +15,11 @@
 #include "pop/align.h"
 #include "pop/pops_priv.h"
 #include "pop/revive.h"
-#include <inttypes.h>
 
 #define ANSWER_BYTES (256 * 1024) /* as a pull's; one message more may be in it */
 #define READ_COST 500 /* and for each unit, beside that of a filter: POP_COST_MOST */
 #define UNIT_COST 25
 #define LOOK_AGAIN_NS ((int64_t)SECOND_NS) /* for what no poll is woken by */
-#define TELL_NS (60 * SECOND_NS)
 
 /* A pop at one queue. */
 struct take {
@@ -30,6 +29,7 @@ struct take {
 	int64_t now_ns;
 	struct queue *queue;
 	struct lane *lane;
+	bool is_open;  /* the members below are valid */
 	int64_t fresh; /* the first such offset */
 	int64_t end;   /* nothing is taken from here on: POP_SPAN */
 };
@@ -71,24 +71,9 @@ static void commit(const struct take *t, int64_t offset)
 			       t->pop->key.group, t->queue->queue_id, offset);
 }
 
-static bool is_time_to_tell(const struct take *t, uint64_t *told_ns)
-{
-	if (*told_ns != 0 && (uint64_t)t->now_ns - *told_ns < TELL_NS)
-		return false;
-	*told_ns = (uint64_t)t->now_ns;
-	return true;
-}
-
 static void count_lost(const struct take *t, uint32_t n)
 {
-	struct pops *pops = t->pop->pops;
-	pops->stats.lost += n;
-	if (n > 0 && is_time_to_tell(t, &pops->lost_told_ns))
-		LOG_WARN(pops->tables.host, "popped_messages_lost",
-			 "topic=%s queue=%d group=%.*s since_start=%" PRIu64 " text=\"popped "
-			 "messages were deleted or damaged before the group acknowledged them\"",
-			 t->topic->name, t->queue->queue_id, SLICE_ARG(t->pop->key.group),
-			 pops->stats.lost);
+	quota_count_lost(&t->pop->pops->quota, t->queue, t->pop->key.group, n);
 }
 
 /* ---- where the group is ---- */
@@ -191,8 +176,7 @@ static int check_queue(const struct take *t)
 	int64_t stored =
 		offsets_get(pops->tables.offsets, queue_topic(q), t->pop->key.group, q->queue_id);
 	align_restart_lane(&pops->journal, t->account, q->queue_id,
-			   stored > lane->committed ? num_min(stored, q->max_offset)
-						    : q->min_offset);
+			   stored > lane->committed ? stored : q->min_offset);
 	return journal_write(&pops->journal);
 }
 
@@ -239,6 +223,8 @@ static void pick_again(const struct take *t, struct pick *pick, const struct lea
 	bool is_held = lease->due_ns > t->now_ns;
 	pick->kind = is_held ? ENTRY_CHANGE : ENTRY_POP;
 	pick->attempt = is_held ? lease->attempt : lease_next_attempt(lease);
+	if (!is_held || lease->attempt > 0)
+		pick->origin_pop_ms = lease->origin_pop_ms;
 	t->pop->pop_ms = num_max(t->pop->pop_ms, lease->last_pop_ms + 1);
 }
 
@@ -282,23 +268,17 @@ static int take_ready(struct take *t, int64_t due_by_ns, int64_t *offset)
 
 /* ---- fresh messages ---- */
 
-/* How many more leases the limits allow. */
-static int64_t leases_left(const struct take *t)
+/* Returns how many fresh messages the response and the limits on leases still allow. */
+static int64_t fresh_room(const struct take *t)
 {
-	struct pops *pops = t->pop->pops;
-	int64_t of_all = (int64_t)pops->options->max_leases - pops->ledger.n_leases;
-	int64_t of_group =
-		(int64_t)pops->options->max_group_leases - (t->account ? t->account->n_leases : 0);
-	if (num_min(of_all, of_group) > 0)
-		return num_min(of_all, of_group) - t->pop->n_picks;
-	again_at(t, t->now_ns + LOOK_AGAIN_NS);
-	if (is_time_to_tell(t, &pops->full_told_ns))
-		LOG_WARN(pops->tables.host, "pop_limit_reached",
-			 "topic=%s group=%.*s option=pop.%s text=\"the group receives no new "
-			 "messages until popped messages are acknowledged\"",
-			 t->topic->name, SLICE_ARG(t->pop->key.group),
-			 of_all > 0 ? "maxUnackedPerGroup" : "maxUnacked");
-	return 0;
+	struct pop *p = t->pop;
+	if (room_of(p) <= 0)
+		return 0;
+	uint32_t n = quota_available(&p->pops->quota, t->topic, p->key.group,
+				     p->n_picks + (uint32_t)room_of(p));
+	if (n == 0)
+		again_at(t, t->now_ns + LOOK_AGAIN_NS);
+	return (int64_t)n - p->n_picks;
 }
 
 /* Messages that the group does not want. Without leases its offset says so, and no record. */
@@ -318,7 +298,7 @@ static int take_fresh(struct take *t)
 	int64_t from = t->fresh, n;
 	int rc = 0;
 	while (rc == 0 && p->n_picks == n_before && t->fresh < t->end && may_search(t) &&
-	       (n = num_min(room_of(p), leases_left(t))) > 0)
+	       (n = fresh_room(t)) > 0)
 		rc = read_picks(t, &p->sub, &t->fresh, t->end, n);
 	if (p->n_picks == n_before && t->fresh > from && !p->only_looks)
 		pass(t);
@@ -366,9 +346,13 @@ static int take_ordered(struct take *t)
 	return rc == 0 && from < 0 && !is_held ? take_fresh(t) : rc;
 }
 
-static int take_queue(struct take *t, int32_t queue_id)
+/* Finds the queue, its lane and its first fresh message. Returns 0, also if pop.is_cold is set, or
+ * an error. */
+static int open_queue(struct take *t, int32_t queue_id)
 {
 	struct pop *p = t->pop;
+	p->pops->stats.queues_searched++;
+	t->is_open = false;
 	t->queue = topic_queue(p->pops->tables.log, t->topic, queue_id);
 	if (!t->queue)
 		return MOSAIC_E_NOMEM;
@@ -378,13 +362,94 @@ static int take_queue(struct take *t, int32_t queue_id)
 	if (must_check && room_of(p) == 0)
 		return 0;
 	int rc = must_check ? check_queue(t) : 0;
-	if (rc != 0)
-		return rc == MOSAIC_PENDING ? 0 : rc;
-	rc = find_fresh(t);
-	if (rc == 0 && room_of(p) > 0)
+	if (rc == 0)
+		rc = find_fresh(t);
+	t->is_open = rc == 0;
+	return rc == MOSAIC_PENDING ? 0 : rc;
+}
+
+static int take_open_queue(struct take *t)
+{
+	struct pop *p = t->pop;
+	int rc = 0;
+	if (room_of(p) > 0)
 		rc = !t->lane ? take_fresh(t) : p->is_ordered ? take_ordered(t) : take_unordered(t);
 	p->n_left += num_max(t->queue->visible - t->fresh, 0);
 	return rc == MOSAIC_PENDING ? 0 : rc;
+}
+
+static int take_queue(struct take *t, int32_t queue_id)
+{
+	int rc = open_queue(t, queue_id);
+	return t->is_open ? take_open_queue(t) : rc;
+}
+
+/* ---- wide topics ---- */
+
+/* A group that starts at the last message must get its offset in every queue before its first
+ * response. Otherwise it would skip what is sent to the other queues in the meantime. */
+static int position_group(struct take *t, struct pop_scan *scan)
+{
+	uint32_t n_queues = (uint32_t)t->topic->read_queues;
+	for (int i = 0; i < SCAN_STEP && scan->n_positioned < n_queues; i++) {
+		int rc = open_queue(t, (int32_t)scan->n_positioned);
+		if (!t->is_open)
+			return rc;
+		scan->n_positioned++;
+	}
+	return 0;
+}
+
+/* Returns true if only a new message, or a change of lane or offset, can give the group work. */
+static bool is_idle(const struct take *t)
+{
+	const struct pop *p = t->pop;
+	if (t->fresh < t->queue->visible || (t->lane && t->lane->n_leases > 0))
+		return false;
+	/* A peek or notification leaves it to the first pop to commit the initial offset. */
+	return !p->only_looks || offsets_get(p->pops->tables.offsets, queue_topic(t->queue),
+					     p->key.group, t->queue->queue_id) >= 0;
+}
+
+static int take_candidate(struct take *t, struct pop_scan *scan, int32_t queue_id)
+{
+	int rc = open_queue(t, queue_id);
+	if (!t->is_open)
+		return rc;
+	if (is_idle(t)) {
+		scan_remove(scan, t->queue);
+		return 0;
+	}
+	scan_keep(scan, t->queue);
+	return take_open_queue(t);
+}
+
+static int take_wide(struct take *t)
+{
+	struct pop *p = t->pop;
+	struct pop_scan *scan = scan_begin(&p->pops->scans, t->topic, p->key.group);
+	int32_t id = 0;
+	int rc = 0;
+	if (p->is_from_last && !p->only_looks) {
+		rc = position_group(t, scan);
+		if (rc != 0 || scan->n_positioned < (uint32_t)t->topic->read_queues) {
+			p->is_unfinished = true;
+			return rc;
+		}
+	}
+	for (int i = 0; i < SCAN_STEP && (id = scan_next(scan)) >= 0; i++) {
+		rc = take_candidate(t, scan, id);
+		if (rc != 0 || room_of(p) == 0 || !may_search(t)) {
+			/* After a cold read, the next try must find the data that is warm then. */
+			scan_restart(scan, p->is_cold ? id : id + 1);
+			return rc;
+		}
+	}
+	scan->again_ns = p->again_ns = num_min(scan->again_ns, p->again_ns);
+	p->is_unfinished |= !scan_is_complete(scan);
+	if (p->n_picks > 0 && !scan_is_complete(scan))
+		scan_restart(scan, id + 1);
+	return 0;
 }
 
 /* ---- all of them ---- */
@@ -400,10 +465,15 @@ static int take_topic(struct pop *p, struct topic *topic, int32_t queue_id, uint
 	int rc = 0;
 	if (queue_id != POLL_ALL_QUEUES)
 		return take_queue(&t, queue_id);
-	for (uint64_t i = 0; i < n && rc == 0; i++)
-		rc = take_queue(&t, (int32_t)((chance + i) % n));
+	if (!scan_is_wide(topic))
+		for (uint64_t i = 0; i < n && rc == 0; i++)
+			rc = take_queue(&t, (int32_t)((chance + i) % n));
+	else if (room_of(p) > 0)
+		rc = take_wide(&t);
 	if (topic != p->topic && t.account && t.account->n_leases > 0)
 		again_at(&t, t.now_ns + LOOK_AGAIN_NS);
+	if (p->is_unfinished)
+		again_at(&t, t.now_ns);
 	return rc;
 }
 

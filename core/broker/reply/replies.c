@@ -6,8 +6,10 @@
  *   push_answered     the requester has it: the reply is stored and answered as any send
  *
  * Failure modes: the requester is not connected to this broker: the others are asked (forward.c);
- * to none, or it does not answer in time: code 1; too many replies are on their way: code 2.
+ * to none, or it does not answer in time: code 1; too many replies are on their way to this
+ * requester, or in all: code 2.
  */
+#include "base/byte_share.h"
 #include "base/mem.h"
 #include "messages/burst.h"
 #include "reply/replies_priv.h"
@@ -17,11 +19,16 @@
 
 #define PROP_REPLY_TO_CLIENT "REPLY_TO_CLIENT"
 #define PUSH_TIMEOUT_NS (10 * SECOND_NS) /* as Apache's broker waits */
+#define LOG_INTERVAL_NS (10 * SECOND_NS)
+#define LOGGED_ID_MAX 255
 
 static void push_free(struct reply_push *p)
 {
 	list_remove(&p->link);
 	p->replies->push_bytes -= p->kept->bytes;
+	p->requester->bytes -= p->kept->bytes;
+	if (p->requester->bytes == 0)
+		free(map_remove(&p->replies->requesters, slice_str(p->client_id)));
 	visit_end(&p->visit);
 	json_decref(p->brokers);
 	kept_request_free(p->kept);
@@ -99,23 +106,59 @@ static void push_forwarded(struct reply_push *p, const struct header *answer)
 	push_free(p);
 }
 
-/* NULL: too many are on their way, and it was refused. */
+/* Names the requester with the most unconfirmed bytes, which need not be the refused one. */
+static void log_limit(struct replies *r)
+{
+	uint64_t now_ns = host_now_ns(r->tables.host), bytes = 0;
+	struct mosaic_slice id = slice_str("");
+	struct map_entry *e;
+	if (r->limit_logged_ns != 0 && now_ns - r->limit_logged_ns < LOG_INTERVAL_NS)
+		return;
+	r->limit_logged_ns = now_ns;
+	for (uint32_t pos = 0; (e = map_next(&r->requesters, &pos));) {
+		const struct requester *requester = e->value;
+		if (requester->bytes > bytes) {
+			bytes = requester->bytes;
+			id = e->key;
+		}
+	}
+	id.len = id.len < LOGGED_ID_MAX ? id.len : LOGGED_ID_MAX;
+	LOG_WARN(r->tables.host, "reply_limit_reached",
+		 "client=%.*s bytes=%llu text=\"the requester does not confirm its replies, so "
+		 "further replies are rejected (replies.maxBytes)\"",
+		 SLICE_ARG(id), (unsigned long long)bytes);
+}
+
+/* Returns NULL if the reply was refused, because too many are on their way. */
 static struct reply_push *push_create(struct replies *r, const struct request *req,
 				      struct mosaic_slice client_id)
 {
-	struct kept_request *kept =
-		r->push_bytes < r->options->max_bytes ? request_keep(req) : NULL;
+	char *id = slice_dup(client_id);
+	struct requester *requester = map_get(&r->requesters, slice_str(id));
+	bool is_admitted =
+		byte_share_admits(r->options->max_bytes, r->push_bytes,
+				  requester ? requester->bytes : 0, map_count(&r->requesters));
+	struct kept_request *kept = is_admitted ? request_keep(req) : NULL;
 	if (!kept) {
+		log_limit(r);
 		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
-			     "too many replies are waiting for confirmation by their requesters "
-			     "(replies.maxBytes)");
+			     "too many replies are waiting for confirmation by %s "
+			     "(replies.maxBytes)",
+			     requester ? "this requester" : "their requesters");
+		free(id);
 		return NULL;
 	}
+	if (!requester) {
+		requester = mem_alloc(sizeof(*requester));
+		map_put(&r->requesters, slice_str(id), requester);
+	}
 	struct reply_push *p = mem_alloc(sizeof(*p));
-	*p = (struct reply_push){ .replies = r, .kept = kept, .client_id = slice_dup(client_id) };
+	*p = (struct reply_push){ .replies = r, .kept = kept, .client_id = id };
+	p->requester = requester;
 	p->forwarded = push_forwarded;
 	list_add_tail(&r->pushes, &p->link);
 	r->push_bytes += kept->bytes;
+	requester->bytes += kept->bytes;
 	return p;
 }
 
@@ -175,6 +218,7 @@ void replies_stop(struct replies *r)
 void replies_destroy(struct replies *r)
 {
 	r->magic = 0;
+	map_free(&r->requesters);
 	buf_free(&r->props);
 	free(r);
 }

@@ -15,8 +15,15 @@ struct replies {
 	struct neighbours *neighbours;
 	struct list pushes; /* struct reply_push.link */
 	uint64_t push_bytes;
+	struct map requesters; /* client id -> struct requester */
+	uint64_t limit_logged_ns;
 	struct buf props;       /* scratch */
 	uint16_t found_at[256]; /* by the hash of a client id: the neighbour that had it last */
+};
+
+/* A client with replies in flight. */
+struct requester {
+	uint64_t bytes;
 };
 
 /* A reply on its way to the requester. */
@@ -25,6 +32,7 @@ struct reply_push {
 	struct replies *replies;
 	struct kept_request *kept;
 	char *client_id;
+	struct requester *requester;
 	struct call call; /* to a requester that is connected here */
 
 	struct visit visit; /* else to the neighbours */

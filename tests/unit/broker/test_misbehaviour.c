@@ -7,7 +7,9 @@
  *
  * The misbehaving client uses the topic and the groups "Bad", the other one "Good".
  */
+#include "pop/pops_priv.h"
 #include "pop_rig.h"
+#include "stalled_conn.h"
 
 #define DISK_BYTES (16u << 20)
 #define SEGMENT_BYTES (256u << 10)
@@ -15,6 +17,8 @@
 #define MAX_OPEN 2000
 #define MAX_PENDING 2000
 #define MAX_HELD 1000 /* set by rig.h */
+#define MAX_UNACKED 400
+#define MAX_UNSENT_BYTES (1u << 20) /* pop responses (set by rig.h), and replies */
 #define FIRST_CHECK_MS 500
 #define ROUNDS 12
 #define SEEDS 2
@@ -22,7 +26,7 @@
 
 struct world {
 	struct rig r;
-	struct mosaic_conn *bad, *good, *good_producer;
+	struct mosaic_conn *bad, *bad_stalled, *good, *good_producer;
 	uint64_t seed, random;
 	uint32_t n_keys;
 	int64_t next, next_retry; /* offsets of the good consumer */
@@ -131,6 +135,37 @@ static void locks_with_a_huge_client_id(struct world *w)
 	buf_free(&body);
 }
 
+static void pops_never_acknowledged(struct world *w)
+{
+	flood(w, "", MAX_UNACKED / 4, 1);
+	for (int i = 0; i < 8; i++)
+		post_pop(w->bad, (struct pop_ask){ .topic = "Bad", .group = "Bad",
+						   .invisible_ms = 3000000 });
+}
+
+static void pop_responses_never_read(struct world *w)
+{
+	const struct pop_ask peek = { .code = REQ_PEEK_MESSAGE, .topic = "Bad", .group = "Other" };
+	flood(w, "", 8, BODY_BYTES);
+	for (int i = 0; i < 20; i++)
+		post_pop(w->bad_stalled, peek);
+	w->was_refused |= w->r.broker->pops->outbox.bytes >= MAX_UNSENT_BYTES / 5;
+}
+
+static void post_reply(struct mosaic_conn *c, const char *props, struct mosaic_slice body)
+{
+	fake_conn_request(c, REQ_SEND_REPLY_MESSAGE_V2, body, "a", "Good", "b",
+			  "DefaultCluster_REPLY_TOPIC", "e", "0", "f", "0", "g", "17", "h", "7",
+			  "i", props, NULL);
+}
+
+static void replies_never_confirmed(struct world *w)
+{
+	static const char body[BODY_BYTES];
+	for (int i = 0; i < 80; i++)
+		post_reply(w->bad, "REPLY_TO_CLIENT\1bad", slice(body, sizeof(body)));
+}
+
 static const struct kind {
 	const char *name;
 	void (*misbehave)(struct world *w); /* one round of it */
@@ -147,6 +182,9 @@ static const struct kind {
 	KIND(many_administrative_requests, "admin_requests_refused"),
 	KIND(locks_with_a_huge_client_id, ""),
 	KIND(many_long_polls, "pulls_not_held"),
+	KIND(pops_never_acknowledged, "group=Bad option=pop.maxUnacked "),
+	KIND(pop_responses_never_read, "pop_responses_unread"),
+	KIND(replies_never_confirmed, "reply_limit_reached client=bad "),
 };
 
 /* ---- the well-behaved client ---- */
@@ -230,8 +268,35 @@ static void statistics_work(struct world *w)
 	good_call(w);
 }
 
+static void pops_work(struct world *w)
+{
+	struct message m;
+	char receipt[96];
+	rig_post(w->good, "GoodPop", 0, "", "popped");
+	good_call(w);
+	post_pop(w->good, (struct pop_ask){ .topic = "GoodPop", .group = "Good" });
+	struct fake_frame f = good_call(w);
+	HOLDS(w, next_popped(&f.body, &m) && slice_is(m.body, "popped") && f.body.len == 0);
+	snprintf(receipt, sizeof(receipt), "0 %lld 10000 0 0 broker-a 0 %lld",
+		 (long long)rig_i64(&f, "popTime"), (long long)m.queue_offset);
+	fake_conn_request(w->good, REQ_ACK_MESSAGE, NO_BODY, "consumerGroup", "Good", "topic",
+			  "GoodPop", "queueId", "0", "offset", NUMBER(m.queue_offset), "extraInfo",
+			  receipt, NULL);
+	good_call(w);
+}
+
+static void replies_work(struct world *w)
+{
+	post_reply(w->good, "REPLY_TO_CLIENT\1good", slice_str("reply"));
+	struct fake_frame push = rig_answer(&w->r, w->good_producer);
+	fake_conn_respond(w->good_producer, push.header.opaque, RES_SUCCESS, NO_BODY, NULL);
+	good_call(w);
+}
+
 /* Everything that the good client does in each round. */
 static void (*const services[])(struct world *w) = {
+	pops_work,
+	replies_work,
 	transactions_work,
 	long_poll_and_retry_work,
 	timers_and_delays_work,
@@ -246,6 +311,8 @@ static void assert_bounded(struct world *w)
 	HOLDS(w, transactions_open(b->transactions) <= WITH_RESERVE(MAX_OPEN));
 	HOLDS(w, timers_pending(b->timers) <= WITH_RESERVE(MAX_PENDING));
 	HOLDS(w, holds_stats(b->holds)->count <= WITH_RESERVE(MAX_HELD));
+	HOLDS(w, pops_stats(b->pops).unacked <= MAX_UNACKED);
+	HOLDS(w, b->pops->outbox.bytes <= MAX_UNSENT_BYTES);
 	HOLDS(w, !fake_host_logged(&w->r.host, "Good option="));
 }
 
@@ -276,7 +343,10 @@ static void start_broker(struct world *w)
 					   .max_disk_percent = 20 };
 	rig_open(&w->r, &o);
 	w->r.broker->config.messages.max_delayed_disk_percent = 15;
+	w->r.broker->config.pop.max_leases = MAX_UNACKED;
+	w->r.broker->config.replies = (struct reply_options){ true, MAX_UNSENT_BYTES };
 	w->bad = rig_dial(&w->r);
+	w->bad_stalled = dial_stalled(&w->r);
 	w->good = rig_dial(&w->r);
 	w->good_producer = rig_dial(&w->r);
 	fake_host_advance_ms(&w->r.host, 1000); /* retention measures the disk */
@@ -291,12 +361,14 @@ static struct world *world_create(uint64_t seed)
 	start_broker(w);
 	assert_int_equal(rig_set_topic(&w->r, w->good, "Good", "1", "").header.code, RES_SUCCESS);
 	assert_int_equal(rig_set_topic(&w->r, w->good, "Bad", "2", "").header.code, RES_SUCCESS);
+	assert_int_equal(rig_set_topic(&w->r, w->good, "GoodPop", "1", "").header.code, 0);
 	return w;
 }
 
 static void world_destroy(struct world *w)
 {
 	rig_close(&w->r);
+	release_unread();
 	pop_disk.destroy(&pop_disk);
 	free(w);
 }

@@ -137,6 +137,55 @@ static void the_wall_clock_ends_no_invisible_time(void **state)
 	assert_true(pop_gives(x, PLAIN, "a") > first);
 }
 
+static void born_time_and_expression_are_optional(void **state)
+{
+	struct pop_rig *x = *state;
+	send_to(x, 0, "ab");
+	pop_gives(x, ASK(.is_sql = true, .tags = "", .most = 1), "a");
+	fake_conn_request(x->c, REQ_POP_MESSAGE, NO_BODY, "consumerGroup", "G", "topic", "T",
+			  "queueId", "0", "maxMsgNums", "1", "invisibleTime", "1000", "pollTime",
+			  "1000", "expType", "SQL92", NULL);
+	answer_has(x, x->c, "b");
+}
+
+static void every_redelivery_has_the_first_pop_time(void **state)
+{
+	struct pop_rig *x = *state;
+	struct message m;
+	send_to(x, 0, "a");
+	int64_t first = pop_gives(x, PLAIN, "a");
+	for (int i = 0; i < 4; i++) {
+		if (i == 2) /* from the log */
+			pop_rig_crash(x, MOSAIC_CRASH_PROCESS, 1);
+		if (i == 3) { /* from the snapshot */
+			rig_close(&x->r);
+			pop_rig_start(x);
+		}
+		pass_ms(x, 11000);
+		post_pop(x->c, PLAIN);
+		struct fake_frame f = answer_has(x, x->c, "a");
+		assert_true(next_popped(&f.body, &m));
+		assert_true(slice_is(props_find(m.props, "1ST_POP_TIME"), NUMBER(first)));
+		assert_true(slice_is(props_find(m.props, PROP_TAGS), "a"));
+	}
+}
+
+static void a_light_group_may_have_the_name_of_an_mqtt_client(void **state)
+{
+	struct pop_rig *x = *state;
+	send_to(x, 0, "a");
+	ack(x, 0, pop_gives(x, PLAIN, "a"));
+	pop_gives(x, ASK(.group = "%LMQ%aa:bb.01"), "a");
+	pass_ms(x, 100);
+	pop_rig_crash(x, MOSAIC_CRASH_PROCESS, 1);
+	struct groups *groups = x->r.broker->tables.groups;
+	assert_non_null(groups_find(groups, slice_str("%LMQ%aa:bb.01")));
+	assert_null(groups_find_or_add(groups, slice_str("%LMQ%a@b")));
+	assert_null(groups_find_or_add(groups, slice_str("aa:bb.01")));
+	x->r.broker->config.tables.has_light_queues = false;
+	assert_null(groups_find_or_add(groups, slice_str("%LMQ%cc:dd")));
+}
+
 /* ---- polls ---- */
 
 static int64_t polling(struct pop_rig *x)
@@ -242,6 +291,25 @@ static void an_ordered_queue_waits_for_its_acks(void **state)
 	struct fake_frame f = answer_has(x, c, "c d");
 	assert_field(&f, "orderCountInfo", "0 0 0;0 qo0%2 1");
 	assert_field(&f, "reviveQid", "999");
+}
+
+static void a_waiting_repeat_gets_the_messages_of_its_attempt(void **state)
+{
+	struct pop_rig *x = *state;
+	for (int queue = 0; queue >= -1; queue--) {
+		struct pop_ask ask = { .queue = queue, .is_ordered = true, .attempt = "x" };
+		struct mosaic_conn *first = waiting(x, ask);
+		struct mosaic_conn *other =
+			waiting(x, ASK(.queue = queue, .is_ordered = true, .attempt = "y"));
+		struct mosaic_conn *repeat = waiting(x, ask);
+		send_to(x, 0, "a");
+		answer_has(x, first, "a");
+		struct fake_frame f = answer_has(x, repeat, "a");
+		rig_no_answer(&x->r, other);
+		fake_conn_close(other);
+		ack(x, -queue, rig_i64(&f, "popTime"));
+	}
+	assert_int_equal(figures(x).popped_again + figures(x).unacked, 0);
 }
 
 /* ---- receipts ---- */
@@ -649,11 +717,15 @@ int main(void)
 		CASE(ready_messages_take_turns),
 		CASE(an_answer_has_one_large_message),
 		CASE(the_wall_clock_ends_no_invisible_time),
+		CASE(born_time_and_expression_are_optional),
+		CASE(every_redelivery_has_the_first_pop_time),
+		CASE(a_light_group_may_have_the_name_of_an_mqtt_client),
 		CASE(polls_are_served_in_turn),
 		CASE(polls_follow_topic_member_and_role),
 		CASE(a_poll_searches_on_through_what_it_does_not_want),
 		CASE(groups_with_nothing_to_read_leave_nothing_behind),
 		CASE(an_ordered_queue_waits_for_its_acks),
+		CASE(a_waiting_repeat_gets_the_messages_of_its_attempt),
 		CASE(cut_and_foreign_receipts_change_nothing),
 		CASE(a_suspended_attempt_does_not_count),
 		CASE(a_batch_acknowledges_its_bits_or_nothing),

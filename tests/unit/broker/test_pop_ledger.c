@@ -158,6 +158,31 @@ static void the_bytes_of_a_record_stay(void **state)
 	buf_free(&w.body);
 }
 
+static void a_snapshot_of_version_1_loads(void **state)
+{
+	/* Pairs of value and size: the fields of the lane after its names, and of one lease. */
+	static const uint32_t fields[][2] = { { 9, 8 }, { 0, 2 }, { 6, 8 },  { 5, 8 },  { 0, 8 },
+					      { 0, 8 }, { 1, 4 }, { 5, 8 },  { 50, 4 }, { 70, 8 },
+					      { 80, 8 }, { 2, 4 }, { 0, 1 } };
+	struct ledger l = { 0 };
+	struct buf saved = BUF_INIT;
+	(void)state;
+	pack(&saved, 1, 1);
+	pack(&saved, 100, 8);
+	pack(&saved, 3, 8);
+	pack(&saved, 0, 1);
+	pack_name(&saved, slice_str("T"));
+	pack_name(&saved, slice_str("G"));
+	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
+		pack(&saved, fields[i][0], fields[i][1]);
+	assert_int_equal(ledger_load(&l, (struct ledger_now){ 0, 100 }, buf_slice(&saved)), 0);
+	const struct account *a = ledger_find(&l, slice_str("T"), slice_str("G"));
+	const struct lease *lease = lane_find(account_lane(a, 0), 5);
+	assert_true(lease && lease->attempt == 2 && lease->origin_pop_ms == 70);
+	ledger_free(&l);
+	buf_free(&saved);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -165,6 +190,7 @@ int main(void)
 		cmocka_unit_test(a_save_in_slices_shows_the_moment_at_which_it_began),
 		cmocka_unit_test(records_may_be_cut_or_changed_anywhere),
 		cmocka_unit_test(the_bytes_of_a_record_stay),
+		cmocka_unit_test(a_snapshot_of_version_1_loads),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

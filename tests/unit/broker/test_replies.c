@@ -127,6 +127,26 @@ static void what_is_refused_is_not_pushed(void **state)
 	rig_close(&t.r);
 }
 
+static void a_stalled_requester_does_not_block_the_others(void **state)
+{
+	static const size_t sizes[] = { 50000, 2000000 }; /* the limit is 1 MiB */
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(sizes); i++) {
+		struct talk t;
+		char *body = memset(calloc(1, sizes[i] + 1), 'x', sizes[i]);
+		talk_open(&t);
+		struct mosaic_conn *other = dial_as(&t.r, "other");
+		for (size_t sent = 0; sent < 4000000; sent += sizes[i])
+			post_reply(&t, TO_ASKER, body);
+		assert_int_equal(replier_hears(&t), RES_SYSTEM_BUSY);
+		assert_true(fake_host_logged(&t.r.host, "reply_limit_reached client=asker "));
+		post_reply(&t, "REPLY_TO_CLIENT\1other", "served");
+		assert_true(slice_is(rig_answer(&t.r, other).body, "served"));
+		rig_close(&t.r);
+		free(body);
+	}
+}
+
 static void a_reply_finds_the_broker_of_its_requester(void **state)
 {
 	struct trio t;
@@ -166,6 +186,7 @@ int main(void)
 		cmocka_unit_test(a_reply_that_does_not_arrive_fails_and_is_not_stored),
 		cmocka_unit_test(the_connection_that_was_heard_last_gets_the_reply),
 		cmocka_unit_test(what_is_refused_is_not_pushed),
+		cmocka_unit_test(a_stalled_requester_does_not_block_the_others),
 		cmocka_unit_test(a_reply_finds_the_broker_of_its_requester),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
