@@ -9,9 +9,10 @@
 
 /* A topic is a folder of the store. */
 #define TOPIC_MAX 255
-/* Who was about to read a queue when it was dropped has ended by then, or waits for a disk that
- * hangs, and finds one at its place all the same. */
-#define DROPPED_REST_NS (600 * SECOND_NS)
+/* A dropped queue is freed after this many sweeps, when reads that were under way have ended.
+ * Counting sweeps instead of time keeps that true for a process that was suspended. */
+#define SWEEP_NS (60 * SECOND_NS)
+#define DROPPED_SWEEPS 10
 
 /* ---- the table of queues ---- */
 
@@ -47,24 +48,12 @@ static void keep_dropped(struct queue *q)
 {
 	struct queues *queues = q->queues;
 	q->is_dropped = true;
-	q->dropped_ns = host_now_ns(q->log->host);
+	q->dropped_sweep = queues->n_sweeps;
 	q->next_dropped = NULL;
 	*queues->dropped_tail = q;
 	queues->dropped_tail = &q->next_dropped;
-}
-
-/* Memory of one that was dropped long ago, or fresh. */
-static struct queue *queue_alloc(struct queues *queues)
-{
-	struct queue *q = queues->dropped;
-	if (!q || host_now_ns(queues->log->host) - q->dropped_ns < DROPPED_REST_NS)
-		return mem_alloc(sizeof(*q));
-	queues->dropped = q->next_dropped;
-	if (!queues->dropped)
-		queues->dropped_tail = &queues->dropped;
-	free(q->topic);
-	memset(q, 0, sizeof(*q));
-	return q;
+	if (queues->sweep.due_ns == 0)
+		q->log->host->timer_start(q->log->host, &queues->sweep, SWEEP_NS);
 }
 
 struct queue *queues_get(struct queues *queues, struct mosaic_slice topic, int32_t queue_id)
@@ -75,7 +64,7 @@ struct queue *queues_get(struct queues *queues, struct mosaic_slice topic, int32
 		return q;
 	if (!topic_is_folder(topic) || queue_id < 0)
 		return NULL;
-	q = queue_alloc(queues);
+	q = mem_alloc(sizeof(*q));
 	q->log = log;
 	q->queues = queues;
 	q->topic = slice_dup(topic);
@@ -109,15 +98,32 @@ static void queue_destroy(struct queue *q)
 	free(q);
 }
 
+static void sweep_dropped(struct mosaic_timer *timer)
+{
+	struct queues *queues = timer->data;
+	struct queue *q;
+	queues->n_sweeps++;
+	while ((q = queues->dropped) && queues->n_sweeps - q->dropped_sweep > DROPPED_SWEEPS) {
+		queues->dropped = q->next_dropped;
+		queue_destroy(q);
+	}
+	if (queues->dropped)
+		queues->log->host->timer_start(queues->log->host, timer, SWEEP_NS);
+	else
+		queues->dropped_tail = &queues->dropped;
+}
+
 void queues_init(struct queues *queues, struct commit_log *log, const struct clock *clock)
 {
 	*queues = (struct queues){ .log = log, .clock = clock, .last_unit_phys = UINT64_MAX };
 	queues->dropped_tail = &queues->dropped;
+	queues->sweep = (struct mosaic_timer){ .fire = sweep_dropped, .data = queues };
 }
 
 void queues_free(struct queues *queues)
 {
 	struct queue *q;
+	queues->log->host->timer_stop(queues->log->host, &queues->sweep);
 	for (uint32_t pos = 0; (q = queues_next(queues, &pos));)
 		queue_destroy(q);
 	map_free(&queues->table);

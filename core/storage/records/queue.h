@@ -57,7 +57,7 @@ struct queue {
 	struct queue_recovery *recovery; /* while the log opens */
 	bool is_dropped; /* its topic was deleted */
 	struct queue *next_dropped;
-	uint64_t dropped_ns;
+	uint64_t dropped_sweep; /* queues.n_sweeps when it was dropped */
 };
 
 /* The queues of a log, and the sums of what is in them: changed by queue.c and the recovery. */
@@ -65,7 +65,7 @@ struct queues {
 	struct commit_log *log;
 	const struct clock *clock; /* of the store times in it */
 	struct map table; /* "topic\0" + 4 bytes queue id -> struct queue */
-	/* Never freed before the log, as reads may be under way; new queues take their memory. */
+	/* Freed about ten minutes after they were dropped, because reads may be under way. */
 	struct queue *dropped, **dropped_tail;
 	bool has_light;          /* records have units in their light queues too: wire/light.h */
 	uint64_t n_units;        /* the next offsets of all queues, added up */
@@ -73,6 +73,8 @@ struct queues {
 	uint64_t n_expired;      /* of these at most: units that went before their records */
 	uint64_t last_unit_phys; /* newest record that has a unit, UINT64_MAX: none */
 	int64_t last_unit_ms;    /* its store time */
+	struct mosaic_timer sweep; /* frees dropped queues */
+	uint64_t n_sweeps;
 };
 
 void queues_init(struct queues *queues, struct commit_log *log, const struct clock *clock);

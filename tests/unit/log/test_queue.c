@@ -179,6 +179,22 @@ static void dropped_topic_begins_anew(void **state)
 	fixture_fini(&f);
 }
 
+static void a_dropped_queue_is_freed_after_ten_minutes(void **state)
+{
+	(void)state;
+	struct fixture f;
+	setup(&f);
+	log_drop_topic(f.log, slice_str("T"));
+	for (int minute = 0; minute <= 10; minute++) {
+		assert_non_null(f.log->queues.dropped);
+		fake_host_advance_ms(&f.h, 60000);
+	}
+	assert_null(f.log->queues.dropped);
+	log_drop_topic(f.log, slice_str("Other"));
+	assert_non_null(f.log->queues.dropped);
+	fixture_fini(&f);
+}
+
 /* The unit in the middle says that its record was trimmed; its neighbours know better. */
 static void a_damaged_unit_hides_no_other(void **state)
 {
@@ -216,6 +232,7 @@ int main(void)
 		cmocka_unit_test(search_reports_what_the_store_reports),
 		cmocka_unit_test(read_gives_whole_units_inside_the_queue),
 		cmocka_unit_test(dropped_topic_begins_anew),
+		cmocka_unit_test(a_dropped_queue_is_freed_after_ten_minutes),
 		cmocka_unit_test(a_damaged_unit_hides_no_other),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
