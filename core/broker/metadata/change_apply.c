@@ -176,6 +176,9 @@ static void replay_record_read(struct record_read *record)
 
 void change_replay(struct tables *t, struct change_replay *r)
 {
+	/* Loading drops the mappings of topics that an outdated topics.json lacks. */
+	int64_t *stamps = t->changes->stamps;
+	stamps[TABLE_MAPPINGS] = num_min(stamps[TABLE_MAPPINGS], stamps[TABLE_TOPICS]);
 	r->tables = t;
 	r->queue = log_queue_find(t->log, slice_str(CHANGES_TOPIC), CHANGES_QUEUE_ID);
 	r->index = r->queue ? num_max(changes_replay_from(t->changes), r->queue->min_offset) : 0;

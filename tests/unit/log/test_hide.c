@@ -87,10 +87,39 @@ static void a_restart_shows_no_more_than_before(void **state)
 	free(f);
 }
 
+/* A slave of a master without change records may have both incarnations, and no deletion. */
+static void a_queue_that_restarts_among_hidden_records_shows_the_new_ones(void **state)
+{
+	(void)state;
+	struct fixture *f = calloc(1, sizeof(*f));
+	fixture_init(f);
+	f->repl_holds = true;
+	start(f);
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(fixture_send(f, "T", 0, "old", NULL), 0);
+	log_drop_topic(f->log, slice_str("T"));
+	fake_host_run(&f->h);
+	assert_int_equal(fixture_send(f, "T", 0, "new", NULL), 0);
+	restart(f, CRASH);
+	restart(f, CLEAN);
+	log_watermark(f->log, MOSAIC_VISIBLE, log_end(f->log) - 1);
+	fake_host_run(&f->h);
+	assert_int_equal(fixture_queue(f, "T", 0)->visible, 0);
+	assert_int_equal(fixture_send(f, "T", 0, "next", NULL), 0);
+	log_watermark(f->log, MOSAIC_VISIBLE, log_end(f->log));
+	fake_host_run(&f->h);
+	assert_int_equal(fixture_queue(f, "T", 0)->visible, 2);
+	fixture_expect(f, "T", 0, 0, "new");
+	fixture_expect(f, "T", 0, 1, "next");
+	fixture_fini(f);
+	free(f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_restart_shows_no_more_than_before),
+		cmocka_unit_test(a_queue_that_restarts_among_hidden_records_shows_the_new_ones),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
