@@ -16,9 +16,9 @@
 #include "wire/receipt.h"
 #include <inttypes.h>
 
-/* These keep a batch to a few milliseconds on the core thread. Parsing its JSON costs most. */
-#define BATCH_BYTES_MOST (64 * 1024) /* the receipts of about 500 pops */
-#define BATCH_MESSAGES_MAX 8192
+/* These bound the time that a batch takes on the core thread. */
+#define BATCH_BYTES_MOST (256 * 1024) /* the receipts of about 2,000 pops */
+#define BATCH_MESSAGES_MAX 65536      /* all messages of those pops, at 32 each */
 
 /* ---- one receipt ---- */
 

@@ -233,7 +233,7 @@ static void a_batch_ack_is_limited_in_messages_and_bytes(void **state)
 	struct buf body = BUF_INIT;
 	send_to(x, 0, "a");
 	int64_t at = pop_gives(x, PLAIN, "a");
-	for (int n_bits = 8208; n_bits >= 8184; n_bits -= 24) {
+	for (int n_bits = 65544; n_bits >= 65520; n_bits -= 24) {
 		buf_clear(&body);
 		buf_printf(&body, "{'acks':[{'c':'G','pt':%lld,'q':0,'so':0,'t':'T','b':'",
 			   (long long)at);
@@ -241,11 +241,14 @@ static void a_batch_ack_is_limited_in_messages_and_bytes(void **state)
 			buf_append_str(&body, "////");
 		buf_append_str(&body, "'}]}");
 		fake_conn_request(x->c, REQ_BATCH_ACK_MESSAGE, buf_slice(&body), NULL);
-		assert_int_equal(code_of(x), n_bits > 8192 ? RES_SYSTEM_ERROR : RES_SUCCESS);
-		assert_int_equal(figures(x).unacked, n_bits > 8192);
+		assert_int_equal(code_of(x), n_bits > 65536 ? RES_SYSTEM_ERROR : RES_SUCCESS);
+		assert_int_equal(figures(x).unacked, n_bits > 65536);
 	}
-	while (body.len <= 65536)
+	while (body.len < 256 * 1024)
 		buf_append_byte(&body, ' ');
+	fake_conn_request(x->c, REQ_BATCH_ACK_MESSAGE, buf_slice(&body), NULL);
+	assert_int_equal(code_of(x), RES_SUCCESS);
+	buf_append_byte(&body, ' ');
 	fake_conn_request(x->c, REQ_BATCH_ACK_MESSAGE, buf_slice(&body), NULL);
 	assert_int_equal(code_of(x), RES_SYSTEM_ERROR);
 	buf_free(&body);
