@@ -57,6 +57,13 @@ add_custom_command(OUTPUT ${archive}
 	COMMAND_EXPAND_LISTS VERBATIM)
 add_custom_target(mosaic_client_archive ALL DEPENDS ${archive})
 
+# Debian and Ubuntu name the static libuv libuv_a.a, so a static link with -luv fails there.
+find_library(MOSAIC_STATIC_UV NAMES libuv.a libuv_a.a)
+mark_as_advanced(MOSAIC_STATIC_UV)
+set(static_uv uv)
+if(MOSAIC_STATIC_UV MATCHES "libuv_a")
+	set(static_uv uv_a)
+endif()
 configure_file(mosaic.pc.in mosaic.pc @ONLY)
 set(headers base client producer consumer)
 list(TRANSFORM headers REPLACE "(.+)" "${mosaic_SOURCE_DIR}/sdk/include/mosaic/\\1.h")
