@@ -129,15 +129,19 @@ static int check_complete(const char *file, const struct stat *st, struct mosaic
 	return 0;
 }
 
-int loader_open(const char *file, const struct mosaic_plugin **out, struct mosaic_error *err)
+int loader_check(const char *file, struct mosaic_error *err)
 {
 	struct stat st;
-	const char *why;
 	if (file[0] != '/')
 		return err_set(err, MOSAIC_E_INVAL, "%s: is not an absolute path", file);
 	int rc = check_place(file, &st, err);
-	if (rc == 0)
-		rc = check_complete(file, &st, err);
+	return rc == 0 ? check_complete(file, &st, err) : rc;
+}
+
+int loader_open(const char *file, const struct mosaic_plugin **out, struct mosaic_error *err)
+{
+	const char *why;
+	int rc = loader_check(file, err);
 	if (rc == 0)
 		rc = loader_init(err);
 	if (rc != 0)

@@ -15,5 +15,7 @@
  */
 NODISCARD int loader_open(const char *file, const struct mosaic_plugin **out,
 			  struct mosaic_error *err);
+/* Makes the checks of loader_open without loading the file. [any] */
+NODISCARD int loader_check(const char *file, struct mosaic_error *err);
 
 #endif

@@ -26,6 +26,7 @@ struct plugins {
 	const char *defaults[PLUGIN_KINDS]; /* by kind */
 	plugin_admit_fn admit;
 	void *admit_ctx;
+	plugin_open_fn opener;
 	struct map loaded; /* file, or name of a built-in one -> struct loaded_plugin */
 };
 
@@ -135,6 +136,11 @@ void plugins_set_admit(struct plugins *p, plugin_admit_fn admit, void *ctx)
 	p->admit_ctx = ctx;
 }
 
+void plugins_set_opener(struct plugins *p, plugin_open_fn opener)
+{
+	p->opener = opener;
+}
+
 void plugins_load_at_once(struct plugins *p)
 {
 	p->is_guarded = false;
@@ -153,6 +159,10 @@ static int open_file(const struct plugins *p, char *file, const struct mosaic_pl
 {
 	struct buf nothing = BUF_INIT;
 	int rc = p->admit ? p->admit(p->admit_ctx, file, err) : 0;
+	if (rc == 0 && p->opener) {
+		rc = loader_check(file, err);
+		return rc == 0 ? p->opener(file, out, err) : rc;
+	}
 	if (rc == 0 && p->is_guarded)
 		rc = probe_run(file, open_in_child, file, &nothing, err);
 	buf_free(&nothing);

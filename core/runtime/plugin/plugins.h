@@ -47,6 +47,12 @@ NODISCARD int plugins_load(struct plugins *plugins, const char *file,
 typedef int (*plugin_admit_fn)(void *ctx, const char *file, struct mosaic_error *err);
 void plugins_set_admit(struct plugins *plugins, plugin_admit_fn admit, void *ctx);
 
+/* Replaces the step that test-loads and then loads a file, for hosts that must not fork. The
+ * file's permissions and completeness are still checked first. */
+typedef int (*plugin_open_fn)(const char *file, const struct mosaic_plugin **out,
+			      struct mosaic_error *err);
+void plugins_set_opener(struct plugins *plugins, plugin_open_fn opener);
+
 /* For code that runs in a child already. */
 void plugins_load_at_once(struct plugins *plugins);
 

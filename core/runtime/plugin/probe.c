@@ -1,5 +1,6 @@
 #include "plugin/probe.h"
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -107,7 +108,7 @@ int probe_run(const char *what, probe_fn fn, void *ctx, struct buf *out, struct 
 {
 	struct buf in = BUF_INIT;
 	int ends[2], rc;
-	if (pipe(ends) != 0)
+	if (pipe2(ends, O_CLOEXEC) != 0)
 		return err_set_os(err, MOSAIC_E_IO, errno, "cannot create a pipe");
 	pid_t pid = fork();
 	if (pid < 0) {

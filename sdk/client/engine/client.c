@@ -4,6 +4,7 @@
 #include "base/mem.h"
 #include "engine/memory.h"
 #include "engine/options.h"
+#include "engine/plugin_open.h"
 #include "engine/thread.h"
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -339,6 +340,7 @@ int client_open_plugins(struct mosaic_client *c, struct mosaic_error *error)
 	if (c->plugins)
 		return 0;
 	c->plugins = plugins_create(builtins, ARRAY_LEN(builtins));
+	plugins_set_opener(c->plugins, plugin_open);
 	int rc = add_folders(c, error);
 	if (rc != 0)
 		plugins_destroy(&c->plugins);
