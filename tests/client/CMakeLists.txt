@@ -13,7 +13,11 @@ foreach(source ${sources})
 		if(name MATCHES "nomem")
 			set(library client_objects)
 		endif()
-		mosaic_test(${name} ${source} client LIBS robust_support ${library} module_wire)
+		set(label client)
+		if(MOSAIC_SANITIZE STREQUAL "thread" AND name MATCHES "role_changes|interruptions")
+			set(label thread) # ./dev runs only this label with ThreadSanitizer
+		endif()
+		mosaic_test(${name} ${source} ${label} LIBS robust_support ${library} module_wire)
 		target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/robust
 			${CMAKE_SOURCE_DIR}/sdk/include)
 		add_dependencies(${name} mosaic_program)

@@ -51,7 +51,7 @@ struct stand_in {
 	struct stand_in *other; /* a second broker of the topic */
 	pthread_mutex_t lock;
 	pthread_cond_t changed;
-	uint32_t n[1000]; /* requests by code, of those below 1000 */
+	uint32_t n[1000]; /* requests by the last three digits of their code */
 	char client_id[128];
 	int beaten; /* the connection of the last heartbeat */
 	bool has_rival; /* another member of each group, which comes before ours */
@@ -145,8 +145,7 @@ static inline void answer_usually(struct stand_in *s, struct asked *a)
 static inline void see(struct stand_in *s, const struct asked *a)
 {
 	const char *id = "\"clientID\":\"";
-	if (a->header->code < 1000)
-		s->n[a->header->code]++;
+	s->n[a->header->code % 1000]++;
 	if (a->header->code == REQ_HEART_BEAT) {
 		const char *at = memmem(a->body.ptr, a->body.len, id, strlen(id));
 		assert_non_null(at);
@@ -278,7 +277,7 @@ static inline void stand_in_await(struct stand_in *s, int32_t code, uint32_t n)
 	clock_gettime(CLOCK_REALTIME, &until);
 	until.tv_sec += LONG_MS / 1000;
 	pthread_mutex_lock(&s->lock);
-	while (s->n[code] < n)
+	while (s->n[code % 1000] < n)
 		assert_int_equal(pthread_cond_timedwait(&s->changed, &s->lock, &until), 0);
 	pthread_mutex_unlock(&s->lock);
 }

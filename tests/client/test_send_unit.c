@@ -499,6 +499,7 @@ static void a_missing_master_is_told_from_a_missing_permission(void **state)
 		snprintf(body, sizeof(body), "{brokerDatas:[{brokerAddrs:%s,brokerName:'A'}],"
 			 "queueDatas:[{brokerName:'A',perm:4,readQueueNums:1}]}", brokers[i]);
 		rig_open(&r, NS_A);
+		r.sender.timeout_ns = 100 * MS_NS; /* too short to wait for a master */
 		rig_send(&r, "T", &o);
 		r.ns = rig_accept(&r, NS_A);
 		rig_route(&r, 0, body);

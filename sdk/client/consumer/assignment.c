@@ -47,7 +47,7 @@ static void follow_retries(struct member_topic *t, const struct assigned_queues 
 {
 	struct member *m = t->member;
 	struct member_sub *sub;
-	char retry[2 * GROUP_MAX];
+	char retry[RETRY_TOPIC_SIZE];
 	if (strncmp(t->sub->topic, RETRY_PREFIX, strlen(RETRY_PREFIX)) == 0 ||
 	    (a->n_pops > 0) == (a->n_pulls > 0))
 		return;
@@ -92,9 +92,8 @@ static void answered(struct ask *ask)
 	if (!t->member->is_running)
 		return;
 	if (ask->status == 0 && ask->response->code == RES_REQUEST_CODE_NOT_SUPPORTED) {
-		const char *address = ask->address;
 		t->member->ops->pops(t->member, t->sub->topic, NULL, 0);
-		rebalance_ask_members(t, address);
+		rebalance_ask_members(t, t->request.broker);
 		return;
 	}
 	if (ask->status == 0 && ask->response->code == RES_SUCCESS)
@@ -106,7 +105,7 @@ static void answered(struct ask *ask)
 	rebalance_end(t, is_good);
 }
 
-void assignment_ask(struct member_topic *t, const char *address)
+void assignment_ask(struct member_topic *t, struct known_broker *broker)
 {
 	const struct member *m = t->member;
 	struct json_writer w;
@@ -119,7 +118,10 @@ void assignment_ask(struct member_topic *t, const char *address)
 	jw_put_cstr(&w, "strategyName", m->way == ALLOCATE_CIRCLE ? "AVG_BY_CIRCLE" : "AVG");
 	jw_put_cstr(&w, "topic", t->sub->topic);
 	jw_object_end(&w);
-	t->ask = (struct ask){ .code = REQ_QUERY_ASSIGNMENT, .done = answered, .data = t,
-			       .body = buf_slice(&t->question) };
-	engine_ask(m->engine, &t->ask, address, MEMBER_ASK_NS);
+	t->request = (struct broker_request){
+		.ask = { .code = REQ_QUERY_ASSIGNMENT, .data = t, .body = buf_slice(&t->question) },
+		.done = answered, .topic = t->name, .broker = broker, .may_use_slave = true,
+		.retry = RETRY_NEVER, /* the next round may choose a different broker */
+	};
+	broker_request_start(m->engine, &t->request, BROKER_REQUEST_NS);
 }

@@ -185,8 +185,11 @@ static void begin_subscribing(struct client_task *task)
 int32_t mosaic_consumer_subscribe(struct mosaic_consumer *c, const char *topic, uint32_t kind,
 				  const char *expression, struct mosaic_error *error)
 {
+	CLIENT_CALL(c->client, &c->place);
 	struct subscribing x = { .task = { .begin = begin_subscribing }, .consumer = c };
-	int rc = memory_check(error);
+	int rc = client_check_topic(topic, error);
+	if (rc == 0)
+		rc = memory_check(error);
 	if (rc == 0)
 		rc = subscription_make(topic, kind, expression, &x.sub, error);
 	if (rc != 0)
@@ -370,6 +373,7 @@ void mosaic_consumer_destroy(struct mosaic_consumer **consumer)
 	if (!c || client_on_thread(c->client) || listeners_are_calling(c->listeners))
 		return;
 	mosaic_consumer_stop(c, 0);
+	client_await_calls(c->client, &c->place);
 	list_init(&left);
 	listeners_join(c->listeners, &left);
 	(void)client_task_run(c->client, &behind); /* what the threads posted has run */

@@ -8,8 +8,10 @@
 #include "base/mem.h"
 #include "consumer/from_brokers.h"
 #include "consumer/lite_pull.h"
+#include "consumer/trace_consumed.h"
 #include "engine/memory.h"
 #include "engine/options.h"
+#include "wire/props.h"
 #include <mosaic/consumer.h>
 #include <stdlib.h>
 
@@ -46,8 +48,23 @@ static void take_items(struct mosaic_puller *p)
 	}
 }
 
+/* As in the Java client, a message is traced as consumed when a poll returns it. */
+static void trace_polled(struct mosaic_puller *p)
+{
+	struct trace_delivery d = trace_begin(p->client, &p->tracer, p->member.config.group);
+	struct message m;
+	for (uint32_t i = 0; i < p->n_held; i++) {
+		item_decode(p->held[i], &m);
+		if (trace_delivered(&d, &m))
+			trace_processed(&d, props_find(m.props, PROP_UNIQ_KEY),
+					props_find(m.props, PROP_KEYS), 0, d.began_ms, true);
+	}
+}
+
 static void end_poll(struct mosaic_puller *p, int status)
 {
+	if (p->is_traced && p->n_held > 0)
+		trace_polled(p);
 	atomic_store_explicit(&p->is_showing, p->n_held > 0, memory_order_relaxed);
 	struct polling *x = p->polling;
 
@@ -150,6 +167,7 @@ static int show(struct mosaic_puller *p)
 int32_t mosaic_puller_poll(struct mosaic_puller *p, uint32_t timeout_ms,
 			   const struct mosaic_received **messages, uint32_t *count)
 {
+	CLIENT_CALL(p->client, &p->place);
 	struct polling x = { .task = { .begin = begin_poll }, .puller = p,
 			     .timeout_ms = timeout_ms };
 	*messages = NULL;
@@ -222,6 +240,8 @@ int32_t mosaic_puller_create(struct mosaic_client *client,
 	p->held = mem_alloc(p->batch * sizeof(struct item *));
 	p->brokers = mem_alloc(p->batch * sizeof(const char *));
 	p->place = (struct client_part){ .stop = stop_member, .destroy = destroy_member };
+	p->is_traced = o->trace != 0;
+	tracer_init(&p->tracer, &client->engine, &p->member.balance);
 	list_init(&p->ready);
 	rc = member_init(&p->member, client, &config, &ops, error);
 	if (rc == 0 && client_add(client, &p->place) != 0)
@@ -266,7 +286,7 @@ static void drained(struct member *m)
 {
 	struct mosaic_puller *p = puller_of(m);
 	m->engine->host->timer_stop(m->engine->host, &p->poll_limit);
-	client_task_end(p->stopping, 0);
+	tracer_close(&p->tracer, p->stopping);
 }
 
 static void hurry(struct mosaic_timer *timer)
@@ -307,9 +327,11 @@ void mosaic_puller_destroy(struct mosaic_puller **puller)
 	if (!p || client_on_thread(p->client))
 		return;
 	mosaic_puller_stop(p);
+	client_await_calls(p->client, &p->place);
 	puller_settle(p); /* a poll that the stop has met */
 	client_remove(p->client, &p->place);
 	received_set_free(&p->set);
+	tracer_free(&p->tracer);
 	member_free(&p->member);
 	free(p->held);
 	free(p->brokers);

@@ -4,6 +4,7 @@
 
 #include "consumer/member.h"
 #include "consumer/received_set.h"
+#include "producer/trace.h"
 #include <mosaic/consumer.h>
 
 struct polling;
@@ -28,7 +29,8 @@ struct mosaic_puller {
 	struct received_set set; /* of the thread that polls */
 	bool has_failed; /* to show, for want of memory. Guarded by is_showing like held */
 	struct client_task *stopping;
-	bool is_started, is_stopped;
+	struct tracer tracer;
+	bool is_traced, is_started, is_stopped;
 };
 
 static inline struct mosaic_puller *puller_of(struct member *m)

@@ -23,9 +23,9 @@ static void one_is_committed(struct member_ask *a)
 {
 	struct committing *x = a->data;
 	offsets_committed(a);
-	if (a->ask.status != 0)
-		x->status = a->ask.status;
-	else if (a->ask.response->code != 0)
+	if (a->request.ask.status != 0)
+		x->status = a->request.ask.status;
+	else if (a->request.ask.response->code != 0)
 		x->status = MOSAIC_E_IO;
 	if (--x->n_left == 0)
 		client_task_end(&x->task, x->status);
@@ -45,15 +45,16 @@ static int commit_given(struct committing *x)
 {
 	struct member *m = &x->puller->member;
 	const struct mosaic_queue *q = x->queue;
-	struct known_broker *b = broker_find(m->engine, q->broker);
 	char key[SHARE_KEY_MAX];
-	if (!b || x->offset < 0)
-		return !b ? MOSAIC_E_NOTFOUND : MOSAIC_E_INVAL;
+	if (x->offset < 0)
+		return MOSAIC_E_INVAL;
+	if (m->file && !broker_find(m->engine, q->broker))
+		return MOSAIC_E_NOTFOUND;
 	snprintf(key, sizeof(key), "%s@%s@%d", q->topic, q->broker, (int)q->id);
 	if (m->file)
 		offsets_put(m, key, x->offset);
 	else
-		commit_one(x, offsets_make_one(m, b, key, x->offset));
+		commit_one(x, offsets_make_one(m, q->topic, q->broker, key, x->offset));
 	return 0;
 }
 
@@ -220,9 +221,12 @@ static void begin_subscribing(struct client_task *task)
 static int subscribe(struct mosaic_puller *p, const char *topic, uint32_t kind,
 		     const char *expression, bool is_filter, struct mosaic_error *error)
 {
+	CLIENT_CALL(p->client, &p->place);
 	struct filter_task x = { .task = { .begin = begin_subscribing }, .puller = p,
 				 .is_filter = is_filter, .error = error };
-	int rc = memory_check(error);
+	int rc = client_check_topic(topic, error);
+	if (rc == 0)
+		rc = memory_check(error);
 	if (rc == 0)
 		rc = subscription_make(topic, kind, expression, &x.sub, error);
 	if (rc != 0)

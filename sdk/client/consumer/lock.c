@@ -62,6 +62,7 @@ static void locked(struct share *s, uint64_t asked_ns)
 /* Somebody else has it: what is cached may be consumed there by now. */
 static void refused(struct share *s)
 {
+	route_refresh(s->member->engine, s->topic); /* a former master refuses all locks */
 	s->locked_ns = 0;
 	share_recall(s);
 	if (s->state == SHARE_RUNNING && s->queue.n_out == 0)
@@ -89,8 +90,9 @@ static void answered(struct member_ask *a)
 	struct map_entry *e;
 	if (!m->is_running)
 		return;
-	if (a->ask.status == 0 && a->ask.response->code == RES_SUCCESS)
-		root = memory_json(a->ask.answer);
+	const struct ask *ask = &a->request.ask;
+	if (ask->status == 0 && ask->response->code == RES_SUCCESS)
+		root = memory_json(ask->answer);
 	if (!root) { /* what is locked stays so until its time is over */
 		lock_soon(m);
 		return;
@@ -98,7 +100,8 @@ static void answered(struct member_ask *a)
 	json_t *list = json_object_get(root, "lockOKMQSet");
 	for (uint32_t pos = 0; (e = map_next(&m->shares, &pos));) {
 		struct share *s = e->value;
-		if (s->broker != a->broker || s->made_ns > (uint64_t)a->offset || is_unlocking(s))
+		if (s->broker != a->request.broker || s->made_ns > (uint64_t)a->offset ||
+		    is_unlocking(s))
 			continue;
 		if (has(list, s))
 			locked(s, (uint64_t)a->offset);
@@ -108,9 +111,9 @@ static void answered(struct member_ask *a)
 	json_decref(root);
 }
 
-static void lock_broker(struct member *m, struct known_broker *b)
+static void lock_broker(struct member *m, const char *topic, struct known_broker *b)
 {
-	struct member_ask *a = member_ask_make(m, b, NULL);
+	struct member_ask *a = member_ask_make(m, topic, b->name, NULL);
 	struct json_writer w;
 	struct map_entry *e;
 	write_begin(&w, m, &a->body);
@@ -120,8 +123,9 @@ static void lock_broker(struct member *m, struct known_broker *b)
 			write_queue(&w, s);
 	}
 	write_end(&w);
-	a->ask.code = REQ_LOCK_BATCH_MQ;
-	a->is_for_master = true;
+	a->request.ask.code = REQ_LOCK_BATCH_MQ;
+	/* A repeated request could lock a queue that has been unlocked in the meantime. */
+	a->request.retry = RETRY_NEVER;
 	a->offset = (int64_t)host_now_ns(m->engine->host);
 	a->done = answered;
 	member_ask_send(a);
@@ -140,7 +144,7 @@ void lock_tick(struct mosaic_timer *timer)
 		for (uint32_t i = 0; is_first && (other = map_next(&m->shares, &i)) && other != e;)
 			is_first &= ((struct share *)other->value)->broker != s->broker;
 		if (is_first)
-			lock_broker(m, s->broker);
+			lock_broker(m, s->sub->topic, s->broker);
 	}
 }
 
@@ -162,13 +166,12 @@ static void unlocked(struct member_ask *a)
 
 struct member_ask *lock_make_unlock(struct share *s)
 {
-	struct member_ask *a = member_ask_make(s->member, s->broker, s->key);
+	struct member_ask *a = member_ask_make(s->member, s->sub->topic, s->broker->name, s->key);
 	struct json_writer w;
 	write_begin(&w, s->member, &a->body);
 	write_queue(&w, s);
 	write_end(&w);
-	a->ask.code = REQ_UNLOCK_BATCH_MQ;
-	a->is_for_master = true;
+	a->request.ask.code = REQ_UNLOCK_BATCH_MQ;
 	a->done = unlocked;
 	list_add_tail(&s->member->unlocks, &a->unlock);
 	s->locked_ns = 0;

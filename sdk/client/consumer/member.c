@@ -100,6 +100,7 @@ static void topic_free(struct member_topic *t)
 {
 	subscription_free(t->sub);
 	buf_free(&t->question);
+	free(t->name);
 	free(t);
 }
 
@@ -163,6 +164,7 @@ void member_subscribe(struct member *m, struct member_sub *sub)
 	} else {
 		t = mem_alloc(sizeof(*t));
 		t->member = m;
+		t->name = mem_strdup(sub->topic);
 		t->sub = sub;
 		map_put(&m->topics, slice_str(sub->topic), t);
 	}
@@ -176,7 +178,7 @@ void member_subscribe(struct member *m, struct member_sub *sub)
 void member_unsubscribe(struct member *m, const char *topic)
 {
 	struct member_topic *t = map_remove(&m->topics, slice_str(topic));
-	char retry[2 * GROUP_MAX];
+	char retry[RETRY_TOPIC_SIZE];
 	if (!t)
 		return;
 	rebalance_stop(t);
@@ -250,7 +252,7 @@ void member_hurry(struct member *m)
 
 	m->drained = NULL; /* not inside the loop: m is gone then */
 	while (!list_empty(&m->asks))
-		ask_cancel(&LIST_ENTRY(m->asks.next, struct member_ask, link)->ask);
+		broker_request_cancel(&LIST_ENTRY(m->asks.next, struct member_ask, link)->request);
 	m->drained = drained;
 	finish(m);
 }

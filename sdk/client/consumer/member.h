@@ -20,7 +20,9 @@
 #include "consumer/subscription.h"
 
 #define GROUP_MAX 255 /* characters of a group's name, as in Java */
-#define SHARE_KEY_MAX 600 /* topic@broker@queue, of the retry topic of a group and topic */
+/* Buffer sizes for "%RETRY%group_topic" and for "topic@broker@queue" with such a topic. */
+#define RETRY_TOPIC_SIZE (sizeof("%RETRY%_") + GROUP_MAX + QUEUE_TOPIC_MAX)
+#define SHARE_KEY_MAX (RETRY_TOPIC_SIZE + BROKER_NAME_MAX + sizeof("@@-2147483648"))
 
 struct commits;
 struct member;
@@ -46,8 +48,9 @@ struct member_ops {
 struct member_topic {
 	struct member *member;
 	struct member_sub *sub;
+	char *name; /* a copy, because `sub` can be replaced while a request is pending */
 	struct route_wait wait;
-	struct ask ask; /* who is in the group */
+	struct broker_request request; /* for the member list or the assignment */
 	struct mosaic_timer again;
 	uint32_t n_failed; /* rounds, one after the other */
 	uint32_t n_missed; /* rounds in which the broker did not know us */
@@ -118,6 +121,7 @@ struct share {
 	int32_t id;
 	enum share_state state;
 	char *key;
+	char *topic; /* a copy, because `sub` can be replaced while a request is pending */
 	struct process_queue queue;
 	int64_t next;    /* offset to pull next */
 	int64_t told;    /* offset that the broker, or the file, knows; -1: none */
@@ -125,7 +129,7 @@ struct share {
 	int64_t gone_broker; /* could not be reached: not asked until gone_ns */
 	uint64_t gone_ns;
 	uint64_t made_ns, locked_ns, pulled_ns, settled_ns;
-	struct ask ask; /* start or pull */
+	struct broker_request request; /* for the start offset, or a pull */
 	struct mosaic_timer timer;
 	uint32_t n_failed;
 	bool is_paused, is_full;
@@ -160,26 +164,26 @@ void member_hurry(struct member *m);
 struct stats_sums *member_stats(struct member *m, const char *topic);
 /* NULL: it is not ours. */
 struct share *member_share(struct member *m, const char *topic, const char *broker, int32_t id);
-#define MEMBER_ASK_NS (3 * SECOND_NS)
 
 /* A request that may outlive the share that it is about. */
 struct member_ask {
 	struct list link, unlock;
 	struct member *member;
-	const struct known_broker *broker;
+	char *topic, *broker;
 	struct member_ask *then; /* sent when this one has ended; may be NULL */
 	struct commits *commits; /* offsets.c's: it is one of these, or NULL */
 	void (*answered)(struct member_ask *a); /* the same: behind done(); may be NULL */
-	struct ask ask;
+	struct broker_request request;
 	char *key; /* of the share, or NULL */
 	int64_t offset;
-	bool is_for_master; /* a slave locks nothing, and pops nothing */
 	void *data; /* the maker's */
 	struct buf body;
 	void (*done)(struct member_ask *a); /* may be NULL; it is freed behind it */
 };
-struct member_ask *member_ask_make(struct member *m, const struct known_broker *b, const char *key);
-void member_ask_send(struct member_ask *a); /* to the master, or a slave without one */
+/* Creates a request to the broker's master, with RETRY_ALWAYS. Copies the strings. */
+struct member_ask *member_ask_make(struct member *m, const char *topic, const char *broker,
+				   const char *key);
+void member_ask_send(struct member_ask *a);
 
 /* ---- rebalance.c ---- */
 
@@ -189,7 +193,7 @@ void rebalance_stop(struct member_topic *t);
 /* A round is over; the next one is soon when it was not good. */
 void rebalance_end(struct member_topic *t, bool is_good);
 /* Who is in the group, asked of a broker: the members share out among themselves. */
-void rebalance_ask_members(struct member_topic *t, const char *address);
+void rebalance_ask_members(struct member_topic *t, struct known_broker *broker);
 /* The queues that are ours from now on: others of the topic are left, new ones begin. */
 void rebalance_apply(struct member *m, struct member_sub *sub, const struct route_queue *queues,
 		     uint32_t n);
@@ -197,7 +201,7 @@ void rebalance_apply(struct member *m, struct member_sub *sub, const struct rout
 /* ---- assignment.c ---- */
 
 /* What is ours, asked of a broker. */
-void assignment_ask(struct member_topic *t, const char *address);
+void assignment_ask(struct member_topic *t, struct known_broker *broker);
 
 /* ---- share.c ---- */
 
@@ -232,8 +236,8 @@ void offsets_commit(struct share *s);
 void offsets_send(struct member_ask *a);
 void offsets_forget(struct member *m);
 void offsets_committed(struct member_ask *a); /* its done(): sees to it that it is tried again */
-struct member_ask *offsets_make_one(struct member *m, const struct known_broker *b, const char *key,
-				    int64_t offset);
+struct member_ask *offsets_make_one(struct member *m, const char *topic, const char *broker,
+				    const char *key, int64_t offset);
 struct member_ask *offsets_make(struct share *s);
 void offsets_put(struct member *m, const char *key, int64_t offset); /* into the file */
 int offsets_save(struct member *m); /* the file; 0 when there is none */

@@ -30,28 +30,31 @@ static void member_asked(struct ask *ask)
 		a->answered(a);
 	buf_free(&a->body);
 	free(a->key);
+	free(a->topic);
+	free(a->broker);
 	free(a);
 	m->asked(m);
 }
 
-struct member_ask *member_ask_make(struct member *m, const struct known_broker *b, const char *key)
+struct member_ask *member_ask_make(struct member *m, const char *topic, const char *broker,
+				   const char *key)
 {
 	struct member_ask *a = mem_alloc(sizeof(*a));
 	a->member = m;
-	a->broker = b;
+	a->topic = mem_strdup(topic);
+	a->broker = mem_strdup(broker);
 	a->key = key ? mem_strdup(key) : NULL;
 	list_init(&a->link);
 	list_init(&a->unlock);
-	a->ask = (struct ask){ .done = member_asked, .data = a };
+	a->request = (struct broker_request){ .ask = { .data = a }, .done = member_asked,
+					      .topic = a->topic, .broker_name = a->broker,
+					      .retry = RETRY_ALWAYS };
 	return a;
 }
 
 void member_ask_send(struct member_ask *a)
 {
-	const char *address =
-		a->is_for_master ? broker_address(a->broker, 0) : broker_address_any(a->broker);
 	list_add_tail(&a->member->asks, &a->link);
-	a->ask.body = buf_slice(&a->body);
-	engine_ask(a->member->engine, &a->ask, address ? address : "nowhere:0",
-		   MEMBER_ASK_NS);
+	a->request.ask.body = buf_slice(&a->body);
+	broker_request_start(a->member->engine, &a->request, BROKER_REQUEST_NS);
 }

@@ -1,5 +1,6 @@
 #include "consumer/offset_file.h"
 #include "base/err.h"
+#include "base/hash.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "loop/replace_file.h"
@@ -11,6 +12,7 @@
 #include <unistd.h>
 
 #define FILE_MAX (64u << 20)
+#define STEM_MAX 246 /* a file name has at most 255 bytes, including ".json.tmp" */
 
 struct offset_file {
 	char *path;
@@ -73,7 +75,11 @@ int offset_file_open(const char *dir, const char *group, struct offset_file **ou
 		buf_printf(&home, "%s/.mosaic_offsets", of_user ? of_user : ".");
 		dir = buf_cstr(&home);
 	}
-	buf_printf(&path, "%s/%s.json", dir, group);
+	if (strlen(group) <= STEM_MAX)
+		buf_printf(&path, "%s/%s.json", dir, group);
+	else
+		buf_printf(&path, "%s/%.200s.%08x.json", dir, group,
+			   (unsigned)hash_crc32(group, strlen(group)));
 	f->path = mem_strdup(buf_cstr(&path));
 	buf_free(&path);
 	int rc = 0;

@@ -3,29 +3,15 @@
 #include "engine/client.h"
 #include "wire/codes.h"
 #include <mosaic/consumer.h>
-#include <stdio.h>
+
+#define QUERY_NS (5 * SECOND_NS)
 
 struct query {
 	const struct mosaic_queue *queue;
 	const char *group; /* committed() */
 	int64_t at_ms;     /* offset_at() */
 	int64_t *offset;
-	char address[ENGINE_ADDRESS_MAX];
 };
-
-static int take_address(struct route *route, void *data)
-{
-	struct query *q = data;
-	for (uint32_t i = 0; i < route->n_reads; i++) {
-		const struct known_broker *b = route->reads[i].broker;
-		const char *address = broker_address_any(b);
-		if (strcmp(b->name, q->queue->broker) != 0 || !address)
-			continue;
-		snprintf(q->address, sizeof(q->address), "%s", address);
-		return 0;
-	}
-	return MOSAIC_E_NOTFOUND;
-}
 
 static void put_header(struct ask *ask, struct header_writer *w)
 {
@@ -54,16 +40,15 @@ static int take_offset(struct ask *ask, struct mosaic_error *error)
 
 static int run(struct mosaic_client *c, struct query *q, int32_t code, struct mosaic_error *error)
 {
-	struct ask ask = { .code = code, .fill = put_header, .data = q };
-	int rc = client_route(c, q->queue->topic, false, take_address, q, error);
-	if (rc != 0)
-		return err_set(error, rc,
-			       "broker %s is not in the route of topic %s", q->queue->broker,
-			       q->queue->topic);
-	ask.room = 6 * HEADER_FIELD_ROOM(20, 20) +
-		   6 * (strlen(q->queue->topic) + strlen(q->queue->broker) +
-			(q->group ? strlen(q->group) : 0));
-	return client_ask(c, &ask, q->address, 5 * SECOND_NS, take_offset, error);
+	size_t text_len = strlen(q->queue->topic) + strlen(q->queue->broker) +
+			  (q->group ? strlen(q->group) : 0);
+	struct broker_request request = {
+		.ask = { .code = code, .fill = put_header, .data = q,
+			 .room = 6 * HEADER_FIELD_ROOM(20, 20) + 6 * text_len },
+		.topic = q->queue->topic, .broker_name = q->queue->broker, .retry = RETRY_ALWAYS,
+		.may_use_slave = true, .needs_queues = true,
+	};
+	return client_ask_broker(c, &request, QUERY_NS, take_offset, error);
 }
 
 int32_t mosaic_client_min_offset(struct mosaic_client *client, const struct mosaic_queue *queue,

@@ -27,41 +27,36 @@ struct commits {
 static void put_header(struct ask *ask, struct header_writer *w)
 {
 	const struct member_ask *a = ask->data;
-	/* topic@broker@queue: names have no @ in them but brokers' may, so from both ends. */
-	struct mosaic_slice key = slice_str(a->key), topic = key, id = key, broker;
-	size_t first = strcspn(a->key, "@"), last = key.len;
-	while (key.ptr[last - 1] != '@')
-		last--;
-	topic.len = first;
-	id = slice(key.ptr + last, key.len - last);
-	broker = slice(key.ptr + first + 1, last - first - 2);
 	header_put_str(w, "consumerGroup", a->member->config.group);
-	header_put(w, "topic", topic);
-	header_put(w, "queueId", id);
+	header_put_str(w, "topic", a->topic);
+	header_put_str(w, "queueId", strrchr(a->key, '@') + 1); /* topic@broker@queue */
 	header_put_i64(w, "commitOffset", a->offset);
-	header_put(w, "bname", broker);
+	header_put_str(w, "bname", a->broker);
 }
 
 void offsets_committed(struct member_ask *a)
 {
 	struct share *s = map_get(&a->member->shares, slice_str(a->key));
-	if (a->ask.status == 0 && a->ask.response->code == RES_SUCCESS)
+	const struct ask *ask = &a->request.ask;
+	if (ask->status == 0 && ask->response->code == RES_SUCCESS)
 		return;
 	LOG_WARN(a->member->engine->host, "commit_failed", "group=%s queue=%s offset=%lld code=%d",
 		 a->member->config.group, a->key, (long long)a->offset,
-		 a->ask.status != 0 ? a->ask.status : (int)a->ask.response->code);
+		 ask->status != 0 ? ask->status : (int)ask->response->code);
 	if (s && s->told == a->offset)
 		s->told = -1; /* with the next tick */
 }
 
-struct member_ask *offsets_make_one(struct member *m, const struct known_broker *b, const char *key,
-				    int64_t offset)
+struct member_ask *offsets_make_one(struct member *m, const char *topic, const char *broker,
+				    const char *key, int64_t offset)
 {
-	struct member_ask *a = member_ask_make(m, b, key);
-	a->ask.code = REQ_UPDATE_CONSUMER_OFFSET;
-	a->ask.room = HEADER_FIELD_ROOM(13, strlen(m->config.group)) +
-		      HEADER_FIELD_ROOM(32, strlen(key)) + HEADER_FIELD_ROOM(12, 20) + 64;
-	a->ask.fill = put_header;
+	struct member_ask *a = member_ask_make(m, topic, broker, key);
+	struct ask *ask = &a->request.ask;
+	ask->code = REQ_UPDATE_CONSUMER_OFFSET;
+	ask->room = HEADER_FIELD_ROOM(13, strlen(m->config.group)) +
+		    HEADER_FIELD_ROOM(32, strlen(key)) + HEADER_FIELD_ROOM(12, 20) + 64;
+	ask->fill = put_header;
+	a->request.may_use_slave = true;
 	a->offset = offset;
 	a->done = offsets_committed;
 	return a;
@@ -77,7 +72,7 @@ struct member_ask *offsets_make(struct share *s)
 		offset_file_put(m->file, s->key, s->told);
 		return NULL;
 	}
-	return offsets_make_one(m, s->broker, s->key, s->told);
+	return offsets_make_one(m, s->sub->topic, s->broker->name, s->key, s->told);
 }
 
 static struct commits *commits_of(struct member *m, const char *key)

@@ -2,9 +2,12 @@
  * Pop. Happy path: receive -> every broker of the topic is asked, each once at a time -> the first
  * answer with messages ends it; the others' answers are kept for the next receive.
  *
- * Failure modes: nobody answers: asked again each second until the time of the receive is over,
- * then it says so; what is kept longer than the broker hides it is dropped, for somebody else gets
- * it.
+ * Failure modes:
+ *   - A pop fails: it is repeated after a second. If the receive times out first, it returns
+ *     MOSAIC_E_IO.
+ *   - The route gains a broker, or appears: a waiting receive scans the cached route every second.
+ *   - A kept response is close to the end of its invisible time: it is dropped, because another
+ *     consumer will receive its messages.
  */
 #include "base/err.h"
 #include "base/mem.h"
@@ -17,12 +20,12 @@
 #include "wire/codes.h"
 #include "wire/props.h"
 #include <mosaic/consumer.h>
-#include <stdio.h>
 #include <stdlib.h>
 
 #define BATCH_MAX 32
 #define LEFT_MIN 4 /* a message is shown while this part of its time is left */
-#define GRACE_NS (5 * SECOND_NS) /* beyond the time that the broker may hold a pop back */
+#define GRACE_NS (2 * SECOND_NS) /* a broker can be late in ending a long poll */
+#define RESCAN_NS SECOND_NS
 #define HOLD_MIN_MS 20 /* so that an answer at once can be told from one after its time */
 
 /* An answer with messages. */
@@ -36,7 +39,8 @@ struct popped {
 struct pop_source {
 	struct mosaic_popper *popper;
 	struct known_broker *broker;
-	struct ask ask;
+	struct broker_request request;
+	struct mosaic_timer pause; /* until the next pop */
 	struct pop_clock clock;
 	uint64_t hold_ms, asked_ns;
 };
@@ -96,21 +100,53 @@ struct receiving {
 	bool is_again; /* what is shown could not be, for want of memory */
 };
 
+static bool is_wanted(const struct mosaic_popper *p, const struct message *m)
+{
+	return subscription_takes(p->sub, props_find(m->props, PROP_TAGS));
+}
+
+static void trace_shown(struct mosaic_popper *p)
+{
+	struct mosaic_slice rest = p->shown->records;
+	struct message m;
+	while (pop_next_record(&rest, &m))
+		if (is_wanted(p, &m))
+			pop_trace_received(&p->trace, &p->shown->api, &m);
+}
+
+/* A pop that a broker already has stays pending, because its response may contain messages. */
 static void end_receive(struct mosaic_popper *p, int status)
 {
 	const struct mosaic_host *host = p->client->engine.host;
 	struct client_task *task = p->receiving;
+	struct map_entry *e;
 	p->receiving = NULL;
 	host->timer_stop(host, &p->limit);
-	host->timer_stop(host, &p->again);
+	host->timer_stop(host, &p->rescan);
 	route_wait_cancel(&p->wait);
+	p->is_routing = false;
+	for (uint32_t pos = 0; (e = map_next(&p->sources, &pos));) {
+		struct pop_source *s = e->value;
+		host->timer_stop(host, &s->pause);
+		if (broker_request_is_failing(&s->request))
+			broker_request_abandon(&s->request);
+	}
+	if (status == 0 && p->shown && p->trace.client)
+		trace_shown(p);
 	client_task_end(task, status);
 }
 
 static void receive_is_over(struct mosaic_timer *timer)
 {
 	struct mosaic_popper *p = timer->data;
-	end_receive(p, p->why[0] != '\0' ? MOSAIC_E_IO : 0);
+	bool has_failed = p->last_outcome == POP_FAILED;
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&p->sources, &pos));) {
+		const struct pop_source *s = e->value;
+		if (p->last_outcome == POP_NO_OUTCOME && broker_request_is_failing(&s->request))
+			has_failed = true;
+	}
+	end_receive(p, has_failed ? MOSAIC_E_IO : 0);
 }
 
 static void ask_all(struct mosaic_popper *p);
@@ -118,6 +154,22 @@ static void ask_all(struct mosaic_popper *p);
 static void ask_again(struct mosaic_timer *timer)
 {
 	ask_all(timer->data);
+}
+
+/* Apache RocketMQ filters by the hash of a tag, so it can return messages with other tags. They
+ * would be redelivered for ever unless they are acknowledged. Returns the number of the others. */
+static uint32_t discard_unwanted(struct mosaic_popper *p, const struct popped *a)
+{
+	struct mosaic_slice rest = a->records;
+	struct message m;
+	uint32_t n_wanted = 0;
+	while (pop_next_record(&rest, &m)) {
+		if (is_wanted(p, &m))
+			n_wanted++;
+		else
+			popper_discard(p, &a->api, &m);
+	}
+	return n_wanted;
 }
 
 static void keep(struct pop_source *s, const struct ask *ask)
@@ -129,8 +181,11 @@ static void keep(struct pop_source *s, const struct ask *ask)
 		LOG_WARN(host, "pop_dropped", "topic=%s text=\"no memory\"", p->topic);
 		return;
 	}
-	list_add_tail(&p->answers, &a->link);
 	pop_clock_learn(&s->clock, a->api.pop_ms, (int64_t)host_wall_ms(host));
+	if (p->sub->n_tags == 0 || discard_unwanted(p, a) > 0)
+		list_add_tail(&p->answers, &a->link);
+	else
+		popped_free(p, a);
 }
 
 static bool is_refused_by_clock(struct pop_source *s, const struct ask *ask)
@@ -146,24 +201,16 @@ static void answered(struct ask *ask)
 	struct mosaic_popper *p = s->popper;
 	const struct mosaic_host *host = p->client->engine.host;
 	uint64_t delay = SECOND_NS / 20; /* a broker that does not hold back is not asked at once */
-	if (p->is_stopped)
-		return;
+	int32_t code = ask->status == 0 ? ask->response->code : RES_SYSTEM_ERROR;
 	if (is_refused_by_clock(s, ask)) {
 		delay = 0;
-	} else if (ask->status == 0 && ask->response->code == RES_SUCCESS && ask->answer.len > 0) {
-		keep(s, ask);
-		p->why[0] = '\0';
-	} else if (ask->status != 0) {
-		snprintf(p->why, sizeof(p->why), "%s", ask->why);
-		route_refresh(&p->client->engine, p->topic);
-		delay = SECOND_NS;
-	} else if (ask->response->code == RES_SUCCESS ||
-		   ask->response->code == RES_POLLING_TIMEOUT ||
-		   ask->response->code == RES_PULL_NOT_FOUND) {
-		p->why[0] = '\0';
+	} else if (code == RES_SUCCESS || code == RES_POLLING_TIMEOUT ||
+		   code == RES_PULL_NOT_FOUND) {
+		p->last_outcome = POP_SUCCEEDED;
+		if (code == RES_SUCCESS && ask->answer.len > 0)
+			keep(s, ask);
 	} else {
-		snprintf(p->why, sizeof(p->why), "code %d: %.*s", (int)ask->response->code,
-			 SLICE_ARG(ask->response->remark));
+		p->last_outcome = POP_FAILED;
 		delay = SECOND_NS;
 	}
 	if (!p->receiving)
@@ -174,8 +221,7 @@ static void answered(struct ask *ask)
 		end_receive(p, 0);
 		return;
 	}
-	p->again = (struct mosaic_timer){ .fire = ask_again, .data = p };
-	host->timer_start(host, &p->again, delay);
+	host->timer_start(host, &s->pause, delay);
 }
 
 static struct pop_request request_of(const struct pop_source *s)
@@ -189,59 +235,72 @@ static struct pop_request request_of(const struct pop_source *s)
 	};
 }
 
+/* Limits the long poll to the time that the receive has left. */
+static void set_hold(struct pop_source *s)
+{
+	const struct mosaic_popper *p = s->popper;
+	uint64_t now = host_now_ns(p->client->engine.host);
+	uint64_t left_ms = now < p->due_ns ? (p->due_ns - now) / MS_NS : 0;
+	if (s->hold_ms > left_ms)
+		s->hold_ms = left_ms;
+	if (s->hold_ms < HOLD_MIN_MS)
+		s->hold_ms = HOLD_MIN_MS;
+	s->asked_ns = now;
+}
+
 static void fill_pop(struct ask *ask, struct header_writer *w)
 {
+	set_hold(ask->data); /* this attempt may be a retry */
 	struct pop_request r = request_of(ask->data);
 	pop_request_put(&r, w);
 }
 
-static void ask_one(struct mosaic_popper *p, struct known_broker *b, uint64_t left_ms)
+static void ask_one(struct mosaic_popper *p, struct known_broker *b)
 {
 	struct pop_source *s = map_get(&p->sources, slice_str(b->name));
-	const char *address = broker_address(b, 0); /* a slave pops nothing */
 	if (!s) {
 		s = mem_alloc(sizeof(*s));
 		s->popper = p;
 		s->broker = b;
+		s->pause = (struct mosaic_timer){ .fire = ask_again, .data = p };
 		map_put(&p->sources, slice_str(b->name), s);
 	}
-	if (ask_waits(&s->ask) || !address)
+	if (broker_request_is_pending(&s->request) || s->pause.due_ns != 0)
 		return;
-	s->hold_ms = left_ms < p->poll_ms ? left_ms : p->poll_ms;
-	if (s->hold_ms < HOLD_MIN_MS)
-		s->hold_ms = HOLD_MIN_MS;
-	s->asked_ns = host_now_ns(p->client->engine.host);
+	s->hold_ms = p->poll_ms;
+	set_hold(s);
 	struct pop_request r = request_of(s);
-	s->ask = (struct ask){ .code = REQ_POP_MESSAGE,
-			       .fill = fill_pop,
-			       .done = answered,
-			       .data = s,
-			       .room = pop_request_room(&r) };
-	engine_ask(&p->client->engine, &s->ask, address,
-		   s->hold_ms * MS_NS + GRACE_NS + pop_clock_doubt_ns(&s->clock));
+	s->request = (struct broker_request){
+		.ask = { .code = REQ_POP_MESSAGE, .fill = fill_pop, .data = s,
+			 .room = pop_request_room(&r) },
+		.done = answered, .topic = p->topic, .broker = b, .retry = RETRY_ALWAYS,
+		.hold_ns = s->hold_ms * MS_NS + GRACE_NS + pop_clock_doubt_ns(&s->clock),
+	};
+	broker_request_start(&p->client->engine, &s->request, BROKER_REQUEST_NS);
 }
 
 static void routed(struct route_wait *wait, struct route *r, int status, const char *why)
 {
 	struct mosaic_popper *p = wait->data;
 	const struct mosaic_host *host = p->client->engine.host;
-	uint64_t now = host_now_ns(host);
-	if (!p->receiving)
-		return;
+	(void)why;
+	p->is_routing = false;
+	host->timer_start(host, &p->rescan, RESCAN_NS);
 	if (status != 0) {
-		snprintf(p->why, sizeof(p->why), "%s", why);
-		p->again = (struct mosaic_timer){ .fire = ask_again, .data = p };
-		host->timer_start(host, &p->again, SECOND_NS);
+		p->last_outcome = POP_FAILED;
 		return;
 	}
 	for (uint32_t i = 0; i < r->n_reads && p->receiving; i++)
 		if (i == 0 || r->reads[i].broker != r->reads[i - 1].broker)
-			ask_one(p, r->reads[i].broker,
-				now < p->due_ns ? (p->due_ns - now) / MS_NS : 0);
+			ask_one(p, r->reads[i].broker);
 }
 
+/* Pops from each broker of the topic that has neither a pending pop nor a pause. */
 static void ask_all(struct mosaic_popper *p)
 {
+	if (p->is_routing)
+		return;
+	p->is_routing = true;
 	p->wait = (struct route_wait){ .done = routed, .data = p };
 	route_get(&p->client->engine, p->topic, &p->wait);
 }
@@ -261,7 +320,7 @@ static void begin_receive(struct client_task *task)
 	}
 	popped_free(p, p->shown);
 	p->shown = next_answer(p);
-	p->why[0] = '\0';
+	p->last_outcome = POP_NO_OUTCOME;
 	p->receiving = task;
 	p->due_ns = host_now_ns(host) + x->timeout_ms * MS_NS;
 	if (p->shown) {
@@ -276,23 +335,13 @@ static void begin_receive(struct client_task *task)
 
 /* ---- receive, on the caller's thread ---- */
 
-static bool next_record(struct mosaic_slice *rest, struct message *m)
-{
-	uint32_t len;
-	if (rest->len == 0 || record_decode(rest->ptr, rest->len, false, m, &len) != RECORD_MESSAGE)
-		return false;
-	rest->ptr += len;
-	rest->len -= len;
-	return true;
-}
-
 static int show(struct mosaic_popper *p, const struct popped *a)
 {
 	struct mosaic_slice rest = a->records;
 	struct message m;
 	int rc = received_set_init(&p->set, p->batch);
-	while (rc == 0 && p->set.count < p->batch && next_record(&rest, &m)) {
-		if (!subscription_takes(p->sub, props_find(m.props, PROP_TAGS)))
+	while (rc == 0 && p->set.count < p->batch && pop_next_record(&rest, &m)) {
+		if (!is_wanted(p, &m))
 			continue;
 		char *receipt = p->receipts[p->set.count];
 		receipt_make(&a->api, &m, receipt);
@@ -307,12 +356,14 @@ static int show(struct mosaic_popper *p, const struct popped *a)
 int32_t mosaic_popper_receive(struct mosaic_popper *p, uint32_t timeout_ms,
 			      const struct mosaic_received **messages, uint32_t *count)
 {
+	CLIENT_CALL(p->client, &p->place);
 	struct receiving x = { .task = { .begin = begin_receive }, .popper = p,
-			       .timeout_ms = timeout_ms, .is_again = p->has_failed };
+			       .timeout_ms = timeout_ms };
 	*messages = NULL;
 	*count = 0;
 	if (client_on_thread(p->client) || atomic_exchange(&p->is_received, true))
 		return MOSAIC_E_INVAL;
+	x.is_again = p->has_failed;
 	p->has_failed = false;
 	received_set_free(&p->set);
 	int rc = client_task_run(p->client, &x.task);
@@ -331,26 +382,20 @@ int32_t mosaic_popper_receive(struct mosaic_popper *p, uint32_t timeout_ms,
 
 /* ---- create and destroy ---- */
 
-static void canceled(struct ask *ask)
-{
-	(void)ask;
-}
-
 static void begin_stop(struct client_task *task)
 {
 	struct mosaic_popper *p = task->data;
 	struct map_entry *e;
+	if (p->is_stopped) {
+		client_task_end(task, 0);
+		return;
+	}
 	p->is_stopped = true;
 	if (p->receiving)
 		end_receive(p, MOSAIC_E_CLOSED);
-	for (uint32_t pos = 0; (e = map_next(&p->sources, &pos));) {
-		struct pop_source *s = e->value;
-		if (ask_waits(&s->ask)) {
-			s->ask.done = canceled;
-			ask_cancel(&s->ask);
-		}
-	}
-	client_task_end(task, 0);
+	for (uint32_t pos = 0; (e = map_next(&p->sources, &pos));)
+		broker_request_abandon(&((struct pop_source *)e->value)->request);
+	pop_trace_close(&p->trace, task);
 }
 
 static void stop(struct mosaic_popper *p)
@@ -408,11 +453,14 @@ int32_t mosaic_popper_create(struct mosaic_client *client,
 	p->poll_ms = o->poll_ms != 0 ? o->poll_ms : 15000;
 	p->from = o->from;
 	p->receipts = mem_alloc(p->batch * sizeof(*p->receipts));
+	p->rescan = (struct mosaic_timer){ .fire = ask_again, .data = p };
 	list_init(&p->answers);
 	list_init(&p->place.link);
 	p->place.stop = stop_member;
 	p->place.destroy = destroy_member;
 	rc = subscription_make(o->topic, o->kind, o->expression, &p->sub, error);
+	if (rc == 0 && o->trace != 0)
+		rc = pop_trace_open(&p->trace, client, p->group, error);
 	if (rc == 0 && client_add(client, &p->place) != 0)
 		rc = err_set(error, MOSAIC_E_CLOSED, "the client is not running");
 	if (rc != 0)
@@ -429,7 +477,9 @@ void mosaic_popper_destroy(struct mosaic_popper **popper)
 	if (!p || client_on_thread(p->client))
 		return;
 	stop(p);
+	client_await_calls(p->client, &p->place);
 	client_remove(p->client, &p->place);
+	pop_trace_free(&p->trace);
 	received_set_free(&p->set);
 	popped_free(p, p->shown);
 	while (!list_empty(&p->answers)) {

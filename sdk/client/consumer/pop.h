@@ -3,6 +3,7 @@
 #define CONSUMER_POP_H
 
 #include "engine/client.h"
+#include "consumer/pop_trace.h"
 #include "consumer/receipt.h"
 #include "consumer/received_set.h"
 #include "consumer/subscription.h"
@@ -22,15 +23,22 @@ struct mosaic_popper {
 	struct popped *shown; /* what the thread that receives reads, until its next receive */
 	struct client_task *receiving;
 	struct route_wait wait;
-	struct mosaic_timer limit, again;
+	struct mosaic_timer limit, rescan;
+	struct pop_trace trace;
 	uint64_t due_ns;
 	bool is_stopped;
-	char why[300];
+	bool is_routing; /* `wait` is in use */
+	enum { POP_NO_OUTCOME, POP_SUCCEEDED, POP_FAILED } last_outcome; /* during this receive */
 	atomic_bool is_received; /* by a thread: another one that does is told so */
 	/* the receiving thread's */
 	bool has_failed; /* to show, for want of memory */
 	struct received_set set;
 	char (*receipts)[RECEIPT_MAX];
 };
+
+/* Acknowledges, in the background, a message that the subscription does not match. If that fails,
+ * the message is popped and discarded again. Runs on the client thread. */
+void popper_discard(struct mosaic_popper *p, const struct pop_answer *answer,
+		    const struct message *m);
 
 #endif

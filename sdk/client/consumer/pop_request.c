@@ -1,7 +1,6 @@
 #include "consumer/pop_request.h"
+#include "consumer/member.h"
 #include "wire/codes.h"
-
-#define TOPIC_ROOM 420 /* a group, a topic and what stands between them */
 
 #define FIRST_MS 1000
 #define AHEAD_MAX_MS (INT64_C(2) * 86400 * 1000)
@@ -53,21 +52,23 @@ void pop_request_put(const struct pop_request *r, struct header_writer *w)
 	header_put_str(w, "bname", r->broker);
 }
 
-int32_t pop_ending_code(const struct pop_ending *e)
+struct broker_request pop_ending_request(const struct pop_ending *e)
 {
-	return e->is_change ? REQ_CHANGE_MESSAGE_INVISIBLETIME : REQ_ACK_MESSAGE;
-}
-
-size_t pop_ending_room(const struct pop_ending *e)
-{
-	return 7 * HEADER_FIELD_ROOM(20, 20) +
-	       6 * (2 * strlen(e->group) + strlen(e->topic) + strlen(e->receipt) +
-		    strlen(e->parts.broker));
+	size_t text_len = 2 * strlen(e->group) + strlen(e->topic) + strlen(e->receipt) +
+			  strlen(e->parts.broker);
+	return (struct broker_request){
+		.ask = { .code = e->is_change ? REQ_CHANGE_MESSAGE_INVISIBLETIME : REQ_ACK_MESSAGE,
+			 .room = 7 * HEADER_FIELD_ROOM(20, 20) + 6 * text_len },
+		.topic = e->topic,
+		.broker_name = e->parts.broker,
+		/* Apache RocketMQ schedules one redelivery for each change that it executes. */
+		.retry = e->is_change ? RETRY_IF_NOT_EXECUTED : RETRY_ALWAYS,
+	};
 }
 
 void pop_ending_put(const struct pop_ending *e, struct header_writer *w)
 {
-	char topic[TOPIC_ROOM];
+	char topic[RETRY_TOPIC_SIZE];
 	receipt_topic(&e->parts, e->group, e->topic, topic, sizeof(topic));
 	header_put_str(w, "consumerGroup", e->group);
 	header_put_str(w, "topic", topic);

@@ -4,6 +4,7 @@
 
 #include "consumer/receipt.h"
 #include "consumer/subscription.h"
+#include "engine/broker_request.h"
 #include "wire/header.h"
 
 /*
@@ -48,8 +49,8 @@ struct pop_ending {
 	uint32_t invisible_ms; /* change: it comes again then */
 };
 
-int32_t pop_ending_code(const struct pop_ending *e);
-size_t pop_ending_room(const struct pop_ending *e);
+/* Returns the request, which borrows from `e`. The caller adds the callbacks and their data. */
+struct broker_request pop_ending_request(const struct pop_ending *e);
 void pop_ending_put(const struct pop_ending *e, struct header_writer *w);
 
 #endif

@@ -10,7 +10,7 @@
 
 struct telling {
 	struct pop_ending ending;
-	char topic[2 * GROUP_MAX];
+	char topic[RETRY_TOPIC_SIZE];
 	char receipt[RECEIPT_MAX];
 };
 
@@ -24,7 +24,7 @@ static void fill_ending(struct ask *ask, struct header_writer *w)
 static void told(struct member_ask *a)
 {
 	const struct telling *t = a->data;
-	const struct ask *ask = &a->ask;
+	const struct ask *ask = &a->request.ask;
 	if (ask->status != 0 || ask->response->code != RES_SUCCESS)
 		LOG_WARN(a->member->engine->host, "not_acknowledged",
 			 "group=%s topic=%s offset=%lld code=%d", a->member->config.group, t->topic,
@@ -39,24 +39,23 @@ void push_pop_tell(struct mosaic_consumer *c, const struct pop_answer *answer, c
 		   const struct message *m, uint64_t invisible_ms)
 {
 	struct telling *t = mem_alloc(sizeof(*t));
-	struct known_broker *b;
 	snprintf(t->topic, sizeof(t->topic), "%s", topic);
 	receipt_make(answer, m, t->receipt);
 	t->ending = (struct pop_ending){ .group = c->member.config.group, .topic = t->topic,
 					 .receipt = t->receipt, .is_change = invisible_ms > 0,
 					 .invisible_ms = (uint32_t)invisible_ms };
-	if (receipt_read(t->receipt, &t->ending.parts) != 0 ||
-	    !(b = broker_find(c->member.engine, t->ending.parts.broker))) {
+	if (receipt_read(t->receipt, &t->ending.parts) != 0) {
 		free(t);
 		return;
 	}
-	struct member_ask *a = member_ask_make(&c->member, b, NULL);
+	struct member_ask *a = member_ask_make(&c->member, topic, t->ending.parts.broker, NULL);
+	const struct broker_request ending = pop_ending_request(&t->ending);
 	a->data = t;
-	a->is_for_master = true;
 	a->done = told;
-	a->ask.code = pop_ending_code(&t->ending);
-	a->ask.fill = fill_ending;
-	a->ask.room = pop_ending_room(&t->ending);
+	a->request.retry = ending.retry;
+	a->request.ask.code = ending.ask.code;
+	a->request.ask.room = ending.ask.room;
+	a->request.ask.fill = fill_ending;
 	member_ask_send(a);
 }
 

@@ -71,13 +71,13 @@ static void turn(struct share *s)
 
 /* The broker that the last answer suggested, else the master, else any. Slaves suggest the master
  * also while it is gone. */
-static const char *address_of(struct share *s)
+static int64_t choose_replica(struct share *s)
 {
 	bool is_gone = s->gone_ns > host_now_ns(s->member->engine->host) &&
 		       s->gone_broker == s->from_broker;
 	if (is_gone || !broker_address(s->broker, s->from_broker))
 		turn(s);
-	return broker_address(s->broker, s->from_broker);
+	return s->from_broker;
 }
 
 static void take_messages(struct share *s, struct mosaic_slice body, int64_t next)
@@ -168,15 +168,15 @@ void pull_next(struct share *s)
 	struct engine *e = s->member->engine;
 	s->is_full = is_full(s);
 	if (s->state != SHARE_RUNNING || s->is_full || s->is_paused || s->timer.due_ns != 0 ||
-	    ask_waits(&s->ask) || !s->member->is_running)
+	    broker_request_is_pending(&s->request) || !s->member->is_running)
 		return;
-	const char *address = address_of(s);
-	if (!address) {
-		share_failed(s, again, "pull_failed", "no address is known for the broker");
-		return;
-	}
 	s->pulled_ns = host_now_ns(e->host);
-	s->ask = (struct ask){ .code = REQ_PULL_MESSAGE, .room = room(s), .fill = put_header,
-			       .done = answered, .data = s, .may_repeat = true };
-	engine_ask(e, &s->ask, address, TIMEOUT_NS);
+	s->request = (struct broker_request){
+		.ask = { .code = REQ_PULL_MESSAGE, .room = room(s), .fill = put_header, .data = s,
+			 .may_repeat = true },
+		.done = answered, .topic = s->topic, .broker = s->broker,
+		.broker_id = choose_replica(s),
+		.retry = RETRY_NEVER, /* the next pull may choose a different replica */
+	};
+	broker_request_start(e, &s->request, TIMEOUT_NS);
 }

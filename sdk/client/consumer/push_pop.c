@@ -21,7 +21,7 @@
 
 #define UNACKED_MAX 96 /* popThresholdForQueue */
 #define HOLD_MS 15000
-#define TIMEOUT_NS (30 * SECOND_NS)
+#define HELD_MAX_NS (27 * SECOND_NS) /* a broker can be late in ending a long poll */
 #define AGAIN_NS (3 * SECOND_NS)
 #define SHORT_NS (50 * MS_NS) /* an empty answer sooner than this: the broker does not hold back */
 
@@ -30,7 +30,7 @@ struct pop_share {
 	char *key, *topic;
 	struct known_broker *broker;
 	int32_t id; /* -1: all queues of the broker */
-	struct ask ask;
+	struct broker_request request;
 	struct mosaic_timer timer;
 	struct list batches; /* struct pop_batch */
 	struct list service; /* in consumer.pops_ready while there is something to give */
@@ -168,16 +168,6 @@ void push_pop_give(struct mosaic_consumer *c)
 
 /* ---- popping ---- */
 
-static bool next_record(struct mosaic_slice *rest, struct message *m)
-{
-	uint32_t len;
-	if (rest->len == 0 || record_decode(rest->ptr, rest->len, false, m, &len) != RECORD_MESSAGE)
-		return false;
-	rest->ptr += len;
-	rest->len -= len;
-	return true;
-}
-
 static bool is_wanted(const struct mosaic_consumer *c, const struct member_sub *sub,
 		      const struct message *m)
 {
@@ -190,7 +180,7 @@ static void acknowledge_unwanted(struct pop_share *s, const struct pop_answer *a
 				 struct mosaic_slice records, const struct member_sub *sub)
 {
 	struct message m;
-	while (next_record(&records, &m))
+	while (pop_next_record(&records, &m))
 		if (!is_wanted(s->consumer, sub, &m))
 			push_pop_tell(s->consumer, answer, s->topic, &m, 0);
 }
@@ -270,7 +260,6 @@ static void failed(struct pop_share *s, const char *why)
 	char text[300];
 	LOG_WARN(s->consumer->member.engine->host, "pop_failed", "group=%s queue=%s why=%s",
 		 s->consumer->member.config.group, s->key, host_log_quote(text, sizeof(text), why));
-	route_refresh(s->consumer->member.engine, s->topic);
 	pop_after(s, AGAIN_NS);
 }
 
@@ -325,8 +314,9 @@ static struct pop_request request_of(const struct pop_share *s, const struct mem
 
 static void fill_pop(struct ask *ask, struct header_writer *w)
 {
-	const struct pop_share *s = ask->data;
+	struct pop_share *s = ask->data;
 	struct pop_request r = request_of(s, sub_of(s));
+	s->asked_ns = host_now_ns(ask->engine->host); /* of this attempt */
 	pop_request_put(&r, w);
 }
 
@@ -334,30 +324,21 @@ static void pop_next(struct pop_share *s)
 {
 	struct member *m = &s->consumer->member;
 	const struct member_sub *sub = sub_of(s);
-	const char *master = broker_address(s->broker, 0);
 	if (!m->is_running || !sub || s->n_unacked > UNACKED_MAX || s->timer.due_ns != 0 ||
-	    ask_waits(&s->ask))
+	    broker_request_is_pending(&s->request))
 		return;
-	if (!master) {
-		failed(s, "the broker has no master");
-		return;
-	}
 	struct pop_request r = request_of(s, sub);
 	s->asked_ns = host_now_ns(m->engine->host);
-	s->ask = (struct ask){ .code = REQ_POP_MESSAGE,
-			       .fill = fill_pop,
-			       .done = answered,
-			       .data = s,
-			       .room = pop_request_room(&r) };
-	engine_ask(m->engine, &s->ask, master, TIMEOUT_NS + pop_clock_doubt_ns(&s->clock));
+	s->request = (struct broker_request){
+		.ask = { .code = REQ_POP_MESSAGE, .fill = fill_pop, .data = s,
+			 .room = pop_request_room(&r) },
+		.done = answered, .topic = s->topic, .broker = s->broker, .retry = RETRY_ALWAYS,
+		.hold_ns = HELD_MAX_NS + pop_clock_doubt_ns(&s->clock),
+	};
+	broker_request_start(m->engine, &s->request, BROKER_REQUEST_NS);
 }
 
 /* ---- shares ---- */
-
-static void canceled(struct ask *ask)
-{
-	(void)ask;
-}
 
 static void make(struct mosaic_consumer *c, const char *topic, struct known_broker *b, int32_t id,
 		 const char *key)
@@ -390,10 +371,7 @@ static void end(struct pop_share *s)
 	struct mosaic_consumer *c = s->consumer;
 	const struct mosaic_host *host = c->member.engine->host;
 	host->timer_stop(host, &s->timer);
-	if (ask_waits(&s->ask)) {
-		s->ask.done = canceled;
-		ask_cancel(&s->ask);
-	}
+	broker_request_abandon(&s->request);
 	list_remove(&s->service);
 	leave_batches(s);
 	map_remove(&c->pops, slice_str(s->key));

@@ -132,10 +132,10 @@ static bool ask_another(struct member_topic *t, const struct route *r)
 	const struct known_broker *was = r->reads[t->at % r->n_reads].broker;
 	while (++t->n_passed < r->n_reads) {
 		t->at = (t->at + 1) % r->n_reads;
-		const struct known_broker *b = r->reads[t->at].broker;
+		struct known_broker *b = r->reads[t->at].broker;
 		if (b == was || !broker_address_any(b))
 			continue;
-		rebalance_ask_members(t, broker_address_any(b));
+		rebalance_ask_members(t, b);
 		return true;
 	}
 	return false;
@@ -144,7 +144,7 @@ static bool ask_another(struct member_topic *t, const struct route *r)
 /* The group has become smaller, says one broker. */
 static enum answer confirm(struct member_topic *t, const struct route *r, uint32_t n)
 {
-	bool is_new = t->ask.is_new_there, was_sure = t->is_sure;
+	bool is_new = t->request.ask.is_new_there, was_sure = t->is_sure;
 	t->is_sure |= !is_new;
 	if (!is_new && (n > 1 || was_sure))
 		return GOOD;
@@ -207,13 +207,16 @@ static void put_header(struct ask *ask, struct header_writer *w)
 	header_put_str(w, "consumerGroup", t->member->config.group);
 }
 
-void rebalance_ask_members(struct member_topic *t, const char *address)
+void rebalance_ask_members(struct member_topic *t, struct known_broker *broker)
 {
 	struct member *m = t->member;
-	t->ask = (struct ask){ .code = REQ_GET_CONSUMER_LIST_BY_GROUP,
-			       .room = HEADER_FIELD_ROOM(16, strlen(m->config.group)),
-			       .fill = put_header, .done = listed, .data = t };
-	engine_ask(m->engine, &t->ask, address, MEMBER_ASK_NS);
+	t->request = (struct broker_request){
+		.ask = { .code = REQ_GET_CONSUMER_LIST_BY_GROUP, .fill = put_header, .data = t,
+			 .room = HEADER_FIELD_ROOM(16, strlen(m->config.group)) },
+		.done = listed, .topic = t->name, .broker = broker, .may_use_slave = true,
+		.retry = RETRY_NEVER, /* the next round may choose a different broker */
+	};
+	broker_request_start(m->engine, &t->request, BROKER_REQUEST_NS);
 }
 
 static void apply_assigned(struct member_topic *t, const struct route *r)
@@ -261,15 +264,10 @@ static void routed(struct route_wait *wait, struct route *r, int status, const c
 		t->at--;
 	t->n_passed = 0;
 	t->is_sure = false;
-	const char *address = broker_address_any(r->reads[t->at].broker);
-	if (!address) {
-		rebalance_end(t, false);
-		return;
-	}
 	if (m->config.is_brokered && !m->config.is_orderly) /* as in Java */
-		assignment_ask(t, address);
+		assignment_ask(t, r->reads[t->at].broker);
 	else
-		rebalance_ask_members(t, address);
+		rebalance_ask_members(t, r->reads[t->at].broker);
 }
 
 static void begin(struct member_topic *t)
@@ -300,19 +298,11 @@ void rebalance_all(struct member *m)
 		rebalance_topic(e->value);
 }
 
-static void canceled(struct ask *ask)
-{
-	(void)ask;
-}
-
 void rebalance_stop(struct member_topic *t)
 {
 	const struct mosaic_host *host = t->member->engine->host;
 	host->timer_stop(host, &t->again);
 	route_wait_cancel(&t->wait);
 	t->is_busy = false;
-	if (ask_waits(&t->ask)) {
-		t->ask.done = canceled;
-		ask_cancel(&t->ask);
-	}
+	broker_request_abandon(&t->request);
 }

@@ -17,6 +17,16 @@ void pop_answer_read(const struct header *h, const char *broker, struct pop_answ
 	(void)header_i32(h, "reviveQid", &out->revive_queue);
 }
 
+bool pop_next_record(struct mosaic_slice *rest, struct message *m)
+{
+	uint32_t len;
+	if (rest->len == 0 || record_decode(rest->ptr, rest->len, false, m, &len) != RECORD_MESSAGE)
+		return false;
+	rest->ptr += len;
+	rest->len -= len;
+	return true;
+}
+
 void receipt_make(const struct pop_answer *a, const struct message *m, char out[RECEIPT_MAX])
 {
 	struct mosaic_slice of_broker = props_find(m->props, PROP_POP_CK);

@@ -17,6 +17,8 @@ struct pop_answer {
 	struct mosaic_slice starts; /* for receipt_start; borrowed from the header */
 };
 void pop_answer_read(const struct header *h, const char *broker, struct pop_answer *out);
+/* Decodes the first message of a response body and advances `rest`. Returns false at the end. */
+bool pop_next_record(struct mosaic_slice *rest, struct message *m);
 /* The receipt of one of them. */
 void receipt_make(const struct pop_answer *a, const struct message *m, char out[RECEIPT_MAX]);
 /* The topic whose queue holds the message: out has room for the names and 16 bytes. */

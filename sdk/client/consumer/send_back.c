@@ -23,7 +23,8 @@ struct way_back {
 	struct mosaic_consumer *consumer;
 	struct item *item;
 	struct known_broker *broker;
-	struct ask ask;
+	char *topic; /* a copy, because the share can end first */
+	struct broker_request request;
 	struct client_send *send; /* under way, after ask has failed */
 	struct mosaic_timer timer;
 	int32_t level;
@@ -32,6 +33,7 @@ struct way_back {
 static void back_free(struct way_back *b)
 {
 	list_remove(&b->link);
+	free(b->topic);
 	free(b);
 }
 
@@ -207,7 +209,6 @@ void send_back(struct mosaic_consumer *c, struct item *item, int32_t level)
 	struct share *s = share_of(item);
 	struct message m;
 	item_decode(item, &m);
-	const char *address = broker_address_any(s->broker);
 	struct way_back *b = mem_alloc(sizeof(*b));
 	b->consumer = c;
 	b->item = item;
@@ -217,28 +218,28 @@ void send_back(struct mosaic_consumer *c, struct item *item, int32_t level)
 	b->broker = s->broker;
 	item->is_going_back = true;
 	list_add_tail(&c->backs, &b->link);
-	b->ask = (struct ask){ .code = REQ_CONSUMER_SEND_MSG_BACK, .fill = put_header,
-			       .done = answered, .data = b,
-			       .room = 8 * HEADER_FIELD_ROOM(20, 20) +
-				       6 * (strlen(c->member.config.group) + m.props.len +
-					    m.topic.len + strlen(s->broker->name)) };
-	engine_ask(c->member.engine, &b->ask, address ? address : "nowhere:0",
-		   MEMBER_ASK_NS);
+	b->topic = mem_strdup(s->topic);
+	size_t text_len = strlen(c->member.config.group) + m.props.len + m.topic.len +
+			  strlen(s->broker->name);
+	b->request = (struct broker_request){
+		.ask = { .code = REQ_CONSUMER_SEND_MSG_BACK, .fill = put_header, .data = b,
+			 .room = 8 * HEADER_FIELD_ROOM(20, 20) + 6 * text_len },
+		.done = answered, .topic = b->topic, .broker = s->broker, .may_use_slave = true,
+		/* The fallback is a send, which follows the route. Repeating this request would be
+		 * unsafe: on a new master, its offset can be that of a different message. */
+		.retry = RETRY_NEVER,
+	};
+	broker_request_start(c->member.engine, &b->request, BROKER_REQUEST_NS);
 }
 
 bool send_back_waits(const struct mosaic_consumer *c)
 {
 	LIST_FOR(it, &c->backs) {
 		const struct way_back *b = LIST_ENTRY(it, struct way_back, link);
-		if (b->send || ask_waits(&b->ask))
+		if (b->send || broker_request_is_pending(&b->request))
 			return true;
 	}
 	return false;
-}
-
-static void canceled(struct ask *ask)
-{
-	(void)ask;
 }
 
 void send_back_cancel(struct mosaic_consumer *c)
@@ -247,8 +248,7 @@ void send_back_cancel(struct mosaic_consumer *c)
 	LIST_FOR_SAFE(it, &c->backs) {
 		struct way_back *b = LIST_ENTRY(it, struct way_back, link);
 		host->timer_stop(host, &b->timer);
-		b->ask.done = canceled;
-		ask_cancel(&b->ask);
+		broker_request_abandon(&b->request);
 		if (b->send) {
 			b->send->data = NULL;
 			send_end(b->send, MOSAIC_E_CANCELED, "the consumer is shutting down");

@@ -27,6 +27,7 @@ void share_make(struct member *m, struct member_sub *sub, struct known_broker *b
 	s->broker = broker;
 	s->id = id;
 	s->key = mem_strdup(key);
+	s->topic = mem_strdup(sub->topic);
 	s->told = -1;
 	s->made_ns = host_now_ns(m->engine->host);
 	process_queue_init(&s->queue);
@@ -56,18 +57,10 @@ void share_begin(struct share *s, int64_t offset, bool is_committed)
 	pull_next(s);
 }
 
-static void canceled(struct ask *ask)
-{
-	(void)ask;
-}
-
 void share_quiet(struct share *s)
 {
 	s->member->engine->host->timer_stop(s->member->engine->host, &s->timer);
-	if (ask_waits(&s->ask)) {
-		s->ask.done = canceled;
-		ask_cancel(&s->ask);
-	}
+	broker_request_abandon(&s->request);
 }
 
 void share_recall(struct share *s)
@@ -127,6 +120,7 @@ void share_end(struct share *s, bool is_committing)
 	map_remove(&m->shares, slice_str(s->key));
 	LOG_INFO(host, "queue_left", "group=%s queue=%s", m->config.group, s->key);
 	free(s->key);
+	free(s->topic);
 	free(s);
 }
 
@@ -187,7 +181,6 @@ void share_failed(struct share *s, void (*again)(struct mosaic_timer *timer), co
 	uint64_t delay = s->n_failed++ == 0 ? SECOND_NS : 3 * SECOND_NS;
 	LOG_WARN(host, what, "group=%s queue=%s why=%s", s->member->config.group, s->key,
 		 host_log_quote(text, sizeof(text), why));
-	route_refresh(s->member->engine, s->sub->topic);
 	s->timer = (struct mosaic_timer){ .fire = again, .data = s };
 	host->timer_start(host, &s->timer, delay);
 }

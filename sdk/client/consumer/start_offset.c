@@ -29,20 +29,18 @@ static void put_header(struct ask *ask, struct header_writer *w)
 
 static void ask_broker(struct share *s, int32_t code, void (*done)(struct ask *ask))
 {
-	const char *address = broker_address_any(s->broker);
-	if (!address) {
-		share_failed(s, again, "no_start_offset", "no address is known for the broker");
-		return;
-	}
-	s->ask = (struct ask){
+	struct ask ask = {
 		.code = code,
 		.room = HEADER_FIELD_ROOM(5, strlen(s->sub->topic)) + HEADER_FIELD_ROOM(7, 12) +
 			HEADER_FIELD_ROOM(5, strlen(s->broker->name)) +
 			HEADER_FIELD_ROOM(13, strlen(s->member->config.group)) +
 			HEADER_FIELD_ROOM(9, 20),
-		.fill = put_header, .done = done, .data = s,
+		.fill = put_header, .data = s,
 	};
-	engine_ask(s->member->engine, &s->ask, address, MEMBER_ASK_NS);
+	s->request = (struct broker_request){ .ask = ask, .done = done, .topic = s->topic,
+					      .broker = s->broker, .may_use_slave = true,
+					      .retry = RETRY_ALWAYS };
+	broker_request_start(s->member->engine, &s->request, BROKER_REQUEST_NS);
 }
 
 /* The offset of an answer; false: it has been tried again. */

@@ -155,17 +155,6 @@ void subscription_write(const struct member_sub *s, struct json_writer *w)
 
 /* ---- check ---- */
 
-#define CHECK_TIMEOUT_NS (3 * SECOND_NS)
-
-static int take_address(struct route *route, void *address)
-{
-	const char *any = broker_address_any(route->reads[0].broker);
-	if (!any)
-		return MOSAIC_E_NOTFOUND;
-	snprintf(address, ENGINE_ADDRESS_MAX, "%s", any);
-	return 0;
-}
-
 static int take_verdict(struct ask *ask, struct mosaic_error *error)
 {
 	const struct header *h = ask->response;
@@ -193,13 +182,15 @@ int subscription_check(struct mosaic_client *client, const char *group,
 		       const struct member_sub *s, struct mosaic_error *error)
 {
 	struct buf body = BUF_INIT;
-	char address[ENGINE_ADDRESS_MAX];
-	if (selects_by_tag(s) ||
-	    client_route(client, s->topic, false, take_address, address, NULL) != 0)
+	if (selects_by_tag(s))
 		return 0;
 	write_check(client, group, s, &body);
-	struct ask ask = { .code = REQ_CHECK_CLIENT_CONFIG, .body = buf_slice(&body) };
-	int rc = client_ask(client, &ask, address, CHECK_TIMEOUT_NS, take_verdict, error);
+	struct broker_request request = {
+		.ask = { .code = REQ_CHECK_CLIENT_CONFIG, .body = buf_slice(&body) },
+		.topic = s->topic, .retry = RETRY_ALWAYS, .may_use_slave = true,
+		.needs_queues = true,
+	};
+	int rc = client_ask_broker(client, &request, BROKER_REQUEST_NS, take_verdict, error);
 	buf_free(&body);
 	return rc == MOSAIC_E_INVAL || rc == MOSAIC_E_UNSUPPORTED ? rc : 0;
 }

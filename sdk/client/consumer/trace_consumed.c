@@ -1,5 +1,4 @@
-/* Trace of messages that listeners were given (SubBefore and SubAfter of TraceDataEncoder, 5.3.3).
- * Both are written when the call has ended. */
+#include "consumer/trace_consumed.h"
 #include "consumer/push.h"
 #include "wire/props.h"
 
@@ -19,58 +18,73 @@ static void put_number(struct buf *out, int64_t value)
 	buf_append_byte(out, TRACE_FIELD);
 }
 
-static void end_record(struct buf *out)
+/* Ends the record, adds it to the tracer and frees it. */
+static void submit(const struct trace_delivery *d, struct buf *record,
+		   struct mosaic_slice message_id, struct mosaic_slice keys)
 {
-	out->len--; /* the last separator */
-	buf_append_byte(out, TRACE_RECORD);
+	record->data[record->len - 1] = TRACE_RECORD;
+	tracer_add(d->tracer, buf_slice(record), message_id, keys);
+	buf_free(record);
 }
 
-static void put_before(struct buf *out, const struct mosaic_consumer *c, const char *request_id,
-		       const struct listener_call *call, const struct message *m)
+struct trace_delivery trace_begin(struct mosaic_client *client, struct tracer *tracer,
+				  const char *group)
 {
-	put(out, slice_str("SubBefore"));
-	put_number(out, call->began_ms);
-	put(out, props_find(m->props, PROP_MSG_REGION));
-	put(out, slice_str(c->member.config.group));
-	put(out, slice_str(request_id));
-	put(out, props_find(m->props, PROP_UNIQ_KEY));
-	put_number(out, m->reconsume_times);
-	put(out, props_find(m->props, PROP_KEYS));
-	end_record(out);
+	struct trace_delivery d = { .tracer = tracer, .group = group,
+			      .began_ms = (int64_t)host_wall_ms(client->engine.host) };
+	client_make_id(client, d.request_id);
+	return d;
 }
 
-static void put_after(struct buf *out, const struct mosaic_consumer *c, const char *request_id,
-		      const struct listener_call *call, const struct message *m, bool is_consumed)
+bool trace_delivered(const struct trace_delivery *d, const struct message *m)
 {
-	put(out, slice_str("SubAfter"));
-	put(out, slice_str(request_id));
-	put(out, props_find(m->props, PROP_UNIQ_KEY));
-	put_number(out, call->took_ms / call->n_items);
-	put(out, slice_str(is_consumed ? "true" : "false"));
-	put(out, props_find(m->props, PROP_KEYS));
-	put_number(out, is_consumed ? RETURNED_SUCCESS : RETURNED_FAILED);
-	put_number(out, call->began_ms + call->took_ms);
-	put(out, slice_str(c->member.config.group));
-	end_record(out);
+	struct mosaic_slice message_id = props_find(m->props, PROP_UNIQ_KEY);
+	struct mosaic_slice keys = props_find(m->props, PROP_KEYS);
+	struct buf record = BUF_INIT;
+	if (slice_is(props_find(m->props, PROP_TRACE_ON), "false"))
+		return false;
+	put(&record, slice_str("SubBefore"));
+	put_number(&record, d->began_ms);
+	put(&record, props_find(m->props, PROP_MSG_REGION));
+	put(&record, slice_str(d->group));
+	put(&record, slice_str(d->request_id));
+	put(&record, message_id);
+	put_number(&record, m->reconsume_times);
+	put(&record, keys);
+	submit(d, &record, message_id, keys);
+	return true;
 }
 
+void trace_processed(const struct trace_delivery *d, struct mosaic_slice message_id,
+		     struct mosaic_slice keys, int64_t took_ms, int64_t ended_ms, bool is_consumed)
+{
+	struct buf record = BUF_INIT;
+	put(&record, slice_str("SubAfter"));
+	put(&record, slice_str(d->request_id));
+	put(&record, message_id);
+	put_number(&record, took_ms);
+	put(&record, slice_str(is_consumed ? "true" : "false"));
+	put(&record, keys);
+	put_number(&record, is_consumed ? RETURNED_SUCCESS : RETURNED_FAILED);
+	put_number(&record, ended_ms);
+	put(&record, slice_str(d->group));
+	submit(d, &record, message_id, keys);
+}
+
+/* A push consumer writes both records when the listener has returned. */
 void trace_consumed(struct mosaic_consumer *c, const struct listener_call *call)
 {
-	char request_id[ID_CHARS + 1];
-	struct buf records = BUF_INIT;
 	struct message m;
 	if (c->options.trace == 0 || !call->was_called)
 		return;
-	client_make_id(c->client, request_id);
+	struct trace_delivery d = trace_begin(c->client, &c->tracer, c->member.config.group);
+	d.began_ms = call->began_ms;
 	for (uint32_t i = 0; i < call->n_items; i++) {
 		item_decode(call->items[i], &m);
-		if (slice_is(props_find(m.props, PROP_TRACE_ON), "false"))
-			continue;
-		put_before(&records, c, request_id, call, &m);
-		put_after(&records, c, request_id, call, &m, i < call->consumed);
-		tracer_add(&c->tracer, buf_slice(&records), props_find(m.props, PROP_UNIQ_KEY),
-			   props_find(m.props, PROP_KEYS));
-		buf_clear(&records);
+		if (trace_delivered(&d, &m))
+			trace_processed(&d, props_find(m.props, PROP_UNIQ_KEY),
+					props_find(m.props, PROP_KEYS),
+					call->took_ms / call->n_items,
+					call->began_ms + call->took_ms, i < call->consumed);
 	}
-	buf_free(&records);
 }

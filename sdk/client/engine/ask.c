@@ -45,6 +45,7 @@ static void answered(struct call *call)
 	struct ask *a = call->data;
 	if (call->status == 0 && call->response->code == RES_GO_AWAY && !a->was_sent_away) {
 		a->was_sent_away = true;
+		a->was_written = false;
 		dial(a);
 		return;
 	}
@@ -114,6 +115,7 @@ static void dialed(struct dial_wait *wait, struct peer *peer, const char *why)
 		a->engine->host->timer_start(a->engine->host, &a->timer, READS_AGAIN_NS);
 		return;
 	}
+	a->was_written = true;
 	if (a->fill)
 		a->fill(a, &cw.w);
 	if (reads_queues(a->code))
@@ -144,7 +146,7 @@ void engine_ask(struct engine *e, struct ask *a, const char *address, uint64_t t
 	a->call = (struct call){ .peer = NULL };
 	a->timer = (struct mosaic_timer){ .due_ns = 0 };
 	a->due_ns = host_now_ns(e->host) + timeout_ns;
-	a->was_sent_away = false;
+	a->was_sent_away = a->was_written = false;
 	a->address = address;
 	list_add_tail(&e->asks, &a->link);
 	number_add(&e->numbers.requests, 1);

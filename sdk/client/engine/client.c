@@ -39,13 +39,16 @@ static int take_options(struct mosaic_client *c, const struct mosaic_client_opti
 	o->max_message = o->max_message ? o->max_message : 4u << 20;
 	if (o->max_message > 15u << 20)
 		return err_set(error, MOSAIC_E_INVAL, "max_message must be at most 15 MiB");
+	if (o->instance && strlen(o->instance) > ENGINE_INSTANCE_MAX)
+		return err_set(error, MOSAIC_E_INVAL, "instance must be at most %d bytes long",
+			       ENGINE_INSTANCE_MAX);
 	if (o->plugin_path)
 		c->plugin_path = mem_strdup(o->plugin_path);
 	id_own_address(ip);
 	id_init(&c->ids, ip, getpid(), (uint32_t)(random >> 32));
 	inet_ntop(AF_INET, ip, ip_text, sizeof(ip_text));
 	snprintf(instance, sizeof(instance), "%d#%llx", (int)getpid(), (unsigned long long)random);
-	snprintf(id, sizeof(id), "%s@%.100s", ip_text, o->instance ? o->instance : instance);
+	snprintf(id, sizeof(id), "%s@%s", ip_text, o->instance ? o->instance : instance);
 	int rc = engine_init(&c->engine, &c->host.api, o->namesrv, o->route_refresh_ms * MS_NS,
 			     o->heartbeat_ms * MS_NS, id, error);
 	o->namesrv = o->instance = o->plugin_path = NULL; /* theirs */
@@ -64,7 +67,9 @@ int32_t mosaic_client_create(const struct mosaic_client_options *options,
 	struct mosaic_client *c = mem_alloc(sizeof(*c));
 	pthread_mutex_init(&c->lock, NULL);
 	pthread_cond_init(&c->changed, NULL);
+	pthread_mutex_init(&c->plugins_lock, NULL);
 	list_init(&c->members);
+	list_init(&c->calls);
 	logger_init(&c->logger, -1);
 	rc = take_options(c, &given, error);
 	if (rc == 0)
@@ -245,13 +250,17 @@ void mosaic_client_stop(struct mosaic_client *c)
 void mosaic_client_destroy(struct mosaic_client **client)
 {
 	struct mosaic_client *c = *client;
-	if (!c || is_calling(c))
+	if (!c || is_calling(c) || client_is_in_call(c, NULL))
 		return;
 	mosaic_client_stop(c);
 	while (!list_empty(&c->members)) {
 		struct client_part *m = LIST_ENTRY(c->members.next, struct client_part, link);
 		m->destroy(m);
 	}
+	pthread_mutex_lock(&c->lock);
+	while (c->n_tasks > 0) /* the stop has ended them, but their threads must still wake up */
+		pthread_cond_wait(&c->changed, &c->lock);
+	pthread_mutex_unlock(&c->lock);
 	engine_free(&c->engine);
 	plugin_instance_free(&c->place); /* still set if the client was never started */
 	if (c->plugins)
@@ -259,6 +268,7 @@ void mosaic_client_destroy(struct mosaic_client **client)
 	free(c->plugin_path);
 	pthread_cond_destroy(&c->changed);
 	pthread_mutex_destroy(&c->lock);
+	pthread_mutex_destroy(&c->plugins_lock);
 	free(c);
 	*client = NULL;
 }
@@ -351,11 +361,11 @@ int client_balancer(struct mosaic_client *c, const char *name, const char *optio
 		    struct balancer *out, struct mosaic_error *error)
 {
 	*out = (struct balancer)BALANCER_INIT;
-	pthread_mutex_lock(&c->lock);
+	pthread_mutex_lock(&c->plugins_lock);
 	int rc = client_open_plugins(c, error);
 	if (rc == 0)
 		rc = plugins_find(c->plugins, name, MOSAIC_BALANCE, &out->plugin, error);
-	pthread_mutex_unlock(&c->lock);
+	pthread_mutex_unlock(&c->plugins_lock);
 	if (rc != 0)
 		return rc;
 	return balancer_open(out, &c->host.api, options, error);

@@ -7,6 +7,7 @@
 #define CLIENT_CLIENT_H
 
 #include "engine/balancer.h"
+#include "engine/broker_request.h"
 #include "engine/engine.h"
 #include "engine/id.h"
 #include "loop/host.h"
@@ -39,10 +40,14 @@ struct mosaic_client {
 	struct mosaic_client_options options; /* with defaults; strings are copies */
 	char *plugin_path;
 	pthread_t thread;
+	/* Guards `plugins`. It is separate from `lock` because loading can take seconds. */
+	pthread_mutex_t plugins_lock;
+	struct plugins *plugins; /* created on first use */
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t changed;
 	struct list members;     /* struct client_part */
-	struct plugins *plugins; /* created on first use */
+	struct list calls;       /* struct client_call */
+	uint32_t n_tasks;        /* threads in client_task_run */
 	struct id_maker ids;
 	bool is_running;
 };
@@ -81,11 +86,35 @@ void client_task_end(struct client_task *task, int status); /* [core] */
  */
 int client_ask(struct mosaic_client *c, struct ask *ask, const char *address, uint64_t timeout_ns,
 	       int (*take)(struct ask *ask, struct mosaic_error *err), struct mosaic_error *err);
-/* [blocks] The route of a topic, waited for; take runs on the client's thread and gives the
- * status. */
-int client_route(struct mosaic_client *c, const char *topic, bool for_write,
-		 int (*take)(struct route *route, void *data), void *data,
-		 struct mosaic_error *error);
+/* Like client_ask, for a broker that is identified by name. Sets request->done. [blocks] */
+int client_ask_broker(struct mosaic_client *c, const struct broker_request *request,
+		      uint64_t timeout_ns, int (*take)(struct ask *ask, struct mosaic_error *error),
+		      struct mosaic_error *error);
+
+/*
+ * A public function that is in progress on a producer or consumer. A function that uses its object
+ * after it has blocked must begin with CLIENT_CALL. The object's destroy function first interrupts
+ * such calls, and then waits for them with client_await_calls. [any]
+ */
+struct client_call {
+	struct list link;
+	struct mosaic_client *client;
+	const struct client_part *part;
+	pthread_t thread;
+};
+#define CLIENT_CALL(client, part)                                                                 \
+	struct client_call call_in_progress __attribute__((cleanup(client_call_leave)));          \
+	client_call_enter(&call_in_progress, (client), (part))
+void client_call_enter(struct client_call *call, struct mosaic_client *c,
+		       const struct client_part *part);
+void client_call_leave(struct client_call *call);
+void client_await_calls(struct mosaic_client *c, const struct client_part *part); /* [blocks] */
+/* Returns true if the calling thread is in a call on `part`, or on any part if that is NULL. */
+bool client_is_in_call(struct mosaic_client *c, const struct client_part *part);
+
+#define QUEUE_TOPIC_MAX 255 /* the longest name that a broker stores and mosaic_queue holds */
+/* Returns MOSAIC_E_INVAL if the name is missing or longer than that. [any] */
+NODISCARD int client_check_topic(const char *topic, struct mosaic_error *error);
 
 /* [any] E_CLOSED when the client does not run. */
 NODISCARD int client_add(struct mosaic_client *c, struct client_part *part);
@@ -95,8 +124,8 @@ void client_remove(struct mosaic_client *c, struct client_part *part);
 void client_cond_init(pthread_cond_t *cond);
 struct timespec client_due(uint32_t timeout_ms);
 
-/* Creates c->plugins from plugin_path if it does not exist yet. The caller holds the lock, or the
- * client has not been started. */
+/* Creates c->plugins from plugin_path if it does not exist yet. The caller holds plugins_lock, or
+ * the client has not been started. */
 NODISCARD int client_open_plugins(struct mosaic_client *c, struct mosaic_error *error);
 /* By name, from plugin_path or built in; options as balancer_open() takes them. [any] */
 NODISCARD int client_balancer(struct mosaic_client *c, const char *name, const char *options,

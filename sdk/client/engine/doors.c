@@ -56,14 +56,18 @@ int client_task_run(struct mosaic_client *c, struct client_task *task)
 	task->is_ended = false;
 	task->req = (struct mosaic_req){ .done = begin_task };
 	pthread_cond_init(&task->ended, NULL);
-	int rc = client_post(c, &task->req);
-	if (rc == 0) {
-		pthread_mutex_lock(&c->lock);
+	int rc = MOSAIC_E_CLOSED;
+	pthread_mutex_lock(&c->lock);
+	if (c->is_running) {
+		c->n_tasks++;
+		host_loop_post(&c->loop, &task->req);
 		while (!task->is_ended)
 			pthread_cond_wait(&task->ended, &c->lock);
-		pthread_mutex_unlock(&c->lock);
 		rc = task->status;
+		if (--c->n_tasks == 0)
+			pthread_cond_broadcast(&c->changed);
 	}
+	pthread_mutex_unlock(&c->lock);
 	pthread_cond_destroy(&task->ended);
 	return rc;
 }
@@ -78,12 +82,60 @@ void client_task_end(struct client_task *task, int status)
 	pthread_mutex_unlock(&c->lock);
 }
 
-/* ---- asking ---- */
+/* ---- calls in progress ---- */
+
+void client_call_enter(struct client_call *call, struct mosaic_client *c,
+		       const struct client_part *part)
+{
+	*call = (struct client_call){ .client = c, .part = part, .thread = pthread_self() };
+	pthread_mutex_lock(&c->lock);
+	list_add_tail(&c->calls, &call->link);
+	pthread_mutex_unlock(&c->lock);
+}
+
+void client_call_leave(struct client_call *call)
+{
+	struct mosaic_client *c = call->client;
+	pthread_mutex_lock(&c->lock);
+	list_remove(&call->link);
+	pthread_cond_broadcast(&c->changed);
+	pthread_mutex_unlock(&c->lock);
+}
+
+/* The caller holds c->lock. */
+static bool has_call(struct mosaic_client *c, const struct client_part *part, bool on_this_thread)
+{
+	LIST_FOR(it, &c->calls) {
+		const struct client_call *call = LIST_ENTRY(it, struct client_call, link);
+		if ((!part || call->part == part) &&
+		    (!on_this_thread || pthread_equal(call->thread, pthread_self())))
+			return true;
+	}
+	return false;
+}
+
+void client_await_calls(struct mosaic_client *c, const struct client_part *part)
+{
+	pthread_mutex_lock(&c->lock);
+	while (has_call(c, part, false))
+		pthread_cond_wait(&c->changed, &c->lock);
+	pthread_mutex_unlock(&c->lock);
+}
+
+bool client_is_in_call(struct mosaic_client *c, const struct client_part *part)
+{
+	pthread_mutex_lock(&c->lock);
+	bool is_in_call = has_call(c, part, true);
+	pthread_mutex_unlock(&c->lock);
+	return is_in_call;
+}
+
+/* ---- blocking requests ---- */
 
 struct ask_task {
 	struct client_task task;
-	struct ask ask;
-	const char *address;
+	struct broker_request request;
+	const char *address; /* if it is not NULL, only request.ask is used */
 	uint64_t timeout_ns;
 	int (*take)(struct ask *ask, struct mosaic_error *error);
 	struct mosaic_error *error;
@@ -91,7 +143,7 @@ struct ask_task {
 
 static void asked(struct ask *a)
 {
-	struct ask_task *x = CONTAINER_OF(a, struct ask_task, ask);
+	struct ask_task *x = CONTAINER_OF(a, struct ask_task, request.ask);
 	int rc = a->status;
 	if (rc != 0)
 		rc = err_set(x->error, rc, "%s", a->why);
@@ -106,76 +158,89 @@ static void asked(struct ask *a)
 static void begin_asking(struct client_task *task)
 {
 	struct ask_task *x = CONTAINER_OF(task, struct ask_task, task);
-	engine_ask(&task->client->engine, &x->ask, x->address, x->timeout_ns);
+	x->request.done = x->request.ask.done = asked;
+	if (x->address)
+		engine_ask(&task->client->engine, &x->request.ask, x->address, x->timeout_ns);
+	else
+		broker_request_start(&task->client->engine, &x->request, x->timeout_ns);
 }
 
 int client_ask(struct mosaic_client *c, struct ask *ask, const char *address, uint64_t timeout_ns,
 	       int (*take)(struct ask *ask, struct mosaic_error *error), struct mosaic_error *error)
 {
-	struct ask_task x = { .task = { .begin = begin_asking }, .ask = *ask, .address = address,
-			    .timeout_ns = timeout_ns, .take = take, .error = error };
-	x.ask.done = asked;
+	struct ask_task x = { .task = { .begin = begin_asking }, .request = { .ask = *ask },
+			      .address = address, .timeout_ns = timeout_ns, .take = take,
+			      .error = error };
 	return client_task_run(c, &x.task);
 }
 
-struct routing {
+int client_ask_broker(struct mosaic_client *c, const struct broker_request *request,
+		      uint64_t timeout_ns, int (*take)(struct ask *ask, struct mosaic_error *error),
+		      struct mosaic_error *error)
+{
+	struct ask_task x = { .task = { .begin = begin_asking }, .request = *request,
+			      .timeout_ns = timeout_ns, .take = take, .error = error };
+	int rc = client_task_run(c, &x.task);
+	if (!x.task.is_ended)
+		return err_set(error, rc,
+			       "the client must be running, and the call must not come from the "
+			       "client's own thread");
+	return rc;
+}
+
+/* ---- listing queues ---- */
+
+struct queue_list {
 	struct client_task task;
 	struct route_wait wait;
 	const char *topic;
-	int (*take)(struct route *route, void *data);
-	void *data;
+	struct mosaic_queue *queues;
+	uint32_t capacity, count;
 	struct mosaic_error *error;
 };
 
-static void routed(struct route_wait *wait, struct route *route, int status, const char *why)
+static void list_queues(struct route_wait *wait, struct route *route, int status, const char *why)
 {
-	struct routing *x = CONTAINER_OF(wait, struct routing, wait);
-	client_task_end(&x->task, status == 0 ? x->take(route, x->data)
-					      : err_set(x->error, status, "%s: %s", x->topic, why));
-}
-
-static void begin_routing(struct client_task *task)
-{
-	struct routing *x = CONTAINER_OF(task, struct routing, task);
-	route_get(&task->client->engine, x->topic, &x->wait);
-}
-
-int client_route(struct mosaic_client *c, const char *topic, bool for_write,
-		 int (*take)(struct route *route, void *data), void *data,
-		 struct mosaic_error *error)
-{
-	struct routing x = { .task = { .begin = begin_routing }, .topic = topic, .take = take,
-			     .data = data, .error = error,
-			     .wait = { .done = routed, .for_write = for_write } };
-	return client_task_run(c, &x.task);
-}
-
-struct queue_list {
-	struct mosaic_queue *queues;
-	uint32_t room, count;
-	bool for_write;
-};
-
-static int take_queues(struct route *route, void *data)
-{
-	struct queue_list *l = data;
-	const struct route_queue *from = l->for_write ? route->writes : route->reads;
-	l->count = l->for_write ? route->n_writes : route->n_reads;
-	for (uint32_t i = 0; i < l->count && i < l->room; i++) {
+	struct queue_list *l = CONTAINER_OF(wait, struct queue_list, wait);
+	if (status != 0) {
+		client_task_end(&l->task, err_set(l->error, status, "%s: %s", l->topic, why));
+		return;
+	}
+	const struct route_queue *from = wait->for_write ? route->writes : route->reads;
+	l->count = wait->for_write ? route->n_writes : route->n_reads;
+	for (uint32_t i = 0; i < l->count && i < l->capacity; i++) {
 		struct mosaic_queue *q = &l->queues[i];
 		*q = (struct mosaic_queue){ .id = from[i].id };
 		snprintf(q->topic, sizeof(q->topic), "%s", route->topic);
 		snprintf(q->broker, sizeof(q->broker), "%s", from[i].broker->name);
 	}
-	return 0;
+	client_task_end(&l->task, 0);
+}
+
+static void begin_listing(struct client_task *task)
+{
+	struct queue_list *l = CONTAINER_OF(task, struct queue_list, task);
+	route_get(&task->client->engine, l->topic, &l->wait);
 }
 
 int32_t mosaic_client_queues(struct mosaic_client *c, const char *topic, int32_t for_write,
 			     struct mosaic_queue *queues, uint32_t *count,
 			     struct mosaic_error *error)
 {
-	struct queue_list l = { .queues = queues, .room = *count, .for_write = for_write != 0 };
-	int rc = client_route(c, topic, l.for_write, take_queues, &l, error);
+	struct queue_list l = { .task = { .begin = begin_listing }, .topic = topic,
+				.wait = { .done = list_queues, .for_write = for_write != 0 },
+				.queues = queues, .capacity = *count, .error = error };
+	int rc = client_check_topic(topic, error);
+	if (rc == 0)
+		rc = client_task_run(c, &l.task);
 	*count = l.count;
 	return rc;
+}
+
+int client_check_topic(const char *topic, struct mosaic_error *error)
+{
+	if (!topic || topic[0] == '\0' || strnlen(topic, QUEUE_TOPIC_MAX + 1) > QUEUE_TOPIC_MAX)
+		return err_set(error, MOSAIC_E_INVAL, "the topic name must be 1 to %d bytes long",
+			       QUEUE_TOPIC_MAX);
+	return 0;
 }

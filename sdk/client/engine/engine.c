@@ -1,5 +1,6 @@
 #include "engine/engine.h"
 #include "base/mem.h"
+#include "engine/broker_request.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -30,6 +31,7 @@ int engine_init(struct engine *e, const struct mosaic_host *host, const char *na
 			      .heartbeat_ns = heartbeat_ns };
 	snprintf(e->client_id, sizeof(e->client_id), "%s", client_id);
 	list_init(&e->asks);
+	list_init(&e->broker_requests);
 	list_init(&e->watches);
 	list_init(&e->producers);
 	list_init(&e->consumers);
@@ -65,6 +67,9 @@ void engine_close(struct engine *e)
 	e->host->timer_stop(e->host, &e->refresh);
 	e->host->timer_stop(e->host, &e->beat);
 	e->host->timer_stop(e->host, &e->missing);
+	while (!list_empty(&e->broker_requests))
+		broker_request_cancel(
+			LIST_ENTRY(e->broker_requests.next, struct broker_request, link));
 	while (!list_empty(&e->asks))
 		ask_cancel(LIST_ENTRY(e->asks.next, struct ask, link));
 	routes_cancel(e);

@@ -19,8 +19,10 @@
 #define ENGINE_NAMESRV_MAX 16
 #define ENGINE_QUEUES_MAX 65536 /* of a topic, and of one kind */
 #define ENGINE_BROKERS_MAX 1024
+#define BROKER_NAME_MAX 127
 #define BROKER_ADDRESSES_MAX 16
 #define ENGINE_TABLES 4
+#define ENGINE_INSTANCE_MAX 1000 /* brokers accept client ids of up to 1024 bytes */
 #define ENGINE_ADDRESS_MAX 264 /* "host:port": host names have up to 253 characters */
 
 struct json_writer;
@@ -51,16 +53,17 @@ struct engine {
 	const struct mosaic_host *host;
 	struct dialer dialer;
 	struct peer_handler handler;
-	char client_id[160];
+	char client_id[ENGINE_INSTANCE_MAX + sizeof("255.255.255.255@")];
 	char *namesrv[ENGINE_NAMESRV_MAX];
 	uint32_t n_namesrv, namesrv_at; /* the one that answered last */
 	uint64_t refresh_ns, heartbeat_ns;
 	struct map routes;    /* topic -> struct route */
 	struct map brokers;   /* name -> struct known_broker */
-	struct map addresses; /* of brokers, one copy of each for good: text -> text */
+	struct map addresses; /* one permanent copy of each address and zone: text -> text */
 	uint64_t routed_ns;   /* when a NameServer last said where a topic is */
 	struct mosaic_timer refresh, beat, missing;
 	struct list asks;      /* struct ask.link */
+	struct list broker_requests; /* struct broker_request.link */
 	struct list watches;   /* struct route_watch.link */
 	struct list producers; /* struct beat_producer.link */
 	struct list consumers; /* struct beat_consumer.link */
@@ -90,7 +93,7 @@ void engine_free(struct engine *e); /* also after an engine_init that failed */
 
 /* Known for as long as the engine lives; a pointer may be kept. */
 struct known_broker {
-	char name[128];
+	char name[BROKER_NAME_MAX + 1];
 	struct {
 		int64_t id;                /* 0: the master */
 		const char *text;          /* the engine's */
@@ -98,7 +101,7 @@ struct known_broker {
 	uint32_t n_addresses;
 	bool is_stand_in;  /* the one with id 0 is a slave whose master is gone */
 	bool may_stand_in; /* Apache RocketMQ's NameServer may list a slave with id 0, unmarked */
-	char zone[64];     /* as it has registered it; "": none */
+	const char *zone;  /* owned by the engine; "" if the broker has none */
 	uint32_t n_asked;  /* messages under way to it */
 	uint64_t seen_ns;  /* in a route */
 	uint64_t avoid_ns; /* sends go elsewhere until then, where there is an elsewhere */
@@ -126,6 +129,7 @@ struct route {
 	uint32_t n_writes, n_reads;
 	struct queue_view view; /* of writes, when a balance plugin wants to see them */
 	bool is_default; /* not made yet: writes are those of TBW102, reads are none */
+	bool is_pinned; /* is refreshed even while it is unused */
 	/* the rest is route.c's, next is send.c's */
 	bool wants_default, asks_default, is_asking, lacks_master, may_lack_master;
 	bool is_hasty, was_cut_short; /* this round leaves a silent NameServer early; it has */
@@ -154,7 +158,7 @@ void route_get(struct engine *e, const char *topic, struct route_wait *wait);
 void route_wait_cancel(struct route_wait *wait); /* ends without done(); no-op when not waiting */
 /* What is known now, or NULL; asks nobody. */
 struct route *route_peek(struct engine *e, const char *topic);
-/* Asks again soon; no-op when it is being asked. After errors of brokers. */
+/* Requests the route in the background, unless that has just been done. */
 void route_refresh(struct engine *e, const char *topic);
 
 /* Hears of every route that has changed, after who waits for it. */
@@ -197,6 +201,7 @@ struct ask {
 	struct mosaic_slice answer;    /* body of the response */
 	bool is_new_there; /* the connection replaced another one a short while ago: the other side
 			    * may have started again, and know little yet */
+	bool was_written;  /* the server may have executed the request */
 	char why[256];     /* when status is not 0 */
 
 	/* the engine's */
@@ -209,7 +214,8 @@ struct ask {
 	bool was_sent_away;
 	const char *address;
 };
-/* address: lives until done(), as those of brokers and NameServers do. */
+/* To reach a broker by name, use broker_request.h instead.
+ * address: lives until done(), as those of brokers and NameServers do. */
 void engine_ask(struct engine *e, struct ask *ask, const char *address, uint64_t timeout_ns);
 /* Ends now with E_CANCELED (done runs inside). No-op when it does not wait. */
 void ask_cancel(struct ask *ask);

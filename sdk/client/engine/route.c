@@ -55,7 +55,7 @@ const char *broker_address_any(const struct known_broker *b)
 	return b->n_addresses > 0 ? b->addresses[0].text : NULL;
 }
 
-static const char *kept_address(struct engine *e, struct mosaic_slice text)
+static const char *intern(struct engine *e, struct mosaic_slice text)
 {
 	char *kept = map_get(&e->addresses, text);
 	if (!kept) {
@@ -74,7 +74,7 @@ static void add_address(struct engine *e, struct known_broker *b, int64_t id,
 	for (; at > 0 && b->addresses[at - 1].id > id; at--)
 		b->addresses[at] = b->addresses[at - 1];
 	b->addresses[at].id = id;
-	b->addresses[at].text = kept_address(e, text);
+	b->addresses[at].text = intern(e, text);
 	b->n_addresses++;
 }
 
@@ -85,6 +85,7 @@ static struct known_broker *broker_get(struct engine *e, struct mosaic_slice nam
 	    map_count(&e->brokers) >= ENGINE_BROKERS_MAX)
 		return b;
 	b = mem_alloc(sizeof(*b));
+	b->zone = "";
 	snprintf(b->name, sizeof(b->name), "%.*s", SLICE_ARG(name));
 	map_put(&e->brokers, name, b);
 	return b;
@@ -100,7 +101,8 @@ static bool read_broker(struct engine *e, json_t *data)
 		return false;
 	struct known_broker old = *b;
 	b->n_addresses = 0;
-	text_copy(b->zone, sizeof(b->zone), json_get_str(data, "zoneName"));
+	struct mosaic_slice zone = json_get_str(data, "zoneName");
+	b->zone = zone.len > 0 ? intern(e, zone) : "";
 	b->is_stand_in = json_get_bool(data, "mosaicStandsIn", false);
 	b->may_stand_in = json_get_bool(data, "enableActingMaster", false);
 	b->seen_ns = host_now_ns(e->host);
@@ -503,7 +505,9 @@ void route_wait_cancel(struct route_wait *wait)
 void route_refresh(struct engine *e, const char *topic)
 {
 	struct route *r = route_peek(e, topic);
-	if (r && host_now_ns(e->host) - r->asked_ns > AGAIN_NS)
+	if (!r && !e->is_closing)
+		refresh(route_make(e, topic)); /* it was forgotten while it was unused */
+	else if (r && host_now_ns(e->host) - r->asked_ns > AGAIN_NS)
 		refresh(r);
 }
 
@@ -513,7 +517,7 @@ void routes_refresh(struct mosaic_timer *timer)
 	struct map_entry *m;
 	for (uint32_t pos = 0; (m = map_next(&e->routes, &pos));) {
 		struct route *r = m->value;
-		if (r->is_asking || r->n_unused++ < UNUSED_MAX) {
+		if (r->is_asking || r->is_pinned || r->n_unused++ < UNUSED_MAX) {
 			refresh(r);
 			continue;
 		}

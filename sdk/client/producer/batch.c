@@ -99,6 +99,7 @@ int32_t mosaic_producer_send_parts(struct mosaic_producer *p, const struct mosai
 				   uint32_t count, uint32_t *stored,
 				   struct mosaic_send_result *result)
 {
+	CLIENT_CALL(p->client, &p->member);
 	struct mosaic_send_result local, first;
 	uint32_t n_stored = 0;
 	struct batch_part part;

@@ -12,8 +12,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define PROPS_SENT_MAX 32000 /* the broker adds some of its own up to PROPS_MAX */
-
 bool name_is_valid(const char *name, size_t max)
 {
 	size_t len = name ? strnlen(name, max + 1) : 0;

@@ -198,9 +198,11 @@ void mosaic_producer_stop(struct mosaic_producer *p, uint32_t timeout_ms)
 void mosaic_producer_destroy(struct mosaic_producer **producer)
 {
 	struct mosaic_producer *p = *producer;
-	if (!p || client_on_thread(p->client) || check_is_calling(p))
+	if (!p || client_on_thread(p->client) || check_is_calling(p) ||
+	    client_is_in_call(p->client, &p->member))
 		return;
 	mosaic_producer_stop(p, 0);
+	client_await_calls(p->client, &p->member);
 	check_close(p);
 	client_remove(p->client, &p->member);
 	producer_free(p);

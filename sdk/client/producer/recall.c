@@ -1,36 +1,33 @@
-/* Taking back a timer message: RECALL_MESSAGE, to the broker that its handle names. */
+/* Recalls a timer message: sends RECALL_MESSAGE to the broker that the handle names. */
+#include "base/mem.h"
+#include "engine/memory.h"
 #include "producer/producer_priv.h"
+#include "producer/short_handle.h"
 #include "wire/codes.h"
-#include "wire/recall_handle.h"
-
-#define HANDLE_MAX 704
+#include <stdlib.h>
 
 struct recall {
 	struct mosaic_producer *producer;
-	const char *topic, *handle;
-	char broker[128], address[ENGINE_ADDRESS_MAX], message_id[64];
+	const char *topic;
+	struct buf handle; /* as the broker created it */
+	char *broker, *message_id;
 };
 
-static bool read_handle(struct recall *x)
+static bool read_handle(struct recall *x, struct mosaic_slice given)
 {
-	struct buf room = BUF_INIT;
+	struct buf decoded = BUF_INIT;
 	struct recall_handle h;
-	bool is_handle = recall_handle_read(slice_str(x->handle), &room, &h);
-	if (is_handle) {
-		text_copy(x->broker, sizeof(x->broker), h.broker);
-		text_copy(x->message_id, sizeof(x->message_id), h.key);
+	bool is_valid = recall_handle_read(given, &decoded, &h);
+	if (is_valid) {
+		x->broker = slice_dup(h.broker);
+		x->message_id = slice_dup(h.key);
+		if (short_handle_restore(&h, x->topic))
+			recall_handle_write(&h, &x->handle);
+		else
+			buf_append_slice(&x->handle, given);
 	}
-	buf_free(&room);
-	return is_handle;
-}
-
-static int take_address(struct route *route, void *data)
-{
-	struct recall *x = data;
-	struct known_broker *b = broker_find(route->engine, x->broker);
-	const char *address = b ? broker_address(b, 0) : NULL;
-	snprintf(x->address, sizeof(x->address), "%s", address ? address : "");
-	return address ? 0 : MOSAIC_E_NOTFOUND;
+	buf_free(&decoded);
+	return is_valid;
 }
 
 static void put_header(struct ask *a, struct header_writer *w)
@@ -38,7 +35,7 @@ static void put_header(struct ask *a, struct header_writer *w)
 	const struct recall *x = a->data;
 	header_put_str(w, "producerGroup", x->producer->group_name);
 	header_put_str(w, "topic", x->topic);
-	header_put_str(w, "recallHandle", x->handle);
+	header_put(w, "recallHandle", buf_slice(&x->handle));
 	header_put_str(w, "bname", x->broker);
 }
 
@@ -59,18 +56,25 @@ static int take_answer(struct ask *a, struct mosaic_error *error)
 int32_t mosaic_producer_recall(struct mosaic_producer *p, const char *topic,
 			       const char *recall_handle, struct mosaic_error *error)
 {
-	struct recall x = { .producer = p, .topic = topic, .handle = recall_handle };
+	CLIENT_CALL(p->client, &p->member);
+	struct recall x = { .producer = p, .topic = topic, .handle = BUF_INIT };
+	int rc = memory_check(error);
+	if (rc != 0)
+		return rc;
 	if (!name_is_valid(topic, TOPIC_MAX) || !recall_handle ||
-	    strlen(recall_handle) >= HANDLE_MAX ||
-	    !read_handle(&x))
+	    !read_handle(&x, slice_str(recall_handle)))
 		return err_set(error, MOSAIC_E_INVAL,
 			       "the topic is missing, or the recall handle is not that of a timer "
 			       "message");
-	int rc = client_route(p->client, topic, true, take_address, &x, error);
-	if (rc != 0)
-		return rc;
-	struct ask ask = { .code = REQ_RECALL_MESSAGE, .fill = put_header, .data = &x,
-			   .room = 4 * HEADER_FIELD_ROOM(16, 128) +
-				   HEADER_FIELD_ROOM(0, strlen(recall_handle)) };
-	return client_ask(p->client, &ask, x.address, p->sender.timeout_ns, take_answer, error);
+	size_t text_len = strlen(p->group_name) + strlen(topic) + x.handle.len + strlen(x.broker);
+	struct broker_request request = {
+		.ask = { .code = REQ_RECALL_MESSAGE, .fill = put_header, .data = &x,
+			 .room = 4 * HEADER_FIELD_ROOM(16, 0) + HEADER_FIELD_ROOM(0, text_len) },
+		.topic = topic, .broker_name = x.broker, .retry = RETRY_ALWAYS,
+	};
+	rc = client_ask_broker(p->client, &request, p->sender.timeout_ns, take_answer, error);
+	buf_free(&x.handle);
+	free(x.broker);
+	free(x.message_id);
+	return rc;
 }

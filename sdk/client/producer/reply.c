@@ -182,6 +182,7 @@ void requests_serve(struct engine *e)
 int32_t mosaic_producer_reply(struct mosaic_producer *p, const struct mosaic_received *request,
 			      struct mosaic_slice body, struct mosaic_send_result *result)
 {
+	CLIENT_CALL(p->client, &p->member);
 	const struct mosaic_property more[] = {
 		{ "CORRELATION_ID", mosaic_received_property(request, "CORRELATION_ID") },
 		{ "REPLY_TO_CLIENT", mosaic_received_property(request, "REPLY_TO_CLIENT") },

@@ -8,7 +8,10 @@
  * over: end, wherever the send is.
  */
 #include "producer/send.h"
+#include "base/mem.h"
+#include "producer/short_handle.h"
 #include "wire/codes.h"
+#include "wire/message.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -41,17 +44,22 @@ static void judge(struct engine *e, struct known_broker *b, uint64_t took_ms)
 
 /* ---- hooks ---- */
 
-#define VIEW_PROPERTIES 128 /* more than these are not shown */
+#define VIEW_PROPERTIES 128 /* more than these need memory from the heap */
 
 void send_hook(struct client_send *s, const struct mosaic_send_result *result)
 {
-	struct mosaic_property pairs[VIEW_PROPERTIES];
+	if (!s->sender->hook || !s->view) /* a batch shows its messages instead */
+		return;
+	struct mosaic_property few[VIEW_PROPERTIES], *pairs = few;
+	size_t n = 0;
+	for (size_t i = 0; i < s->props.len; i++)
+		n += s->props.ptr[i] == 2;
+	if (n > VIEW_PROPERTIES)
+		pairs = mem_alloc(n * sizeof(*pairs));
 	struct mosaic_message m = { .struct_size = sizeof(m), .topic = s->topic, .body = s->body,
 				    .sharding_key = s->key, .properties = pairs };
 	const char *at = s->view;
-	if (!s->sender->hook || !s->view) /* a batch shows its messages instead */
-		return;
-	while (at && at < s->view + s->props.len && m.n_properties < VIEW_PROPERTIES) {
+	while (m.n_properties < n) {
 		struct mosaic_property *p = &pairs[m.n_properties++];
 		p->name = at;
 		p->value = at + strlen(at) + 1;
@@ -66,6 +74,8 @@ void send_hook(struct client_send *s, const struct mosaic_send_result *result)
 			m.deliver_ms = strtoll(p->value, NULL, 10);
 	}
 	s->sender->hook(s->sender->hook_data, &m, result);
+	if (pairs != few)
+		free(pairs);
 }
 
 /* ---- the end ---- */
@@ -79,7 +89,7 @@ void send_end(struct client_send *s, int status, const char *text)
 	e->host->timer_stop(e->host, &s->deadline);
 	e->host->timer_stop(e->host, &s->pause);
 	route_wait_cancel(&s->wait);
-	ask_cancel(&s->ask);
+	broker_request_cancel(&s->request);
 	list_remove(&s->link);
 	s->result.status = status;
 	if (status != 0)
@@ -102,7 +112,6 @@ static void retry(struct client_send *s, int status, const char *why)
 	struct engine *e = s->sender->engine;
 	char over[sizeof(s->result.text)];
 	judge(e, s->to, FAILED_MS);
-	route_refresh(e, s->topic);
 	if (host_now_ns(e->host) >= s->due_ns) {
 		snprintf(over, sizeof(over), "timed out waiting for %s", s->to->name);
 		send_end(s, MOSAIC_E_TIMEOUT, over);
@@ -141,21 +150,21 @@ static void pause_is_over(struct mosaic_timer *timer)
 	attempt(timer->data, false);
 }
 
-/* A broker that starts or stops says so, and takes messages a moment later. Where no other one can
- * take this, that moment costs no attempt. The same code may have a reason that lasts, as a full
- * disk: so it is not waited for all of the time. What has an order is not kept waiting, since later
- * messages would overtake it. */
-static bool waits_for_broker(struct client_send *s)
+/*
+ * Delays the next attempt while the only broker starts, stops or changes its master. Returns false
+ * if the send cannot wait any longer. The wait is limited because the cause can be permanent, such
+ * as a full disk. Ordered messages never wait, because later messages would overtake them.
+ */
+static bool pause_for_broker(struct client_send *s)
 {
 	const struct mosaic_host *host = s->sender->engine->host;
 	uint64_t now = host_now_ns(host);
-	if (s->result.broker_code != RES_SERVICE_NOT_AVAILABLE || !s->may_wait)
+	if (s->key || s->broker)
 		return false;
 	if (s->unready_ns == 0)
 		s->unready_ns = now;
 	if (now - s->unready_ns >= UNREADY_MAX_NS || now + PAUSE_NS >= s->due_ns)
 		return false;
-	s->attempts_left++;
 	s->pause = (struct mosaic_timer){ .fire = pause_is_over, .data = s };
 	host->timer_start(host, &s->pause, PAUSE_NS);
 	return true;
@@ -175,7 +184,8 @@ static void accepted(struct client_send *s, const struct header *h)
 		r->offset_id[strcspn(r->offset_id, ",")] = '\0'; /* that of its first message */
 		s->ids = strndup((const char *)id.ptr, id.len);
 	}
-	text_copy(r->recall_handle, sizeof(r->recall_handle), header_str(h, "recallHandle"));
+	short_handle_store(header_str(h, "recallHandle"), r->recall_handle,
+			   sizeof(r->recall_handle));
 	text_copy(r->transaction_id, sizeof(r->transaction_id), header_str(h, "transactionId"));
 	/* The broker says where it is, and whether it wants traces. */
 	if (s->sender->tracer && header_str(h, "MSG_REGION").len > 0 &&
@@ -210,8 +220,10 @@ static void answered(struct ask *a)
 	default:
 		break;
 	}
-	if (waits_for_broker(s))
+	if (a->response->code == RES_SERVICE_NOT_AVAILABLE && s->may_wait && pause_for_broker(s)) {
+		s->attempts_left++; /* waiting does not count as an attempt */
 		return;
+	}
 	snprintf(why, sizeof(why), "%s responded with code %d: %.*s", a->address, a->response->code,
 		 SLICE_ARG(a->response->remark));
 	if (is_passing(a->response->code))
@@ -253,23 +265,26 @@ static uint64_t attempt_ns(struct client_send *s, const struct route *r)
 	return s->attempts_left == 0 || is_alone ? left : left / 2;
 }
 
-static void ask_broker(struct client_send *s, const struct route *r, const char *address)
+static void ask_broker(struct client_send *s, const struct route *r)
 {
 	struct engine *e = s->sender->engine;
+	struct ask *ask = &s->request.ask;
 	s->sent_ns = host_now_ns(e->host);
-	s->ask.code = s->code; /* field by field: the struct is long, and zeroed when it is made */
-	s->ask.is_oneway = s->is_oneway;
-	s->ask.body = s->body;
-	s->ask.fill = put_header;
-	s->ask.done = answered;
-	s->ask.data = s;
-	s->ask.room = HEADER_FIELD_ROOM(1, s->props.len) +
-		      HEADER_FIELD_ROOM(1, strlen(s->topic)) +
-		      HEADER_FIELD_ROOM(1, strlen(s->sender->group)) +
-		      HEADER_FIELD_ROOM(1, strlen(s->to->name)) + 11 * HEADER_FIELD_ROOM(1, 20);
+	ask->code = s->code; /* field by field: the struct is long, and zeroed when it is made */
+	ask->is_oneway = s->is_oneway;
+	ask->body = s->body;
+	ask->fill = put_header;
+	ask->data = s;
+	ask->room = HEADER_FIELD_ROOM(1, s->props.len) + HEADER_FIELD_ROOM(1, strlen(s->topic)) +
+		    HEADER_FIELD_ROOM(1, strlen(s->sender->group)) +
+		    HEADER_FIELD_ROOM(1, strlen(s->to->name)) + 11 * HEADER_FIELD_ROOM(1, 20);
+	s->request.done = answered;
+	s->request.topic = s->topic;
+	s->request.broker = s->to;
+	s->request.retry = RETRY_NEVER; /* the next attempt may choose a different broker */
 	send_hook(s, NULL);
 	s->to->n_asked++; /* until answered() */
-	engine_ask(e, &s->ask, address, attempt_ns(s, r));
+	broker_request_start(e, &s->request, attempt_ns(s, r));
 }
 
 /* Queues of a topic that is not made yet are fewer than those of TBW102. */
@@ -367,11 +382,10 @@ static void send_to(struct client_send *s, struct route *r, const struct route_q
 	s->result.attempts++;
 	s->result.queue_id = q->id;
 	text_copy(s->result.broker, sizeof(s->result.broker), slice_str(s->to->name));
-	const char *address = broker_address(s->to, 0);
-	if (address)
-		ask_broker(s, r, address);
-	else
-		retry(s, MOSAIC_E_CLOSED, "the queue's broker currently has no master");
+	/* Heartbeats must reach every future master, or it cannot check an open transaction. */
+	if ((s->sys_flag & SYS_TRANSACTION_MASK) != 0)
+		r->is_pinned = true;
+	ask_broker(s, r);
 }
 
 static void send_as_chosen(struct client_send *s, struct route *r)
@@ -389,7 +403,8 @@ static void routed(struct route_wait *wait, struct route *r, int status, const c
 {
 	struct client_send *s = wait->data;
 	if (status != 0) {
-		send_end(s, status, why);
+		if (status != MOSAIC_E_NOTFOUND || !r->lacks_master || !pause_for_broker(s))
+			send_end(s, status, why);
 		return;
 	}
 	if (!s->broker && !s->key && chooser_sees(&s->sender->balance->chooser)) {
@@ -420,7 +435,7 @@ static void attempt(struct client_send *s, bool is_anew)
 static void expired(struct mosaic_timer *timer)
 {
 	struct client_send *s = timer->data;
-	if (!ask_waits(&s->ask))
+	if (!broker_request_is_pending(&s->request))
 		send_end(s, MOSAIC_E_TIMEOUT, "timed out waiting for the topic's route");
 }
 

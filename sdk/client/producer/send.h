@@ -6,7 +6,7 @@
 #define CLIENT_SEND_H
 
 #include "engine/balancer.h"
-#include "engine/engine.h"
+#include "engine/broker_request.h"
 #include <mosaic/producer.h>
 
 struct client_send;
@@ -36,7 +36,7 @@ struct client_send {
 	struct list link;
 	struct sender *sender;
 	struct route_wait wait;
-	struct ask ask;
+	struct broker_request request; /* of the current attempt */
 	struct mosaic_timer deadline;
 	struct mosaic_timer pause; /* until a broker that starts or stops is asked again */
 	const char *topic;  /* in the block */
@@ -106,6 +106,7 @@ void send_hook(struct client_send *s, const struct mosaic_send_result *result);
 
 /* Whether brokers and Java's clients take it as a topic's or group's name. [any] */
 bool name_is_valid(const char *name, size_t max);
+#define PROPS_SENT_MAX 32000 /* bytes; the broker adds its own properties, up to PROPS_MAX */
 #define TOPIC_MAX 127 /* characters, of topics that programs send to */
 
 #endif

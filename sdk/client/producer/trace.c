@@ -7,7 +7,10 @@
 #define CLOSE_NS (3 * SECOND_NS)
 #define BATCH_BYTES (64u << 10)
 #define KEYS_MAX 512   /* of a message of traces */
-#define SENDING_MAX 64 /* more are lost: traces never hold messages up */
+/* The keys are one property, and the trace message needs two short ones besides. */
+#define KEYS_BYTES_MAX (PROPS_SENT_MAX - 32)
+/* Traces beyond this are dropped, because they must never delay messages. */
+#define SENDING_BYTES_MAX (16u << 20)
 
 void tracer_init(struct tracer *t, struct engine *e, struct balancer *balance)
 {
@@ -22,11 +25,11 @@ void tracer_init(struct tracer *t, struct engine *e, struct balancer *balance)
 static void sent(struct client_send *s)
 {
 	struct tracer *t = s->data;
-	t->n_sending--;
+	t->sending_bytes -= s->weight;
 	if (s->result.status != 0)
 		number_add(&t->sender.engine->numbers.traces_lost, 1);
 	send_free(s);
-	if (t->closing && t->n_sending == 0)
+	if (t->closing && t->sending_bytes == 0)
 		t->sender.engine->host->timer_start(t->sender.engine->host, &t->timer, 0);
 }
 
@@ -52,9 +55,9 @@ static void flush(struct tracer *t)
 	if (t->records.len == 0)
 		return;
 	m.keys = join_keys(t, &keys);
-	if (t->n_sending < SENDING_MAX &&
+	if (t->sending_bytes < SENDING_BYTES_MAX &&
 	    send_make(&t->sender, &m, "TRACE", &shape, &s) == 0) {
-		t->n_sending++;
+		t->sending_bytes += s->weight;
 		s->done = sent;
 		s->data = t;
 		send_start(s);
@@ -63,6 +66,7 @@ static void flush(struct tracer *t)
 	}
 	buf_free(&keys);
 	map_free(&t->keys);
+	t->keys_bytes = 0;
 	buf_clear(&t->records);
 }
 
@@ -71,10 +75,12 @@ static void time_is_over(struct mosaic_timer *timer)
 	flush(timer->data);
 }
 
+/* A key is left out only if one message's keys alone exceed the limit. Its record still has it. */
 static void add_key(struct tracer *t, struct mosaic_slice key)
 {
-	if (key.len > 0 && map_count(&t->keys) < KEYS_MAX)
-		map_put(&t->keys, key, t);
+	if (key.len > 0 && t->keys_bytes + key.len + 1 <= KEYS_BYTES_MAX &&
+	    !map_put(&t->keys, key, t))
+		t->keys_bytes += key.len + 1;
 }
 
 void tracer_add(struct tracer *t, struct mosaic_slice record, struct mosaic_slice message_id,
@@ -83,6 +89,8 @@ void tracer_add(struct tracer *t, struct mosaic_slice record, struct mosaic_slic
 	const struct mosaic_host *host = t->sender.engine->host;
 	if (t->is_closed)
 		return;
+	if (t->keys_bytes + message_id.len + keys.len + 2 > KEYS_BYTES_MAX)
+		flush(t);
 	if (t->records.len == 0) {
 		t->timer = (struct mosaic_timer){ .fire = time_is_over, .data = t };
 		host->timer_start(host, &t->timer, WAIT_NS);
@@ -118,7 +126,7 @@ void tracer_close(struct tracer *t, struct client_task *task)
 	t->is_closed = true;
 	if (!was_closed)
 		flush(t);
-	if (was_closed || t->n_sending == 0) {
+	if (was_closed || t->sending_bytes == 0) {
 		client_task_end(task, 0);
 		return;
 	}

@@ -16,8 +16,9 @@ struct tracer {
 	struct sender sender;
 	struct buf records;
 	struct map keys; /* message ids and keys of these records: tools look for them */
+	size_t keys_bytes; /* length of the keys when they are joined */
 	struct mosaic_timer timer;
-	uint32_t n_sending;
+	size_t sending_bytes; /* of the trace messages in flight */
 	struct client_task *closing; /* waits for them */
 	bool is_closed; /* what comes now is lost */
 };

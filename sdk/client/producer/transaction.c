@@ -17,12 +17,11 @@
 #include <stdlib.h>
 
 #define CHECKS_MAX 1024 /* that wait */
-#define END_TIMEOUT_NS (3 * SECOND_NS)
 
 /* What END_TRANSACTION says of a half message (EndTransactionRequestHeader, 5.3.3). */
 struct half {
 	int64_t table_offset, log_offset;
-	char topic[256], message_id[64], transaction_id[64], broker[128];
+	const char *topic, *message_id, *transaction_id, *broker; /* borrowed */
 	int32_t state; /* enum mosaic_transaction */
 	bool is_checked;
 	const char *tag, *keys; /* for the trace; borrowed, may be NULL */
@@ -63,8 +62,6 @@ static void trace(const struct half *h, const struct mosaic_producer *p, const c
 /* ---- sending one ---- */
 
 struct ending {
-	struct client_task task;
-	struct ask ask;
 	struct half half;
 	const struct mosaic_producer *producer;
 };
@@ -75,41 +72,43 @@ static void fill_end(struct ask *a, struct header_writer *w)
 	put_end(&x->half, x->producer->group_name, w);
 }
 
-static void told_end(struct ask *a)
+static int take_end(struct ask *a, struct mosaic_error *error)
 {
-	struct ending *x = a->data;
-	client_task_end(&x->task, a->status);
+	const struct ending *x = a->data;
+	(void)error;
+	trace(&x->half, x->producer, a->address);
+	return 0;
 }
 
-static void begin_end(struct client_task *task)
+/*
+ * Reports the outcome to the broker. If that fails, the broker checks the transaction later.
+ *
+ * Unlike the Java client, this waits for a response: a former master would drop a one-way request
+ * unnoticed. Apache RocketMQ does not respond to an unknown outcome, and it delivers the message
+ * twice if it executes a commit twice.
+ */
+static void end_transaction(struct mosaic_producer *p, struct ending *x)
 {
-	struct ending *x = CONTAINER_OF(task, struct ending, task);
-	struct engine *e = &task->client->engine;
-	struct known_broker *b = broker_find(e, x->half.broker);
-	const char *address = b ? broker_address(b, 0) : NULL;
-	if (!address) {
-		client_task_end(task, MOSAIC_E_NOTFOUND);
-		return;
-	}
-	x->ask = (struct ask){ .code = REQ_END_TRANSACTION, .is_oneway = true, .fill = fill_end,
-			       .done = told_end, .data = x,
-			       .room = end_room(&x->half, x->producer->group_name) };
-	trace(&x->half, x->producer, address);
-	engine_ask(e, &x->ask, address, END_TIMEOUT_NS);
+	const struct half *h = &x->half;
+	bool is_decided = h->state == MOSAIC_TRANSACTION_COMMIT ||
+			  h->state == MOSAIC_TRANSACTION_ROLLBACK;
+	struct broker_request request = {
+		.ask = { .code = REQ_END_TRANSACTION, .is_oneway = !is_decided, .fill = fill_end,
+			 .data = x, .room = end_room(h, p->group_name) },
+		.topic = h->topic, .broker_name = h->broker,
+		.retry = is_decided ? RETRY_IF_NOT_EXECUTED : RETRY_NEVER,
+	};
+	(void)client_ask_broker(p->client, &request, BROKER_REQUEST_NS, take_end, NULL);
 }
 
 static bool half_of(const struct mosaic_send_result *r, const char *topic, struct half *out)
 {
 	struct host_address host;
-	*out = (struct half){ .table_offset = r->queue_offset };
-	if (message_offset_id_parse(slice_str(r->offset_id), &host, &out->log_offset) != 0)
-		return false;
-	snprintf(out->topic, sizeof(out->topic), "%s", topic);
-	snprintf(out->message_id, sizeof(out->message_id), "%s", r->message_id);
-	snprintf(out->transaction_id, sizeof(out->transaction_id), "%s",
-		 r->transaction_id[0] != '\0' ? r->transaction_id : r->message_id);
-	snprintf(out->broker, sizeof(out->broker), "%s", r->broker);
-	return true;
+	bool has_id = r->transaction_id[0] != '\0';
+	*out = (struct half){ .table_offset = r->queue_offset, .topic = topic, .broker = r->broker,
+			      .message_id = r->message_id,
+			      .transaction_id = has_id ? r->transaction_id : r->message_id };
+	return message_offset_id_parse(slice_str(r->offset_id), &host, &out->log_offset) == 0;
 }
 
 int32_t mosaic_producer_send_transaction(struct mosaic_producer *p,
@@ -117,26 +116,27 @@ int32_t mosaic_producer_send_transaction(struct mosaic_producer *p,
 					 mosaic_transaction_run run, void *data,
 					 struct mosaic_send_result *result)
 {
+	CLIENT_CALL(p->client, &p->member);
 	const struct mosaic_property more[] = { { PROP_TRAN_MSG, "true" },
 						{ "PGROUP", p->group_name } };
 	const struct send_shape shape = { .more = more, .n_more = ARRAY_LEN(more),
 					  .sys_flag = SYS_TRANSACTION_PREPARED };
-	struct mosaic_send_result local;
-	struct ending x = { .task = { .begin = begin_end }, .producer = p };
+	struct mosaic_send_result local, stored;
+	struct ending x = { .producer = p };
 	if (!run || !p->check)
 		return MOSAIC_E_INVAL;
 	result = result ? result : &local;
 	int rc = producer_send_wait(p, message, &shape, result);
 	if (rc != 0)
 		return rc;
-	if (!half_of(result, message->topic, &x.half))
+	stored = *result; /* run() may use the caller's struct for other sends */
+	if (!half_of(&stored, message->topic, &x.half))
 		return MOSAIC_E_CORRUPT;
 	x.half.tag = message->tag;
 	x.half.keys = message->keys;
 	bool is_kept = result->stored == MOSAIC_STORED;
 	x.half.state = is_kept ? run(data, message, result) : MOSAIC_TRANSACTION_ROLLBACK;
-	/* When it is lost the broker asks. */
-	(void)client_task_run(p->client, &x.task);
+	end_transaction(p, &x);
 	if (is_kept)
 		return 0;
 	snprintf(result->text, sizeof(result->text),
@@ -154,6 +154,7 @@ struct check {
 	struct ticket ticket; /* [core] */
 	struct received *received;
 	struct half half;
+	char *topic, *broker, *transaction_id; /* for half */
 	struct mosaic_producer *producer;
 };
 
@@ -173,6 +174,9 @@ static void check_free(struct check *c) /* [core] */
 {
 	ticket_drop(&c->ticket);
 	received_free(c->received);
+	free(c->topic);
+	free(c->broker);
+	free(c->transaction_id);
 	free(c);
 }
 
@@ -240,25 +244,27 @@ static void put_check(struct check_thread *t, struct check *c)
 		check_free(c);
 }
 
-static void copy(char *out, size_t room, struct mosaic_slice text)
+static char *copy_field(const struct request *req, const char *name)
 {
-	snprintf(out, room, "%.*s", SLICE_ARG(text));
+	struct mosaic_slice value = header_str(&req->header, name);
+	return slice_dup(value.ptr ? value : slice_str(""));
 }
 
-/* Everything the answer needs is in the question and its half message. */
-static bool read_half(const struct request *req, const struct received *received, struct half *h)
+/* Reads all that END_TRANSACTION needs from the broker's request and its half message. */
+static bool read_check(const struct request *req, const struct message *m, struct check *c)
 {
-	*h = (struct half){ .is_checked = true };
+	struct half *h = &c->half;
+	h->is_checked = true;
+	h->topic = c->topic = copy_field(req, "topic");
+	h->broker = c->broker = copy_field(req, "bname");
+	h->transaction_id = c->transaction_id = copy_field(req, "transactionId");
 	if (header_i64(&req->header, "tranStateTableOffset", &h->table_offset) != 0 ||
-	    header_i64(&req->header, "commitLogOffset", &h->log_offset) != 0)
+	    header_i64(&req->header, "commitLogOffset", &h->log_offset) != 0 ||
+	    received_make(m, c->broker, NULL, c->producer->sender.max_message, &c->received) != 0)
 		return false;
-	copy(h->topic, sizeof(h->topic), header_str(&req->header, "topic"));
-	copy(h->broker, sizeof(h->broker), header_str(&req->header, "bname"));
-	copy(h->transaction_id, sizeof(h->transaction_id),
-	     header_str(&req->header, "transactionId"));
-	copy(h->message_id, sizeof(h->message_id), slice_str(received->api.message_id));
-	h->tag = received->api.tag;
-	h->keys = received->api.keys;
+	h->message_id = c->received->api.message_id;
+	h->tag = c->received->api.tag;
+	h->keys = c->received->api.keys;
 	return true;
 }
 
@@ -283,17 +289,12 @@ static void on_check(void *service, struct request *req)
 	struct check *c = t ? calloc(1, sizeof(*c)) : NULL;
 	if (!c)
 		return;
-	char broker[128];
-	copy(broker, sizeof(broker), header_str(&req->header, "bname"));
-	if (received_make(&m, broker, NULL, t->producer->sender.max_message, &c->received) != 0 ||
-	    !read_half(req, c->received, &c->half)) {
-		received_free(c->received);
-		free(c);
-		return;
-	}
 	c->producer = t->producer;
 	c->ticket = ticket_keep(&req->ticket);
-	put_check(t, c);
+	if (read_check(req, &m, c))
+		put_check(t, c);
+	else
+		check_free(c);
 }
 
 static const struct request_row check_rows[] = {

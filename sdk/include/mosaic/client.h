@@ -9,11 +9,12 @@
  * only the parent may use a client; the child may only exec or _exit.
  *
  * Threads: every function may be called from any thread, except that the create, start, stop and
- * destroy of one object must not overlap, and that nothing may be called on an object while or
- * after it is destroyed. A function marked [blocks] must not be called on the client's thread (in a
- * callback that is documented to run there): it then answers MOSAIC_E_INVAL at once. Stop and
- * destroy do nothing on a thread that they would wait for. Callbacks on the client's thread must
- * not throw; what a listener or a transaction check throws is caught and logged.
+ * destroy of one object must not overlap, and that no call on an object may begin once its destroy
+ * has begun. A destroy ends the blocking calls that are in progress, or waits for them. A function
+ * marked [blocks] must not be called on the client's thread (in a callback that is documented to
+ * run there): it then returns MOSAIC_E_INVAL at once. Stop and destroy do nothing on a thread that
+ * they would wait for. Callbacks on the client's thread must not throw; what a listener or a
+ * transaction check throws is caught and logged.
  *
  * Results: 0 or a negative MOSAIC_E_... (mosaic/base.h), in words by mosaic_status_text(); error,
  * where it is a parameter, may be NULL and says what failed. Of every function that makes or asks
@@ -64,10 +65,9 @@ struct mosaic_client_options {
 	int32_t log_level; /* least that is told: enum mosaic_client_log */
 	uint32_t reserved0;
 	/* Where balance plugins named by producers and consumers are looked for, separated by ':'.
-	 * lb-roundrobin and lb-hash are built in. With it, two clients must not make their
-	 * producers and consumers at the same moment: the loader belongs to the process. Each is
-	 * loaded by a child process first (fork, which ends at once): a plugin that crashes or
-	 * exits while it is loaded is an error and not the end of the program. */
+	 * lb-roundrobin and lb-hash are built in. Each plugin is first loaded in a separate
+	 * process (/bin/sh, started with posix_spawn), so a plugin that crashes or exits while it
+	 * is being loaded causes an error instead of ending the program. */
 	const char *plugin_path;
 };
 

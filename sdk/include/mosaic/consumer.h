@@ -157,6 +157,8 @@ struct mosaic_puller_options {
 	uint32_t is_reader;
 	uint32_t reserved0;
 	const char *balance_options; /* as of a producer; the same in all members */
+	uint32_t trace; /* 1 sends traces to RMQ_SYS_TRACE_TOPIC; a stop waits up to 3 s for them */
+	uint32_t reserved1;
 };
 
 /* As mosaic_consumer_create. */
@@ -236,6 +238,8 @@ struct mosaic_popper_options {
 	uint32_t invisible_ms;  /* nobody else gets a message for so long: 60000 */
 	uint32_t poll_ms;       /* the broker holds an empty answer back: 15000 */
 	uint32_t from; /* MOSAIC_FROM_LAST or _FIRST, of queues that are new to the group */
+	uint32_t trace; /* 1 sends traces to RMQ_SYS_TRACE_TOPIC; destroy waits up to 3 s */
+	uint32_t reserved0;
 };
 
 /* *out: to be destroyed, before the client or by its destroy. */

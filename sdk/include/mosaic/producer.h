@@ -43,7 +43,9 @@ struct mosaic_send_result {
 	char message_id[40]; /* made by the client, property UNIQ_KEY; the first, for a batch */
 	char offset_id[64];  /* made by the broker: where the message is stored */
 	char transaction_id[40]; /* of a transaction, else empty */
-	char recall_handle[256]; /* of a timer message, for mosaic_producer_recall; else empty */
+	/* Of a timer message, for mosaic_producer_recall; else empty. If the broker's handle does
+	 * not fit, this is a shortened form that only libmosaic accepts. */
+	char recall_handle[256];
 	char text[256];          /* why it failed */
 };
 
