@@ -156,11 +156,20 @@ static bool step(struct slicer *slicer, struct sliced_job *job)
 	return false;
 }
 
-static void job_free(struct sliced_job *job)
+/* Unlike list_remove(), this changes the head directly, which static analysis can follow. */
+static struct list *take_first(struct list *head)
 {
-	job->lane->slicer->body_bytes -= job->counted_bytes;
-	job->lane->queued_bytes -= job->kept->bytes;
-	list_remove(&job->link);
+	struct list *first = head->next;
+	head->next = first->next;
+	first->next->prev = head;
+	return first;
+}
+
+static void free_first_job(struct sliced_lane *lane)
+{
+	struct sliced_job *job = LIST_ENTRY(take_first(&lane->jobs), struct sliced_job, link);
+	lane->slicer->body_bytes -= job->counted_bytes;
+	lane->queued_bytes -= job->kept->bytes;
 	if (job->ops->release)
 		job->ops->release(job->s.state);
 	free(job->s.state);
@@ -186,7 +195,7 @@ static void run_lane(struct slicer *slicer, struct sliced_lane *lane)
 	if (is_alive && job->is_waiting)
 		return;
 	if (!is_alive)
-		job_free(job);
+		free_first_job(lane);
 	if (list_empty(&lane->jobs))
 		free(map_remove(&slicer->lanes, KEY_OF(lane->key)));
 	else
@@ -196,9 +205,8 @@ static void run_lane(struct slicer *slicer, struct sliced_lane *lane)
 static void run_ready(struct slicer *slicer)
 {
 	while (!list_empty(&slicer->ready) && has_time(slicer)) {
-		struct sliced_lane *lane = LIST_ENTRY(slicer->ready.next, struct sliced_lane, link);
-		list_remove(&lane->link);
-		run_lane(slicer, lane);
+		struct list *first = take_first(&slicer->ready);
+		run_lane(slicer, LIST_ENTRY(first, struct sliced_lane, link));
 	}
 	if (slicer->spent_ns > 0 && !slicer->is_stopped && slicer->next_iteration.due_ns == 0)
 		slicer->host->timer_start(slicer->host, &slicer->next_iteration, 0);
@@ -286,8 +294,8 @@ void slicer_destroy(struct slicer *slicer)
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&slicer->lanes, &pos));) {
 		struct sliced_lane *lane = e->value;
-		LIST_FOR_SAFE(it, &lane->jobs)
-			job_free(LIST_ENTRY(it, struct sliced_job, link));
+		while (!list_empty(&lane->jobs))
+			free_first_job(lane);
 		free(lane);
 	}
 	map_free(&slicer->lanes);
