@@ -12,6 +12,7 @@ target_link_libraries(released_support PUBLIC robust_support)
 # appends their targets to `built`
 function(released_plugins release variant headers)
 	file(GLOB sources ${CMAKE_CURRENT_SOURCE_DIR}/${release}/plugins/*.c)
+	list(APPEND sources ${generated_${release}})
 	foreach(source ${sources})
 		get_filename_component(kind ${source} NAME_WE)
 		string(REPLACE balance lb prefix ${kind})
@@ -82,6 +83,17 @@ function(released release)
 		mosaic_run(${test}_events released COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/events ${dir})
 	endif()
 endfunction()
+
+# In 9440054, a function that posts its completion could return 0 as well as MOSAIC_PENDING.
+# store-zero.c is that release's store, written in the other style.
+file(READ 9440054/plugins/store.c text)
+string(REPLACE "post(s->host, req);\n\treturn MOSAIC_PENDING;" "post(s->host, req);\n\treturn 0;" zero "${text}")
+if(zero STREQUAL text)
+	message(FATAL_ERROR "9440054/plugins/store.c no longer posts and returns MOSAIC_PENDING")
+endif()
+string(REPLACE store-released store-zero-released zero "${zero}")
+set(generated_9440054 ${CMAKE_CURRENT_BINARY_DIR}/9440054/store-zero.c)
+file(CONFIGURE OUTPUT ${generated_9440054} CONTENT "${zero}" @ONLY)
 
 released(9440054)
 released(8b4a849)

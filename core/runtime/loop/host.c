@@ -79,7 +79,9 @@ static void post(const struct mosaic_host *api, struct mosaic_req *req)
 	struct mosaic_error err = { .struct_size = sizeof(err), .code = MOSAIC_E_FATAL };
 	if (LIKELY(host_loop_post(host->loop, req)))
 		return;
-	snprintf(err.text, sizeof(err.text), "%s completed a request twice",
+	snprintf(err.text, sizeof(err.text),
+		 "%s completed a request twice. A function that completes its request must return "
+		 "MOSAIC_PENDING, not 0",
 		 host->name[0] != '\0' ? host->name : "the core");
 	write_log(api, MOSAIC_LOG_ERROR, "bad_plugin", err.text);
 	api->fail(api, &err);

@@ -30,6 +30,7 @@ struct errand {
 	bool was_named; /* as one that takes long */
 	bool is_sync;   /* a flush plugin's */
 	bool is_save;
+	bool returned_zero; /* the call reported that it was already complete */
 	uint32_t content_crc;
 	_Alignas(16) uint8_t copy[COPY_MAX];
 };
@@ -167,6 +168,10 @@ static void answered(struct mosaic_req *copy)
 		e->state = INSIDE;
 	} else if (e->state == ASKED) {
 		finish(e);
+	} else if (e->returned_zero) {
+		guard_tell(g, e->who, true,
+			   "returned 0 from %s and completed the request later. Since ABI 1.0, 0 "
+			   "means already complete: return MOSAIC_PENDING instead", e->what);
 	} else {
 		guard_tell(g, e->who, true, "completed %s twice", e->what);
 	}
@@ -191,12 +196,13 @@ static struct errand *take_errand(struct guard *g, const char *what, struct mosa
 	e->size = size;
 	e->since_ns = 0;
 	e->state = CALLED;
-	e->was_named = e->is_sync = e->is_save = false;
+	e->was_named = e->is_sync = e->is_save = e->returned_zero = false;
 	memcpy(e->copy, req, size);
 	struct mosaic_req *copy = (struct mosaic_req *)e->copy;
 	copy->done = answered;
 	copy->data = NULL;
 	copy->status = 0;
+	copy->flags = 0;
 	list_add_tail(&g->asked, &e->link);
 	if (g->silence.due_ns == 0)
 		g->host->timer_start(g->host, &g->silence, GUARD_SILENT_NS);
@@ -235,11 +241,32 @@ void *errand_begin_save(struct guard *g, struct mosaic_doc *doc)
 	return copy;
 }
 
+/*
+ * Returns true if the plugin's result 0 means MOSAIC_PENDING, as it did in ABI 0. A source written
+ * for that ABI and rebuilt declares the current one. It is recognized when it returns 0 for a
+ * request that it has posted: the host sets `flags` while a request is in its queue.
+ */
+static bool zero_means_pending(struct errand *e, const struct mosaic_req *copy)
+{
+	struct guard *g = e->guard;
+	if (e->who->is_of_0 || g->zero_means_pending)
+		return true;
+	if (__atomic_load_n(&copy->flags, __ATOMIC_RELAXED) == 0)
+		return false;
+	g->zero_means_pending = true;
+	LOG_INFO(g->host, "plugin_returns_zero",
+		 "name=%s request=%s text=\"the plugin returns 0 for requests that it completes "
+		 "later, as in ABI 0. This is supported, but it should return MOSAIC_PENDING\"",
+		 e->who->desc.name, e->what);
+	return true;
+}
+
 int32_t errand_asked(void *of, int32_t rc)
 {
 	struct mosaic_req *copy = of;
 	struct errand *e = CONTAINER_OF(of, struct errand, copy);
-	bool is_done = e->state == INSIDE || (rc == 0 && !e->who->is_of_0);
+	e->returned_zero = rc == 0 && !zero_means_pending(e, copy);
+	bool is_done = e->state == INSIDE || e->returned_zero;
 	if (rc < 0) {
 		put_away(e);
 		return rc;

@@ -240,6 +240,18 @@ static void nothing_to_wait_for_is_an_answer(void **state)
 	assert_int_equal(f->host.log.len, 0);
 }
 
+static void a_completion_after_returning_zero_names_the_fix(void **state)
+{
+	struct fixture *f = *state;
+	struct mosaic_store *real = f->guard.instance;
+	assert_int_equal(ask(f, AT_ONCE), MOSAIC_PENDING);
+	fake_host_run(&f->host);
+	real->last->done(real->last);
+	assert_int_equal(f->n_done, 1);
+	assert_said(f, "store-wrong returned 0 from open and completed the request later");
+	assert_said(f, "return MOSAIC_PENDING instead");
+}
+
 static void who_does_not_answer_is_named(void **state)
 {
 	struct fixture *f = *state;
@@ -466,6 +478,7 @@ int main(void)
 		T(a_second_answer_is_told_and_ends_the_writing),
 		T(an_answer_inside_the_call_arrives_later),
 		T(nothing_to_wait_for_is_an_answer),
+		T(a_completion_after_returning_zero_names_the_fix),
 		T(who_does_not_answer_is_named),
 		T(requests_about_a_stream_are_copies_too),
 		T(room_may_take_long),
