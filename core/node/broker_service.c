@@ -336,9 +336,36 @@ static void stop_transport(struct mosaic_req *step)
 	endpoint_close(&n->endpoint, &n->step);
 }
 
+#define SLOW_CLOSE_FIRST_S 10 /* a master may take some seconds to send its slaves the rest */
+#define SLOW_CLOSE_AGAIN_S 60
+
+static void on_slow_close(struct mosaic_timer *timer)
+{
+	struct broker_service *n = timer->data;
+	const struct mosaic_host *host = n->config.endpoint.hosts->core;
+	LOG_WARN(host, "plugin_is_silent",
+		 "waits_for=%s request=close seconds=%u text=\"the plugin has not completed this "
+		 "request; the broker continues when it does\"",
+		 n->config.replication.plugin->desc.name, n->slow_close_s);
+	n->slow_close_s += SLOW_CLOSE_AGAIN_S;
+	host->timer_start(host, timer, SLOW_CLOSE_AGAIN_S * SECOND_NS);
+}
+
+/* Replication plugins have no guard, which reports this for the other kinds. */
+static void watch_replication_close(struct broker_service *n)
+{
+	const struct mosaic_host *host = n->config.endpoint.hosts->core;
+	n->slow_close = (struct mosaic_timer){ .fire = on_slow_close, .data = n };
+	n->slow_close_s = SLOW_CLOSE_FIRST_S;
+	if (n->config.replication.plugin)
+		host->timer_start(host, &n->slow_close, SLOW_CLOSE_FIRST_S * SECOND_NS);
+}
+
 static void stop_broker(struct mosaic_req *step)
 {
 	struct broker_service *n = step->data;
+	const struct mosaic_host *host = n->config.endpoint.hosts->core;
+	host->timer_stop(host, &n->slow_close);
 	n->step = (struct mosaic_req){ .done = stop_transport, .data = n };
 	if (n->is_open && broker_close(n->broker, &n->step) >= 0)
 		return;
@@ -353,6 +380,7 @@ static void broker_service_stop(void *service, struct mosaic_req *req)
 	endpoint_unlisten(&n->endpoint);
 	if (n->is_open && !broker_is_copy(n->broker))
 		broker_end_requests(n->broker);
+	watch_replication_close(n);
 	replication_stop(n, &n->step);
 }
 

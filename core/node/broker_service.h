@@ -68,6 +68,8 @@ struct broker_service {
 	struct broker_open_req opening;
 	struct mosaic_req step;
 	struct mosaic_req *waiter;
+	struct mosaic_timer slow_close; /* runs while the replication plugin closes */
+	uint32_t slow_close_s;          /* duration of that close when the timer fires */
 	int stop_status; /* 0, or how the close of a log that has failed ended */
 	struct mosaic_error *err;
 };

@@ -67,7 +67,9 @@ void thread_run(struct core_thread *t)
 {
 	t->witness = (struct witness){ thread_tell, t };
 	last_words_witness(&t->witness);
+	watchdog_start(&t->watchdog, t->loop.logger, &t->loop);
 	host_loop_run(&t->loop);
+	watchdog_stop(&t->watchdog);
 	last_words_witness(NULL);
 }
 
@@ -188,12 +190,16 @@ void thread_fini(struct core_thread *t)
 		host_loop_stop(&t->loop);
 		(void)pthread_join(t->thread, NULL);
 	}
+	if (t->has_loop) /* a plugin's destroy() may block too */
+		watchdog_start(&t->watchdog, t->loop.logger, NULL);
 	while (t->n_services > 0) {
 		const struct service *s = &t->services[--t->n_services];
 		s->kind->destroy(s->self);
 		free(s->self);
 	}
-	if (t->has_loop)
+	if (t->has_loop) {
 		host_loop_fini(&t->loop);
+		watchdog_stop(&t->watchdog);
+	}
 	t->magic = 0;
 }

@@ -8,6 +8,7 @@
 #include "loop/host.h"
 #include "node/hosts.h"
 #include "node/service.h"
+#include "node/watchdog.h"
 
 #define THREAD_HOSTS 16 /* instances: two transports, store, flush, balance, up to 8 filters */
 #define THREAD_SERVICES 2
@@ -27,6 +28,7 @@ struct core_thread {
 	bool has_loop, has_thread;
 	pthread_t thread;
 	struct witness witness;
+	struct watchdog watchdog;
 	struct mosaic_error err;
 	/* start and stop are asked for from the main thread and answered there */
 	struct host_loop *main_loop;

@@ -53,7 +53,7 @@ static void on_again(uv_idle_t *idle);
  * is free. Woken on the processor of the sender, as happens where there are few, that is 50 us of
  * waiting for a thread that cannot run.
  */
-static void wake(const struct host_loop *loop)
+void host_loop_wake(const struct host_loop *loop)
 {
 	const uint64_t once = 1;
 	int saved = errno; /* it may be a signal that stops the loop */
@@ -81,7 +81,7 @@ bool host_loop_post(struct host_loop *loop, struct mosaic_req *req)
 	if (!head && host_loop_on_core(loop))
 		uv_idle_start(&loop->again, on_again);
 	else if (!head)
-		wake(loop);
+		host_loop_wake(loop);
 	return true;
 }
 
@@ -263,6 +263,8 @@ static void on_prepare(uv_prepare_t *prepare)
 {
 	struct host_loop *loop = CONTAINER_OF(prepare, struct host_loop, prepare);
 	struct loop_time now = read_clocks(loop);
+	uint32_t n = atomic_load_explicit(&loop->iterations, memory_order_relaxed);
+	atomic_store_explicit(&loop->iterations, n + 1, memory_order_relaxed);
 	loop_watch_turn(&loop->watch, &now);
 }
 
@@ -337,7 +339,7 @@ void host_loop_turn(struct host_loop *loop)
 void host_loop_stop(struct host_loop *loop)
 {
 	atomic_store_explicit(&loop->stopping, true, memory_order_relaxed);
-	wake(loop);
+	host_loop_wake(loop);
 }
 
 void host_loop_fini(struct host_loop *loop)

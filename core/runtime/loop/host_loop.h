@@ -37,6 +37,7 @@ struct host_loop {
 	uint64_t armed_ms;
 	uv_prepare_t prepare;
 	struct loop_watch watch;
+	_Atomic uint32_t iterations; /* relaxed: the watchdog only checks that it changes */
 	struct host_work *free_work; /* kept for the next work() */
 	uint32_t n_work;             /* running */
 	uint64_t random[4];
@@ -50,6 +51,8 @@ NODISCARD int host_loop_init(struct host_loop *loop, struct logger *logger,
 void host_loop_run(struct host_loop *loop);
 /* One turn, waiting for something to happen; for tests and for the end of a process. [main] */
 void host_loop_turn(struct host_loop *loop);
+/* Makes an idle loop run one iteration. [any] */
+void host_loop_wake(const struct host_loop *loop);
 /* [any], also in a signal handler */
 void host_loop_stop(struct host_loop *loop);
 /* Runs what is posted, waits for running work, closes. All plugins are destroyed by then; a handle

@@ -1,0 +1,173 @@
+#include "node/watchdog.h"
+#include "base/log_format.h"
+#include <dlfcn.h>
+#include <errno.h>
+#include <execinfo.h>
+#include <mosaic/plugin.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#define FIRST_REPORT_S 5
+#define REPORT_EVERY_S 60
+#define SAMPLE_WAIT_MS 500
+#define SAMPLE_SIGNAL SIGRTMIN
+#define LOGGED_FRAMES 8
+
+/* ---- the call stack ---- */
+
+/* Runs on the watched thread. Keeps only the frames of the code that was interrupted. */
+static void on_sample_signal(int number, siginfo_t *info, void *context)
+{
+	void *frames[WATCHDOG_FRAMES];
+	int saved = errno, first = 0;
+	(void)number;
+	(void)context;
+	if (info->si_code != SI_QUEUE || info->si_pid != getpid())
+		return;
+	struct watchdog *w = info->si_value.sival_ptr;
+	int n = backtrace(frames, WATCHDOG_FRAMES);
+	while (first < n && frames[first++] != __builtin_return_address(0))
+		;
+	memcpy((void *)w->frames, (void *)(frames + first), (size_t)(n - first) * sizeof(void *));
+	atomic_store_explicit(&w->n_frames, n - first, memory_order_release);
+	errno = saved;
+}
+
+/* Returns the number of frames. A thread that waits for a disk handles no signal, so there may be
+ * none. Its signal then stays pending, and no second one is sent. */
+static int sample_stack(struct watchdog *w)
+{
+	const struct timespec millisecond = { .tv_nsec = (long)MS_NS };
+	int n = atomic_exchange_explicit(&w->n_frames, -1, memory_order_acq_rel);
+	if (n >= 0 &&
+	    pthread_sigqueue(w->watched, SAMPLE_SIGNAL, (union sigval){ .sival_ptr = w }) != 0)
+		atomic_store_explicit(&w->n_frames, 0, memory_order_relaxed);
+	for (int ms = 0; ms < SAMPLE_WAIT_MS; ms++) {
+		n = atomic_load_explicit(&w->n_frames, memory_order_acquire);
+		if (n >= 0)
+			return n;
+		nanosleep(&millisecond, NULL);
+	}
+	return 0;
+}
+
+/* Returns the name of the plugin in this shared object, or NULL. Plugins are never unloaded. */
+static const char *plugin_in(const char *file)
+{
+	void *object = dlopen(file, RTLD_LAZY | RTLD_NOLOAD);
+	if (!object)
+		return NULL;
+	const struct mosaic_plugin *plugin = dlsym(object, "mosaic_plugin");
+	dlclose(object);
+	return plugin ? plugin->name : NULL;
+}
+
+/* Returns the innermost caller that is a plugin or the broker itself. Libraries are skipped, and so
+ * are outer frames: the transport plugin is on the stack of every request. */
+static const char *find_owner(void *const *frames, int n)
+{
+	static const char anchor = 0;
+	Dl_info program, frame;
+	if (dladdr(&anchor, &program) == 0)
+		return "unknown";
+	for (int i = 0; i < n; i++) {
+		if (dladdr(frames[i], &frame) == 0)
+			continue;
+		const char *name =
+			frame.dli_fbase == program.dli_fbase ? "core" : plugin_in(frame.dli_fname);
+		if (name)
+			return name;
+	}
+	return "unknown";
+}
+
+/* Writes FILE+OFFSET for each frame, which addr2line accepts. */
+static void describe_stack(void *const *frames, int n, char *out, size_t cap)
+{
+	size_t len = 0;
+	Dl_info frame;
+	out[0] = '\0';
+	for (int i = 0; i < n && i < LOGGED_FRAMES && len < cap; i++)
+		if (dladdr(frames[i], &frame) != 0)
+			len += (size_t)snprintf(out + len, cap - len, "%s%s+0x%tx", len ? "," : "",
+						basename(frame.dli_fname),
+						(char *)frames[i] - (char *)frame.dli_fbase);
+}
+
+static void report(struct watchdog *w, unsigned seconds)
+{
+	char stack[400], line[LOG_FIELDS_BYTES];
+	int n = sample_stack(w);
+	describe_stack(w->frames, n, stack, sizeof(stack));
+	log_format(line,
+		   "blocked_in=%s seconds=%u stack=\"%s\" text=\"the thread serves no requests and "
+		   "cannot shut down until this call returns\"",
+		   find_owner(w->frames, n), seconds, stack);
+	logger_write(w->logger, host_loop_wall_ms(), MOSAIC_LOG_ERROR, NULL, "core_thread_blocked",
+		     line);
+}
+
+/* ---- the watchdog thread ---- */
+
+/* Waits one second. Returns false if the watchdog was stopped. */
+static bool wait_for_next_check(struct watchdog *w)
+{
+	struct timespec until;
+	clock_gettime(CLOCK_MONOTONIC, &until);
+	until.tv_sec++;
+	while (sem_clockwait(&w->stop, CLOCK_MONOTONIC, &until) != 0)
+		if (errno != EINTR)
+			return true;
+	return false;
+}
+
+/* Counts checks instead of elapsed time, so that pausing the whole process is not reported. */
+static void *watch_loop(void *watchdog)
+{
+	struct watchdog *w = watchdog;
+	uint32_t last = 0;
+	for (unsigned missed = 0; wait_for_next_check(w);) {
+		uint32_t now =
+			w->loop ? atomic_load_explicit(&w->loop->iterations, memory_order_relaxed)
+				: 0;
+		missed = now == last ? missed + 1 : 0;
+		last = now;
+		if (missed > 0 && w->loop)
+			host_loop_wake(w->loop); /* it may be idle */
+		if (missed % REPORT_EVERY_S == FIRST_REPORT_S)
+			report(w, missed);
+	}
+	return NULL;
+}
+
+void watchdog_start(struct watchdog *w, struct logger *logger, const struct host_loop *loop)
+{
+	struct sigaction action = { .sa_sigaction = on_sample_signal,
+				    .sa_flags = SA_SIGINFO | SA_RESTART };
+	sigset_t all, before;
+	*w = (struct watchdog){ .logger = logger, .loop = loop, .watched = pthread_self() };
+	/* The first call loads the unwinder, which a signal handler must not do. */
+	(void)backtrace(w->frames, 1);
+	sigemptyset(&action.sa_mask);
+	(void)sigaction(SAMPLE_SIGNAL, &action, NULL);
+	sem_init(&w->stop, 0, 0);
+	sigfillset(&all); /* the new thread inherits the mask, and so handles no signals */
+	pthread_sigmask(SIG_SETMASK, &all, &before);
+	w->is_running = pthread_create(&w->thread, NULL, watch_loop, w) == 0;
+	pthread_sigmask(SIG_SETMASK, &before, NULL);
+	if (!w->is_running)
+		logger_write(logger, host_loop_wall_ms(), MOSAIC_LOG_WARN, NULL, "watchdog_failed",
+			     "text=\"cannot start the watchdog thread\"");
+}
+
+void watchdog_stop(struct watchdog *w)
+{
+	if (w->is_running) {
+		sem_post(&w->stop);
+		(void)pthread_join(w->thread, NULL);
+	}
+	sem_destroy(&w->stop);
+}

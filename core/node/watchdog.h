@@ -1,0 +1,39 @@
+/*
+ * Detects a blocked core thread and logs the plugin in which it is blocked.
+ *
+ * A separate thread checks once per second that the event loop has run an iteration. If it has not
+ * for five checks, the watchdog sends the core thread a signal, whose handler records the call
+ * stack. Calls into plugins are not instrumented, so the message path pays nothing for this.
+ * The signal (SIGRTMIN) can end a sleep or poll() in the blocked call with EINTR.
+ */
+#ifndef NODE_WATCHDOG_H
+#define NODE_WATCHDOG_H
+
+#include "loop/host_loop.h"
+#include <pthread.h>
+#include <semaphore.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+
+#define WATCHDOG_FRAMES 32
+
+struct watchdog {
+	struct logger *logger;
+	const struct host_loop *loop;
+	pthread_t watched, thread;
+	bool is_running;
+	sem_t stop;
+	/* Written by the signal handler. n_frames is stored last, with release; it is -1 from the
+	 * time the signal is sent until then. */
+	void *frames[WATCHDOG_FRAMES];
+	_Atomic int n_frames;
+};
+
+/* Starts watching the calling thread, which is about to run `loop`. If `loop` is NULL, the thread
+ * is expected to call watchdog_stop() within five seconds. If the watchdog cannot start, this
+ * logs a warning. */
+void watchdog_start(struct watchdog *w, struct logger *logger, const struct host_loop *loop);
+/* Stops the watchdog and waits for its thread. Call it from the watched thread. */
+void watchdog_stop(struct watchdog *w);
+
+#endif
