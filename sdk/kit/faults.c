@@ -1,5 +1,6 @@
 #include "faults.h"
 #include "durable.h"
+#include "rules.h"
 #include <errno.h>
 #include <fcntl.h>
 #include <mosaic/base.h>
@@ -63,6 +64,7 @@ static int sync_by(long call, uint32_t marks, long what, size_t len, int flags)
 {
 	if (fails(FAULT_SYNC) || syscall(call, what, len, flags) != 0)
 		return -1;
+	trial_step(); /* a slow disk is not a hang */
 	durable_synced(marks);
 	return 0;
 }
@@ -121,6 +123,7 @@ MOSAIC_EXPORT int msync(void *at, size_t len, int flags)
 #ifndef KIT_SANITIZED
 void *__libc_malloc(size_t size);
 void *__libc_calloc(size_t n, size_t size);
+void *__libc_realloc(void *old, size_t size);
 
 MOSAIC_EXPORT void *malloc(size_t size)
 {
@@ -132,6 +135,12 @@ MOSAIC_EXPORT void *calloc(size_t n, size_t size)
 {
 	calls[FAULT_MALLOC].seen++;
 	return __libc_calloc(n, size);
+}
+
+MOSAIC_EXPORT void *realloc(void *old, size_t size)
+{
+	calls[FAULT_MALLOC].seen++;
+	return __libc_realloc(old, size);
 }
 
 MOSAIC_EXPORT ssize_t write(int fd, const void *bytes, size_t len)

@@ -8,11 +8,13 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <getopt.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/prctl.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -21,12 +23,15 @@
 #define KILLS 30
 #define RULES_MAX 64 /* of one plugin */
 #define SMALL_SEGMENT "1MiB"
-#define PATIENCE_S 300 /* for a trial: syncs of a slow disk are part of it */
+#define TIMEOUT_S 10 /* without progress */
+#define WAIT_S 20    /* how long mosaic_kit_until() waits in real time */
+#define STEPS_TIMEOUTS 30 /* a test that makes progress ends after this many timeouts too */
+#define CHECKS_PER_S 10
 #define EXIT_USAGE 2
 
 static const char usage[] =
 	"usage: mosaic-plugin-kit [--seed N] [--faults] [--kill] [--bench] [--tap | --junit]\n"
-	"                         [--option NAME=VALUE]... FILE.so\n"
+	"                         [--timeout SECONDS] [--option NAME=VALUE]... FILE.so\n"
 	"       mosaic-plugin-kit --rules\n"
 	"\n"
 	"Tests a plugin against the rules for its kind. Each rule runs in a separate process.\n"
@@ -37,6 +42,7 @@ static const char usage[] =
 	"--bench     also measure the speed of the plugin's functions\n"
 	"--tap       print the results in the Test Anything Protocol (TAP)\n"
 	"--junit     print the results as JUnit XML\n"
+	"--timeout   report a hang if a call takes this many seconds (default: 10)\n"
 	"--option    set a plugin option; paths are relative to the test's temporary directory\n"
 	"--rules     print the description of every rule as Markdown\n"
 	"\n"
@@ -45,6 +51,7 @@ static const char usage[] =
 
 struct kit_arguments {
 	uint64_t seed; /* 0: several */
+	uint64_t timeout_s;
 	bool has_faults, has_kills, has_bench;
 	enum report_form form;
 	const char *file;
@@ -65,25 +72,32 @@ static int remove_one(const char *path, const struct stat *st, int type, struct 
 	return remove(path);
 }
 
+/* Runs after every fork, so that killing a test also ends the processes that it created. */
+static void end_with_parent(void)
+{
+	prctl(PR_SET_PDEATHSIG, SIGKILL);
+}
+
 static _Noreturn void child(const struct kit_arguments *args, const struct rule *rule,
-			    uint64_t seed, const char *folder, struct trial_outcome *outcome)
+			    uint64_t seed, const char *folder, struct trial_shared *shared)
 {
 	struct trial trial = { args->instance.plugin, args->instance.options, seed };
 	if (rule != bench_rules) /* what a plugin prints is no part of the report */
 		dup2(open("/dev/null", O_WRONLY | O_CLOEXEC), STDOUT_FILENO);
 	signal(SIGPIPE, SIG_IGN); /* as in a broker */
 	signal(SIGXFSZ, SIG_IGN);
-	alarm(PATIENCE_S);
 	ASSERT(chdir(folder) == 0);
-	trial_main(rule, &trial, outcome);
+	trial_main(rule, &trial, shared);
 }
 
 /* A process that has ended without a word, or with a sanitizer's. */
 static void judge(int status, struct trial_outcome *o)
 {
 	o->verdict = BROKEN;
-	if (WIFSIGNALED(status) && WTERMSIG(status) == SIGALRM) {
-		snprintf(o->why, sizeof(o->why), "the test timed out");
+	if (o->has_hung) {
+		snprintf(o->why, sizeof(o->why),
+			 "a call into the plugin did not return; if it is only slow, raise "
+			 "--timeout");
 	} else if (WIFSIGNALED(status)) {
 		snprintf(o->why, sizeof(o->why), "the plugin terminated the process: %s",
 			 strsignal(WTERMSIG(status)));
@@ -94,6 +108,33 @@ static void judge(int status, struct trial_outcome *o)
 	}
 }
 
+/* Waits for a test's process and stores its exit status. If the test stops making progress, kills
+ * it and returns false. */
+static bool supervise(pid_t pid, const struct trial_shared *shared, uint64_t timeout_s, int *status)
+{
+	const struct timespec interval = { .tv_nsec = 1000000000 / CHECKS_PER_S };
+	uint64_t steps = 0, idle = 0, total = 0;
+	bool is_in_time = true;
+	sigset_t ended, before;
+	sigemptyset(&ended);
+	sigaddset(&ended, SIGCHLD);
+	sigprocmask(SIG_BLOCK, &ended, &before);
+	while (is_in_time && waitpid(pid, status, WNOHANG) == 0) {
+		sigtimedwait(&ended, NULL, &interval);
+		uint64_t limit_s = timeout_s + (shared->is_waiting ? WAIT_S : 0);
+		idle = shared->steps == steps ? idle + 1 : 0;
+		steps = shared->steps;
+		is_in_time = idle < limit_s * CHECKS_PER_S &&
+			     ++total < timeout_s * STEPS_TIMEOUTS * CHECKS_PER_S;
+	}
+	if (!is_in_time) {
+		kill(pid, SIGKILL);
+		waitpid(pid, status, 0);
+	}
+	sigprocmask(SIG_SETMASK, &before, NULL);
+	return is_in_time;
+}
+
 static struct trial_outcome try_once(const struct kit_arguments *args, const struct rule *rule,
 				     uint64_t seed)
 {
@@ -101,8 +142,8 @@ static struct trial_outcome try_once(const struct kit_arguments *args, const str
 	char folder[256];
 	int status = 0;
 	snprintf(folder, sizeof(folder), "%s/mosaic-kit-XXXXXX", tmp ? tmp : "/tmp");
-	struct trial_outcome *shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE,
-					    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	struct trial_shared *shared = mmap(NULL, sizeof(*shared), PROT_READ | PROT_WRITE,
+					   MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	fflush(stdout);
 	pid_t pid = shared != MAP_FAILED && mkdtemp(folder) ? fork() : -1;
 	if (pid < 0) {
@@ -111,9 +152,10 @@ static struct trial_outcome try_once(const struct kit_arguments *args, const str
 	}
 	if (pid == 0)
 		child(args, rule, seed, folder, shared);
-	waitpid(pid, &status, 0);
+	bool has_hung = !supervise(pid, shared, args->timeout_s, &status);
 	nftw(folder, remove_one, 16, FTW_DEPTH | FTW_PHYS);
-	struct trial_outcome outcome = *shared;
+	struct trial_outcome outcome = shared->outcome;
+	outcome.has_hung = has_hung;
 	munmap(shared, sizeof(*shared));
 	if (!outcome.is_said || (outcome.verdict == KEPT && status != 0))
 		judge(status, &outcome);
@@ -165,12 +207,17 @@ static int try_all(const struct kit_arguments *args)
 		for (const struct rule *rule = tables[i]; rule && rule->id; rule++)
 			rules[n++] = rule;
 	report_begin(&report, n);
-	for (uint32_t i = 0; i < n; i++)
-		outcomes[i] = try_rule(args, rules[i]);
+	bool has_hung = false; /* most other tests would hang in the same call */
+	for (uint32_t i = 0; i < n; i++) {
+		outcomes[i] = has_hung ? (struct trial_outcome){ .verdict = SKIPPED,
+								 .why = "fix the hang first" }
+				       : try_rule(args, rules[i]);
+		has_hung |= outcomes[i].has_hung;
+	}
 	hand_over(rules, outcomes, n);
 	for (uint32_t i = 0; i < n; i++)
 		report_rule(&report, rules[i], outcomes[i].verdict, outcomes[i].why);
-	if (args->has_bench && args->form == REPORT_TEXT) {
+	if (args->has_bench && !has_hung && args->form == REPORT_TEXT) {
 		printf("  ");
 		struct trial_outcome measured = try_once(args, bench_rules, 1);
 		puts(measured.why);
@@ -219,7 +266,8 @@ static int parse(int argc, char **argv, struct kit_arguments *args, char **given
 		{ "kill", no_argument, NULL, 'k' },         { "bench", no_argument, NULL, 'b' },
 		{ "tap", no_argument, NULL, 't' },          { "junit", no_argument, NULL, 'j' },
 		{ "option", required_argument, NULL, 'o' }, { "rules", no_argument, NULL, 'r' },
-		{ "help", no_argument, NULL, 'h' },         { NULL, 0, NULL, 0 },
+		{ "timeout", required_argument, NULL, 'w' }, { "help", no_argument, NULL, 'h' },
+		{ NULL, 0, NULL, 0 },
 	};
 	char *rest = "";
 	for (int c; (c = getopt_long(argc, argv, "ho:", options, NULL)) != -1;) {
@@ -228,6 +276,11 @@ static int parse(int argc, char **argv, struct kit_arguments *args, char **given
 			args->seed = strtoull(optarg, &rest, 10);
 			if (*rest || args->seed == 0)
 				return complain("--seed must be an integer of 1 or more", optarg);
+			break;
+		case 'w':
+			args->timeout_s = strtoull(optarg, &rest, 10);
+			if (*rest || args->timeout_s == 0 || args->timeout_s > 86400)
+				return complain("--timeout must be 1 to 86400 seconds", optarg);
 			break;
 		case 'f':
 			args->has_faults = true;
@@ -268,7 +321,7 @@ int main(int argc, char **argv)
 	char **given = calloc((size_t)argc, sizeof(*given));
 	const struct loaded_plugin *plugin;
 	struct mosaic_error err = ERR_INIT;
-	struct kit_arguments args = { 0 };
+	struct kit_arguments args = { .timeout_s = TIMEOUT_S };
 	uint32_t n_given = 0;
 	int rc = parse(argc, argv, &args, given, &n_given);
 	if (rc != 0)
@@ -290,6 +343,7 @@ int main(int argc, char **argv)
 			 NULL);
 		return TRIAL_SKIPPED;
 	}
+	pthread_atfork(NULL, NULL, end_with_parent);
 	plugin_instance_init(&args.instance, plugin);
 	suit_options(&args.instance);
 	for (uint32_t i = 0; i < n_given && rc == 0; i++)

@@ -59,11 +59,23 @@ struct trial_outcome {
 	enum verdict verdict;
 	char rule[16]; /* that is broken; "": the trial's own */
 	char why[1024];
+	bool has_hung; /* the kit killed the test because it made no progress */
+};
+
+/* Shared with the kit's main process, which kills a test whose `steps` stop growing. */
+struct trial_shared {
+	struct trial_outcome outcome;
+	_Atomic uint64_t steps;
+	_Atomic bool is_waiting; /* in trial_until(), which has a time limit of its own */
 };
 
 /* Runs the trial in this process, and ends it. */
 _Noreturn void trial_main(const struct rule *rule, const struct trial *trial,
-			  struct trial_outcome *outcome);
+			  struct trial_shared *shared);
+/* Reports progress, which restarts the time limit. Any thread may call it. */
+void trial_step(void);
+/* Like mosaic_kit_until(), and extends the time limit by the time that it may wait. */
+int32_t trial_until(struct mosaic_kit *kit, const uint32_t *flag);
 
 /* The rule is broken: says how, and ends the process. */
 _Noreturn void trial_broken(const char *format, ...) PRINTF_LIKE(1, 2);

@@ -80,8 +80,11 @@ static void finish(struct balance_trial *p)
 static uint32_t choose(struct balance_trial *p, uint32_t n_queues, const char *key,
 		       uint64_t sequence)
 {
-	struct mosaic_slice bytes = { (const uint8_t *)key, strlen(key) };
+	char text[64]; /* a key is not NUL-terminated: other bytes follow it in every message */
+	snprintf(text, sizeof(text), "%s%llu", key, (unsigned long long)sequence);
+	struct mosaic_slice bytes = { (const uint8_t *)text, strlen(key) };
 	uint32_t index = UINT32_MAX;
+	trial_step();
 	if (!p->ops->choose)
 		return p->ops->pick(p->balance, bytes, sequence, n_queues);
 	struct mosaic_error error = { .struct_size = sizeof(error) };
@@ -271,7 +274,8 @@ const struct rule balance_rules[] = {
 	  nothing_is_allocated },
 	{ "BAL-04", "a key always maps to the same queue",
 	  "This applies with MOSAIC_BALANCE_CAP_KEYED, as long as the set of queues is unchanged "
-	  "and regardless of their backlog. Per-key message order depends on it.",
+	  "and regardless of their backlog. Per-key message order depends on it. The key is not "
+	  "NUL-terminated.",
 	  a_key_keeps_its_queue },
 	{ NULL, NULL, NULL, NULL },
 };

@@ -1,6 +1,7 @@
 /* What every kind keeps, tried by whole lives in which one thing goes wrong. */
 #include "faults.h"
 #include "rules.h"
+#include <dirent.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -97,6 +98,28 @@ static void the_process_is_left_alone(const struct trial *t)
 			trial_broken("the plugin installed a handler for signal %d", number);
 }
 
+static int count_descriptors(void)
+{
+	DIR *dir = opendir("/proc/self/fd");
+	int n = 0;
+	if (!dir)
+		trial_skip("cannot list /proc/self/fd");
+	while (readdir(dir))
+		n++;
+	closedir(dir);
+	return n;
+}
+
+static void descriptors_are_closed(const struct trial *t)
+{
+	a_plain_life(t); /* a library may open descriptors once and keep them for the process */
+	int before = count_descriptors();
+	a_plain_life(t);
+	int leaked = count_descriptors() - before;
+	if (leaked > 0)
+		trial_broken("%d file descriptors were still open after destroy()", leaked);
+}
+
 const struct rule base_rules[] = {
 	{ "BASE-01", "allocation failures return an error and leak nothing",
 	  "The kit runs the plugin's lifecycle repeatedly, making the first, second, third ... "
@@ -118,6 +141,10 @@ const struct rule base_rules[] = {
 	  "A plugin must not exit, print or install signal handlers: the process belongs to the "
 	  "broker or to a client application.",
 	  the_process_is_left_alone },
+	{ "BASE-06", "destroy() leaves no file descriptor open",
+	  "A broker creates new plugin instances when its role changes, so leaked descriptors "
+	  "accumulate until it can no longer accept connections or open files.",
+	  descriptors_are_closed },
 	{ NULL, NULL, NULL, NULL },
 };
 

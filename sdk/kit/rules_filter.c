@@ -4,15 +4,19 @@
  */
 #include "base/err.h"
 #include "base/hash.h"
+#include "faults.h"
 #include "rules.h"
 #include "wire/props.h"
 #include <ctype.h>
+#include <signal.h>
 #include <sys/mman.h>
 #include <unistd.h>
 
 #define MESSAGES 500
 #define WORDS_MAX 32
 #define BENT_PLACES 100
+#define PAIR_REPEATS 24 /* enough to make exponential backtracking run forever */
+#define LONG_VALUE 200
 #define REPEATS 60000 /* with the example, about what a heartbeat may carry */
 
 struct filter_trial {
@@ -22,6 +26,7 @@ struct filter_trial {
 	struct mosaic_slice example, words[WORDS_MAX];
 	uint32_t n_words;
 	uint64_t seed;
+	uint64_t n_mallocs; /* calls of the C library's allocator inside match() */
 	struct mosaic_error error;
 };
 
@@ -59,6 +64,7 @@ static bool compile(struct filter_trial *p, struct mosaic_slice text, struct mos
 {
 	*c = (struct mosaic_compilation){ .struct_size = sizeof(*c), .expression = text };
 	p->error = (struct mosaic_error)ERR_INIT;
+	trial_step();
 	return p->ops->compile(p->filter, c, &p->error) >= 0;
 }
 
@@ -99,8 +105,11 @@ static bool selects(struct filter_trial *p, const struct mosaic_compilation *c, 
 	bool passes = !c->tags;
 	for (uint32_t i = 0; !passes && i < c->n_tags; i++)
 		passes = slice_eq(c->tags[i], property(&m, PROP_TAGS));
+	uint64_t before = faults_seen(FAULT_MALLOC);
 	if (passes && p->ops->match)
 		passes = p->ops->match(p->filter, c->selector, &m) != 0;
+	p->n_mallocs += faults_seen(FAULT_MALLOC) - before;
+	trial_step();
 	buf_free(&bytes);
 	return passes;
 }
@@ -139,6 +148,51 @@ static void try_insertion(struct filter_trial *p, size_t at, uint8_t byte, size_
 	buf_free(&text);
 }
 
+/* Matches a message whose body and properties consist of `len` times the same byte. */
+static void match_uniform(struct filter_trial *p, const struct mosaic_compilation *c, uint8_t byte,
+			  size_t len)
+{
+	struct buf bytes = BUF_INIT;
+	uint8_t value[LONG_VALUE];
+	memset(value, byte, sizeof(value));
+	for (uint32_t i = 0; i < p->n_words; i++) {
+		buf_append_slice(&bytes, p->words[i]);
+		buf_append_byte(&bytes, 1);
+		buf_append(&bytes, value, len);
+		buf_append_byte(&bytes, 2);
+	}
+	struct mosaic_candidate m = { .struct_size = sizeof(m),
+				      .topic = slice_str("T"),
+				      .properties = buf_slice(&bytes),
+				      .body = slice(value, len),
+				      .property = property };
+	p->ops->match(p->filter, c->selector, &m);
+	trial_step();
+	buf_free(&bytes);
+}
+
+/* Repeats the two bytes of the example that start at `at`, as in "a*a*a*", and matches messages
+ * that consist of one of them. */
+static void try_repeated_pair(struct filter_trial *p, size_t at, uint32_t times)
+{
+	const uint8_t *pair = p->example.ptr + at;
+	struct buf text = BUF_INIT;
+	struct mosaic_compilation c;
+	buf_append(&text, p->example.ptr, at);
+	for (uint32_t i = 0; i < times; i++)
+		buf_append(&text, pair, 2);
+	buf_append(&text, pair + 2, p->example.len - at - 2);
+	if (compile(p, buf_slice(&text), &c)) {
+		for (uint32_t i = 0; i < 2 && p->ops->match; i++) {
+			match_uniform(p, &c, pair[i], 0);
+			match_uniform(p, &c, pair[i], 1);
+			match_uniform(p, &c, pair[i], LONG_VALUE);
+		}
+		p->ops->release(p->filter, c.selector);
+	}
+	buf_free(&text);
+}
+
 static void any_bytes_are_taken_or_refused(const struct trial *t)
 {
 	struct filter_trial p;
@@ -149,6 +203,10 @@ static void any_bytes_are_taken_or_refused(const struct trial *t)
 		try_insertion(&p, at, 0, 1);
 		try_insertion(&p, at, 0xFF, 1);
 		try_insertion(&p, at, p.example.ptr[at], REPEATS);
+	}
+	for (size_t at = 0; at + 1 < p.example.len && at < BENT_PLACES; at++) {
+		try_repeated_pair(&p, at, 1);
+		try_repeated_pair(&p, at, PAIR_REPEATS);
 	}
 	finish(&p);
 }
@@ -177,10 +235,25 @@ static void matching_allocates_nothing(const struct trial *t)
 	uint64_t before = mosaic_kit_allocs(p.kit);
 	for (uint32_t n = 0; n < MESSAGES; n++)
 		selects(&p, &c, n);
-	if (mosaic_kit_allocs(p.kit) != before)
+	if (mosaic_kit_allocs(p.kit) != before || p.n_mallocs > 0)
 		trial_broken("the plugin allocated memory while matching");
 	p.ops->release(p.filter, c.selector);
 	finish(&p);
+}
+
+static void on_expression_read(int number)
+{
+	(void)number;
+	trial_broken("the plugin crashed after the expression's memory was released");
+}
+
+/* Makes the pages of a fenced() copy inaccessible, so that any later read of them crashes. */
+static void revoke_fenced(uint8_t *text, size_t len)
+{
+	size_t into_page = (uintptr_t)text % (uintptr_t)sysconf(_SC_PAGESIZE);
+	signal(SIGSEGV, on_expression_read);
+	if (mprotect(text - into_page, into_page + len, PROT_NONE) != 0)
+		trial_skip("cannot protect the memory of an expression");
 }
 
 static void the_expression_is_only_borrowed(const struct trial *t)
@@ -190,7 +263,7 @@ static void the_expression_is_only_borrowed(const struct trial *t)
 	uint8_t *text = fenced(p.example);
 	struct mosaic_compilation kept = compile_example(&p, p.example.ptr);
 	struct mosaic_compilation gone = compile_example(&p, text);
-	memset(text, '?', p.example.len);
+	revoke_fenced(text, p.example.len);
 	for (uint32_t n = 0; n < MESSAGES; n++)
 		if (selects(&p, &kept, n) != selects(&p, &gone, n))
 			trial_broken("match results changed when the expression's memory was "
@@ -258,7 +331,8 @@ const struct rule filter_rules[] = {
 	{ "FIL-01", "any input is either compiled or rejected with a reason",
 	  "Expressions are untrusted client input and are not NUL-terminated. The kit tests the "
 	  "example expression truncated at every position, with unusual bytes inserted, and with "
-	  "each byte repeated 60,000 times.",
+	  "each byte repeated 60,000 times. match() must return promptly for every accepted "
+	  "expression, so the kit also repeats pairs of bytes, which exposes backtracking.",
 	  any_bytes_are_taken_or_refused },
 	{ "FIL-02", "the same expression and message give the same result",
 	  "All consumers with the same expression share one selector, and it may be called more "

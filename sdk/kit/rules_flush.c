@@ -80,7 +80,7 @@ static void append(struct flush_trial *l, uint64_t bytes)
 /* Lets time pass until a sync is asked for. */
 static void await_sync(struct flush_trial *l)
 {
-	if (!l->sync && !mosaic_kit_until(l->kit, &l->is_asked))
+	if (!l->sync && !trial_until(l->kit, &l->is_asked))
 		trial_broken("the plugin never requested a sync for %llu pending bytes",
 			     (unsigned long long)(l->end - l->synced));
 }

@@ -135,7 +135,7 @@ static void syncs_end_in_order(const struct trial *t)
 		if (rc == 0) /* done already: before all others */
 			next_done(&o.syncs[i].req);
 	}
-	if (!mosaic_kit_until(s.kit, &o.is_all))
+	if (!trial_until(s.kit, &o.is_all))
 		trial_broken("%u of %d syncs never completed", SYNCS - o.n_done, SYNCS);
 	store_finish(&s);
 }
@@ -468,7 +468,8 @@ const struct rule store_rules[] = {
 	  "content.",
 	  documents_are_replaced_whole },
 	{ "STORE-10", "streams are independent and are found again after a reopen",
-	  "Each name identifies a separate stream. The name is borrowed, so the plugin must copy "
+	  "Each name identifies a separate stream. A retry topic can be 255 bytes long. "
+	  "The name is borrowed, so the plugin must copy "
 	  "it. After a reopen, a persistent store lists every queue through stream_at(), with its "
 	  "correct end. An unknown stream kind returns MOSAIC_E_UNSUPPORTED.",
 	  streams_are_kept_apart_and_found_again },

@@ -4,10 +4,15 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#define G_19 "ggggggggggggggggggg"
+#define G_76 G_19 G_19 G_19 G_19
+#define LONG_TOPIC(last) "%RETRY%" G_76 G_76 G_76 G_19 last /* 255 bytes, the maximum */
+
 static const struct mosaic_stream_name queues[] = {
 	{ MOSAIC_CONSUME_QUEUE, 1, "T1" }, { MOSAIC_CONSUME_QUEUE, 11, "T" },
 	{ MOSAIC_CONSUME_QUEUE, 1, "T" },  { MOSAIC_CONSUME_QUEUE, 1, "t" },
 	{ MOSAIC_CONSUME_QUEUE, 0, "%RETRY%a|b-c_d" },
+	{ MOSAIC_CONSUME_QUEUE, 0, LONG_TOPIC("1") }, { MOSAIC_CONSUME_QUEUE, 0, LONG_TOPIC("2") },
 };
 
 static uint32_t times_found(struct store *s, const struct mosaic_stream_name *wanted)
@@ -41,7 +46,7 @@ void streams_are_kept_apart_and_found_again(const struct trial *t)
 	if (s.ops->stream_open(s.store, &unknown, &none) != MOSAIC_E_UNSUPPORTED)
 		trial_broken("opening an unknown stream kind did not return MOSAIC_E_UNSUPPORTED");
 	for (uint8_t i = 0; i < ARRAY_LEN(queues); i++) {
-		char topic[32]; /* only lent */
+		char topic[256]; /* only lent */
 		struct mosaic_stream *queue =
 			store_queue(&s, strcpy(topic, queues[i].topic), queues[i].queue_id);
 		explicit_bzero(topic, sizeof(topic));
@@ -147,7 +152,7 @@ void close_ends_after_all_requests(const struct trial *t)
 	rc[1] = s.ops->doc_save(s.store, &doc);
 	rc[2] = s.ops->room(s.log, &room);
 	if (s.ops->close(s.store, &closing) == MOSAIC_PENDING &&
-	    !mosaic_kit_until(s.kit, &n_closed))
+	    !trial_until(s.kit, &n_closed))
 		trial_breaks(RULE_REQUESTS, "close() returned MOSAIC_PENDING and never completed");
 	for (size_t i = 0; i < ARRAY_LEN(rc); i++)
 		if (rc[i] == MOSAIC_PENDING && n_done[i] == 0)

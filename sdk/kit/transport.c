@@ -132,6 +132,7 @@ void side_turn(struct side *s)
 
 void pair_turn_or_give_up(struct pair *p, uint32_t turns, const char *what)
 {
+	trial_step();
 	if (turns == TURNS_MAX)
 		trial_broken("%s", what);
 	side_turn(&p->client);

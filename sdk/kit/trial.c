@@ -8,6 +8,7 @@
 
 /* A process has one trial. */
 static const struct trial *current;
+static struct trial_shared *progress;
 static struct trial_outcome *outcome;
 static struct mosaic_kit *awaited; /* whose requests end now */
 
@@ -24,14 +25,30 @@ void end(enum verdict verdict, const char *rule, const char *format, va_list arg
 	_exit(1);
 }
 
-void trial_main(const struct rule *rule, const struct trial *t, struct trial_outcome *shared)
+void trial_main(const struct rule *rule, const struct trial *t, struct trial_shared *shared)
 {
 	current = t;
-	outcome = shared;
+	progress = shared;
+	outcome = &shared->outcome;
 	rule->run(t);
 	fflush(stdout);
 	outcome->is_said = true;
 	_exit(0);
+}
+
+void trial_step(void)
+{
+	if (progress)
+		progress->steps++;
+}
+
+int32_t trial_until(struct mosaic_kit *kit, const uint32_t *flag)
+{
+	progress->is_waiting = true;
+	int32_t is_set = mosaic_kit_until(kit, flag);
+	trial_step();
+	progress->is_waiting = false;
+	return is_set;
 }
 
 void trial_broken(const char *format, ...)
@@ -72,12 +89,14 @@ struct mosaic_kit *trial_kit(const struct trial *t)
 
 void trial_pass(struct mosaic_kit *kit, uint64_t ns)
 {
+	trial_step();
 	mosaic_kit_advance(kit, needs_real_time(current) && ns > MOMENT_NS ? MOMENT_NS : ns);
 }
 
 void trial_look(struct mosaic_kit *kit)
 {
 	const char *fault = mosaic_kit_fault(kit);
+	trial_step();
 	if (fault)
 		trial_breaks(mosaic_kit_fault_rule(kit), "the plugin %s", fault);
 	bool has_durable = current->plugin->desc.kind == MOSAIC_FLUSH;
@@ -124,6 +143,7 @@ void trial_expect(struct mosaic_req *req, uint32_t *n_done)
 
 int32_t trial_asked(const char *what, int32_t rc, const uint32_t *n_done)
 {
+	trial_step();
 	if (*n_done > 0)
 		trial_breaks(RULE_REQUESTS, "%s called done() before returning", what);
 	return rc;
@@ -137,7 +157,7 @@ int32_t trial_ended(struct mosaic_kit *kit, const char *what, int32_t rc,
 	mosaic_kit_advance(kit, 0);
 	if (*n_done > 0)
 		trial_breaks(RULE_REQUESTS,
-			     "%s returned %d instead of MOSAIC_PENDING, but done() was called",
+			     "%s returned %d, but done() was called; return MOSAIC_PENDING instead",
 			     what, rc);
 	return rc;
 }
@@ -146,7 +166,7 @@ int32_t trial_wait(struct mosaic_kit *kit, const char *what, const struct mosaic
 		   const uint32_t *n_done)
 {
 	awaited = kit;
-	if (!mosaic_kit_until(kit, n_done))
+	if (!trial_until(kit, n_done))
 		trial_breaks(RULE_REQUESTS, "%s returned MOSAIC_PENDING and never completed", what);
 	awaited = NULL;
 	mosaic_kit_advance(kit, 0); /* a second answer would come now */
