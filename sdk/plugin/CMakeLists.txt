@@ -14,6 +14,15 @@ install(FILES MosaicPluginConfig.cmake MosaicAddPlugin.cmake
 	${CMAKE_CURRENT_BINARY_DIR}/MosaicPluginConfigVersion.cmake
 	DESTINATION lib/cmake/MosaicPlugin COMPONENT plugin)
 
+# The matrix runner. Its files keep their relative positions, by which they find each other.
+configure_file(mosaic-plugin-matrix ${mosaic_BINARY_DIR}/sdk/plugin/mosaic-plugin-matrix COPYONLY)
+install(PROGRAMS mosaic-plugin-matrix DESTINATION bin COMPONENT plugin)
+install(PROGRAMS ${mosaic_SOURCE_DIR}/tests/robust/matrix ${mosaic_SOURCE_DIR}/tests/robust/pairwise
+	DESTINATION share/mosaic/matrix/robust COMPONENT plugin)
+install(FILES ${mosaic_SOURCE_DIR}/tests/support/launcher.sh DESTINATION share/mosaic/matrix/support
+	COMPONENT plugin)
+mosaic_man(sdk/plugin/mosaic-plugin-matrix plugin mosaic-plugin-matrix.1)
+
 # The same for a project that has this one by FetchContent.
 include(${CMAKE_CURRENT_SOURCE_DIR}/MosaicAddPlugin.cmake)
 add_library(plugin_headers INTERFACE)

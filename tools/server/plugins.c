@@ -18,13 +18,15 @@
 struct arguments {
 	struct plugins *plugins;
 	bool as_json;
+	struct matrix_request matrix;
 	const char *name; /* of describe */
 };
 
 static const char usage[] =
 	"usage: mosaic plugins list [--path DIR]... [--json]\n"
 	"       mosaic plugins describe NAME|FILE.so [--path DIR]... [--json]\n"
-	"       mosaic plugins matrix [--path DIR]... [--json]\n"
+	"       mosaic plugins matrix [--path DIR]... [--option PLUGIN.NAME=VALUE]...\n"
+	"                             [--json] [--with-config]\n"
 	"       mosaic plugins new KIND NAME DIR\n"
 	"       mosaic plugins schema [--path DIR]...\n"
 	"       mosaic plugins reference [--path DIR]...\n"
@@ -33,7 +35,8 @@ static const char usage[] =
 	"list       list the plugins; one that cannot be loaded is shown with the reason\n"
 	"describe   show a plugin's capabilities, requirements and options\n"
 	"matrix     list every plugin combination, with the failures that an acknowledged\n"
-	"           message survives or the reason why `mosaic check` rejects it\n"
+	"           message survives or the reason why `mosaic check` rejects it. --option\n"
+	"           sets a plugin's option; --with-config adds each broker section to the JSON\n"
 	"new        create a working plugin project in DIR; KIND is store, flush, balance,\n"
 	"           filter or transport (see docs/writing-plugins.md)\n"
 	"schema     print the JSON Schema of the configuration, including all plugin options\n"
@@ -176,6 +179,8 @@ static int parse(int argc, char **argv, struct arguments *args)
 	static const struct option options[] = {
 		{ "path", required_argument, NULL, 'p' },
 		{ "json", no_argument, NULL, 'j' },
+		{ "option", required_argument, NULL, 'o' },
+		{ "with-config", no_argument, NULL, 'c' },
 		{ "help", no_argument, NULL, 'h' },
 		{ NULL, 0, NULL, 0 },
 	};
@@ -188,7 +193,15 @@ static int parse(int argc, char **argv, struct arguments *args)
 				break;
 			return usage_error(argv[0], "--path %s", err.text);
 		case 'j':
-			args->as_json = true;
+			args->as_json = args->matrix.as_json = true;
+			break;
+		case 'o':
+			if (args->matrix.n_options == MATRIX_OPTIONS_MAX)
+				return usage_error(argv[0], "--option is given too many times");
+			args->matrix.options[args->matrix.n_options++] = optarg;
+			break;
+		case 'c':
+			args->matrix.with_config = true;
 			break;
 		case 'h':
 			fputs(usage, stdout);
@@ -205,10 +218,12 @@ static int dispatch(int argc, char **argv, struct arguments *args)
 {
 	int n = argc - optind;
 	const char *verb = n > 0 ? argv[optind] : "";
+	if (strcmp(verb, "matrix") != 0 && (args->matrix.n_options > 0 || args->matrix.with_config))
+		return usage_error(argv[0], "--option and --with-config apply only to matrix");
 	if (strcmp(verb, "list") == 0 && n == 1)
 		return list(args);
 	if (strcmp(verb, "matrix") == 0 && n == 1)
-		return plugins_matrix(args->plugins, args->as_json);
+		return plugins_matrix(args->plugins, &args->matrix);
 	if (strcmp(verb, "schema") == 0 && n == 1)
 		return run_and_print("the plugins", schema_of_all, args->plugins);
 	if (strcmp(verb, "reference") == 0 && n == 1)

@@ -7,6 +7,7 @@
 #include "plugin/probe.h"
 #include "server/trial.h"
 #include "wire/json.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -28,6 +29,8 @@ struct matrix {
 	const struct loaded_plugin **all;
 	uint32_t n_all, n_bad, n_valid;
 	const char *set[ARRAY_LEN(places)]; /* a name for each place; NULL: empty */
+	const struct loaded_plugin *filter; /* NULL: the default filters */
+	const struct matrix_request *request;
 	bool as_json;
 	struct buf out;
 };
@@ -49,23 +52,96 @@ static void load_one(void *ctx, const char *name, const char *file)
 
 /* ---- one set ---- */
 
-/* Its configuration: everything else is the default. */
+/* Returns VALUE if `given` is PLUGIN.NAME=VALUE for this plugin and option, otherwise NULL. */
+static const char *value_for(const char *given, const struct mosaic_plugin *desc,
+			     const struct mosaic_option *o)
+{
+	char prefix[200];
+	int len = snprintf(prefix, sizeof(prefix), "%s.%s=", desc->name, o->name);
+	return strncmp(given, prefix, (size_t)len) == 0 ? given + len : NULL;
+}
+
+/* Returns the JSON value of an option, or NULL to leave it at its default. */
+static json_t *option_value(const struct matrix *m, const struct mosaic_plugin *desc,
+			    const struct mosaic_option *o)
+{
+	const uint32_t required_path = MOSAIC_O_REQUIRED | MOSAIC_O_PATH;
+	for (uint32_t i = m->request->n_options; i-- > 0;) {
+		const char *text = value_for(m->request->options[i], desc, o);
+		json_t *value = text && o->type != MOSAIC_T_STRING
+					? json_loads(text, JSON_DECODE_ANY, NULL)
+					: NULL;
+		if (text)
+			return value ? value : json_string(text);
+	}
+	return (o->flags & required_path) == required_path
+		       ? json_sprintf("%s-%s", desc->name, o->name)
+		       : NULL;
+}
+
+static json_t *plugin_section(const struct matrix *m, const char *name)
+{
+	json_t *section = json_pack("{ss}", "plugin", name);
+	for (uint32_t i = 0; i < m->n_all; i++) {
+		const struct mosaic_plugin *desc = &m->all[i]->desc;
+		for (uint32_t k = 0; k < desc->n_options && strcmp(desc->name, name) == 0; k++) {
+			json_t *value = option_value(m, desc, &desc->options[k]);
+			if (value)
+				json_object_set_new(section, desc->options[k].name, value);
+		}
+	}
+	return section;
+}
+
+/* Returns the set's filter and the default filters of the other expression types. */
+static json_t *filter_sections(const struct matrix *m)
+{
+	json_t *all = json_pack("[o]", plugin_section(m, m->filter->desc.name));
+	char *names = mem_strdup(plugins_default(m->plugins, MOSAIC_FILTER)), *rest = names;
+	const struct loaded_plugin *other;
+	for (const char *name; (name = strsep(&rest, " "));)
+		if (plugins_find(m->plugins, name, MOSAIC_FILTER, &other, NULL) == 0 &&
+		    strcmp(other->ops.filter.type, m->filter->ops.filter.type) != 0)
+			json_array_append_new(all, plugin_section(m, name));
+	free(names);
+	return all;
+}
+
+/* Appends the "broker" section of the set's configuration. Everything else is the default. */
+static void write_broker(const struct matrix *m, struct buf *out)
+{
+	json_t *broker = json_object();
+	for (uint32_t i = 0; i < ARRAY_LEN(places); i++)
+		if (m->set[i])
+			json_object_set_new(broker, plugin_kind_name(places[i].kind),
+					    plugin_section(m, m->set[i]));
+	if (m->filter)
+		json_object_set_new(broker, "filters", filter_sections(m));
+	char *text = json_dumps(broker, JSON_COMPACT);
+	buf_append_str(out, text);
+	free(text);
+	json_decref(broker);
+}
+
 static void write_config(const struct matrix *m, struct buf *out)
 {
-	struct json_writer w;
 	buf_append_str(out, "{\"roles\":[\"broker\"],\"broker\":");
-	jw_init(&w, out);
-	jw_object(&w);
-	for (uint32_t i = 0; i < ARRAY_LEN(places); i++) {
-		if (!m->set[i])
-			continue;
-		jw_key(&w, plugin_kind_name(places[i].kind));
-		jw_object(&w);
-		jw_put_cstr(&w, "plugin", m->set[i]);
-		jw_object_end(&w);
-	}
-	jw_object_end(&w);
+	write_broker(m, out);
 	buf_append_byte(out, '}');
+}
+
+/* Appends the members of --with-config. The subscription is in hexadecimal for shell scripts. */
+static void write_run_members(const struct matrix *m, struct buf *out)
+{
+	struct buf text = BUF_INIT;
+	if (m->filter)
+		buf_printf(&text, "%s:%s", m->filter->ops.filter.type,
+			   m->filter->ops.filter.example);
+	json_t *hex = output_hex(buf_slice(&text));
+	buf_printf(out, ",\"subscription_hex\":\"%s\",\"broker\":", json_string_value(hex));
+	write_broker(m, out);
+	json_decref(hex);
+	buf_free(&text);
 }
 
 /* verdict: "survives" or "refused" */
@@ -76,6 +152,8 @@ static void write_set(const struct matrix *m, const char *verdict, const char *t
 	if (!m->as_json) {
 		for (uint32_t i = 0; i < ARRAY_LEN(places); i++)
 			buf_printf(out, "%-17s", m->set[i] ? m->set[i] : "-");
+		if (m->filter)
+			buf_printf(out, "%-16s ", m->filter->desc.name);
 		buf_printf(out, "%s: %s\n", verdict, text);
 		return;
 	}
@@ -85,7 +163,11 @@ static void write_set(const struct matrix *m, const char *verdict, const char *t
 		jw_key(&w, plugin_kind_name(places[i].kind));
 		jw_cstr(&w, m->set[i]);
 	}
+	if (m->filter)
+		jw_put_cstr(&w, "filter", m->filter->desc.name);
 	jw_put_cstr(&w, verdict, text);
+	if (m->request->with_config && strcmp(verdict, "survives") == 0)
+		write_run_members(m, out);
 	jw_object_end(&w);
 	buf_append_str(out, ",\n");
 }
@@ -183,11 +265,42 @@ static void fill_from(struct matrix *m, uint32_t place)
 	}
 }
 
-int plugins_matrix(struct plugins *plugins, bool as_json)
+/* A filter does not depend on the other plugins, so each one is combined only with the defaults. */
+static void try_filters(struct matrix *m)
 {
-	struct matrix m = { .plugins = plugins, .as_json = as_json, .out = BUF_INIT };
+	for (uint32_t i = 0; i < ARRAY_LEN(places); i++)
+		m->set[i] = plugins_default(m->plugins, places[i].kind);
+	for (uint32_t i = 0; i < m->n_all; i++) {
+		m->filter = m->all[i];
+		if (m->filter->desc.kind == MOSAIC_FILTER)
+			try_set(m);
+	}
+}
+
+static bool option_exists(const struct matrix *m, const char *given)
+{
+	struct mosaic_error err = ERR_INIT;
+	for (uint32_t i = 0; i < m->n_all; i++)
+		for (uint32_t k = 0; k < m->all[i]->desc.n_options; k++)
+			if (value_for(given, &m->all[i]->desc, &m->all[i]->desc.options[k]))
+				return true;
+	(void)err_set(&err, MOSAIC_E_INVAL,
+		      "--option must be PLUGIN.NAME=VALUE for an option that exists, not \"%s\"",
+		      given);
+	output_error("mosaic plugins", err.text);
+	return false;
+}
+
+int plugins_matrix(struct plugins *plugins, const struct matrix_request *request)
+{
+	bool as_json = request->as_json || request->with_config;
+	struct matrix m = { .plugins = plugins, .request = request, .as_json = as_json,
+			    .out = BUF_INIT };
 	plugins_each(plugins, load_one, &m);
+	for (uint32_t i = 0; i < request->n_options; i++)
+		m.n_bad += !option_exists(&m, request->options[i]);
 	fill_from(&m, 0);
+	try_filters(&m);
 	if (as_json && m.out.len > 0)
 		m.out.len -= 2; /* the last comma */
 	printf(as_json ? "[\n%s\n]\n" : "%s", buf_cstr(&m.out));
