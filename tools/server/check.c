@@ -4,10 +4,19 @@
 #include "node/options.h"
 #include "server/trial.h"
 #include "server/trial_store.h"
+#include "server/warnings.h"
 #include "common/output.h"
+#include <errno.h>
 #include <getopt.h>
+#include <limits.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
+
+/* As in dist/mosaic.service. */
+#define SERVICE_CONFIGS "/etc/mosaic/"
+#define SERVICE_DIRECTORY "/var/lib/mosaic"
 
 static const char usage[] =
 	"usage: mosaic check [FILE] [options]\n"
@@ -15,13 +24,17 @@ static const char usage[] =
 	"acknowledged message survives. Without FILE, checks the defaults of `mosaic run`.\n"
 	"No server is started.\n"
 	"  --plugins DIR   search DIR for plugins instead of the default paths (may be repeated)\n"
+	"  --directory DIR the server's working directory, for relative paths in FILE (default:\n"
+	"                  " SERVICE_DIRECTORY " if FILE is in " SERVICE_CONFIGS ", else the "
+	"current one)\n"
 	"Exit status: 0 valid; 1 invalid (all problems are printed); 2 invalid command line.\n";
 
-/* Takes --plugins and --help; a negative result means go on, else the exit status. */
-static int parse(int argc, char **argv, struct plugins *plugins)
+/* Returns the exit status, or a negative value to continue. */
+static int parse(int argc, char **argv, struct plugins *plugins, const char **directory)
 {
 	static const struct option options[] = {
 		{ "plugins", required_argument, NULL, 'p' },
+		{ "directory", required_argument, NULL, 'd' },
 		{ "help", no_argument, NULL, 'h' },
 		{ NULL, 0, NULL, 0 },
 	};
@@ -31,6 +44,10 @@ static int parse(int argc, char **argv, struct plugins *plugins)
 		if (c == 'h') {
 			fputs(usage, stdout);
 			return 0;
+		}
+		if (c == 'd') {
+			*directory = optarg;
+			continue;
 		}
 		if (c != 'p')
 			return usage_error(argv[0], NULL);
@@ -58,6 +75,11 @@ static void warn_of_size(const struct config_broker *b)
 		       (unsigned long long)message, (unsigned long long)bytes);
 }
 
+static void add_warning(void *notes, const char *option, const char *text)
+{
+	buf_printf(notes, "warning: %s: %s\n", option, text);
+}
+
 static int check(const char *file, struct plugins *plugins)
 {
 	struct problems problems = PROBLEMS_INIT;
@@ -68,6 +90,7 @@ static int check(const char *file, struct plugins *plugins)
 		trial_run(config, &problems, &notes);
 	rc = problems.count == 0 ? 0 : 1;
 	if (rc == 0) {
+		warnings_find(config, add_warning, &notes);
 		config_print(config, &out);
 		output_text(stdout, slice_str(config->file));
 		fputs(" is valid.\n\n", stdout);
@@ -87,12 +110,42 @@ static int check(const char *file, struct plugins *plugins)
 	return rc == 0 ? 0 : 1;
 }
 
+/* Returns true if `file` is one of the service's files, even if it is a link to another place. */
+static bool is_service_config(const char *file, char absolute[PATH_MAX])
+{
+	char real[PATH_MAX], here[PATH_MAX];
+	size_t len = strlen(SERVICE_CONFIGS);
+	bool is_relative = file[0] != '/' && getcwd(here, sizeof(here));
+	path_at(absolute, PATH_MAX, "%s%s%s", is_relative ? here : "", is_relative ? "/" : "",
+		file);
+	return (strncmp(absolute, SERVICE_CONFIGS, len) == 0 && !strstr(absolute, "/../")) ||
+	       (realpath(file, real) && strncmp(real, SERVICE_CONFIGS, len) == 0);
+}
+
+/* Runs the check in the server's working directory, so that relative paths mean the same. */
+static int check_in(const char *command, const char *directory, const char *file,
+		    struct plugins *plugins)
+{
+	char absolute[PATH_MAX];
+	bool is_service = file && is_service_config(file, absolute);
+	if (!directory && !is_service)
+		return check(file, plugins);
+	if (directory && chdir(directory) != 0)
+		return usage_error(command, "--directory %s: %s", directory, strerror(errno));
+	if (!directory && chdir(SERVICE_DIRECTORY) != 0)
+		printf("note: cannot enter the service's working directory " SERVICE_DIRECTORY
+		       " (%s), so relative paths are checked in the current one\n",
+		       strerror(errno));
+	return check(file ? absolute : NULL, plugins);
+}
+
 int cmd_check(int argc, char **argv)
 {
 	struct plugins *plugins = tools_plugins();
-	int rc = parse(argc, argv, plugins);
+	const char *directory = NULL;
+	int rc = parse(argc, argv, plugins, &directory);
 	if (rc < 0)
-		rc = check(argv[optind], plugins);
+		rc = check_in(argv[0], directory, argv[optind], plugins);
 	plugins_destroy(&plugins);
 	return rc;
 }

@@ -2,10 +2,13 @@
  * mosaic run [FILE]: runs what the file says, or NameServer and broker in one process with no file.
  */
 #include "base/err.h"
+#include "base/log_format.h"
 #include "base/log_level.h"
+#include "loop/host_loop.h"
 #include "server/bus_error.h"
 #include "common/command.h"
 #include "server/defaults.h"
+#include "server/warnings.h"
 #include "node/node.h"
 #include "plugin/compose.h"
 #include "common/output.h"
@@ -30,12 +33,23 @@ struct run_source {
 	const char *file; /* NULL: the defaults */
 	struct plugins *plugins;
 	const struct config *config;
+	struct logger *logger;
 };
+
+static void log_warning(void *logger, const char *option, const char *text)
+{
+	char line[LOG_FIELDS_BYTES];
+	log_format(line, "option=%s text=\"%s\"", option, text);
+	logger_write(logger, host_loop_wall_ms(), MOSAIC_LOG_WARN, NULL, "config_warning", line);
+}
 
 static int load_again(void *ctx, struct config **out, struct problems *problems)
 {
 	const struct run_source *source = ctx;
-	return tools_load(source->file, source->plugins, out, problems);
+	int rc = tools_load(source->file, source->plugins, out, problems);
+	if (rc == 0)
+		warnings_find(*out, log_warning, source->logger);
+	return rc;
 }
 
 /* "0.0.0.0:0" with the port that was bound. */
@@ -125,8 +139,9 @@ static int run(const char *file, struct plugins *plugins, const uint32_t *level)
 	logger_set_level(&logger, config->log_level);
 	if (level)
 		logger_set_level(&logger, *level);
+	warnings_find(config, log_warning, &logger);
 	bus_error_tell();
-	struct run_source source = { file, plugins, config };
+	struct run_source source = { file, plugins, config, &logger };
 	struct node_hooks hooks = { .ctx = &source, .ready = on_ready, .load = load_again };
 	rc = node_run(config, &logger, &hooks, &err);
 	if (rc != 0)

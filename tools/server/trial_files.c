@@ -1,5 +1,6 @@
 #include "server/trial_files.h"
 #include "base/mem.h"
+#include "server/trial_store.h"
 #include <errno.h>
 #include <limits.h>
 #include <linux/magic.h>
@@ -72,15 +73,6 @@ static const struct mosaic_option *option_of(const struct plugin_instance *i, co
 	return option_find(i->plugin->desc.options, i->plugin->desc.n_options, name);
 }
 
-/* NULL: it is no path, or is not set. */
-static const char *path_of(const struct plugin_instance *i, const struct mosaic_option *o)
-{
-	const char *text = NULL;
-	if (o && (o->flags & MOSAIC_O_PATH) != 0)
-		memcpy(&text, (const uint8_t *)i->options + o->offset, sizeof(text));
-	return text;
-}
-
 static bool is_same_folder(const char *a, const char *b)
 {
 	struct buf left = BUF_INIT, right = BUF_INIT;
@@ -92,6 +84,16 @@ static bool is_same_folder(const char *a, const char *b)
 	return is_same;
 }
 
+static void note_if_relative(const struct config *config, const char *path, const char *where,
+			     struct buf *notes)
+{
+	char here[PATH_MAX];
+	if (path && path[0] != '/' && config->file[0] != '(' && getcwd(here, sizeof(here)))
+		buf_printf(notes,
+			   "note: %s is relative to the server's working directory, and was "
+			   "checked in %s; use --directory to check another\n", where, here);
+}
+
 static void try_store(const struct config *config, const struct config_broker *b,
 		      struct problems *problems, struct buf *notes)
 {
@@ -100,18 +102,20 @@ static void try_store(const struct config *config, const struct config_broker *b
 	struct stat st;
 	for (uint32_t i = 0; i < desc->n_options; i++) {
 		const char *name = desc->options[i].name;
-		const char *text = path_of(&b->store, &desc->options[i]);
+		const char *text = trial_path_option(&b->store, &desc->options[i]);
 		bool may_be_file = strcmp(name, "dir") != 0; /* a key, say */
 		path_at(where, sizeof(where), "%s.store.%s", b->path, name);
 		if (text && !(may_be_file && stat(text, &st) == 0 && S_ISREG(st.st_mode)))
 			try_folder(text, where, problems, notes);
 	}
-	const char *dir = path_of(&b->store, option_of(&b->store, "dir"));
+	const char *dir = trial_path_option(&b->store, option_of(&b->store, "dir"));
 	if (!dir)
 		return;
 	path_at(where, sizeof(where), "%s.store.dir", b->path);
+	note_if_relative(config, dir, where, notes);
 	for (const struct config_broker *other = config->brokers; other < b; other++) {
-		const char *theirs = path_of(&other->store, option_of(&other->store, "dir"));
+		const char *theirs =
+			trial_path_option(&other->store, option_of(&other->store, "dir"));
 		if (theirs && is_same_folder(dir, theirs))
 			problems_add(problems, where,
 				     "is also the directory of %s; each broker needs its own",

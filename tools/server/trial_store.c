@@ -27,6 +27,20 @@ uint64_t trial_segment_bytes(const struct plugin_instance *store)
 	return bytes ? *bytes : 0;
 }
 
+const char *trial_path_option(const struct plugin_instance *i, const struct mosaic_option *o)
+{
+	const char *text = NULL;
+	if (o && (o->flags & MOSAIC_O_PATH) != 0)
+		memcpy(&text, (const uint8_t *)i->options + o->offset, sizeof(text));
+	return text;
+}
+
+const char *trial_log_folders(const struct plugin_instance *store)
+{
+	const char *const *folders = option_value(store, "commitLog", MOSAIC_T_STRING);
+	return folders && *folders && **folders ? *folders : NULL;
+}
+
 static void tell_unfinished(void *trial, const struct unfinished_item *item)
 {
 	const struct store_trial *t = trial;

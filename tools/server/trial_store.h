@@ -9,5 +9,9 @@ uint64_t trial_segment_bytes(const struct plugin_instance *store);
 /* Only reads, so a broker may run there. where: the store's place in the configuration. */
 void trial_store(const struct plugin_instance *store, const char *where, struct problems *problems,
 		 struct buf *notes);
+/* Returns the value of option `o` if it is a path that is set, otherwise NULL. `o` may be NULL. */
+const char *trial_path_option(const struct plugin_instance *i, const struct mosaic_option *o);
+/* Returns the store's "commitLog" directories, or NULL if the commit log is inside "dir". */
+const char *trial_log_folders(const struct plugin_instance *store);
 
 #endif

@@ -1,0 +1,174 @@
+#include "server/warnings.h"
+#include "node/options.h"
+#include "server/trial_store.h"
+#include <ctype.h>
+#include <dirent.h>
+#include <fnmatch.h>
+#include <jansson.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define OPTION_BYTES 300
+#define DATA_FILE_MIN 4096 /* smaller files are not taken for the data of another store */
+
+struct warner {
+	warning_fn warn;
+	void *ctx;
+	const char *section;
+};
+
+PRINTF_LIKE(3, 4)
+static void warn_of(const struct warner *w, const char *key, const char *format, ...)
+{
+	char option[OPTION_BYTES], text[700];
+	va_list args;
+	va_start(args, format);
+	vsnprintf(text, sizeof(text), format, args);
+	va_end(args);
+	path_at(option, sizeof(option), "%s%s%s", w->section, w->section[0] ? "." : "", key);
+	w->warn(w->ctx, option, text);
+}
+
+/* ---- placeholders ---- */
+
+static bool has_placeholder(const char *text)
+{
+	for (const char *at = text; (at = strchr(at, '$')); at++)
+		if (at[1] == '{' || at[1] == '(' || isupper((unsigned char)at[1]))
+			return true;
+	return strstr(text, "{{") || fnmatch("%[A-Z]*%*", text, 0) == 0;
+}
+
+/* The value is not printed, because it may be a secret. */
+/* NOLINTNEXTLINE(misc-no-recursion): a valid configuration is only a few levels deep */
+static void find_placeholders(const struct warner *w, json_t *value, const char *path)
+{
+	char inner[OPTION_BYTES];
+	const char *key;
+	json_t *member;
+	if (json_is_string(value) && has_placeholder(json_string_value(value)))
+		warn_of(w, path,
+			"the value looks like a variable, but variables are not expanded in the "
+			"configuration file; write the value itself");
+	for (size_t i = 0; i < json_array_size(value); i++)
+		find_placeholders(w, json_array_get(value, i),
+				  path_at(inner, sizeof(inner), "%s[%zu]", path, i));
+	json_object_foreach(value, key, member)
+		find_placeholders(w, member, path_at(inner, sizeof(inner), "%s%s%s", path,
+						     path[0] ? "." : "", key));
+}
+
+/* ---- the files of another store plugin ---- */
+
+/* Returns true for the names that may be in a RocketMQ-format store that has no commit log yet. */
+static bool is_expected(const char *name)
+{
+	static const char *const patterns[] = { ".*", "lost+found", "config", "consumequeue",
+						"index", "checkpoint", "abort", "lock", "cut",
+						"namesrv", "logs", "plugins", "*.json", "*.conf",
+						"*.log" };
+	for (size_t i = 0; i < ARRAY_LEN(patterns); i++)
+		if (fnmatch(patterns[i], name, 0) == 0)
+			return true;
+	return false;
+}
+
+static void check_foreign_files(const struct warner *w, const char *plugin, const char *path)
+{
+	DIR *dir = opendir(path);
+	struct stat st;
+	if (!dir)
+		return;
+	bool has_log = fstatat(dirfd(dir), "commitlog", &st, 0) == 0;
+	for (struct dirent *e; !has_log && (e = readdir(dir));) {
+		if (is_expected(e->d_name) || fstatat(dirfd(dir), e->d_name, &st, 0) != 0 ||
+		    (!S_ISDIR(st.st_mode) && st.st_size < DATA_FILE_MIN))
+			continue;
+		warn_of(w, "store.dir",
+			"%s has no commit log, but it contains \"%s\". If another store plugin "
+			"wrote that, %s cannot read it and starts empty; restore that plugin or "
+			"use an empty directory", path, e->d_name, plugin);
+		break;
+	}
+	closedir(dir);
+}
+
+static bool has_rocketmq_log(const char *path)
+{
+	struct buf log = BUF_INIT;
+	bool is_found = false;
+	buf_printf(&log, "%s/commitlog", path);
+	DIR *dir = opendir(buf_cstr(&log));
+	buf_free(&log);
+	if (!dir)
+		return false;
+	for (struct dirent *e; !is_found && (e = readdir(dir));)
+		is_found = strlen(e->d_name) == 20 && strspn(e->d_name, "0123456789") == 20;
+	closedir(dir);
+	return is_found;
+}
+
+static void check_store_files(const struct warner *w, const struct plugin_instance *store)
+{
+	const struct mosaic_plugin *desc = &store->plugin->desc;
+	bool is_rocketmq = (desc->caps & MOSAIC_STORE_CAP_ROCKETMQ) != 0;
+	char key[OPTION_BYTES];
+	for (uint32_t i = 0; i < desc->n_options; i++) {
+		const struct mosaic_option *o = &desc->options[i];
+		const char *path = trial_path_option(store, o);
+		if (path && is_rocketmq && strcmp(o->name, "dir") == 0 && !trial_log_folders(store))
+			check_foreign_files(w, desc->name, path);
+		if (path && !is_rocketmq && has_rocketmq_log(path))
+			warn_of(w, path_at(key, sizeof(key), "store.%s", o->name),
+				"%s contains a commit log in RocketMQ's format, which %s does not "
+				"declare that it reads. The broker may start without those "
+				"messages and their topics; restore the previous store plugin or "
+				"use an empty directory", path, desc->name);
+	}
+}
+
+/* ---- one broker ---- */
+
+static void check_namesrv(const struct warner *w, const struct config_broker *b)
+{
+	static const char valid[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				    "0123456789.-_:[]%";
+	for (uint32_t i = 0; i < b->namesrv.count; i++) {
+		const char *address = b->namesrv.items[i];
+		if (address[strspn(address, valid)] != '\0' && !has_placeholder(address))
+			warn_of(w, "namesrv",
+				"\"%s\" is not a valid host name and port; write each NameServer "
+				"as a separate HOST:PORT string", address);
+	}
+}
+
+static void check_broker(const struct warner *w, const struct config_broker *b)
+{
+	const struct broker_parts *parts = b->parts;
+	const struct loaded_plugin *store = b->store.plugin;
+	unsigned long long size = parts->retention.size_bytes;
+	unsigned long long segment = trial_segment_bytes(&b->store);
+	check_namesrv(w, b);
+	check_store_files(w, &b->store);
+	if (parts->index.is_on && !store->ops.store.write)
+		warn_of(w, "index",
+			"%s does not support the key index, so messages cannot be found by key; "
+			"set \"index\" to false or use another store plugin", store->desc.name);
+	if (size > 0 && size < (segment > 0 ? segment : 1 << 20))
+		warn_of(w, "retention.size",
+			"%llu bytes is less than one segment, so each segment is deleted as soon "
+			"as it is full, even if it has not been consumed. A number without a unit "
+			"means bytes; write a size such as \"500GiB\"", size);
+}
+
+void warnings_find(const struct config *config, warning_fn warn, void *ctx)
+{
+	json_t *root = json_loadb((const char *)config->text.data, config->text.len, 0, NULL);
+	find_placeholders(&(struct warner){ warn, ctx, "" }, root, "");
+	json_decref(root);
+	for (uint32_t i = 0; i < config->n_brokers; i++)
+		check_broker(&(struct warner){ warn, ctx, config->brokers[i].path },
+			     &config->brokers[i]);
+}
