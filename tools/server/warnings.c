@@ -1,10 +1,10 @@
 #include "server/warnings.h"
 #include "node/options.h"
 #include "server/trial_store.h"
+#include "wire/json.h"
 #include <ctype.h>
 #include <dirent.h>
 #include <fnmatch.h>
-#include <jansson.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
