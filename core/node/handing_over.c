@@ -27,7 +27,7 @@ static void set_state(struct broker_service *n, enum handover_state state)
 
 static void log_rollback(const struct broker_service *n, const char *reason)
 {
-	LOG_INFO(host_of(n), "handover_rolled_back",
+	LOG_WARN(host_of(n), "handover_rolled_back",
 		 "successor=%s reason=\"%s\" text=\"this broker remains the master: check the "
 		 "successor, then run mosaic promote again\"",
 		 n->replication.roster.handover.successor, reason);
