@@ -11,44 +11,44 @@ struct saved_answer {
 	struct ticket ticket;
 	struct buf body;
 	bool is_for_nameservers;
-	uint32_t n_waits;
 	struct mosaic_req save;
 	struct change_wait replication;
 	struct told_wait told;
-	enum change_outcome outcome;
 };
 
-static void reply_success(const struct saved_answer *a)
+static void reply_success(const struct saved_answer *a, enum change_outcome outcome)
 {
 	struct reply r;
 	if (!reply_begin(&r, &a->ticket, RES_SUCCESS, REPLY_ROOM, (uint32_t)a->body.len))
 		return;
-	if (a->outcome == CHANGE_NOT_REPLICATED)
+	if (outcome == CHANGE_NOT_REPLICATED)
 		header_put_remark(&r.w, slice_str(NOT_REPLICATED " yet"));
 	reply_end_copy(&r, buf_slice(&a->body));
 }
 
-static void wait_ended(struct saved_answer *a)
+static void change_replicated(struct change_wait *wait, enum change_outcome outcome)
 {
-	if (--a->n_waits > 0)
-		return;
+	struct saved_answer *a = CONTAINER_OF(wait, struct saved_answer, replication);
 	if (a->save.status != 0)
 		reply_remark(&a->ticket, RES_SYSTEM_ERROR,
 			     "the change is in effect but could not be saved to disk: %s (retrying "
 			     "every %d s)", status_text(a->save.status), DOCUMENTS_SAVE_MS / 1000);
-	else if (a->outcome == CHANGE_SLAVES_LATE)
+	else if (outcome == CHANGE_SLAVES_LATE)
 		reply_remark(&a->ticket, RES_SYSTEM_ERROR,
 			     NOT_REPLICATED ": the slaves did not acknowledge it in time");
 	else
-		reply_success(a);
+		reply_success(a, outcome);
 	ticket_drop(&a->ticket);
 	buf_free(&a->body);
 	free(a);
 }
 
+/* The slaves come last: saving a large table blocks this broker, which is not their delay. */
 static void nameservers_told(struct mosaic_req *req)
 {
-	wait_ended(req->data);
+	struct saved_answer *a = req->data;
+	a->replication.done = change_replicated;
+	changes_wait(a->control->tables.changes, &a->replication);
 }
 
 static void change_saved(struct mosaic_req *req)
@@ -57,14 +57,7 @@ static void change_saved(struct mosaic_req *req)
 	if (a->is_for_nameservers)
 		registrar_told(a->control->registrar, &a->told);
 	else
-		wait_ended(a);
-}
-
-static void change_replicated(struct change_wait *wait, enum change_outcome outcome)
-{
-	struct saved_answer *a = CONTAINER_OF(wait, struct saved_answer, replication);
-	a->outcome = outcome;
-	wait_ended(a);
+		nameservers_told(&a->told.req);
 }
 
 void answer_body_when_saved(struct control *c, const struct ticket *to, struct document *document,
@@ -76,11 +69,9 @@ void answer_body_when_saved(struct control *c, const struct ticket *to, struct d
 				document == c->tables.topics->mappings_document;
 	a->ticket = ticket_keep(to);
 	buf_append_slice(&a->body, body);
-	a->n_waits = 2;
 	a->save = (struct mosaic_req){ .done = change_saved, .data = a };
 	a->told.req = (struct mosaic_req){ .done = nameservers_told, .data = a };
-	a->replication.done = change_replicated;
-	changes_wait(c->tables.changes, &a->replication);
+	a->replication.stamp_before = changes_queue_end(c->tables.changes);
 	document_saved(document, &a->save);
 }
 

@@ -120,14 +120,13 @@ static void release_waits(struct changes *c)
 	while (!list_empty(&c->waits)) {
 		struct change_wait *wait = LIST_ENTRY(c->waits.next, struct change_wait, gate.link);
 		list_remove(&wait->gate.link);
-		if (!list_empty(&c->pending) || c->has_dropped)
+		if (!list_empty(&c->pending) || wait->stamp_before < c->dropped_stamp)
 			wait->done(wait, CHANGE_NOT_REPLICATED);
 		else if (!gate->repl_gates || gate_is_open(gate, c->last_end))
 			gate_passed(&wait->gate, GATE_KEPT);
 		else
 			gate_add(gate, &wait->gate, log_end(c->log));
 	}
-	c->has_dropped = false;
 }
 
 /* ---- records ---- */
@@ -167,7 +166,7 @@ int changes_write(struct changes *c)
 		struct pending_change *p = LIST_ENTRY(c->pending.next, struct pending_change, link);
 		rc = append_record(c, buf_slice(&p->body));
 		if (rc == MOSAIC_E_LIMIT) {
-			c->has_dropped = true;
+			c->dropped_stamp = changes_queue_end(c) + 1;
 			rc = append_record(c, slice_str("{}"));
 		}
 		if (rc == 0)
@@ -229,7 +228,7 @@ bool changes_are_full(const struct changes *c)
 void changes_wait(struct changes *c, struct change_wait *wait)
 {
 	if (!c->is_recording) {
-		bool wants_slaves = c->is_master && log_gate(c->log)->repl_gates;
+		bool wants_slaves = c->is_replicated && log_gate(c->log)->repl_gates;
 		wait->done(wait, wants_slaves ? CHANGE_NOT_REPLICATED : CHANGE_KEPT);
 		return;
 	}

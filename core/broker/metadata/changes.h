@@ -66,6 +66,7 @@ enum change_outcome {
 struct change_wait {
 	struct gate_wait gate; /* private */
 	struct changes *changes; /* private */
+	int64_t stamp_before; /* changes_queue_end() before the caller's records were appended */
 	void (*done)(struct change_wait *wait, enum change_outcome outcome);
 };
 
@@ -91,7 +92,7 @@ struct changes {
 	bool is_slave;                 /* also while the slave closes */
 	bool is_master, is_recording, may_append;
 	bool is_stuck;     /* the log refuses the pending records, and not just for a moment */
-	bool has_dropped;  /* the last record was too large and was replaced by an empty one */
+	int64_t dropped_stamp; /* after the last record that was too large and is empty instead */
 	struct list pending, waits;
 	uint64_t pending_bytes;
 	uint64_t last_end;  /* of the last record that this broker appended */
