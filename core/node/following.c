@@ -131,9 +131,7 @@ static enum replica_cuts cuts_for(const struct replication *r, const struct stan
 {
 	struct replica_tip tip = replica_tip(&r->replica);
 	enum replica_cuts cuts = succession_cuts(&r->roster, tip.epoch, master);
-	const struct log *log = r->replica.config.log;
-	bool is_expendable = log_begin(log) == 0 && log_revealed(log) == tip.end &&
-			     replica_messages_end(&r->replica) == 0 && master->end > tip.end;
+	bool is_expendable = replica_has_only_changes(&r->replica) && master->end > tip.end;
 	return cuts == REPLICA_CUTS_UNPROMISED && is_expendable ? REPLICA_CUTS_ANYTHING : cuts;
 }
 

@@ -122,6 +122,7 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	jw_put_i64(w, "epoch", own.epoch);
 	jw_put_i64(w, "epochBefore", rc->roster->epoch_before);
 	jw_put_i64(w, "haPort", rc->replica->listen_port);
+	jw_put_bool(w, "hasOnlyChanges", replica_has_only_changes(rc->replica));
 	jw_put_bool(w, "hasYours", has_theirs);
 	jw_put_i64(w, "highestEpoch", rc->roster->epoch);
 	jw_put_i64(w, "id", rc->tables->self->broker_id);
@@ -143,6 +144,7 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->epoch = (uint32_t)json_get_i64(ours, "epoch", 0);
 	s->epoch_before = (uint32_t)json_get_i64(ours, "epochBefore", 0);
 	s->ha_port = (uint32_t)json_get_i64(ours, "haPort", 0);
+	s->has_only_changes = json_get_bool(ours, "hasOnlyChanges", false);
 	s->has_ours = json_get_bool(ours, "hasYours", false);
 	s->id = json_get_i64(ours, "id", 0);
 	s->is_in_ours = replica_has(rc->replica, s->epoch, s->end);

@@ -23,6 +23,13 @@ static bool is_newer(const struct standing *a, const struct standing *b)
 	return a->epoch != b->epoch ? a->epoch > b->epoch : a->end > b->end;
 }
 
+/* A master with an empty disk may have given a new slave a few metadata changes. That log is the
+ * newest, but restoring it would strand the messages on the other slave. */
+static bool is_better_source(const struct standing *a, const struct standing *b)
+{
+	return a->has_only_changes != b->has_only_changes ? b->has_only_changes : is_newer(a, b);
+}
+
 /* The extra messages of a log of an older term were given up by the promotion. A slave may have
  * copied messages of the new term before it saved that term; its epoch shows this. */
 static const struct standing *find_longest(const struct candidate *c, const struct roll *roll)
@@ -34,7 +41,7 @@ static const struct standing *find_longest(const struct candidate *c, const stru
 		if (!s->has_ours || s->end <= c->end || s->epoch == 0 || s->epoch == c->epoch ||
 		    is_given_up)
 			continue;
-		if (!best || is_newer(s, best))
+		if (!best || is_better_source(s, best))
 			best = s;
 	}
 	return best;

@@ -117,6 +117,8 @@ uint32_t replica_last_epoch(const struct replica *r);
 bool replica_has_tables(const struct replica *r, uint64_t at);
 /* Returns true if a replica whose log ends at `tip` may take this one's tables (invariant M3). */
 bool replica_may_serve_tables(const struct replica *r, struct replica_tip tip);
+/* Returns true if the log has metadata changes and is known never to have had anything else. */
+bool replica_has_only_changes(const struct replica *r);
 /* Returns the end of the last record that has a queue entry and is no metadata change, or 0. */
 uint64_t replica_messages_end(const struct replica *r);
 /* What the plugin says; without one all is 0, and there are no replicas. */

@@ -47,6 +47,15 @@ bool replica_may_serve_tables(const struct replica *r, struct replica_tip tip)
 	return replica_has(r, tip.epoch, tip.end) && !is_outlived;
 }
 
+bool replica_has_only_changes(const struct replica *r)
+{
+	const struct log *log = r->config.log;
+	const struct queue *changes =
+		queues_find(&log->queues, slice_str(CHANGES_TOPIC), CHANGES_QUEUE_ID);
+	return changes && log->bytes.begin == 0 && log->reveal.end == replica_tip(r).end &&
+	       log->queues.n_units == (uint64_t)changes->visible;
+}
+
 uint64_t replica_messages_end(const struct replica *r)
 {
 	const struct queues *queues = &r->config.log->queues;
