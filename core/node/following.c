@@ -115,9 +115,10 @@ static const struct standing *master_at(const struct roll *roll, const char *add
 static void make_id_unique(struct broker_service *n)
 {
 	const struct replication *r = &n->replication;
-	int64_t id = n->broker->config.self.broker_id, free_id = roster_free_id(&r->roster);
-	if (id == free_id || !succession_is_id_taken(&r->roll_call.roll, id))
+	int64_t id = n->broker->config.self.broker_id;
+	if (!succession_is_id_taken(&r->roll_call.roll, id))
 		return;
+	int64_t free_id = roster_free_id_other_than(&r->roster, id);
 	LOG_WARN(r->roster.host, "slave_takes_free_id",
 		 "was=%" PRId64 " id=%" PRId64 " text=\"another slave uses the configured broker "
 		 "id, so this slave uses a free one\"", id, free_id);

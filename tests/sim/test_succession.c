@@ -319,6 +319,25 @@ static void an_id_is_not_reserved_for_a_broker_that_was_promoted(void **state)
 	world_destroy(w);
 }
 
+static void a_slave_takes_another_id_if_its_empty_master_registers_first(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	swap_roles_by_force(w);
+	lose_disk(w, B);
+	crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
+	part(w, A, NAMESRV);
+	start(w, NAMESRV);
+	start(w, B);
+	pass_ms(w, 1000);
+	simnet_heal(w->cluster.sim.net);
+	pass_ms(w, SETTLE_MS);
+	ask(w, NAMESRV, REQ_GET_BROKER_CLUSTER_INFO, NULL, "");
+	assert_true(answer_has(w, w->members[A]->address));
+	assert_true(answer_has(w, w->members[B]->address));
+	world_destroy(w);
+}
+
 static void a_slave_with_another_id_or_disk_is_no_second_copy(void **state)
 {
 	struct world *w = world_create(SYNC_TWO);
@@ -624,6 +643,7 @@ int main(void)
 		cmocka_unit_test(of_two_that_are_promoted_with_late_clocks_one_gives_way),
 		cmocka_unit_test(a_slave_whose_id_was_given_away_takes_another),
 		cmocka_unit_test(an_id_is_not_reserved_for_a_broker_that_was_promoted),
+		cmocka_unit_test(a_slave_takes_another_id_if_its_empty_master_registers_first),
 		cmocka_unit_test(a_slave_with_another_id_or_disk_is_no_second_copy),
 		cmocka_unit_test(a_master_is_back_in_the_routes_soon_after_a_late_goodbye),
 		cmocka_unit_test(a_slave_that_was_killed_shows_what_was_acknowledged),

@@ -48,12 +48,17 @@ static bool has_id(const struct roster *r, int64_t id)
 	return false;
 }
 
-int64_t roster_free_id(const struct roster *r)
+int64_t roster_free_id_other_than(const struct roster *r, int64_t taken)
 {
 	int64_t id = 1;
-	while (has_id(r, id))
+	while (id == taken || has_id(r, id))
 		id++;
 	return id;
+}
+
+int64_t roster_free_id(const struct roster *r)
+{
+	return roster_free_id_other_than(r, BROKER_MASTER_ID);
 }
 
 /* ---- terms ---- */

@@ -59,5 +59,8 @@ void roster_end_handover(struct roster *r);
 void roster_set_may_lack(struct roster *r, bool may_lack);
 /* The lowest id of a slave that no other member has. */
 int64_t roster_free_id(const struct roster *r);
+/* The same, but never `taken`. The roster counts the latest master's id as free, although a master
+ * that has lost its disk returns as a slave with that id. */
+int64_t roster_free_id_other_than(const struct roster *r, int64_t taken);
 
 #endif
