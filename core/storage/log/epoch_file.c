@@ -41,7 +41,9 @@ static void fit(struct epoch_file *f)
 	(void)epochs_trim(&f->epochs, log_begin(f->log));
 	epochs_free(&f->next);
 	epochs_copy(&f->next, &f->epochs);
-	if (epochs_cut(&f->next, log_end(f->log)))
+	/* An empty log has no epochs, even if it begins at an offset above 0. */
+	bool is_empty = log_begin(f->log) == log_end(f->log);
+	if (epochs_cut(&f->next, is_empty ? 0 : log_end(f->log)))
 		save(f);
 	else
 		ended(f, 0);
