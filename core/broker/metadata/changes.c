@@ -36,6 +36,9 @@ void changes_read_stamp(struct changes *c, enum table_id table, const json_t *fi
 
 void changes_put_stamp(struct changes *c, enum table_id table, struct json_writer *w)
 {
+	/* A power cut must not bring back a file whose missing records have expired since. */
+	if (c->file_stamps[table] != c->stamps[table])
+		document_sync_this_save(c->documents[table]);
 	c->file_stamps[table] = c->stamps[table];
 	if (c->stamps[table] != NO_STAMP)
 		jw_put_i64(w, STAMP_KEY, c->stamps[table]);

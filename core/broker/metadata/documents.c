@@ -26,6 +26,11 @@
 #define POSITION "mosaicLogOffset"
 
 static void save_soon(struct mosaic_timer *timer);
+void document_sync_this_save(struct document *doc)
+{
+	doc->must_sync = true;
+}
+
 static void save_lazy(struct mosaic_timer *timer);
 
 /* ---- life ---- */
@@ -125,7 +130,7 @@ static void save_ended(struct document *doc, int32_t status)
 	doc->waits_next = NULL;
 	if (status == 0) {
 		doc->on_disk = doc->saving;
-		doc->is_damaged = false;
+		doc->is_damaged = doc->must_sync = false;
 	}
 	if (status == 0 && doc->row->saved)
 		doc->row->saved(doc->table);
@@ -158,7 +163,7 @@ static bool is_saved(const struct document *doc)
 
 static void give_to_store(struct document *doc)
 {
-	bool is_lazy = doc->row->is_lazy && doc->all->is_started;
+	bool is_lazy = doc->row->is_lazy && doc->all->is_started && !doc->must_sync;
 	doc->doc = (struct mosaic_doc){
 		.req = { .done = store_has_saved, .data = doc },
 		.name = doc->row->name,
