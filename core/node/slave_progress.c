@@ -25,6 +25,8 @@ void slave_progress_update(struct broker_service *n)
 bool slave_progress_has_caught_up(const struct broker_service *n)
 {
 	const struct replication *r = &n->replication;
-	return r->progress.has_target && r->progress.term == r->roster.log_term &&
+	/* Consumer offsets arrive only after the log. A new slave has none until then. */
+	bool has_offsets = r->state_copy && state_copy_counts(r->state_copy).rounds > 0;
+	return has_offsets && r->progress.has_target && r->progress.term == r->roster.log_term &&
 	       log_end(n->log) >= r->progress.target;
 }
