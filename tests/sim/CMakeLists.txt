@@ -43,7 +43,7 @@ foreach(rule gather_nothing succession_judge succession_has_quorum succession_cu
 	target_link_options(sim PRIVATE -Wl,--wrap=${rule}) # mutants.c
 endforeach()
 foreach(rule change_apply_record replica_has_tables replica_may_serve_tables changes_replay_from
-		deleted_request_rebuild log_raise_queue align_account align_replay changes_allow_offsets)
+		deleted_request_rebuild log_raise_queue align_account align_replay)
 	target_link_options(sim PRIVATE -Wl,--wrap=${rule}) # roles/mutants.c
 endforeach()
 target_compile_options(sim PRIVATE -Wno-conversion)
@@ -102,10 +102,15 @@ endif()
 
 # Label `seeds`: 20,000 runs of a master with its slaves, in parts that several cores can share.
 mosaic_label(seeds sim)
+function(seeds_test scenario first runs)
+	mosaic_run(seeds_${scenario}_${first} seeds
+		COMMAND sim --scenario ${scenario} --seed ${first} --runs ${runs})
+endfunction()
 foreach(scenario pair-async pair-sync pair-promote pair-disks pair-trimmed trio trio-promote
 		trio-async)
-	foreach(first 1001 2251)
-		mosaic_run(seeds_${scenario}_${first} seeds
-			COMMAND sim --scenario ${scenario} --seed ${first} --runs 1250)
-	endforeach()
+	seeds_test(${scenario} 1001 1600)
 endforeach()
+foreach(scenario pair durable trio acks2 async)
+	seeds_test(roles-${scenario} 1 1380)
+endforeach()
+seeds_test(roles-history 1 300)

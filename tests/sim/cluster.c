@@ -26,6 +26,19 @@ static int32_t lying_sync(struct mosaic_stream *stream, struct mosaic_sync *req)
 	return ops->trim(stream, 0, &req->req);
 }
 
+/* A full disk stops only the commit log. The stores for real disks buffer consume-queue entries. */
+static int32_t reserve_beside_ballast(struct mosaic_stream *stream, uint32_t max_len,
+				      struct mosaic_span *room)
+{
+	const struct mosaic_store_ops *ops = mosaic_plugin_store_memory.ops;
+	bool is_exempt = stream->name.kind != MOSAIC_COMMIT_LOG;
+	uint64_t ballast = is_exempt && stream->disk->used >= BALLAST_BYTES ? BALLAST_BYTES : 0;
+	stream->disk->used -= ballast;
+	int32_t rc = ops->reserve(stream, max_len, room);
+	stream->disk->used += ballast;
+	return rc;
+}
+
 static void adopt(const struct mosaic_plugin *from, struct loaded_plugin *to)
 {
 	struct mosaic_error err = ERR_INIT;
@@ -40,6 +53,7 @@ void cluster_plugins_init(struct cluster_plugins *p)
 	adopt(&mosaic_plugin_transport_memory, &p->transport);
 	adopt(&mosaic_plugin_store_memory, &p->store);
 	p->store.desc.caps |= MOSAIC_STORE_CAP_SYNC | MOSAIC_STORE_CAP_CRASH; /* on these disks */
+	p->store.ops.store.reserve = reserve_beside_ballast;
 	adopt(&mosaic_plugin_repl_sync, &p->repl_sync);
 	adopt(&mosaic_plugin_repl_async, &p->repl_async);
 	adopt(&mosaic_plugin_flush_sync, &p->flush_sync);

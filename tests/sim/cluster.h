@@ -91,7 +91,7 @@ void member_start_in(struct member *m, uint64_t ns);
 void member_kill(struct member *m, uint32_t how); /* enum mosaic_disk_crash */
 void member_lose_disk(struct member *m);          /* it is killed, too */
 void member_stop(struct member *m);               /* properly; checks that nothing leaks */
-/* Fills or frees the broker's disk. On a full disk appends fail; metadata files are still saved. */
+/* Fills or frees the broker's disk. Only appends to the commit log fail on a full disk. */
 void member_set_disk_full(struct member *m, bool is_full);
 struct mosaic_stream *member_log(const struct member *m); /* on its disk; NULL: none yet */
 bool cluster_is_up(const struct cluster *c);

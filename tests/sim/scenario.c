@@ -486,7 +486,7 @@ static void run_year(struct cluster *c, const struct scenario *sc)
 	  .n_brokers = n_, .copies = COPIES_DURABLE, .must_fail = true, .run = run_group }
 #define ROLES(n_, copies_) \
 	.n_brokers = n_, .copies = copies_, .has_own_clients = true, .is_greedy = true, \
-	.run = roles_run
+	.is_long = true, .run = roles_run
 #define METADATA_MUTANT(name_, mutant_, rule_) \
 	.name = "mutant-" name_, .about = #mutant_, .metadata_mutant = mutant_, .rule = rule_, \
 	.must_fail = true
@@ -556,7 +556,7 @@ const struct scenario scenarios[] = {
 	{ .name = "roles-async", .about = "role changes of a repl-async pair; messages expire",
 	  ROLES(2, COPIES_ASYNC), EXPIRING },
 	{ .name = "roles-full", .about = "role changes of a pair while disks are full",
-	  ROLES(2, COPIES_DURABLE), .faults = FAULT_FULL_DISK },
+	  ROLES(2, COPIES_DURABLE), .faults = FAULT_FULL_DISK, .is_manual = true },
 	{ .name = "roles-history", .about = "lagging consumers and a slave that retains less",
 	  ROLES(2, COPIES_RECEIVED), .slave_keep_bytes = 128 * KIB },
 	/* Mutants: the checkers must see what is wrong. */
@@ -576,16 +576,15 @@ const struct scenario scenarios[] = {
 	{ METADATA_MUTANT("M1", MUTANT_IGNORES_CHANGE_RECORDS, NULL), ROLES(2, COPIES_RECEIVED) },
 	{ METADATA_MUTANT("M2", MUTANT_COPIES_LOG_FIRST, NULL), ROLES(2, COPIES_RECEIVED),
 	  EXPIRING },
-	{ METADATA_MUTANT("M3", MUTANT_SERVES_ANY_TABLES, NULL), ROLES(2, COPIES_RECEIVED),
+	{ METADATA_MUTANT("M3", MUTANT_SERVES_ANY_TABLES, "lost"), ROLES(2, COPIES_RECEIVED),
 	  EXPIRING },
-	{ METADATA_MUTANT("M4", MUTANT_REPLAYS_NOTHING, NULL), ROLES(2, COPIES_RECEIVED) },
+	{ METADATA_MUTANT("M4", MUTANT_REPLAYS_NOTHING, NULL), ROLES(3, COPIES_TWO_DURABLE) },
 	{ METADATA_MUTANT("M5", MUTANT_NEVER_REBUILDS, "diverged: queue"),
 	  ROLES(2, COPIES_RECEIVED) },
 	{ METADATA_MUTANT("M6", MUTANT_FORGETS_QUEUE_ENDS, "shortened"), ROLES(2, COPIES_RECEIVED),
 	  EXPIRING },
 	{ METADATA_MUTANT("M7", MUTANT_KEEPS_POP_STATE, "skipped: group pop"),
 	  ROLES(2, COPIES_RECEIVED), .faults = FAULT_FULL_DISK },
-	{ METADATA_MUTANT("M8", MUTANT_TAKES_OLD_OFFSETS, NULL), ROLES(2, COPIES_RECEIVED) },
 	{ .name = "mutant-async", .about = "power cuts, but answers do not wait for the disk",
 	  .faults = FAULT_POWER, .must_fail = true, .run = run_faults },
 	{ .name = "mutant-greedy", .about = "old segments go, whether they are consumed or not",

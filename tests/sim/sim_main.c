@@ -37,13 +37,14 @@ struct totals {
 	uint64_t events, ok, refused, unknown, seen, commits;
 };
 
-/* Printed if an assertion of the product ends the process. */
+/* Printed if an assertion, or a broker that cannot reopen its store, ends the process. */
 static char abort_report[160];
 
 static void report_abort(int number)
 {
-	(void)number;
 	(void)!write(STDOUT_FILENO, abort_report, strlen(abort_report));
+	signal(number, SIG_DFL);
+	raise(number);
 }
 
 static void run_seed(const struct options *o, const struct scenario *sc, uint64_t seed,
@@ -164,7 +165,7 @@ static uint32_t run_all(struct options *o)
 		const struct scenario *sc = &scenarios[i];
 		struct totals t = { 0 };
 		if (o->scenario ? strcmp(o->scenario, sc->name) != 0
-				: sc->must_fail != o->mutants || sc->has_own_clients)
+				: sc->must_fail != o->mutants || sc->is_manual)
 			continue;
 		if (o->mutants) {
 			failed += !run_mutant(o, sc);
@@ -228,6 +229,7 @@ int main(int argc, char **argv)
 	if (bad || optind != argc)
 		return fputs(usage, stderr), 2;
 	signal(SIGABRT, report_abort);
+	signal(SIGTERM, report_abort);
 	cluster_plugins_init(&o.plugins);
 	uint32_t failed = run_all(&o);
 	cluster_plugins_fini(&o.plugins);

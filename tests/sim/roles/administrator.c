@@ -16,7 +16,9 @@ static bool has_remark(const struct response *response, const char *text)
 static enum outcome outcome_of(const struct response *response)
 {
 	switch (response->code) {
-	case RES_SUCCESS:
+	case RES_SUCCESS: /* a slave confirms a deletion and leaves it to its master */
+		if (has_remark(response, "nothing was changed"))
+			return OUTCOME_REFUSED;
 		return response->remark.len == 0 ? OUTCOME_REPLICATED : OUTCOME_LOCAL;
 	case RES_SYSTEM_ERROR:
 		return has_remark(response, "from slave broker") ? OUTCOME_REFUSED : OUTCOME_FAILED;
@@ -180,6 +182,15 @@ static void next_change(struct mosaic_timer *timer)
 		administrator_change(a, address, setting, draw_value(a, setting));
 	else
 		schedule_next(a);
+}
+
+void administrator_change_offsets(struct administrator *a, const char *address)
+{
+	bool deletes = sim_chance(a->agent.sim, 3);
+	enum setting setting = deletes ? SETTING_TEMP_A : SETTING_IDLE_OFFSET;
+	if (!a->is_busy && catalog_may_change(a->catalog, setting))
+		administrator_change(a, address, setting,
+				     deletes ? SETTING_ABSENT : draw_value(a, setting));
 }
 
 void administrator_resume(struct administrator *a)

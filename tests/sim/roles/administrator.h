@@ -26,6 +26,8 @@ void administrator_start(struct administrator *a, struct cluster *c, struct hist
 void administrator_resume(struct administrator *a);
 void administrator_pause(struct administrator *a);
 void administrator_hurry(struct administrator *a, uint32_t n_changes);
+/* Resets the idle group or deletes a topic, unless another request is in flight. */
+void administrator_change_offsets(struct administrator *a, const char *address);
 /* Sends the request that gives a setting this value. SETTING_ABSENT deletes a topic or group. */
 void administrator_change(struct administrator *a, const char *address, enum setting setting,
 			  int64_t value);

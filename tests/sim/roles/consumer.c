@@ -1,4 +1,5 @@
 #include "sim/roles/consumer.h"
+#include "base/num.h"
 #include <inttypes.h>
 
 #define HOLD_MS 5000
@@ -179,6 +180,8 @@ static void on_offset(void *ctx, uint32_t generation, const struct response *res
 	if (is_known) {
 		set_position(q, response->code == RES_SUCCESS ? response_number(response, "offset")
 							      : 0);
+		int64_t *queried = &q->consumer->history->queried[q->consumer->reader][q->queue];
+		*queried = num_max(*queried, q->record->position);
 		if (q->record->position > 0)
 			sim_say(q->consumer->agent.sim, "group %s starts in %s:%d at %" PRId64,
 				QUEUE_ARGS(q), q->record->position);

@@ -14,7 +14,8 @@ void episode_add_fault(struct episode *e, uint64_t now_ns)
 void episode_add_hand_over(struct episode *e, uint64_t now_ns)
 {
 	episode_add_fault(e, now_ns);
-	e->has_hand_over = e->has_restart = e->has_clean_end = true;
+	e->n_restarts++;
+	e->has_clean_end = true;
 }
 
 void episode_allow_loss(struct episode *e, enum loss loss)
@@ -24,11 +25,11 @@ void episode_allow_loss(struct episode *e, enum loss loss)
 }
 
 /* After a clean stop the master needs a replica to confirm that its store is not an old backup. Any
- * further fault may keep that replica away. */
+ * further fault may keep that replica away. After a crash it needs a slave that has not crashed. */
 bool episode_may_rewind(const struct episode *e)
 {
 	return e->has_unsure_master || e->has_forced_promotion || e->has_lost_disk ||
-	       (e->has_clean_end && e->n_faults > 1);
+	       (e->has_clean_end && e->n_faults > 1) || e->n_restarts > 1;
 }
 
 bool outcome_survives(enum outcome outcome, enum loss loss)

@@ -43,9 +43,9 @@ struct episode {
 	enum loss loss;
 	uint32_t n_faults;
 	uint64_t first_fault_ns;
-	bool has_restart;   /* a broker opened its store again */
-	bool has_clean_end; /* a broker was stopped, or handed over */
-	bool has_hand_over, has_forced_promotion, has_power_cut, has_lost_disk;
+	uint32_t n_restarts; /* outages and role changes: a broker opens its store again */
+	bool has_clean_end;  /* a broker was stopped, or handed over */
+	bool has_forced_promotion, has_power_cut, has_lost_disk;
 	bool has_unsure_master; /* a master could not know whether its log had become shorter */
 	bool has_isolation;     /* a partition or a pause */
 };

@@ -48,7 +48,7 @@ static void record_outage(struct run *r, const struct member *m, enum outage out
 	struct episode *e = &r->episode;
 	bool is_async = r->cluster->config.copies == COPIES_ASYNC;
 	episode_add_fault(e, r->sim->now_ns);
-	e->has_restart = true;
+	e->n_restarts++;
 	e->has_clean_end |= outage == OUTAGE_STOP;
 	e->has_unsure_master |= outage != OUTAGE_STOP && is_async;
 	e->has_power_cut |= outage == OUTAGE_POWER_CUT;

@@ -86,6 +86,9 @@ static bool may_repeat(const struct history *h, enum reader reader, const struct
 	if (reader == READER_POP)
 		return m->pop_acked_ns == 0 || m->pop_acked_ns >= requested_ns ||
 		       h->episode->loss == LOSS_ANY;
+	/* A replica with an empty disk knows no offsets until it reaches another one. */
+	if (r->has_restarted && h->episode->has_lost_disk)
+		return true;
 	/* In each of these cases the consumer continues at the offset that a broker has stored. */
 	bool reads_stored_offset = r->has_restarted || episode_may_rewind(h->episode) ||
 				   (is_reset && r->lost_response_ns != 0);
@@ -99,6 +102,9 @@ void history_delivered(struct history *h, enum reader reader, struct sent_messag
 		sim_fail(h->sim, "repeated: group %s receives message %u at offset %" PRId64
 			 " of %s:%d again", reader_groups[reader], (uint32_t)(m - h->messages),
 			 offset, queue_topics[m->queue], queue_id_of(m->queue));
+	const struct deletion_record *d = &h->deletions[m->queue];
+	if (m->sent_ns < d->until_ns && d->until_ns < requested_ns)
+		h->readers[reader][m->queue].has_read_deleted = true;
 	m->delivered_ns[reader] = h->sim->now_ns;
 	h->n_delivered++;
 }

@@ -29,7 +29,7 @@ struct sent_message {
 
 /* What happened to a queue's topic in this episode. */
 struct deletion_record {
-	uint64_t began_ns; /* of the latest deletion */
+	uint64_t began_ns; /* of the latest deletion, or of an episode that began without it */
 	uint64_t until_ns; /* a message sent before this time may have been deleted */
 	uint64_t certain_ns[N_LOSSES]; /* a message acknowledged before this time must be gone */
 	bool is_recreated;
@@ -41,6 +41,7 @@ struct reader_record {
 	uint64_t at_zero_ns;       /* when the broker last sent it to offset 0 */
 	uint64_t lost_response_ns;
 	bool has_timed_out, has_restarted;
+	bool has_read_deleted; /* from a slave that had not received the deletion */
 };
 
 /* The push consumer's group is reset in QUEUE_BUSY_0 at most once in an episode. */
@@ -58,6 +59,7 @@ struct history {
 	uint32_t last_id;
 	uint32_t n_acked, n_delivered;
 	int64_t settled_end[N_QUEUES];
+	int64_t queried[N_READERS][N_QUEUES]; /* the highest start offset in this episode */
 	struct deletion_record deletions[N_QUEUES];
 	struct reader_record readers[N_READERS][N_QUEUES];
 	struct reset_record reset;

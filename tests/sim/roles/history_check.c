@@ -92,13 +92,19 @@ static bool may_skip(const struct history *h, enum reader reader, enum test_queu
 	const struct reader_record *r = &h->readers[reader][queue];
 	if (reader == READER_POP || offset >= r->highest)
 		return false;
-	if (e->loss == LOSS_ANY && e->n_faults > 1)
+	/* A master trusts an offset that it has given to any group. */
+	enum reader other = reader == READER_PUSH ? READER_LITE_PULL : READER_PUSH;
+	bool is_trusted = offset < h->queried[other][queue];
+	if (e->loss == LOSS_ANY && (e->n_faults > 1 || is_trusted))
 		return true;
-	if (d->until_ns == 0)
-		return false;
+	if (d->until_ns == 0 || is_trusted)
+		return d->until_ns != 0;
+	/* The master checks a group's first pull only. A stale slave can mislead it later. */
+	if (r->has_read_deleted && e->n_faults > 0)
+		return true;
 	/* A commit that timed out can arrive after the topic was created again. */
 	bool is_corrected = d->certain_ns[e->loss] == d->began_ns && r->at_zero_ns > d->until_ns;
-	return r->has_timed_out || (e->has_restart && !is_corrected);
+	return r->has_timed_out || (e->n_restarts > 0 && !is_corrected);
 }
 
 /* A broker reports a reset in one pull response. If that is lost, the consumer misses it. */
@@ -165,12 +171,15 @@ void history_settle(struct history *h, const struct snapshot *master)
 	}
 	for (enum test_queue queue = 0; queue < N_QUEUES; queue++) {
 		h->settled_end[queue] = master->queues[queue].max;
-		h->deletions[queue] = (struct deletion_record){ 0 };
+		h->deletions[queue] = (struct deletion_record){
+			.began_ns = master->queues[queue].exists ? 0 : h->sim->now_ns,
+		};
 		for (enum reader r = 0; r < N_READERS; r++) {
 			int64_t position = h->readers[r][queue].position;
 			h->readers[r][queue] =
 				(struct reader_record){ .position = position, .highest = position };
 		}
 	}
+	memset(h->queried, 0, sizeof(h->queried));
 	h->reset = (struct reset_record){ 0 };
 }

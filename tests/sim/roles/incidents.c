@@ -3,6 +3,7 @@
  * one incident with random details: the group may be weakened first, clients write in a burst just
  * before it, and further faults may hit the recovery.
  */
+#include "disk.h"
 #include "sim/group.h"
 #include "sim/roles/run.h"
 #include <string.h>
@@ -69,6 +70,27 @@ static void write_burst(struct run *r)
 	cluster_run(r->cluster, draw_duration(r->sim, 500 * MS_NS));
 }
 
+/* Holds back all that the master sends to its slaves while offsets are reset or deleted. A slave
+ * may then receive the change before the response to an earlier poll for offsets. */
+static void reorder_replication(struct run *r, const struct member *master)
+{
+	struct cluster *c = r->cluster;
+	episode_add_fault(&r->episode, r->sim->now_ns);
+	r->episode.has_isolation = true;
+	administrator_pause(&r->administrator);
+	cluster_run(c, 100 * MS_NS);
+	sim_say(r->sim, "data from %s to its slaves is delayed", master->node->name);
+	for (const struct member *m = c->brokers; m < c->brokers + c->config.n_brokers; m++)
+		if (m != master)
+			simnet_block(r->sim->net, master->node, m->node);
+	cluster_run(c, 1100 * MS_NS);
+	administrator_change_offsets(&r->administrator, master->address);
+	cluster_run(c, 50 * MS_NS);
+	simnet_heal(r->sim->net);
+	wait_up_to(r, 100 * MS_NS);
+	administrator_resume(&r->administrator);
+}
+
 /* With repl-async, makes the slave lag, so that the next fault loses acknowledged messages. */
 static void let_slave_lag(struct run *r, const struct member *master)
 {
@@ -115,6 +137,20 @@ static void play_restart(struct run *r, struct member *master)
 	recover_with_more_faults(r, down_ns);
 }
 
+/* Kills a replica with a new disk at the moment when it has copied all or a part of the log. */
+static void interrupt_copy(struct run *r, struct member *m)
+{
+	const struct mosaic_stream *source = member_log(any_replica_but(r, m));
+	uint64_t deadline_ns = r->sim->now_ns + 12 * SECOND_NS;
+	uint64_t end = source->end;
+	if (sim_chance(r->sim, 2))
+		end = sim_between(r->sim, source->begin, end);
+	while (r->sim->now_ns < deadline_ns && !r->sim->has_failed &&
+	       !(member_log(m) && member_log(m)->end >= end))
+		cluster_run(r->cluster, MS_NS);
+	fault_outage(r, m, sim_chance(r->sim, 3) ? OUTAGE_POWER_CUT : OUTAGE_KILL, 0);
+}
+
 /* A machine with an empty disk takes over a replica's address. It may be promoted afterwards. */
 static void play_replacement(struct run *r, struct member *master)
 {
@@ -125,6 +161,8 @@ static void play_replacement(struct run *r, struct member *master)
 	bool restarts_namesrvs = !is_async(r) && sim_chance(r->sim, 4);
 	for (uint32_t i = 0; restarts_namesrvs && i < c->n_namesrvs; i++)
 		fault_namesrv(r, &c->namesrvs[i]);
+	if (!is_async(r) && sim_chance(r->sim, 2))
+		interrupt_copy(r, m);
 	recover_with_more_faults(r, down_ns);
 	if (m != master && sim_chance(r->sim, 2))
 		play_hand_over(r);
@@ -273,7 +311,10 @@ void incident_play(struct run *r)
 	/* With repl-async a lost master is the only fault of its episode: see faults.c. */
 	if (is_weakened && !(is_async(r) && kind >= 9))
 		weaken_group(r, master);
-	write_burst(r);
+	if (!is_weakened && !is_async(r) && sim_chance(r->sim, 4))
+		reorder_replication(r, master);
+	else
+		write_burst(r);
 	if (kind < 1)
 		wait_up_to(r, 5 * SECOND_NS);
 	else if (kind < 4 || (kind < 6 && !(faults & FAULT_DISK)))

@@ -3,8 +3,7 @@
 #include <string.h>
 
 #define PERIOD_NS (800 * MS_NS)
-#define VALID_NS (30 * SECOND_NS)  /* the Java client trusts a lock for this long */
-#define COPIED_NS (2500 * MS_NS) /* by then a healthy slave has a copy of a lock */
+#define VALID_NS (30 * SECOND_NS) /* the Java client trusts a lock for this long */
 
 /* Each episode uses other queue ids, so a lock that an earlier one lost has no effect. */
 static void enter_episode(struct lockers *l)
@@ -17,17 +16,12 @@ static void enter_episode(struct lockers *l)
 		memset(l->clients[i].locks, 0, sizeof(l->clients[i].locks));
 }
 
-/*
- * Locks are kept in memory and copied each second. A hand-over keeps all of them. A restart or a
- * fail-over keeps those that the slave had copied. A broker that is cut off or paused grants locks
- * without knowing of others, and a second fault can take the only copy.
- */
-static bool is_guaranteed(const struct episode *e, const struct held_lock *lock)
+/* Locks are kept in memory, and the master copies each new one to the slaves that it reaches. So
+ * they survive one fault, unless that fault separates running brokers from each other, or
+ * leaves a slave with an empty disk that grants locks while the group has no master. */
+static bool are_locks_guaranteed(const struct episode *e)
 {
-	if (e->n_faults > 1 || e->has_isolation)
-		return false;
-	return !e->has_restart || e->has_hand_over ||
-	       lock->since_ns + COPIED_NS < e->first_fault_ns;
+	return e->n_faults <= 1 && !e->has_isolation && !e->has_lost_disk;
 }
 
 static void check_granted(struct locker *self, uint32_t queue)
@@ -38,7 +32,7 @@ static void check_granted(struct locker *self, uint32_t queue)
 	const struct held_lock *lock = &other->locks[queue];
 	if (lock->since_ns == 0 || lock->renewed_ns + VALID_NS < sim->now_ns)
 		return;
-	if (!l->is_contested[queue] && is_guaranteed(l->episode, lock))
+	if (!l->is_contested[queue] && are_locks_guaranteed(l->episode))
 		sim_fail(sim, "lock: %s is granted queue %u, which %s has held for %.3f s",
 			 self->agent.node->name, queue, other->agent.node->name,
 			 (double)(sim->now_ns - lock->since_ns) / 1e9);

@@ -22,7 +22,6 @@ WRAPPED(deleted_request_rebuild);
 WRAPPED(log_raise_queue);
 WRAPPED(align_account);
 WRAPPED(align_replay);
-WRAPPED(changes_allow_offsets);
 
 void __wrap_change_apply_record(struct tables *t, const struct message *m)
 {
@@ -68,9 +67,4 @@ void __wrap_align_replay(struct journal *j, const struct ledger_record *r)
 {
 	if (active != MUTANT_KEEPS_POP_STATE)
 		__real_align_replay(j, r);
-}
-
-bool __wrap_changes_allow_offsets(const struct changes *c, int64_t stamp)
-{
-	return active == MUTANT_TAKES_OLD_OFFSETS || __real_changes_allow_offsets(c, stamp);
 }

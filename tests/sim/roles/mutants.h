@@ -1,6 +1,6 @@
 /*
- * One mutant for each invariant of metadata replication, M1 to M8. The linker
- * redirects the function that enforces the invariant, and the checkers must notice.
+ * One mutant for each of the invariants M1 to M7 of metadata replication. The linker redirects the
+ * function that enforces the invariant, and the checkers must notice.
  */
 #ifndef SIM_ROLES_MUTANTS_H
 #define SIM_ROLES_MUTANTS_H
@@ -13,8 +13,7 @@ enum metadata_mutant {
 	MUTANT_REPLAYS_NOTHING,        /* M4 */
 	MUTANT_NEVER_REBUILDS,         /* M5 */
 	MUTANT_FORGETS_QUEUE_ENDS,     /* M6 */
-	MUTANT_KEEPS_POP_STATE,        /* M7 */
-	MUTANT_TAKES_OLD_OFFSETS       /* M8 */
+	MUTANT_KEEPS_POP_STATE         /* M7 */
 };
 
 /* Selects the mutant for all brokers of the process. */

@@ -56,7 +56,8 @@ static bool is_risky(const struct promoter *p)
 static void on_forced_promotion(struct promoter *p)
 {
 	struct episode *e = &p->run->episode;
-	e->has_forced_promotion = e->has_restart = true;
+	e->has_forced_promotion = true;
+	e->n_restarts++;
 	if (is_risky(p))
 		episode_allow_loss(e, LOSS_ANY);
 	else if (p->promotion.claim != PROMOTION_LOSES_NOTHING)
