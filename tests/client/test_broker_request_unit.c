@@ -233,6 +233,21 @@ static void a_single_attempt_still_refreshes_the_route(void **state)
 	assert_outcome(c, 0, RES_SUCCESS);
 }
 
+static void a_single_attempt_outlasts_the_time_limit_for_its_route(void **state)
+{
+	struct cluster *c = *state;
+	c->replicas[0].response = SILENT;
+	c->request = (struct broker_request){ .ask = { .code = REQ_POP_MESSAGE, .data = c },
+					      .done = on_done, .topic = "T", .broker_name = "A",
+					      .retry = RETRY_NEVER, .hold_ns = SECOND_NS };
+	broker_request_start(&c->rig.engine, &c->request, BROKER_REQUEST_NS);
+	advance(c, 3500);
+	assert_int_equal(c->n_done, 0);
+	advance(c, 600);
+	assert_outcome(c, MOSAIC_E_TIMEOUT, -1);
+	assert_false(ask_waits(&c->request.ask));
+}
+
 static void a_route_that_was_forgotten_is_fetched_again(void **state)
 {
 	struct cluster *c = *state;
@@ -375,6 +390,7 @@ int main(void)
 		CASE(a_request_leaves_a_silent_master_that_has_been_replaced),
 		CASE(a_request_that_is_unsafe_to_repeat_stays_with_a_silent_master),
 		CASE(a_single_attempt_still_refreshes_the_route),
+		CASE(a_single_attempt_outlasts_the_time_limit_for_its_route),
 		CASE(a_route_that_was_forgotten_is_fetched_again),
 		CASE(closing_the_engine_cancels_a_paused_request),
 		CASE(a_send_waits_for_the_new_master),

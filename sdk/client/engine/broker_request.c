@@ -221,6 +221,8 @@ static void route_fetched(struct route_wait *wait, struct route *route, int stat
 {
 	struct broker_request *r = wait->data;
 	(void)route;
+	/* route_timed_out would end the request while its attempt is still pending. */
+	r->engine->host->timer_stop(r->engine->host, &r->timer);
 	if (find_broker(r)) {
 		attempt(r, time_left(r));
 		return;
