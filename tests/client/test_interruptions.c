@@ -5,7 +5,9 @@
  */
 #include "stand_in.h"
 #include <malloc.h>
+#include <stdatomic.h>
 #include <string.h>
+#include <unistd.h>
 
 #define NEW(type, ...)                                                                            \
 	(&(struct mosaic_##type){ .struct_size = sizeof(struct mosaic_##type), __VA_ARGS__ })
@@ -20,7 +22,10 @@ struct fixture {
 	struct mosaic_consumer *consumer;
 	struct mosaic_puller *puller;
 	struct mosaic_popper *popper;
+	struct mosaic_future *future;
+	struct mosaic_slice body;
 	const struct blocking_call *call;
+	_Atomic pid_t caller; /* the thread's id, set just before its call */
 	int32_t status;
 	uint32_t count;
 };
@@ -239,6 +244,92 @@ static void the_client_can_be_destroyed_during_each_blocking_call(void **state)
 		destroy_during(&calls[i], true);
 }
 
+/* ---- destruction during a call that has no request at the broker ---- */
+
+static int32_t send_body(struct fixture *f)
+{
+	const struct mosaic_message *message = NEW(message, .topic = "T", .body = f->body);
+	f->caller = gettid();
+	return mosaic_producer_send(f->producer, message, NULL);
+}
+
+static int32_t await_future(struct fixture *f)
+{
+	f->caller = gettid();
+	return mosaic_future_wait(f->future, LONG_MS, NULL);
+}
+
+static pthread_t start_call(struct fixture *f)
+{
+	pthread_t thread;
+	assert_int_equal(pthread_create(&thread, NULL, run_call, f), 0);
+	while (f->caller == 0)
+		nap_ms(1);
+	return thread;
+}
+
+static bool is_asleep(pid_t thread_id)
+{
+	char path[64], state = '?';
+	snprintf(path, sizeof(path), "/proc/self/task/%d/stat", (int)thread_id);
+	FILE *file = fopen(path, "re");
+	assert_non_null(file);
+	assert_int_equal(fscanf(file, "%*s %*s %c", &state), 1);
+	fclose(file);
+	return state == 'S';
+}
+
+static int64_t cpu_time_ms(pthread_t thread)
+{
+	clockid_t clock;
+	struct timespec time;
+	assert_int_equal(pthread_getcpuclockid(thread, &clock), 0);
+	assert_int_equal(clock_gettime(clock, &time), 0);
+	return time.tv_sec * 1000 + time.tv_nsec / 1000000;
+}
+
+static void a_producer_can_be_destroyed_while_a_send_compresses_its_body(void **state)
+{
+	static const struct blocking_call call = { send_body, NULL, REQ_SEND_MESSAGE_V2, false };
+	static uint8_t body[2 << 20];
+	struct fixture f = { .call = &call, .body = { body, sizeof(body) } };
+	uint32_t random = 1;
+	(void)state;
+	for (size_t i = 0; i < sizeof(body); i++) {
+		random = random * 1664525 + 1013904223;
+		body[i] = (uint8_t)(random >> 28);
+	}
+	open_fixture(&f, respond);
+	pthread_t thread = start_call(&f);
+	int64_t began_ms = cpu_time_ms(thread);
+	while (cpu_time_ms(thread) < began_ms + 3 && !is_asleep(f.caller))
+		nap_ms(1);
+	destroy_producer(&f);
+	pthread_join(thread, NULL);
+	if (f.status != MOSAIC_E_CLOSED)
+		assert_int_equal(f.status, MOSAIC_E_CANCELED);
+	mosaic_client_destroy(&f.client);
+	stand_in_close(&f.broker);
+}
+
+static void a_future_can_be_freed_while_a_thread_waits_for_it(void **state)
+{
+	static const struct blocking_call call = { await_future, NULL, REQ_SEND_MESSAGE_V2, false };
+	struct fixture f = { .call = &call };
+	(void)state;
+	open_fixture(&f, respond);
+	const struct mosaic_message *message = NEW(message, .topic = "T", .body = BODY);
+	assert_int_equal(mosaic_producer_send_future(f.producer, message, &f.future), 0);
+	pthread_t thread = start_call(&f);
+	while (!is_asleep(f.caller))
+		nap_ms(1);
+	mosaic_future_free(&(struct mosaic_future *){ f.future });
+	mosaic_client_destroy(&f.client);
+	pthread_join(thread, NULL);
+	assert_int_equal(f.status, MOSAIC_E_CANCELED);
+	stand_in_close(&f.broker);
+}
+
 /* ---- the pop consumer ---- */
 
 static void put_popped(struct asked *a, int64_t offset, const char *props)
@@ -344,6 +435,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(an_object_can_be_destroyed_during_each_blocking_call),
 		cmocka_unit_test(the_client_can_be_destroyed_during_each_blocking_call),
+		cmocka_unit_test(a_producer_can_be_destroyed_while_a_send_compresses_its_body),
+		cmocka_unit_test(a_future_can_be_freed_while_a_thread_waits_for_it),
 		cmocka_unit_test(a_message_with_an_unwanted_tag_is_acknowledged_and_not_returned),
 		cmocka_unit_test(a_receive_continues_when_the_master_returns),
 		cmocka_unit_test(a_receive_times_out_while_several_brokers_wait_for_the_route),

@@ -1,4 +1,5 @@
-/* A send that is waited for later, or never. Two hold a future: its owner and the send. */
+/* A send that is waited for later, or never. The owner, the send and each waiting thread hold a
+ * reference to the future. */
 #include "producer/producer_priv.h"
 #include <stdlib.h>
 #include <time.h>
@@ -62,6 +63,7 @@ int32_t mosaic_future_wait(struct mosaic_future *f, uint32_t timeout_ms,
 	struct timespec due = client_due(timeout_ms);
 	int32_t rc = MOSAIC_E_TIMEOUT;
 	pthread_mutex_lock(&f->lock);
+	f->refs++;
 	bool may_wait = !pthread_equal(f->core, pthread_self());
 	while (!f->is_done && may_wait && pthread_cond_timedwait(&f->ended, &f->lock, &due) == 0)
 		;
@@ -73,6 +75,7 @@ int32_t mosaic_future_wait(struct mosaic_future *f, uint32_t timeout_ms,
 		rc = MOSAIC_E_INVAL;
 	}
 	pthread_mutex_unlock(&f->lock);
+	future_drop(f);
 	return rc;
 }
 

@@ -155,6 +155,7 @@ static const struct send_shape normal = { .code = 0 };
 int32_t mosaic_producer_send(struct mosaic_producer *p, const struct mosaic_message *message,
 			     struct mosaic_send_result *result)
 {
+	CLIENT_CALL(p->client, &p->member); /* compressing a large body takes a while */
 	struct mosaic_send_result local;
 	return producer_send_wait(p, message, &normal, result ? result : &local);
 }
