@@ -36,7 +36,8 @@ void tls_decrypt(struct tls_session *s, struct mosaic_slice ciphertext)
 			tcp_input_plain(c, s->tls->decrypted, len);
 	}
 	s->input = (struct mosaic_slice){ 0 };
-	if (result == SSL_ERROR_ZERO_RETURN)
+	/* Finishing would drop the frames of a held connection. It ends when the socket does. */
+	if (result == SSL_ERROR_ZERO_RETURN && !c->held)
 		tcp_conn_finish(c, MOSAIC_E_CLOSED, "closed by the peer");
 	else if (result == SSL_ERROR_SSL || result == SSL_ERROR_SYSCALL)
 		tcp_conn_end(c, MOSAIC_E_CORRUPT, s->why);

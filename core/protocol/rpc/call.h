@@ -25,7 +25,7 @@ struct call {
 	struct mosaic_timer timer;
 	struct peer *peer;             /* holds a reference while it waits */
 	const struct header *response; /* in done(), status 0 */
-	struct mosaic_slice body;      /* in done(), status 0 */
+	struct mosaic_slice body;      /* in done(); with E_CLOSED, the close reason or empty */
 };
 
 /* A request under construction: call_begin, header_put... on writer, call_end or

@@ -58,6 +58,8 @@ static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, cons
 	LOG_DEBUG(peer->host, "peer_closed", "peer=%s status=%d why=%s", peer->address.text, status,
 		  host_log_quote(text, sizeof(text), why));
 	peer->conn = NULL;
+	LIST_FOR(it, &peer->calls)
+		LIST_ENTRY(it, struct call, link)->body = slice_str(why ? why : "");
 	call_break_all(peer, MOSAIC_E_CLOSED);
 	/* A burst that the connection did not survive: what it began is owed to others. */
 	if (peer->handler->burst_end)

@@ -49,6 +49,12 @@ static void answered(struct call *call)
 		dial(a);
 		return;
 	}
+	if (call->status == MOSAIC_E_CLOSED && call->body.len > 0) {
+		char why[sizeof(a->why)];
+		snprintf(why, sizeof(why), "the connection is closed: %.*s", SLICE_ARG(call->body));
+		end(a, call->status, why);
+		return;
+	}
 	a->response = call->response;
 	a->answer = call->body;
 	end(a, call->status, status_text(call->status));
