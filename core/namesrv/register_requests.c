@@ -107,7 +107,8 @@ static bool is_taken(struct namesrv *n, const struct contest_claim *claim)
 	if (!away)
 		return false;
 	snprintf(why, sizeof(why), "this identity is reserved for the broker at %s, which may be "
-		 "restarting, for %d seconds", away, PLACE_KEPT_SECONDS);
+				   "restarting; the reservation lasts %d seconds",
+				   away, PLACE_KEPT_SECONDS);
 	LOG_WARN(n->host, "place_kept", "broker=%.*s id=%lld address=%.*s kept_for=%s",
 		 SLICE_ARG(reg->name), (long long)reg->id, SLICE_ARG(reg->addr), away);
 	namesrv_refuse_rival(&claim->req->ticket, away, true, why);

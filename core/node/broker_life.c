@@ -180,13 +180,14 @@ static void cut_log(void *ctx, uint64_t upto, uint64_t own, const char *why)
 		return;
 	uint64_t end = log_end(life->service.log);
 	const char *text = own < end ? "this slave has messages that its master does not have: "
-		"they are moved to the store's cut directory, and replication resumes"
+				       "they are moved to the store's cut/ directory, and "
+				       "replication resumes"
 				     : "this slave discards its commit log and replicates from the "
 				       "master again";
 	bool is_master = life->service.replication.part == PART_LEADS;
 	if (is_master)
-		text = "unacknowledged messages that this master has stored since are moved to the "
-			"store's cut directory";
+		text = "unacknowledged messages that this master has stored after this offset are "
+		       "moved to the store's cut/ directory";
 	LOG_WARN(host_of(life), is_master ? "master_goes_back" : "slave_has_parted",
 		 "upto=%" PRIu64 " end=%" PRIu64 " why=\"%s\" text=\"%s\"", upto, end, why, text);
 	life->is_between = life->is_cut = true;

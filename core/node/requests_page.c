@@ -14,7 +14,9 @@ static const char intro[] =
 	"The *topic* and *group* columns name the header fields that hold the request's topic and\n"
 	"group. If a cell is empty, the value is in the body or the request has none. A broker\n"
 	"counts the requests of each type as `mosaicRequests_NAME` in its runtime statistics\n"
-	"(GET_BROKER_RUNTIME_INFO).\n";
+	"(GET_BROKER_RUNTIME_INFO).\n\n"
+	"The *rejected* column shows where a request is not carried out: by a slave, or on the VIP "
+	"port.\n";
 
 static int by_code(const void *x, const void *y)
 {
@@ -31,7 +33,8 @@ static void print_field(const char *name, struct buf *out)
 static const char *at_slave(const struct request_row *row)
 {
 	if (row->never_at & LEFT_TO_MASTER)
-		return "a slave responds with SUCCESS and waits for its master's change";
+		return "by a slave, which responds with SUCCESS but changes nothing until it "
+		       "replicates the change from its master";
 	return row->never_at & AT_SLAVE ? "by a slave" : "";
 }
 

@@ -179,7 +179,7 @@ static void need_comparable(struct parser *p, struct operand left, struct operan
 	if (left.kind == NOTHING || right.kind == NOTHING)
 		fail(p, left.kind == NOTHING ? left.at : right.at, "write IS NULL or IS NOT NULL");
 	else if (left.kind == TRUTH && (right.kind == NUMBER || right.kind == STRING))
-		fail(p, right.at, "this cannot be compared with TRUE or FALSE");
+		fail(p, right.at, "a number or a string cannot be compared with TRUE or FALSE");
 }
 
 /* Of the two numbers that were read last. */
@@ -281,7 +281,7 @@ static void parse_in(struct parser *p, struct operand left, bool is_not)
 	if (left.kind != PROPERTY)
 		fail(p, left.at, "expected a property before IN");
 	advance(p);
-	expect(p, T_OPEN, "expected ( and a list of strings");
+	expect(p, T_OPEN, "expected ( and a list of strings after IN");
 	struct step step = { .op = OP_IN, .n = 1, .value = parse_string(p) };
 	for (; take_token(p, T_COMMA); step.n++)
 		parse_string(p);

@@ -20,18 +20,19 @@ static const struct mosaic_option options[] = {
 	  "Number of slaves that must have a message before it is acknowledged. To wait for none, "
 	  "use repl-async" },
 	{ "level", MOSAIC_T_CHOICE, 0, AT(level), "received", NULL, NULL, "received|durable",
-	  "When a slave's copy counts: received protects against the loss of one machine; durable "
-	  "(synced to disk) also protects against a power failure of all machines" },
+	  "Determines when a slave counts as having a message. \"received\" (in the slave's log) "
+	  "protects against the loss of one machine; \"durable\" (synced to the slave's disk) also "
+	  "protects against a power failure of all machines" },
 	{ "withoutSlaves", MOSAIC_T_CHOICE, MOSAIC_O_EXPOSURE, AT(without), "refuse", NULL, NULL,
 	  "refuse|go-on",
-	  "What happens when fewer than acks slaves are in sync: refuse rejects sends; go-on "
-	  "acknowledges them without waiting for replication" },
+	  "Determines what happens when fewer slaves are in sync than the option acks requires: "
+	  "\"refuse\" rejects sends; \"go-on\" acknowledges them without waiting for replication" },
 	{ "timeout", MOSAIC_T_DURATION, 0, AT(timeout_ns), "2500ms", "10ms", "1m", NULL,
 	  "Maximum time a send waits for slave acknowledgements before the broker responds with "
 	  "FLUSH_SLAVE_TIMEOUT. Java clients time out after 3s" },
 	{ "lag", MOSAIC_T_SIZE, 0, AT(lag), "256MiB", "64KiB", "1TiB", NULL,
-	  "A slave that is behind by more than this does not count toward acks until it has caught "
-	  "up" },
+	  "Maximum replication lag. A slave that is further behind does not count toward the "
+	  "option acks until it has caught up" },
 	{ "silence", MOSAIC_T_DURATION, 0, AT(silence_ns), "5s", "500ms", "10m", NULL,
 	  "Time without any data from a replica after which it is considered disconnected" },
 };

@@ -78,8 +78,8 @@ const char *ring_refusal(int os_errno, bool sqpoll)
 	case EPERM:
 	case EACCES:
 		if (sqpoll)
-			return "it is blocked here, or \"sqpoll\" is not permitted: before Linux "
-			       "5.13, sqpoll needs CAP_SYS_NICE or CAP_SYS_ADMIN";
+			return "it is blocked on this system, or \"sqpoll\" is not permitted: "
+			       "before Linux 5.13, sqpoll needs CAP_SYS_NICE or CAP_SYS_ADMIN";
 		return "it is blocked by sysctl kernel.io_uring_disabled or by the seccomp profile "
 		       "of the container or service";
 	case ENOMEM: return "the limit of locked memory (ulimit -l) is too low";

@@ -21,7 +21,8 @@ static const struct mosaic_option options[] = {
 	{ "listen", MOSAIC_T_ADDRESS, 0, AT(listen), NULL, NULL, NULL, NULL,
 	  "Address on which connections are accepted. Port 0 picks a free port" },
 	{ "highPending", MOSAIC_T_SIZE, 0, AT(high_pending), "1MiB", "4KiB", "1GiB", NULL,
-	  "Undelivered output of a connection above which reading from that peer pauses" },
+	  "Amount of undelivered output on a connection above which the transport pauses reading "
+	  "from that peer" },
 	{ "maxPending", MOSAIC_T_SIZE, 0, AT(max_pending), "64MiB", "64KiB", "2GiB", NULL,
 	  "Maximum undelivered output of a connection. Further output is rejected" },
 	{ "window", MOSAIC_T_SIZE, 0, AT(window), "64KiB", "1KiB", "16MiB", NULL,

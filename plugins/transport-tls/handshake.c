@@ -41,7 +41,8 @@ static void start_steps(struct tls *tls)
 		s->step = (struct mosaic_work){ { .done = on_step_done }, run_step };
 		s->is_stepping = t->host->work(t->host, &s->step) == 0;
 		if (!s->is_stepping) {
-			tcp_conn_end(s->conn, MOSAIC_E_NOMEM, "no worker for the TLS handshake");
+			tcp_conn_end(s->conn, MOSAIC_E_NOMEM,
+				"cannot start a background task for the TLS handshake");
 			continue;
 		}
 		tls->n_steps++;
@@ -171,7 +172,8 @@ void tls_dial(struct mosaic_conn *c, const char *address)
 	if (s)
 		queue_step(s);
 	else
-		tcp_dial_complete(c, MOSAIC_E_NOMEM, "cannot create a TLS session for this name");
+		tcp_dial_complete(c, MOSAIC_E_NOMEM, "cannot create a TLS session for the server's "
+						     "host name");
 }
 
 void tls_input(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len)

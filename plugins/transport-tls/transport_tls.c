@@ -25,16 +25,17 @@ static const struct mosaic_option options[] = {
 	  "PEM file with the certificate authorities that peers are verified against. If unset, "
 	  "servers are verified against the system's authorities" },
 	{ "mode", MOSAIC_T_CHOICE, 0, AT(mode), "required", NULL, NULL, "required|optional",
-	  "Whether incoming connections must use TLS. With optional, the same ports also accept "
-	  "plain text" },
+	  "Whether incoming connections must use TLS. If set to \"optional\", the same ports also "
+	  "accept plain text" },
 	{ "requireClientCertificate", MOSAIC_T_BOOL, 0, AT(requires_client_certificate), "false",
 	  NULL, NULL, NULL,
-	  "Accepts only peers with a certificate that is signed by an authority in trust" },
+	  "Accepts only peers with a certificate that is signed by an authority in the file given "
+	  "by the option trust" },
 	{ "dial", MOSAIC_T_CHOICE, 0, AT(dial), "tls", NULL, NULL, "tls|plain",
-	  "Protocol of outgoing connections to NameServers and other brokers" },
+	  "Whether outgoing connections to NameServers and other brokers use TLS or plain text" },
 	{ "serverName", MOSAIC_T_STRING, 0, AT(server_name), NULL, NULL, NULL, NULL,
-	  "Name that the certificate of every dialed server must contain. If unset, it must "
-	  "contain the dialed host name or IP address" },
+	  "Name that a server's certificate must contain on outgoing connections. If unset, it "
+	  "must contain the host name or IP address that was connected to" },
 	{ "maxHandshakes", MOSAIC_T_INT, 0, AT(max_handshakes), "1024", "1", "65536", NULL,
 	  "Maximum number of incoming handshakes in progress. Further TLS connections are "
 	  "rejected" },

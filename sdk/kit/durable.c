@@ -106,7 +106,7 @@ void durable_check(const char *what)
 	if (wanted && !durable_is_unseen()) {
 		if (n_syncs == 0)
 			trial_broken("%s succeeded without a successful fsync(), fdatasync() or "
-				     "msync()",
+				     "msync(); it must sync the data before it reports success",
 				     what);
 		/* Bytes that are in no file as they came are encrypted or compressed. */
 		if (nftw(".", has_mark, 16, FTW_PHYS) == 1)
@@ -126,5 +126,7 @@ void durable_check_document(void)
 {
 	durable_check("doc_save()");
 	if (n_marks > 0 && n_folder_syncs == 0 && nftw(".", is_document, 16, FTW_PHYS) == 1)
-		trial_broken("doc_save() succeeded without syncing the directory of the new file");
+		trial_broken("doc_save() succeeded without syncing the directory of the new file; "
+			     "the directory must be synced too, or a power failure can lose the "
+			     "file");
 }

@@ -83,7 +83,8 @@ static int32_t on_core(const struct mosaic_host *host)
 static struct mosaic_kit *self_on_core(const struct mosaic_host *host)
 {
 	if (!on_core(host))
-		blame(self(host), "called a [core] host function from another thread");
+		blame(self(host), "called a [core] host function from another thread; such "
+				  "functions may be called only on the core thread");
 	return self(host);
 }
 
@@ -132,8 +133,9 @@ static void timer_start(const struct mosaic_host *host, struct mosaic_timer *tim
 	struct mosaic_kit *k = self(host);
 	timer_stop(host, timer);
 	if (!timer->fire || k->n_timers == TIMERS_MAX) {
-		blame(k, timer->fire ? "started 256 timers, the kit's "
-				       "limit" : "started a timer without a fire() callback");
+		blame(k, timer->fire ? "started more than 256 timers, which is the kit's limit"
+				     : "started a timer without a fire() callback; the callback "
+				       "is required");
 		return;
 	}
 	timer->due_ns = now(host) + delay_ns;
@@ -161,7 +163,8 @@ static void post(const struct mosaic_host *host, struct mosaic_req *req)
 	while (other && other != req)
 		other = other->next;
 	if (other) {
-		blame_for(k, "BASE-03", "completed a request twice");
+		blame_for(k, "BASE-03", "completed a request twice; each request must complete "
+					"exactly once");
 	} else {
 		req->next = NULL;
 		*k->posted_tail = req;
@@ -176,7 +179,7 @@ static void complete(const struct mosaic_host *host, struct mosaic_req *req, int
 		     const char *why)
 {
 	if (why && getenv("MOSAIC_KIT_LOG"))
-		fprintf(stderr, "completed with %d: %s\n", (int)status, why);
+		fprintf(stderr, "a request completed with status %d: %s\n", (int)status, why);
 	req->status = status;
 	post(host, req);
 }
@@ -220,7 +223,8 @@ static void release(const struct mosaic_host *host, void *block)
 		uintptr_t timer = (uintptr_t)k->timers[i].timer;
 		if (timer >= (uintptr_t)block && timer < (uintptr_t)block + head->size) {
 			if (k->timers[i].timer->due_ns == k->timers[i].at_ns)
-				blame(k, "freed a running timer");
+				blame(k, "freed a running timer; a timer must be stopped before "
+					 "its memory is freed");
 			timer_take(k, i--);
 		}
 	}
@@ -248,18 +252,21 @@ static void watermark(const struct mosaic_host *host, uint32_t which, uint64_t u
 	struct mosaic_kit *k = self(host);
 	pthread_mutex_lock(&k->mutex);
 	if (which >= WATERMARKS)
-		blame(k, "published an unknown watermark");
+		blame(k, "published an unknown watermark; host->watermark() accepts only the "
+			 "watermarks that the plugin API defines");
 	else if (upto > k->upto[which])
 		k->upto[which] = upto;
 	else if (upto < k->upto[which] && which == MOSAIC_DURABLE)
-		blame_for(k, "FLUSH-01", "published a watermark lower than the previous one");
+		blame_for(k, "FLUSH-01", "published a watermark lower than the previous one; a "
+					 "watermark must never decrease");
 	pthread_mutex_unlock(&k->mutex);
 }
 
 static void promise(const struct mosaic_host *host, uint32_t which, uint32_t state)
 {
 	if (which >= WATERMARKS || state > MOSAIC_PROMISE_BROKEN)
-		blame(self(host), "passed an unknown watermark or state to promise()");
+		blame(self(host), "passed an unknown watermark or state to promise(); only the "
+				  "values that the plugin API defines are allowed");
 }
 
 static void fail(const struct mosaic_host *host, const struct mosaic_error *error)
@@ -269,7 +276,7 @@ static void fail(const struct mosaic_host *host, const struct mosaic_error *erro
 	pthread_mutex_lock(&k->mutex);
 	k->n_failures++;
 	if (!memchr(error->text, 0, sizeof(error->text)) || !error->text[0])
-		blame(k, "called fail() without an error text");
+		blame(k, "called fail() without an error text; the text must describe the failure");
 	pthread_mutex_unlock(&k->mutex);
 }
 

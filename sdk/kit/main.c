@@ -99,11 +99,13 @@ static void judge(int status, struct trial_outcome *o)
 			 "a call into the plugin did not return; if it is only slow, raise "
 			 "--timeout");
 	} else if (WIFSIGNALED(status)) {
-		snprintf(o->why, sizeof(o->why), "the plugin terminated the process: %s",
+		snprintf(o->why, sizeof(o->why), "the plugin terminated the process with a signal "
+						 "(%s); a plugin must not crash",
 			 strsignal(WTERMSIG(status)));
 	} else {
 		strcpy(o->rule, RULE_PROCESS);
-		snprintf(o->why, sizeof(o->why), "the plugin exited the process with status %d",
+		snprintf(o->why, sizeof(o->why), "the plugin exited the process with status %d; a "
+						 "plugin must return an error instead of exiting",
 			 WEXITSTATUS(status));
 	}
 }
@@ -210,7 +212,10 @@ static int try_all(const struct kit_arguments *args)
 	bool has_hung = false; /* most other tests would hang in the same call */
 	for (uint32_t i = 0; i < n; i++) {
 		outcomes[i] = has_hung ? (struct trial_outcome){ .verdict = SKIPPED,
-								 .why = "fix the hang first" }
+								 .why =
+									"not tested because the "
+									"plugin hung in an earlier "
+									"test; fix the hang first" }
 				       : try_rule(args, rules[i]);
 		has_hung |= outcomes[i].has_hung;
 	}

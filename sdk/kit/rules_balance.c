@@ -151,9 +151,11 @@ static void same_input_same_answer(const struct trial *t)
 	for (uint32_t i = 0; i < QUESTIONS; i++) {
 		uint32_t ours = ask(&here, i);
 		if (memcmp(&here, &there, sizeof(here)) != 0)
-			trial_broken("the plugin modified the queues or members passed to it");
+			trial_broken("the plugin modified the queues or members passed to it; it "
+				     "must treat them as read-only");
 		if (ours != theirs[i])
-			trial_broken("two processes returned different results for the same input");
+			trial_broken("two processes returned different results for the same input; "
+				     "the result must depend only on the input");
 	}
 	finish(&here);
 }
@@ -168,7 +170,8 @@ static void look_at_choices(struct balance_trial *p, uint32_t n)
 		p->queues[i % n].waiting = drawn % 1000;
 		uint32_t index = choose(p, n, key, drawn >> i % 64);
 		if (index >= n && index != REFUSED)
-			trial_broken("given %u queues, the plugin chose the out-of-range index %u",
+			trial_broken("given %u queues, the plugin chose the out-of-range index %u; "
+				     "the index must be less than the number of queues",
 				     n, index);
 	}
 	for (uint32_t i = 0; i < n; i++)
@@ -190,7 +193,9 @@ static void every_queue_has_one_owner(const struct trial *t)
 			for (uint32_t i = 0; i < n; i++)
 				if (owners[i] >= m)
 					trial_broken(
-						"%u queues, %u members: queue %u is %s", n, m, i,
+						"with %u queues and %u consumer group members, "
+						"queue %u is %s; every queue must be assigned to "
+						"one of the members", n, m, i,
 						owners[i] == UINT32_MAX ? "unassigned"
 									:
 										"assigned to a "
@@ -198,11 +203,13 @@ static void every_queue_has_one_owner(const struct trial *t)
 										"member");
 			if (owners[n < QUEUES ? n : 0] != UINT32_MAX && n < QUEUES)
 				trial_broken("the plugin wrote past the end of the owners array "
-					     "for %u queues", n);
+					     "for %u queues; it must write only one entry per "
+					     "queue", n);
 		}
 	}
 	if (!has_shared)
-		trial_broken("share() never assigned a queue");
+		trial_broken("share() never assigned a queue; it must assign each queue to a "
+			     "member of the consumer group");
 	finish(&p);
 }
 
@@ -226,7 +233,7 @@ static void nothing_is_allocated(const struct trial *t)
 	}
 	if (effects(&p) != before)
 		trial_broken("the plugin allocated memory or wrote output while choosing or "
-			     "assigning queues");
+			     "assigning queues; these functions must do neither");
 	finish(&p);
 }
 
@@ -234,15 +241,17 @@ static void a_key_keeps_its_queue(const struct trial *t)
 {
 	struct balance_trial p;
 	if (!(t->plugin->desc.caps & MOSAIC_BALANCE_CAP_KEYED))
-		trial_skip("the plugin does not declare MOSAIC_BALANCE_CAP_KEYED");
+		trial_skip("not tested because the plugin does not declare "
+			   "MOSAIC_BALANCE_CAP_KEYED");
 	start(&p, t, t->seed);
 	for (uint32_t n = 1; n <= QUEUES; n = next_count(n)) {
 		uint32_t first = choose(&p, n, p.names[n - 1], 0);
 		for (uint32_t i = 1; i < 64; i++) {
 			p.queues[i % n].waiting = mosaic_kit_draw(p.kit, 100000);
 			if (choose(&p, n, p.names[n - 1], UINT64_MAX >> i) != first)
-				trial_broken("the same key was mapped to two different queues out "
-					     "of the same %u", n);
+				trial_broken("the same key was mapped to two different queues "
+					     "although the set of %u queues was unchanged; a key "
+					     "must always map to the same queue", n);
 		}
 	}
 	finish(&p);
@@ -265,7 +274,8 @@ const struct rule balance_rules[] = {
 	  "computes the queue assignment independently. If the result depends on random numbers or "
 	  "the clock, members disagree, and a queue is consumed twice or not at all.",
 	  same_input_same_answer },
-	{ "BAL-02", "every queue has exactly one owner, and every message gets an existing queue",
+	{ "BAL-02", "every queue has exactly one owner, and every message is sent to an existing "
+		    "queue",
 	  "This must hold for any number of queues and members, including more members than "
 	  "queues. A queue without an owner is never consumed.",
 	  every_queue_has_one_owner },
@@ -273,9 +283,9 @@ const struct rule balance_rules[] = {
 	  "These functions run for every message, on any thread, and also in clients.",
 	  nothing_is_allocated },
 	{ "BAL-04", "a key always maps to the same queue",
-	  "This applies with MOSAIC_BALANCE_CAP_KEYED, as long as the set of queues is unchanged "
-	  "and regardless of their backlog. Per-key message order depends on it. The key is not "
-	  "NUL-terminated.",
+	  "This rule applies to plugins that declare MOSAIC_BALANCE_CAP_KEYED. As long as the set "
+	  "of queues is unchanged, a key must map to the same queue, regardless of the queues' "
+	  "backlog. Per-key message order depends on it. The key is not NUL-terminated.",
 	  a_key_keeps_its_queue },
 	{ NULL, NULL, NULL, NULL },
 };

@@ -68,7 +68,8 @@ static void a_call_that_fails_is_an_error(const struct trial *t)
 {
 	bool writes = fail_each(t, FAULT_WRITE), syncs = fail_each(t, FAULT_SYNC);
 	if (!writes && !syncs)
-		trial_skip("the plugin does not write or sync files through the C library");
+		trial_skip("not tested because the plugin does not write or sync files through the "
+			   "C library, where the kit injects failures");
 }
 
 /* What is wrong in it is found by what all trials share. */
@@ -95,7 +96,8 @@ static void the_process_is_left_alone(const struct trial *t)
 	for (int number = 1; number <= SIGSYS; number++)
 		if (sigaction(number, NULL, &after) == 0 &&
 		    after.sa_handler != before[number].sa_handler)
-			trial_broken("the plugin installed a handler for signal %d", number);
+			trial_broken("the plugin installed a handler for signal %d; a plugin must "
+				     "not install signal handlers", number);
 }
 
 static int count_descriptors(void)
@@ -117,7 +119,8 @@ static void descriptors_are_closed(const struct trial *t)
 	a_plain_life(t);
 	int leaked = count_descriptors() - before;
 	if (leaked > 0)
-		trial_broken("%d file descriptors were still open after destroy()", leaked);
+		trial_broken("%d file descriptors were still open after destroy(); the plugin must "
+			     "close every descriptor that it opens", leaked);
 }
 
 const struct rule base_rules[] = {
@@ -133,9 +136,10 @@ const struct rule base_rules[] = {
 	  "completion.",
 	  a_plain_life },
 	{ "BASE-04", "the host API is used as documented",
-	  "Call [core] functions only on the core thread, publish only the watermarks of your "
-	  "plugin kind, and do not write past an allocated block. No timer, watch, work item or "
-	  "request may remain after destroy(). Every test checks this rule.",
+	  "Call the host functions that the headers mark with [core] only on the core thread, "
+	  "publish only the watermarks (log offsets such as MOSAIC_DURABLE) of your plugin kind, "
+	  "and do not write past an allocated block. No timer, watch, work item or request may "
+	  "remain after destroy(). Every test checks this rule.",
 	  a_plain_life },
 	{ "BASE-05", "the plugin does not interfere with the process",
 	  "A plugin must not exit, print or install signal handlers: the process belongs to the "

@@ -132,7 +132,8 @@ static void try_expression(struct filter_trial *p, struct mosaic_slice text)
 			selects(p, &c, n);
 		p->ops->release(p->filter, c.selector);
 	} else if (p->error.text[0] == '\0') {
-		trial_broken("the plugin rejected an expression without an error text");
+		trial_broken("the plugin rejected an expression without an error text; compile() "
+			     "must explain why it rejects an expression");
 	}
 }
 
@@ -219,8 +220,9 @@ static void same_message_same_answer(const struct trial *t)
 	for (uint32_t n = 0; n < MESSAGES; n++) {
 		struct mosaic_compilation fresh = compile_example(&p, p.example.ptr);
 		if (selects(&p, &old, n) != selects(&p, &fresh, n))
-			trial_broken("after %u messages, a selector gives a different result than "
-				     "a newly compiled one", n);
+			trial_broken("after %u messages, a selector (compiled expression) gives a "
+				     "different result than a newly compiled one; results must not "
+				     "depend on earlier messages", n);
 		p.ops->release(p.filter, fresh.selector);
 	}
 	p.ops->release(p.filter, old.selector);
@@ -236,7 +238,8 @@ static void matching_allocates_nothing(const struct trial *t)
 	for (uint32_t n = 0; n < MESSAGES; n++)
 		selects(&p, &c, n);
 	if (mosaic_kit_allocs(p.kit) != before || p.n_mallocs > 0)
-		trial_broken("the plugin allocated memory while matching");
+		trial_broken("the plugin allocated memory while matching; match() must not "
+			     "allocate");
 	p.ops->release(p.filter, c.selector);
 	finish(&p);
 }
@@ -244,7 +247,8 @@ static void matching_allocates_nothing(const struct trial *t)
 static void on_expression_read(int number)
 {
 	(void)number;
-	trial_broken("the plugin crashed after the expression's memory was released");
+	trial_broken("the plugin crashed after the expression's memory was released; compile() "
+		     "must copy any part of the expression that it needs later");
 }
 
 /* Makes the pages of a fenced() copy inaccessible, so that any later read of them crashes. */
@@ -253,7 +257,8 @@ static void revoke_fenced(uint8_t *text, size_t len)
 	size_t into_page = (uintptr_t)text % (uintptr_t)sysconf(_SC_PAGESIZE);
 	signal(SIGSEGV, on_expression_read);
 	if (mprotect(text - into_page, into_page + len, PROT_NONE) != 0)
-		trial_skip("cannot protect the memory of an expression");
+		trial_skip("not tested because mprotect() failed on the memory that holds the test "
+			   "expression");
 }
 
 static void the_expression_is_only_borrowed(const struct trial *t)
@@ -267,7 +272,8 @@ static void the_expression_is_only_borrowed(const struct trial *t)
 	for (uint32_t n = 0; n < MESSAGES; n++)
 		if (selects(&p, &kept, n) != selects(&p, &gone, n))
 			trial_broken("match results changed when the expression's memory was "
-				     "reused");
+				     "reused; compile() must copy any part of the expression that "
+				     "it needs later");
 	p.ops->release(p.filter, kept.selector);
 	p.ops->release(p.filter, gone.selector);
 	finish(&p);
@@ -305,7 +311,9 @@ static void a_selector_says_its_size(const struct trial *t)
 	struct mosaic_compilation c = compile_example(&p, p.example.ptr);
 	uint64_t after = mosaic_kit_bytes(p.kit);
 	if (c.bytes > 0 && before + c.bytes < after)
-		trial_broken("a selector reports %llu bytes but holds %llu",
+		trial_broken("a selector reports %llu bytes but holds %llu; compile() must report "
+			     "at least the memory that it allocates for the selector (compiled "
+			     "expression)",
 			     (unsigned long long)c.bytes, (unsigned long long)(after - before));
 	p.ops->release(p.filter, c.selector);
 	p.ops->release(p.filter, first.selector);
@@ -317,7 +325,7 @@ void matches_of_filter(const struct trial *t, uint32_t n)
 	struct filter_trial p;
 	struct buf bytes = BUF_INIT;
 	if (!t->plugin->ops.filter.match)
-		trial_skip("the plugin has no match()");
+		trial_skip("not tested because the plugin has no match() function");
 	start(&p, t);
 	struct mosaic_compilation c = compile_example(&p, p.example.ptr);
 	for (struct mosaic_candidate m = message(&p, 7, &bytes); n > 0; n--, m.cost = 0)
@@ -335,23 +343,24 @@ const struct rule filter_rules[] = {
 	  "expression, so the kit also repeats pairs of bytes, which exposes backtracking.",
 	  any_bytes_are_taken_or_refused },
 	{ "FIL-02", "the same expression and message give the same result",
-	  "All consumers with the same expression share one selector, and it may be called more "
-	  "than once for a message. A selector that keeps state between messages makes consumers "
-	  "miss messages.",
+	  "All consumers with the same expression share one selector (the compiled expression), "
+	  "and it may be called more than once for a message. A selector that keeps state between "
+	  "messages makes consumers miss messages.",
 	  same_message_same_answer },
 	{ "FIL-03", "matching does not allocate memory",
 	  "match() runs for every message and cannot report an error. Allocate what it needs in "
 	  "compile().",
 	  matching_allocates_nothing },
 	{ "FIL-04", "a selector keeps no pointers into its expression",
-	  "The expression is part of a request whose memory is reused. This also applies to tags.",
+	  "The expression is part of a request whose memory is reused. The tags that compile() "
+	  "returns must not point into it either.",
 	  the_expression_is_only_borrowed },
 	{ "FIL-05", "a released or rejected expression leaks no memory",
 	  "A client resends a rejected expression indefinitely, so any leak accumulates.",
 	  a_refusal_leaves_nothing },
 	{ "FIL-06", "a selector holds no more memory than it reports",
 	  "This applies if compile() sets `bytes`. The host uses that value to limit the memory "
-	  "that clients can make it hold.",
+	  "that clients can make the broker allocate for selectors.",
 	  a_selector_says_its_size },
 	{ NULL, NULL, NULL, NULL },
 };

@@ -24,14 +24,18 @@ static int32_t log_sync(void *ctx, struct mosaic_sync *sync)
 	struct flush_trial *l = ctx;
 	const struct mosaic_host *host = mosaic_kit_host(l->kit);
 	if (!host->on_core(host))
-		trial_breaks(RULE_HOST, "the plugin requested a sync from outside the core thread");
+		trial_breaks(RULE_HOST, "the plugin requested a sync from outside the core thread; "
+					"syncs may be requested only on the core thread");
 	if (l->has_failed)
-		trial_breaks("FLUSH-02", "the plugin requested a sync after one had failed");
+		trial_breaks("FLUSH-02", "the plugin requested a sync after one had failed; after "
+					 "a failed sync, it must not request another");
 	if (l->sync)
 		trial_breaks("FLUSH-03",
-			     "the plugin requested a sync while another was in progress");
+			     "the plugin requested a sync while another was in progress; it must "
+			     "wait until that sync completes");
 	if (sync->upto > l->end)
-		trial_broken("the plugin requested a sync up to %llu, but the log ends at %llu",
+		trial_broken("the plugin requested a sync up to offset %llu, but the log ends at "
+			     "offset %llu; a sync must not extend past the end of the log",
 			     (unsigned long long)sync->upto, (unsigned long long)l->end);
 	if (l->n_refuse > 0) {
 		l->n_refuse--;
@@ -51,8 +55,9 @@ static void look(struct flush_trial *l)
 	uint64_t durable = mosaic_kit_watermark(l->kit, MOSAIC_DURABLE);
 	if (durable > l->synced)
 		trial_breaks(l->has_failed ? "FLUSH-02" : "FLUSH-01",
-			     "the plugin reported the log as durable up to %llu, but syncs covered "
-			     "only %llu",
+			     "the plugin reported the log as durable up to offset %llu, but syncs "
+			     "covered only the bytes before offset %llu; only synced bytes may be "
+			     "reported as durable",
 			     (unsigned long long)durable, (unsigned long long)l->synced);
 }
 
@@ -81,7 +86,8 @@ static void append(struct flush_trial *l, uint64_t bytes)
 static void await_sync(struct flush_trial *l)
 {
 	if (!l->sync && !trial_until(l->kit, &l->is_asked))
-		trial_broken("the plugin never requested a sync for %llu pending bytes",
+		trial_broken("the plugin never requested a sync for %llu pending bytes; all "
+			     "appended bytes must eventually be synced",
 			     (unsigned long long)(l->end - l->synced));
 }
 
@@ -107,7 +113,8 @@ static int32_t end_life(struct flush_trial *l)
 	if (l->sync && !l->has_failed) {
 		trial_pass(l->kit, HOUR_NS);
 		if (rc != MOSAIC_PENDING || l->n_closed > 0)
-			trial_breaks("FLUSH-04", "close() did not wait for the sync in progress");
+			trial_breaks("FLUSH-04", "close() did not wait for the sync in progress; "
+						 "it must complete only after that sync");
 	}
 	while (rc == MOSAIC_PENDING && l->n_closed == 0 && l->synced < l->end && !l->has_failed) {
 		await_sync(l);
@@ -117,7 +124,8 @@ static int32_t end_life(struct flush_trial *l)
 	if (rc == MOSAIC_PENDING)
 		rc = trial_wait(l->kit, "close()", &l->closing, &l->n_closed);
 	if (rc == 0 && l->synced < l->end)
-		trial_breaks("FLUSH-04", "close() succeeded, but %llu bytes were never synced",
+		trial_breaks("FLUSH-04", "close() succeeded, but %llu bytes were never synced; "
+					 "close() must sync all remaining data",
 			     (unsigned long long)(l->end - l->synced));
 	look(l);
 	l->ops->destroy(l->flush);
@@ -157,7 +165,7 @@ static void only_what_was_synced_is_durable(const struct trial *t)
 	if (mosaic_kit_watermark(l.kit, MOSAIC_DURABLE) != l.end)
 		trial_broken(
 			"everything is synced, but the plugin reports the log as durable only up "
-			"to %llu of %llu",
+			"to offset %llu; expected the end of the log, offset %llu",
 			(unsigned long long)mosaic_kit_watermark(l.kit, MOSAIC_DURABLE),
 			(unsigned long long)l.end);
 	finish(&l);
@@ -185,11 +193,13 @@ static void fail_a_sync(const struct trial *t, int32_t status, bool at_once)
 	append(&l, 100000);
 	trial_pass(l.kit, HOUR_NS);
 	if (mosaic_kit_watermark(l.kit, MOSAIC_DURABLE) != durable)
-		trial_broken("the watermark advanced after a failed sync");
+		trial_broken("the DURABLE watermark advanced after a failed sync; no further data "
+			     "may be reported as durable");
 	if (mosaic_kit_failures(l.kit) == 0)
-		trial_broken("the plugin did not call host->fail() after a failed sync");
+		trial_broken("the plugin did not call host->fail() after a failed sync; it must "
+			     "report the failure to the host");
 	if (finish(&l) == 0)
-		trial_broken("close() succeeded after a failed sync");
+		trial_broken("close() succeeded after a failed sync; it must return an error");
 }
 
 static void a_failed_sync_is_final(const struct trial *t)
@@ -213,7 +223,9 @@ static void one_sync_covers_what_came_meanwhile(const struct trial *t)
 		answer(&l, 0);
 		await_sync(&l);
 		if (l.sync->upto != l.end)
-			trial_broken("the log ends at %llu, but the next sync covers only %llu",
+			trial_broken("the log ends at offset %llu, but the next sync covers only "
+				     "the bytes before offset %llu; it must cover everything "
+				     "appended during the previous sync",
 				     (unsigned long long)l.end, (unsigned long long)l.sync->upto);
 	}
 	answer(&l, 0);
@@ -232,7 +244,8 @@ static void close_syncs_the_rest(const struct trial *t)
 		if (moment > 2)
 			append(&l, 1);
 		if (finish(&l) != 0)
-			trial_broken("close() failed although no earlier operation had failed");
+			trial_broken("close() failed although no earlier operation had failed; it "
+				     "was expected to succeed");
 	}
 	struct flush_trial l;
 	start(&l, t);

@@ -21,10 +21,10 @@ static void commit_a_part(struct store *s)
 	s->ops->commit(s->log, 1);
 	if (store_end(s, s->log) != end + 1)
 		trial_broken("the stream grew by the reserved length instead of the committed "
-			     "length");
+			     "length; commit() must append only the number of bytes passed to it");
 	if (store_read(s, s->log, end, 100, &read) != 0 || read.len != 1)
-		trial_broken("a read across the end of the stream did not return exactly the bytes "
-			     "before the end");
+		trial_broken("a read across the end of the stream returned the wrong result; it "
+			     "must succeed and return only the bytes before the end");
 	s->ops->unpin(s->log, &read);
 }
 
@@ -38,7 +38,8 @@ static void committed_is_readable_at_once(const struct trial *t)
 		uint64_t at = store_end(&s, s.log);
 		store_append(&s, s.log, 1 + mosaic_kit_draw(s.kit, 900), 1);
 		if (s.ops->read(s.log, at, 1, &read) != 0)
-			trial_broken("a byte cannot be read immediately after its commit()");
+			trial_broken("a byte cannot be read immediately after its commit(); read() "
+				     "must return committed data without waiting");
 		s.ops->unpin(s.log, &read);
 		store_append(&s, queue, 20, 2);
 		commit_a_part(&s);
@@ -81,7 +82,8 @@ static void a_sync_covers_what_it_was_asked_for(const struct trial *t)
 		bool crosses = i == 3 && s.segment <= SMALL_SEGMENT;
 		append_marked(&s, t, s.log, crosses ? s.segment : i % 2 ? 5000 : 40, 1);
 		if (store_sync(&s, s.log, store_end(&s, s.log)) != 0)
-			trial_broken("a sync failed although no system call failed");
+			trial_broken("a sync failed although no system call failed; it was "
+				     "expected to succeed");
 		durable_check("sync()");
 	}
 	store_truncate(&s, s.log, 1000); /* what was durable there is no more */
@@ -91,7 +93,8 @@ static void a_sync_covers_what_it_was_asked_for(const struct trial *t)
 	for (uint8_t id = 2; id < 4; id++)
 		append_marked(&s, t, store_queue(&s, "T", id), 200, id);
 	if (store_sync_queues(&s) != 0)
-		trial_broken("sync_queues() failed although no system call failed");
+		trial_broken("sync_queues() failed although no system call failed; it was expected "
+			     "to succeed");
 	durable_check("sync_queues()");
 	if (store_sync(&s, s.log, store_end(&s, s.log) + 1) != MOSAIC_E_INVAL)
 		trial_broken("a sync beyond the end of the stream did not return MOSAIC_E_INVAL");
@@ -113,9 +116,11 @@ static void next_done(struct mosaic_req *req)
 {
 	struct in_order *o = req->data;
 	if (req < &o->syncs[o->n_done].req)
-		trial_breaks(RULE_REQUESTS, "the plugin completed a sync twice");
+		trial_breaks(RULE_REQUESTS, "the plugin completed a sync twice; each request must "
+					    "complete exactly once");
 	if (req != &o->syncs[o->n_done].req)
-		trial_broken("sync %u completed before sync %u, which requested a lower offset",
+		trial_broken("sync request %u completed before sync request %u, which requested a "
+			     "lower offset; syncs must complete in offset order",
 			     (uint32_t)((struct mosaic_sync *)(void *)req - o->syncs), o->n_done);
 	o->is_all = ++o->n_done == SYNCS;
 }
@@ -131,12 +136,15 @@ static void syncs_end_in_order(const struct trial *t)
 						   .upto = store_end(&s, s.log) };
 		int32_t rc = s.ops->sync(s.log, &o.syncs[i]);
 		if (rc < 0)
-			trial_broken("sync %d of %d was rejected with status %d", i + 1, SYNCS, rc);
+			trial_broken("sync request %d of %d was rejected with status %d; the store "
+				     "must accept a sync while others are pending",
+				     i + 1, SYNCS, rc);
 		if (rc == 0) /* done already: before all others */
 			next_done(&o.syncs[i].req);
 	}
 	if (!trial_until(s.kit, &o.is_all))
-		trial_broken("%u of %d syncs never completed", SYNCS - o.n_done, SYNCS);
+		trial_broken("%u of %d syncs never completed; every accepted sync must complete",
+			     SYNCS - o.n_done, SYNCS);
 	store_finish(&s);
 }
 
@@ -147,7 +155,8 @@ static bool fail_once(const struct trial *t, enum fault what)
 	store_open(&s, t, 0);
 	store_append(&s, s.log, 5000, 1);
 	if (store_sync(&s, s.log, 5000) != 0)
-		trial_broken("a sync failed although no system call failed");
+		trial_broken("a sync failed although no system call failed; it was expected to "
+			     "succeed");
 	faults_set_all(what, 1);
 	uint64_t before = faults_seen(what);
 	bool is_synced = store_try_append(&s, s.log, 5000, 1) == 0 &&
@@ -156,7 +165,8 @@ static bool fail_once(const struct trial *t, enum fault what)
 	if (is_synced) {
 		/* A write may have been one of zeros ahead; then the bytes are there. */
 		if (what == FAULT_SYNC && faults_seen(what) > before && !durable_is_unseen())
-			trial_broken("a sync succeeded although the system call returned EIO");
+			trial_broken("a sync succeeded although the system call returned EIO; the "
+				     "sync must fail with an error");
 		store_close(&s);
 		trial_end(s.kit);
 		store_open(&s, t, 10000);
@@ -167,10 +177,12 @@ static bool fail_once(const struct trial *t, enum fault what)
 	for (int i = 0; i < 3; i++) {
 		if (store_try_append(&s, s.log, 5000, 1) == 0 &&
 		    store_sync(&s, s.log, store_end(&s, s.log)) >= 0)
-			trial_broken("a later sync succeeded after a sync had failed");
+			trial_broken("a later sync succeeded after a sync had failed; after one "
+				     "failure, every sync must fail");
 	}
 	if (store_sync(&s, s.log, 10000) >= 0)
-		trial_broken("a failed sync succeeded when it was repeated");
+		trial_broken("a failed sync succeeded when it was repeated; after one failure, "
+			     "every sync must fail");
 	store_close(&s);
 	if (mosaic_kit_failures(s.kit) != 1)
 		trial_broken("after a failed sync, host->fail() was called %u times instead of "
@@ -179,7 +191,8 @@ static bool fail_once(const struct trial *t, enum fault what)
 	trial_end(s.kit);
 	store_open(&s, t, 5000);
 	if (s.was_clean)
-		trial_broken("was_clean is 1 after a sync has failed");
+		trial_broken("open() reported a clean shutdown (was_clean is 1) after a sync has "
+			     "failed; expected 0, so that the broker runs recovery");
 	store_finish(&s);
 	return true;
 }
@@ -187,7 +200,8 @@ static bool fail_once(const struct trial *t, enum fault what)
 static void a_failure_is_final(const struct trial *t)
 {
 	if (!survives_power(t))
-		trial_skip("the plugin does not claim to survive a power failure");
+		trial_skip("not tested because the plugin does not claim to survive a power "
+			   "failure (MOSAIC_STORE_CAP_SYNC)");
 	if (!fail_once(t, FAULT_SYNC))
 		trial_skip("the plugin does not sync through the C library, so failures cannot be "
 			   "injected");
@@ -220,7 +234,7 @@ static void a_kill_takes_nothing_that_was_promised(const struct trial *t)
 	uint64_t caps = t->plugin->desc.caps;
 	struct store s;
 	if (!store_lasts(t))
-		trial_skip("the plugin does not keep data across restarts");
+		trial_skip("not tested because the plugin does not keep data across restarts");
 	struct kit_progress *p =
 		mmap(NULL, sizeof(*p), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	pid_t child = fork();
@@ -230,16 +244,19 @@ static void a_kill_takes_nothing_that_was_promised(const struct trial *t)
 	if (child < 0 || waitpid(child, &status, 0) != child)
 		trial_skip("cannot create a child process");
 	if (!WIFSIGNALED(status) || WTERMSIG(status) != SIGKILL)
-		trial_broken("the plugin terminated the process");
+		trial_broken("the plugin terminated the process before the test could kill it; a "
+			     "plugin must not exit or crash");
 	uint64_t kept = caps & MOSAIC_STORE_CAP_CRASH ? p->committed : p->synced;
 	store_open(&s, t, kept);
 	if (s.was_clean)
-		trial_broken("was_clean is 1 after kill -9");
+		trial_broken("open() reported that was_clean is 1 after kill -9; expected 0, "
+			     "because the store was not closed");
 	store_check(&s, s.log, 0, kept, 1);
 	store_finish(&s);
 	store_open(&s, t, kept);
 	if (!s.was_clean)
-		trial_broken("was_clean is 0 after a successful close()");
+		trial_broken("open() reported that was_clean is 0 after a successful close(); "
+			     "expected 1");
 	store_check(&s, s.log, 0, kept, 1);
 	store_finish(&s);
 }
@@ -268,15 +285,19 @@ static void what_is_cut_stays_away(const struct trial *t)
 	store_append(&s, queue, 2000, 1);
 	if (store_sync(&s, s.log, end) != 0 || store_sync_queues(&s) != 0 ||
 	    store_truncate(&s, queue, 400) != 0)
-		trial_broken("syncing and truncating the streams failed");
+		trial_broken("sync(), sync_queues() or truncate() failed on valid streams; all "
+			     "three were expected to succeed");
 	store_has(&s, queue, 0, 400, 1);
 	if (store_truncate(&s, s.log, end + 1) != MOSAIC_E_INVAL)
-		trial_broken("truncate() beyond the end did not return MOSAIC_E_INVAL");
+		trial_broken("truncate() beyond the end of the stream did not return "
+			     "MOSAIC_E_INVAL as required");
 	if (store_truncate(&s, s.log, 20000) != 0 || store_end(&s, s.log) != 20000)
-		trial_broken("a log truncated at 20000 ends at %llu",
+		trial_broken("truncate() to offset 20000 failed or left the wrong length: the log "
+			     "ends at offset %llu; expected success and an end offset of 20000",
 			     (unsigned long long)store_end(&s, s.log));
 	if (store_read(&s, s.log, 20000, 1, &read) != MOSAIC_E_NOTFOUND)
-		trial_broken("bytes beyond the truncation point are still readable");
+		trial_broken("bytes beyond the truncation point are still readable; read() must "
+			     "return MOSAIC_E_NOTFOUND for them");
 	store_append(&s, s.log, 100, 2);
 	store_check(&s, s.log, 0, 20000, 1);
 	store_check(&s, s.log, 20000, 20100, 2);
@@ -289,7 +310,8 @@ static void what_is_cut_stays_away(const struct trial *t)
 	struct mosaic_stream_name name = { .kind = MOSAIC_COMMIT_LOG };
 	s.ops->stream_open(s.store, &name, &s.log);
 	if (!store_is_zero(&s, s.log, 20100, end) || !store_is_zero(&s, s.log, end - 100, end))
-		trial_broken("truncated bytes reappeared after a restart");
+		trial_broken("truncated bytes reappeared after a restart; bytes removed by "
+			     "truncate() must not come back");
 	store_has(&s, store_queue(&s, "T", 0), 0, 400, 1);
 	store_finish(&s);
 }
@@ -298,7 +320,8 @@ static void look_at_pinned(const struct mosaic_read *read, const char *after)
 {
 	for (uint32_t i = 0; i < read->len; i++)
 		if (read->ptr[i] != store_byte(read->offset + i, 1))
-			trial_broken("pinned bytes changed after %s", after);
+			trial_broken("pinned bytes changed after %s; bytes returned by read() must "
+				     "stay unchanged until unpin()", after);
 }
 
 static void pinned_bytes_stay(const struct trial *t)
@@ -314,18 +337,22 @@ static void pinned_bytes_stay(const struct trial *t)
 	store_append(&s, queue, 12000, 1);
 	if (store_read(&s, s.log, 4000, 4000, &log) != 0 ||
 	    store_read(&s, queue, 0, 200, &unit) != 0)
-		trial_broken("committed bytes cannot be read");
+		trial_broken("committed bytes cannot be read; read() must succeed for data "
+			     "appended with commit()");
 	if (store_trim(&s, s.log, s.segment) != 0 || store_trim(&s, queue, 8000) != 0)
-		trial_broken("a stream with pinned bytes cannot be trimmed");
+		trial_broken("trim() failed while bytes returned by read() were still pinned; it "
+			     "must succeed even before unpin()");
 	store_append(&s, s.log, s.segment * 2, 2); /* where memory is used again */
 	look_at_pinned(&log, "trim()");
 	if (store_drop(&s, queue) != 0)
-		trial_broken("a queue with pinned bytes cannot be dropped");
+		trial_broken("stream_drop() failed while bytes returned by read() were still "
+			     "pinned; it must succeed even before unpin()");
 	store_append(&s, store_queue(&s, "T", 0), 200, 2);
 	look_at_pinned(&unit, "stream_drop()");
 	trial_expect(&req, &n_done);
 	if (trial_ended(s.kit, "close()", s.ops->close(s.store, &req), &req, &n_done) != 0)
-		trial_broken("a store with pinned bytes cannot be closed");
+		trial_broken("close() failed while bytes returned by read() were still pinned; it "
+			     "must succeed even before unpin()");
 	look_at_pinned(&log, "close()");
 	look_at_pinned(&unit, "close()");
 	s.ops->unpin(s.log, &log);
@@ -344,8 +371,9 @@ static void saves_keep_their_order(struct store *s)
 		trial_expect(&docs[i].req, &n_done[i]);
 		int32_t rc = s->ops->doc_save(s->store, &docs[i]);
 		if (rc < 0)
-			trial_broken("doc_save() was rejected (%d) while another save was in "
-				     "progress", rc);
+			trial_broken("doc_save() was rejected with status %d while another save "
+				     "was in progress; the store must accept overlapping saves and "
+				     "apply them in order", rc);
 		n_done[i] += rc == 0;
 	}
 	store_load(s, "many", "7", NULL);
@@ -384,9 +412,11 @@ static void documents_are_replaced_whole(const struct trial *t)
 		trial_broken("doc_save() failed");
 	store_load(&s, "config/x.json", "first", &held);
 	if (store_save(&s, "config/x.json", "the second", MOSAIC_DOC_BACKUP) != 0)
-		trial_broken("a second doc_save() of the same file failed");
+		trial_broken("a second doc_save() of the same file failed; it must replace the "
+			     "file's content");
 	if (held.len != 5 || memcmp(held.content, "first", 5) != 0)
-		trial_broken("a loaded metadata file changed before doc_release()");
+		trial_broken("a loaded metadata file changed before doc_release(); the content "
+			     "returned by doc_load() must stay unchanged until then");
 	s.ops->doc_release(s.store, &held);
 	store_load(&s, "config/x.json", "the second", NULL);
 	store_load(&s, "config/x.json.bak", "first", NULL);
@@ -439,12 +469,12 @@ const struct rule store_rules[] = {
 	  "One disk sync may complete several requests. The host keeps pending syncs in a FIFO "
 	  "list.",
 	  syncs_end_in_order },
-	{ "STORE-04", "a failure is final",
+	{ "STORE-04", "a failed write or sync is permanent",
 	  "After a failed write or sync, no later data may be reported as durable: every later "
 	  "sync fails, and host->fail() is called once. The kernel may have dropped the dirty "
 	  "pages, so a later sync would wrongly succeed.",
 	  a_failure_is_final },
-	{ "STORE-05", "kill -9 loses no guaranteed data",
+	{ "STORE-05", "kill -9 loses no data that the store guarantees to keep",
 	  "After a reopen, the store contains all synced data and, with MOSAIC_STORE_CAP_CRASH, "
 	  "everything committed to the log. `was_clean` tells the host whether recovery is needed.",
 	  a_kill_takes_nothing_that_was_promised },
@@ -457,7 +487,8 @@ const struct rule store_rules[] = {
 	  "After truncate(), bytes beyond the new end cannot be read, and they are zero after a "
 	  "reopen. Otherwise recovery would treat them as messages.",
 	  what_is_cut_stays_away },
-	{ "STORE-08", "pinned bytes stay valid and unchanged until unpin()",
+	{ "STORE-08", "bytes returned by read() are pinned: they stay valid and unchanged until "
+		      "unpin()",
 	  "This holds across trim(), stream_drop() and close(): a response to a consumer may still "
 	  "be queued on a socket when its segment is deleted.",
 	  pinned_bytes_stay },
@@ -487,8 +518,8 @@ const struct rule store_rules[] = {
 	  "slave starts at an offset of its master's log.",
 	  an_empty_stream_can_start_anywhere },
 	{ "STORE-14", "close() completes after all other requests",
-	  "This includes room() requests, which may complete with an error. The host frees all "
-	  "requests once the store is closed.",
+	  "This includes room() requests (waits for space to append), which may complete with an "
+	  "error. The host frees all requests once the store is closed.",
 	  close_ends_after_all_requests },
 	{ "STORE-15", "an index supports random writes",
 	  "This applies if the store implements write(). Any offset below the size set by "

@@ -21,7 +21,8 @@ static uint32_t times_found(struct store *s, const struct mosaic_stream_name *wa
 	uint32_t n = 0;
 	for (uint32_t i = 0; i < s->n_streams; i++) {
 		if (s->ops->stream_at(s->store, i, &name) != 0)
-			trial_broken("open() reported %u streams, but stream_at(%u) failed",
+			trial_broken("open() reported %u streams, but stream_at(%u) failed; it "
+				     "must succeed for every index below that count",
 				     s->n_streams, i);
 		n += name.kind == wanted->kind && name.queue_id == wanted->queue_id &&
 		     strcmp(name.topic, wanted->topic) == 0;
@@ -57,7 +58,8 @@ void streams_are_kept_apart_and_found_again(const struct trial *t)
 		return;
 	for (size_t i = 0; i < ARRAY_LEN(queues); i++)
 		if (times_found(&s, &queues[i]) != 1)
-			trial_broken("stream_at() did not list queue %d of %s exactly once",
+			trial_broken("after a reopen, stream_at() did not list queue %d of topic "
+				     "%s exactly once; it must list every stored queue once",
 				     queues[i].queue_id, queues[i].topic);
 	look_at_queues(&s);
 	store_finish(&s);
@@ -101,7 +103,8 @@ void a_dropped_stream_is_gone(const struct trial *t)
 	for (int32_t id = 0; id < 2; id++)
 		store_append(&s, store_queue(&s, "T", id), 2000, 1);
 	if (store_sync_queues(&s) != 0 || store_drop(&s, store_queue(&s, "T", 0)) != 0)
-		trial_broken("syncing and dropping a queue failed");
+		trial_broken("sync_queues() or stream_drop() failed on a valid queue; both were "
+			     "expected to succeed");
 	store_has(&s, store_queue(&s, "T", 0), 0, 0, 1);
 	store_append(&s, store_queue(&s, "T", 0), 60, 2);
 	store_has(&s, store_queue(&s, "T", 1), 0, 2000, 1);
@@ -119,11 +122,13 @@ void an_empty_stream_can_start_anywhere(const struct trial *t)
 	uint64_t far = ((UINT64_C(1) << 33) / s.segment + 1) * s.segment, unit = 20 * 1000003;
 	struct mosaic_stream *queue = store_queue(&s, "T", 0);
 	if (s.ops->start_at(s.log, far) != 0 || s.ops->start_at(queue, unit) != 0)
-		trial_broken("start_at() rejected an empty stream");
+		trial_broken("start_at() rejected an empty stream; an empty stream must be able to "
+			     "start at any offset");
 	store_append(&s, s.log, 3000, 1);
 	store_append(&s, queue, 200, 1);
 	if (s.ops->start_at(queue, 2 * unit) >= 0)
-		trial_broken("start_at() accepted a non-empty stream");
+		trial_broken("start_at() accepted a non-empty stream; it must return an error "
+			     "unless the stream is empty");
 	store_has(&s, s.log, far, far + 3000, 1);
 	store_has(&s, queue, unit, unit + 200, 1);
 	if (!store_reopen(&s, t))
@@ -153,10 +158,13 @@ void close_ends_after_all_requests(const struct trial *t)
 	rc[2] = s.ops->room(s.log, &room);
 	if (s.ops->close(s.store, &closing) == MOSAIC_PENDING &&
 	    !trial_until(s.kit, &n_closed))
-		trial_breaks(RULE_REQUESTS, "close() returned MOSAIC_PENDING and never completed");
+		trial_breaks(RULE_REQUESTS, "close() returned MOSAIC_PENDING and never completed; "
+					    "a pending request must complete with a call to "
+					    "done()");
 	for (size_t i = 0; i < ARRAY_LEN(rc); i++)
 		if (rc[i] == MOSAIC_PENDING && n_done[i] == 0)
-			trial_broken("close() completed before an earlier %s", names[i]);
+			trial_broken("close() completed before an earlier %s request; it must "
+				     "complete after all pending requests", names[i]);
 	s.ops->destroy(s.store);
 	trial_end(s.kit);
 }
@@ -177,7 +185,8 @@ static struct mosaic_stream *open_index(struct store *s)
 	struct mosaic_stream_name name = { .kind = MOSAIC_INDEX, .topic = "20260102030405006" };
 	struct mosaic_stream *index;
 	if (s->ops->stream_open(s->store, &name, &index) != 0)
-		trial_broken("the plugin implements write() but cannot open an index stream");
+		trial_broken("the plugin implements write() but cannot open an index stream; a "
+			     "store with write() must support MOSAIC_INDEX streams");
 	return index;
 }
 
@@ -186,19 +195,22 @@ void an_index_is_written_anywhere(const struct trial *t)
 	enum { SIZE = 100000 };
 	struct store s;
 	if (!t->plugin->ops.store.write)
-		trial_skip("the plugin has no write()");
+		trial_skip("not tested because the plugin has no write() function");
 	store_open(&s, t, 0);
 	struct mosaic_stream *index = open_index(&s);
 	if (store_truncate(&s, index, SIZE) != 0 || store_end(&s, index) != SIZE)
-		trial_broken("truncate() did not set the size of an index");
+		trial_broken("truncate() did not set the size of an index stream; it must succeed "
+			     "and extend the stream to the requested size");
 	if (write_at(&s, index, 4000, 1) != 0 || write_at(&s, index, 4050, 2) != 0)
 		trial_broken("write() failed");
 	if (write_at(&s, index, SIZE - 99, 1) >= 0)
-		trial_broken("write() accepted bytes beyond the size of the index");
+		trial_broken("write() accepted bytes beyond the size of the index; it must return "
+			     "an error");
 	store_check(&s, index, 4000, 4050, 1);
 	store_check(&s, index, 4050, 4150, 2);
 	if (!store_is_zero(&s, index, 4150, SIZE))
-		trial_broken("unwritten bytes are not zero");
+		trial_broken("unwritten bytes are not zero in an index stream; bytes that were "
+			     "never written must read as zero");
 	if (!store_reopen(&s, t))
 		return;
 	store_check(&s, open_index(&s), 4050, 4150, 2);
@@ -211,7 +223,7 @@ void space_is_told(const struct trial *t)
 	struct store s;
 	uint32_t n_done;
 	if (!t->plugin->ops.store.space)
-		trial_skip("the plugin has no space()");
+		trial_skip("not tested because the plugin has no space() function");
 	store_open(&s, t, 0);
 	store_append(&s, s.log, 5000, 1);
 	store_sync(&s, s.log, 5000);
@@ -219,12 +231,13 @@ void space_is_told(const struct trial *t)
 	if (trial_ended(s.kit, "space()", s.ops->space(s.store, &space), &space.req, &n_done) != 0)
 		trial_broken("space() failed");
 	if (space.total == 0 || space.used > space.total)
-		trial_broken("space() reported an impossible usage: %llu of %llu bytes",
+		trial_broken("space() reported an impossible usage: %llu of %llu bytes; the total "
+			     "must be above 0 and not less than the used bytes",
 			     (unsigned long long)space.used,
 			     (unsigned long long)space.total);
 	if (space.oldest_ms < UINT64_C(1000000000000) || space.oldest_ms > UINT64_C(9000000000000))
-		trial_broken("oldest_ms is %llu, which is not a plausible time in milliseconds "
-			     "since 1970",
+		trial_broken("space() reported that oldest_ms is %llu, which is not a plausible "
+			     "time in milliseconds since 1970",
 			     (unsigned long long)space.oldest_ms);
 	store_finish(&s);
 }
@@ -235,7 +248,7 @@ void a_folder_has_one_user(const struct trial *t)
 	int go[2], status;
 	char nothing;
 	if (!store_lasts(t))
-		trial_skip("the plugin does not keep data across restarts");
+		trial_skip("not tested because the plugin does not keep data across restarts");
 	pid_t second = pipe(go) == 0 ? fork() : -1; /* before the first has threads */
 	if (second < 0)
 		trial_skip("cannot create a child process");
@@ -248,8 +261,8 @@ void a_folder_has_one_user(const struct trial *t)
 	}
 	store_open(&s, t, 0);
 	if (write(go[1], "", 1) != 1 || waitpid(second, &status, 0) != second || status != 0)
-		trial_broken("a second process that opened the directory was not rejected with an "
-			     "error text");
+		trial_broken("a second process opened a store directory that was in use, or failed "
+			     "without an error text; its open() must fail and explain why");
 	store_finish(&s);
 }
 
@@ -259,7 +272,8 @@ static void compare_with_read(struct store *s, uint64_t offset, uint32_t len,
 	struct mosaic_read plain;
 	if (store_read(s, s->log, offset, len, &plain) != 0 || got->offset != offset ||
 	    got->len != plain.len || memcmp(got->ptr, plain.ptr, plain.len) != 0)
-		trial_broken("read_scattered() and read() differ for %u bytes at offset %llu", len,
+		trial_broken("read_scattered() and read() differ for %u bytes at offset %llu; both "
+			     "must return the same data", len,
 			     (unsigned long long)offset);
 	s->ops->unpin(s->log, &plain);
 }
@@ -273,7 +287,7 @@ void scattered_reads_are_reads(const struct trial *t)
 	int32_t rc[N + 1];
 	struct store s;
 	if (!t->plugin->ops.store.read_scattered)
-		trial_skip("the plugin has no read_scattered()");
+		trial_skip("not tested because the plugin has no read_scattered() function");
 	store_open(&s, t, 0);
 	store_append(&s, s.log, N * STEP, 1);
 	if (store_lasts(t)) /* so that they may be cold */
@@ -287,7 +301,9 @@ void scattered_reads_are_reads(const struct trial *t)
 		if (rc[i] == MOSAIC_PENDING)
 			rc[i] = trial_wait(s.kit, what, &reads[i].req, &n_done[i]);
 		if (rc[i] != (i < N ? 0 : MOSAIC_E_NOTFOUND))
-			trial_broken("a read at offset %d of %d bytes completed with status %d",
+			trial_broken("read_scattered() at offset %d of a %d-byte log completed "
+				     "with status %d; expected 0 inside the log and "
+				     "MOSAIC_E_NOTFOUND at its end",
 				     (int)i * STEP, N * STEP,
 				     rc[i]);
 	}

@@ -18,14 +18,16 @@ static void trickle(struct pair *p, struct side *s, struct buf *bytes, uint32_t 
 		struct mosaic_slice piece = slice(bytes->data + at, len);
 		bool is_span = by_spans && mosaic_kit_draw(s->kit, 2) == 0;
 		PAIR_AWAIT(p, !s->conn || (is_span ? side_span(s, piece) : side_write(s, piece)),
-			   "the plugin accepts no output although the peer is reading");
+			   "the plugin accepts no output although the peer is reading; reserve() "
+			   "and send_span() must accept data again as the output drains");
 		if (most == 1 || mosaic_kit_draw(s->kit, 4) == 0) {
 			side_turn(&p->client);
 			side_turn(&p->server);
 		}
 	}
 	if (!s->conn)
-		trial_broken("a healthy connection was closed");
+		trial_broken("the plugin closed a healthy connection during a transfer; it was "
+			     "expected to stay open");
 	buf_free(bytes);
 	pair_settle(p);
 }
@@ -45,7 +47,9 @@ static void frames_arrive_whole(const struct trial *t)
 		side_make_frame(from, 300000, &bytes);
 		side_make_frame(from, 1, &bytes);
 		trickle(&p, from, &bytes, 2 * PIECE, false);
-		PAIR_AWAIT(&p, !to->owes_burst_end, "burst_end() was not called after the frames");
+		PAIR_AWAIT(&p, !to->owes_burst_end, "burst_end() was not called after the frames "
+						    "were delivered; the plugin must call it after "
+						    "each batch of received frames");
 	}
 	pair_finish(&p);
 }
@@ -61,7 +65,8 @@ static void close_inside_frame(struct side *s)
 static void await_both_closed(struct pair *p)
 {
 	PAIR_AWAIT(p, p->client.n_closed > 0 && p->server.n_closed > 0,
-		   "a connection ended, but closed() was not called at both ends");
+		   "a connection ended, but closed() was not called at both ends; each end must be "
+		   "notified");
 }
 
 static void closed_runs_once_and_last(const struct trial *t)
@@ -83,7 +88,8 @@ static void closed_runs_once_and_last(const struct trial *t)
 	p.server.refuses = true;
 	if (pair_connect(&p) == 0)
 		side_send(&p.client, 20);
-	PAIR_AWAIT(&p, !p.client.conn, "a connection rejected by the core stayed open");
+	PAIR_AWAIT(&p, !p.client.conn, "a connection stayed open after the accepted() callback "
+				       "rejected it; the plugin must close it");
 	pair_finish(&p);
 }
 
@@ -96,7 +102,9 @@ static void output_leaves_in_order(const struct trial *t)
 		for (int i = 0; i < 4; i++)
 			side_make_frame(&p.server, PIECE, &bytes);
 		trickle(&p, &p.server, &bytes, PIECE / 4, true);
-		PAIR_AWAIT(&p, p.server.n_spans == 0, "a span was delivered but never released");
+		PAIR_AWAIT(&p, p.server.n_spans == 0, "a buffer passed to send_span() was "
+						      "delivered but never released; the plugin "
+						      "must call its release() after sending it");
 		struct side *ends = who_ends ? &p.client : &p.server;
 		side_make_frame(&p.server, PIECE, &bytes);
 		for (int i = 0; i < 10; i++)
@@ -119,7 +127,8 @@ static void fill(struct side *s, bool (*give)(struct side *s, struct mosaic_slic
 		while (give(s, buf_slice(&frame)))
 			if (s->sent.len > OUTPUT_MOST)
 				trial_broken("the plugin buffered %u MiB for a peer that is not "
-					     "reading",
+					     "reading; it must limit its output buffer and reject "
+					     "further output",
 					     OUTPUT_MOST >> 20);
 	}
 	buf_free(&frame);
@@ -131,7 +140,7 @@ static void must_have_room(struct side *s)
 		return; /* it may look only when it has read */
 	if (s->ops->pending(s->conn) > s->high_pending || !side_send(s, PIECE))
 		trial_broken("the plugin keeps reading requests from a peer whose responses are "
-			     "backing up");
+			     "backing up; it must pause reading until the output has drained");
 }
 
 /* Known if the plugin calls its option as ours do. */
@@ -150,7 +159,8 @@ static void output_is_bounded(const struct trial *t)
 	fill(s, side_write);
 	fill(s, side_span);
 	if (!s->conn)
-		trial_broken("the plugin closed a connection because its output buffer was full");
+		trial_broken("the plugin closed a connection because its output buffer was full; "
+			     "it must reject further output and keep the connection open");
 	s->high_pending = high_pending(t);
 	s->on_frame = must_have_room;
 	for (int i = 0; i < 2; i++) {
@@ -161,12 +171,16 @@ static void output_is_bounded(const struct trial *t)
 	while (side_send(s, PIECE))
 		;
 	if (s->conn && s->ops->pending(s->conn) == 0)
-		trial_broken("the plugin rejected output although pending() is 0");
+		trial_broken("the plugin rejected output although pending() is 0; it may reject "
+			     "output only while earlier output is queued");
 	s->n_writable = 0;
 	pair_settle(&p);
 	PAIR_AWAIT(&p, s->n_writable > 0,
-		   "writable() was not called after a full output buffer had drained");
-	PAIR_AWAIT(&p, s->conn && s->ops->pending(s->conn) == 0, "pending() never returned to 0");
+		   "writable() was not called after a full output buffer had drained; the plugin "
+		   "must call it so that the host resumes sending");
+	PAIR_AWAIT(&p, s->conn && s->ops->pending(s->conn) == 0,
+		"pending() never returned to 0 after the peer had received all output; it must "
+		"report 0 when nothing is queued");
 	pair_finish(&p);
 }
 
@@ -184,10 +198,12 @@ static void a_wrong_length_closes(const struct trial *t)
 		pair_settle(&p);
 		side_write(from, slice(wrong, i < 2 ? MOST + 1 : 4));
 		PAIR_AWAIT(&p, to->n_closed > 0 || to->n_frames > 1,
-			   "an invalid length prefix did not close the connection");
+			   "an invalid length prefix did not close the connection; the plugin must "
+			   "close it immediately");
 		if (to->n_frames > 1)
 			trial_broken("max_frame is %d, but the plugin accepted the length prefix "
-				     "%u",
+				     "%u; it must close the connection when a frame length is "
+				     "invalid",
 				     MOST, lengths[i / 2]);
 		pair_finish(&p);
 	}
@@ -204,9 +220,11 @@ static void a_turn_writes_once(const struct trial *t)
 	pair_settle(&p);
 	uint64_t n = faults_seen(FAULT_SEND) - before;
 	if (n == 0)
-		trial_skip("the plugin does not write to sockets through the C library");
+		trial_skip("not tested because the plugin does not write to sockets through the C "
+			   "library, where the kit counts writes");
 	if (n > ANSWERS / 10)
-		trial_broken("%d small responses from one event-loop iteration took %llu writes",
+		trial_broken("%d small responses from one event-loop iteration took %llu writes; "
+			     "expected them to be batched, with at most one write per 10 responses",
 			     ANSWERS,
 			     (unsigned long long)n);
 	pair_finish(&p);
@@ -218,18 +236,22 @@ static void plain_bytes_come_as_they_are(const struct trial *t)
 	struct buf bytes = BUF_INIT;
 	struct pair p;
 	if (!(t->plugin->desc.caps & MOSAIC_TRANSPORT_CAP_BYTES))
-		trial_skip("the plugin does not declare MOSAIC_TRANSPORT_CAP_BYTES");
+		trial_skip("not tested because the plugin does not declare "
+			   "MOSAIC_TRANSPORT_CAP_BYTES");
 	pair_listen(&p, t, 0);
 	if (pair_connect(&p) != 0)
 		trial_broken("the plugin cannot connect to its own listener: %s", p.error.text);
 	PAIR_AWAIT(&p, p.server.conn,
-		   "a connection that has sent no data was not reported to the listener");
+		   "a connection that has sent no data was not reported to the listener; with a "
+		   "max_frame of 0, accepted() must be called without waiting for data");
 	side_write(&p.server, slice_str("x"));
 	pair_settle(&p);
 	buf_append(&bytes, no_frame, sizeof(no_frame));
 	side_make_frame(&p.client, 200000, &bytes);
 	trickle(&p, &p.client, &bytes, PIECE, false);
-	PAIR_AWAIT(&p, !p.server.owes_burst_end, "burst_end() was not called after the bytes");
+	PAIR_AWAIT(&p, !p.server.owes_burst_end, "burst_end() was not called after the bytes were "
+						 "delivered; the plugin must call it after each "
+						 "batch of received bytes");
 	pair_finish(&p);
 }
 
@@ -244,9 +266,10 @@ static void a_pause_holds_back(const struct trial *t)
 {
 	bool has_bytes = t->plugin->desc.caps & MOSAIC_TRANSPORT_CAP_BYTES;
 	if (!t->plugin->ops.transport.pause && has_bytes)
-		trial_broken("the plugin declares MOSAIC_TRANSPORT_CAP_BYTES but has no pause()");
+		trial_broken("the plugin declares MOSAIC_TRANSPORT_CAP_BYTES but has no pause(); "
+			     "that capability requires pause()");
 	if (!t->plugin->ops.transport.pause)
-		trial_skip("the plugin has no pause()");
+		trial_skip("not tested because the plugin has no pause() function");
 	for (int is_plain = 0; is_plain <= (int)has_bytes; is_plain++) {
 		struct pair p;
 		pair_open(&p, t, is_plain ? 0 : FRAME_MOST);
@@ -255,7 +278,9 @@ static void a_pause_holds_back(const struct trial *t)
 			pause_now(&p.server);
 		for (int i = 0; i < 5; i++)
 			side_send(&p.client, 20);
-		PAIR_AWAIT(&p, p.server.is_paused, "sent data never arrived");
+		PAIR_AWAIT(&p, p.server.is_paused, "sent data never arrived at the other end of "
+						   "the connection; the plugin must deliver all "
+						   "output that it accepts");
 		pair_linger(&p);
 		p.server.ops->pause(p.server.conn, 0);
 		p.server.is_paused = false;
@@ -271,7 +296,7 @@ static uint32_t deaf_port(void)
 	socklen_t len = sizeof(at);
 	int fd = socket(AF_INET, SOCK_STREAM, 0);
 	if (bind(fd, (void *)&at, len) != 0 || getsockname(fd, (void *)&at, &len) != 0)
-		trial_skip("no port is free");
+		trial_skip("not tested because no local TCP port is free");
 	return ntohs(at.sin_port);
 }
 
@@ -286,21 +311,24 @@ static void listening_and_dialing_say_what_is(const struct trial *t)
 		second.address = p.address;
 		second.reserved = NULL;
 		if (ops->listen(p.client.transport, &second, &p.error) >= 0 || !p.error.text[0])
-			trial_broken("listen() on a port in use did not fail with an error text");
+			trial_broken("listen() on a port in use did not fail with an error text; "
+				     "it must return an error and explain the cause");
 		ops->unlisten(p.server.transport, &p.listener);
 		if (!side_send(&p.client, 20))
-			trial_broken("unlisten() closed an established connection");
+			trial_broken("unlisten() closed an established connection; it must only "
+				     "stop accepting new connections");
 		pair_settle(&p);
 		rc = ops->listen(p.client.transport, &second, &p.error);
 		if (rc != 0 && i == TRIES)
-			trial_broken("the port is not free after unlisten(): %s", p.error.text);
+			trial_broken("the port is not free after unlisten(); a new listen() on it "
+				     "should succeed, but failed: %s", p.error.text);
 		pair_finish(&p);
 	}
 	pair_listen(&p, t, FRAME_MOST);
 	snprintf(p.address, sizeof(p.address), "127.0.0.1:%u", deaf_port());
 	if (pair_connect(&p) >= 0 || (p.connect.req.status < 0 && !p.error.text[0]))
 		trial_broken("connect() to a port without a listener did not fail with an error "
-			     "text");
+			     "text; it must report an error and explain the cause");
 	pair_finish(&p);
 }
 
@@ -324,7 +352,8 @@ static void closing_leaves_nothing(const struct trial *t)
 	pair_dial(&p);
 	side_close(&p, &p.client);
 	if (p.n_connected == 0)
-		trial_broken("close() completed before an earlier connect()");
+		trial_broken("close() completed before an earlier connect() request; it must "
+			     "complete after all pending connect() requests");
 	pair_finish(&p);
 }
 
@@ -340,12 +369,13 @@ const struct rule transport_rules[] = {
 	  "host frees its connection state in closed(). A connection rejected by accepted() is "
 	  "closed without further events.",
 	  closed_runs_once_and_last },
-	{ "TRANS-03", "bytes and spans are sent in order, and each span is released once",
+	{ "TRANS-03", "copied bytes and spans (buffers passed to send_span()) are sent in order, "
+		      "and each span is released once",
 	  "Release a span when its bytes are no longer needed, and before closed() at the latest. "
 	  "Never release a rejected span. A span is pinned store memory, which is reused after "
 	  "release().",
 	  output_leaves_in_order },
-	{ "TRANS-04", "a peer that does not read uses bounded memory",
+	{ "TRANS-04", "the output buffered for a peer that does not read is limited",
 	  "As output accumulates, the plugin first stops reading from the peer; above a limit, "
 	  "reserve() and send_span() reject more. pending() returns the amount of queued output, "
 	  "and writable() is called once it has drained. Accepted output is never lost.",

@@ -57,8 +57,9 @@ void store_finish(struct store *s)
 {
 	int32_t rc = store_close(s);
 	if (rc != 0 || mosaic_kit_failures(s->kit) > 0)
-		trial_broken("close() completed with status %d after %u calls to host->fail(), "
-			     "although no operation had failed",
+		trial_broken("close() completed with status %d, and host->fail() was called %u "
+			     "times; expected status 0 and no such calls, because no operation had "
+			     "failed",
 			     rc, mosaic_kit_failures(s->kit));
 	trial_end(s->kit);
 }
@@ -91,7 +92,8 @@ struct mosaic_stream *store_queue(struct store *s, const char *topic, int32_t id
 	struct mosaic_stream *first, *again;
 	if (s->ops->stream_open(s->store, &name, &first) < 0 ||
 	    s->ops->stream_open(s->store, &name, &again) < 0 || first != again)
-		trial_broken("opening the same name twice did not return the same stream");
+		trial_broken("opening the same name twice did not return the same stream; "
+			     "stream_open() must succeed and return the same pointer each time");
 	return first;
 }
 
@@ -123,7 +125,8 @@ static void look_at_room(uint64_t left, uint32_t wanted, int32_t rc, const struc
 	bool is_too_much = wanted > left;
 	if ((rc == MOSAIC_E_LIMIT) != is_too_much || (is_too_much && room->len != left))
 		trial_broken("with %llu bytes left in the segment and %u requested, reserve() "
-			     "returned status %d and %u bytes",
+			     "returned status %d and %u bytes; it must return MOSAIC_E_LIMIT and "
+			     "the remaining size if, and only if, the request does not fit",
 			     (unsigned long long)left, wanted, rc, room->len);
 }
 
@@ -148,7 +151,8 @@ int32_t store_try_append(struct store *s, struct mosaic_stream *stream, uint64_t
 		if (rc < 0)
 			return rc;
 		if (room.len < part)
-			trial_broken("reserve() returned less space than requested");
+			trial_broken("reserve() returned less space than requested; on success it "
+				     "must provide at least the requested length");
 		for (uint32_t i = 0; i < part; i++)
 			room.ptr[i] = store_byte(at + i, salt);
 		s->ops->commit(stream, part);
@@ -163,10 +167,12 @@ void store_append(struct store *s, struct mosaic_stream *stream, uint64_t len, u
 	uint64_t end = store_end(s, stream) + len;
 	int32_t rc = store_try_append(s, stream, len, salt);
 	if (rc != 0)
-		trial_broken("appending failed at offset %llu (%d)",
+		trial_broken("appending failed at offset %llu with status %d; it was expected to "
+			     "succeed",
 			     (unsigned long long)store_end(s, stream), rc);
 	if (store_end(s, stream) != end)
-		trial_broken("a stream ends at %llu after bytes up to %llu were committed",
+		trial_broken("stream_info() reports that a stream ends at offset %llu after an "
+			     "append; expected offset %llu, the end of the committed bytes",
 			     (unsigned long long)store_end(s, stream), (unsigned long long)end);
 }
 
@@ -188,16 +194,19 @@ void store_check(struct store *s, struct mosaic_stream *stream, uint64_t from, u
 		uint32_t want = upto - from < 70000 ? (uint32_t)(upto - from) : 70000;
 		int32_t rc = store_read(s, stream, from, want, &read);
 		if (rc != 0)
-			trial_broken("bytes at %llu cannot be read (%d)", (unsigned long long)from,
+			trial_broken("read() of committed bytes at offset %llu failed with status "
+				     "%d; it was expected to succeed", (unsigned long long)from,
 				     rc);
 		if (read.len == 0 || read.len > want || read.offset != from)
-			trial_broken("a read of %u bytes at %llu returned %u bytes at %llu", want,
+			trial_broken("a read of %u bytes at offset %llu returned %u bytes at "
+				     "offset %llu; expected the requested offset, and between 1 "
+				     "byte and the requested length", want,
 				     (unsigned long long)from, read.len,
 				     (unsigned long long)read.offset);
 		for (uint32_t i = 0; i < read.len; i++)
 			if (read.ptr[i] != store_byte(from + i, salt))
-				trial_broken("the byte at %llu differs from the byte that was "
-					     "written",
+				trial_broken("read() returned wrong data: the byte at offset %llu "
+					     "differs from the byte that was written",
 					     (unsigned long long)from + i);
 		from += read.len;
 		s->ops->unpin(stream, &read);
@@ -211,11 +220,13 @@ void store_has(struct store *s, struct mosaic_stream *stream, uint64_t begin, ui
 	struct mosaic_read read;
 	s->ops->stream_info(stream, &info);
 	if (info.begin != begin || info.end != end)
-		trial_broken("a stream should span %llu to %llu, but spans %llu to %llu",
+		trial_broken("a stream should span offsets %llu to %llu, but stream_info() reports "
+			     "%llu to %llu",
 			     (unsigned long long)begin, (unsigned long long)end,
 			     (unsigned long long)info.begin, (unsigned long long)info.end);
 	if (begin > 0 && store_read(s, stream, begin - 20, 20, &read) != MOSAIC_E_NOTFOUND)
-		trial_broken("a read below `begin` did not return MOSAIC_E_NOTFOUND");
+		trial_broken("a read before the stream's first offset (`begin`) did not return "
+			     "MOSAIC_E_NOTFOUND as required");
 	store_check(s, stream, begin, end, salt);
 }
 
@@ -240,7 +251,9 @@ int32_t store_sync(struct store *s, struct mosaic_stream *stream, uint64_t upto)
 	int32_t rc = trial_ended(s->kit, "sync()", s->ops->sync(stream, &sync), &sync.req, &n_done);
 	if (rc == 0 && (sync.upto < upto || sync.upto > store_end(s, stream)))
 		trial_breaks("STORE-02",
-			     "a sync up to %llu of %llu bytes reported that it covers %llu",
+			     "a sync up to offset %llu of a stream that ends at offset %llu "
+			     "reported that it covers offset %llu; expected a value between the "
+			     "requested offset and the end",
 			     (unsigned long long)upto, (unsigned long long)store_end(s, stream),
 			     (unsigned long long)sync.upto);
 	return rc;
@@ -293,7 +306,8 @@ int32_t store_save(struct store *s, const char *name, const char *text, uint32_t
 	int32_t rc = trial_ended(s->kit, "doc_save()", s->ops->doc_save(s->store, &doc), &doc.req,
 				 &n_done);
 	if (strcmp(lent, text) != 0)
-		trial_breaks(RULE_REQUESTS, "doc_save() modified the caller's content");
+		trial_breaks(RULE_REQUESTS, "doc_save() modified the caller's content; it must "
+					    "treat that buffer as read-only");
 	explicit_bzero(lent, strlen(text));
 	free(lent);
 	return rc;
@@ -309,7 +323,9 @@ void store_load(struct store *s, const char *name, const char *text, struct mosa
 	if (!text && rc == MOSAIC_E_NOTFOUND)
 		return;
 	if (rc != 0 || !text || doc.len != strlen(text) || memcmp(doc.content, text, doc.len) != 0)
-		trial_broken("metadata file %s does not have the last saved content (%d)",
+		trial_broken("doc_load() of metadata file %s completed with status %d and an "
+			     "unexpected result; expected the last saved content, or "
+			     "MOSAIC_E_NOTFOUND if it was never saved",
 			     name, rc);
 	if (held)
 		*held = doc;

@@ -16,19 +16,24 @@ static struct side *hears(void *user, struct mosaic_conn *conn, const char *even
 {
 	struct side *s = user;
 	if (!s->host.on_core(&s->host))
-		trial_breaks(RULE_HOST, "%s was called from outside the core thread", event);
+		trial_breaks(RULE_HOST, "%s was called from outside the core thread; connection "
+					"callbacks must run on the core thread", event);
 	if (s->n_closed > 0)
-		trial_breaks("TRANS-02", "%s was called after closed()", event);
+		trial_breaks("TRANS-02", "%s was called after closed(); closed() must be the last "
+					 "callback of a connection", event);
 	if (conn != s->conn)
 		trial_breaks("TRANS-02",
-			     "%s was called for a connection unknown to the core", event);
+			     "%s was called for a connection unknown to the core; callbacks are "
+			     "allowed only for a connection that accepted() or connect() has "
+			     "reported", event);
 	return s;
 }
 
 static void take(struct side *s, const uint8_t *bytes, uint32_t len)
 {
 	if (s->is_paused)
-		trial_breaks("TRANS-08", "a paused connection delivered more data");
+		trial_breaks("TRANS-08", "a paused connection delivered more data; nothing may be "
+					 "delivered until the host resumes the connection");
 	buf_append(&s->got, bytes, len);
 	s->owes_burst_end = true;
 }
@@ -65,11 +70,13 @@ static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, cons
 	struct side *s = hears(user, conn, "closed()");
 	(void)status;
 	if (!s->is_turning || !why)
-		trial_breaks("TRANS-02", "closed() was called %s",
+		trial_breaks("TRANS-02", "closed() was called %s; it must be called later, from "
+					 "the event loop, and with a reason",
 			     why ? "from inside a call to the plugin" : "without a reason");
 	if (s->n_spans > 0)
 		trial_breaks("TRANS-03",
-			     "closed() was called before release() of %u spans", s->n_spans);
+			     "closed() was called before release() of %u spans; every buffer "
+			     "passed to send_span() must be released first", s->n_spans);
 	s->conn = NULL;
 	s->n_closed++;
 }
@@ -87,7 +94,8 @@ static void look_at_address(const struct mosaic_address *a)
 {
 	if ((a->ip_len != 4 && a->ip_len != 16) || !memchr(a->text, 0, sizeof(a->text)))
 		trial_breaks("TRANS-09",
-			     "an address has an invalid ip_len (%u) or an unterminated text",
+			     "an address has an invalid ip_len (%u) or an unterminated text; "
+			     "ip_len must be 4 or 16, and the text must be NUL-terminated",
 			     a->ip_len);
 }
 
@@ -109,7 +117,8 @@ static void on_connected(struct mosaic_req *req)
 	struct pair *p = req->data;
 	if (p->n_connected++ > 0 || !p->client.is_turning)
 		trial_breaks(RULE_REQUESTS,
-			     "connect() completed twice, or from inside a call to the plugin");
+			     "connect() completed twice, or from inside a call to the plugin; it "
+			     "must complete once, later, from the event loop");
 	if (req->status != 0)
 		return;
 	look_at_address(&p->connect.peer);
@@ -151,10 +160,13 @@ static void await_arrival(struct pair *p, struct side *from, struct side *to)
 {
 	while (to->got.len < from->sent.len && to->n_closed == 0) {
 		size_t had = to->got.len;
-		PAIR_AWAIT(p, to->got.len > had || to->n_closed > 0, "sent data never arrived");
+		PAIR_AWAIT(p, to->got.len > had || to->n_closed > 0,
+			"sent data never arrived at the other end of the connection; the plugin "
+			"must deliver all output that it accepts");
 	}
 	if (!slice_eq(buf_slice(&to->got), buf_slice(&from->sent)))
-		trial_broken("%zu bytes were sent, but the %zu bytes received differ from them",
+		trial_broken("%zu bytes were sent, but the %zu bytes received differ from them; "
+			     "the peer must receive exactly the bytes that were sent",
 			     from->sent.len, to->got.len);
 	buf_clear(&from->sent);
 	buf_clear(&to->got);
@@ -205,10 +217,14 @@ static void on_release(struct mosaic_out_span *span)
 {
 	struct side *s = span->data;
 	if (!s)
-		trial_breaks("TRANS-03", "release() was called twice, or for a rejected span");
+		trial_breaks("TRANS-03", "release() was called twice, or for a rejected span; it "
+					 "must be called exactly once for each buffer that "
+					 "send_span() accepted");
 	if (memcmp(span + 1, (uint8_t *)(span + 1) + span->len, span->len) != 0)
 		trial_breaks("TRANS-03",
-			     "the plugin modified a span, whose bytes belong to the store");
+			     "the plugin modified a span (a buffer passed to send_span()); it must "
+			     "treat the buffer as read-only, because the bytes belong to the "
+			     "store");
 	memset(span + 1, 0xff, span->len); /* the store uses its memory again */
 	span->data = NULL;
 	s->n_spans--;
@@ -277,7 +293,8 @@ static bool try_listen(struct pair *p, const struct trial *t, struct mosaic_kit 
 	    p->server.ops->listen(p->server.transport, &p->listener, &p->error) != 0)
 		return false;
 	if (p->listener.port == 0)
-		trial_breaks("TRANS-09", "listen() did not report the bound port");
+		trial_breaks("TRANS-09", "listen() did not report the bound port; it must report "
+					 "the port on which it listens");
 	own_address(p->address, sizeof(p->address), p->listener.port);
 	return true;
 }
@@ -308,7 +325,8 @@ int32_t pair_dial(struct pair *p)
 int32_t pair_connect(struct pair *p)
 {
 	int32_t rc = pair_dial(p);
-	PAIR_AWAIT(p, p->n_connected > 0, "connect() returned MOSAIC_PENDING and never completed");
+	PAIR_AWAIT(p, p->n_connected > 0, "connect() returned MOSAIC_PENDING and never completed; "
+					  "a pending request must complete with a call to done()");
 	return rc == MOSAIC_PENDING ? p->connect.req.status : rc;
 }
 
@@ -333,7 +351,8 @@ void side_close(struct pair *p, struct side *s)
 	if (rc < 0 || s->conn)
 		trial_breaks("TRANS-10", "close() %s",
 			     rc < 0 ? "was rejected"
-				    : "completed without calling closed() for a connection");
+				    : "completed without calling closed() for a connection; it "
+				      "must close every connection first");
 	s->ops->destroy(s->transport);
 	s->transport = NULL;
 	uv_loop_close(&s->loop);
@@ -355,7 +374,8 @@ void life_of_transport(const struct trial *t, struct mosaic_kit *kit)
 	if (try_listen(&p, t, t->seed % 2 ? kit : other, t->seed % 2 ? other : kit, 1000) &&
 	    pair_connect(&p) == 0 && side_send(&p.client, 20)) {
 		PAIR_AWAIT(&p, p.server.n_frames > 0 || p.client.n_closed > 0,
-			   "a frame was not delivered, and its connection was not closed");
+			   "a frame was not delivered, and its connection was not closed; the "
+			   "plugin must either deliver a frame or close the connection");
 		side_send(&p.server, 20);
 		side_turn(&p.server);
 		side_turn(&p.client);

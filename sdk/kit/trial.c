@@ -104,7 +104,8 @@ void trial_look(struct mosaic_kit *kit)
 		if (mosaic_kit_watermark(kit, w) > 0)
 			trial_breaks(RULE_HOST,
 				     "the plugin published a watermark that belongs to another "
-				     "plugin kind");
+				     "plugin kind; only flush plugins may publish MOSAIC_DURABLE, "
+				     "and only replication plugins the other watermarks");
 }
 
 void trial_end(struct mosaic_kit *kit)
@@ -117,10 +118,12 @@ void trial_end_under(struct mosaic_kit *kit, const char *leak_rule)
 	trial_look(kit);
 	if (!mosaic_kit_is_idle(kit))
 		trial_breaks(RULE_HOST,
-			     "destroy() left a timer, watch, work item or request behind");
+			     "destroy() left a timer, watch, work item or request behind; the "
+			     "plugin must stop or complete all of them first");
 	int64_t n_left = mosaic_kit_destroy(kit);
 	if (n_left != 0)
-		trial_breaks(leak_rule, "%lld host->alloc() blocks were never freed",
+		trial_breaks(leak_rule, "%lld host->alloc() blocks were never freed; the plugin "
+					"must free all of its memory",
 			     (long long)n_left);
 }
 
@@ -130,9 +133,11 @@ static void counted(struct mosaic_req *req)
 	const struct mosaic_host *host = is_main && awaited ? mosaic_kit_host(awaited) : NULL;
 	if (!is_main || (host && !host->on_core(host)))
 		trial_breaks(RULE_REQUESTS,
-			     "the plugin called done() from outside the core thread");
+			     "the plugin called done() from outside the core thread; use "
+			     "host->complete() on other threads");
 	if (++*(uint32_t *)req->data > 1)
-		trial_breaks(RULE_REQUESTS, "the plugin completed a request twice");
+		trial_breaks(RULE_REQUESTS, "the plugin completed a request twice; each request "
+					    "must complete exactly once");
 }
 
 void trial_expect(struct mosaic_req *req, uint32_t *n_done)
@@ -145,7 +150,9 @@ int32_t trial_asked(const char *what, int32_t rc, const uint32_t *n_done)
 {
 	trial_step();
 	if (*n_done > 0)
-		trial_breaks(RULE_REQUESTS, "%s called done() before returning", what);
+		trial_breaks(RULE_REQUESTS, "%s called done() before returning; done() must run "
+					    "only after the call has returned MOSAIC_PENDING",
+					    what);
 	return rc;
 }
 
@@ -167,7 +174,9 @@ int32_t trial_wait(struct mosaic_kit *kit, const char *what, const struct mosaic
 {
 	awaited = kit;
 	if (!trial_until(kit, n_done))
-		trial_breaks(RULE_REQUESTS, "%s returned MOSAIC_PENDING and never completed", what);
+		trial_breaks(RULE_REQUESTS, "%s returned MOSAIC_PENDING and never completed; a "
+					    "pending request must complete with a call to done()",
+					    what);
 	awaited = NULL;
 	mosaic_kit_advance(kit, 0); /* a second answer would come now */
 	trial_look(kit);

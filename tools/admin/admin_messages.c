@@ -42,7 +42,7 @@ static void add_body(struct table *t, const struct message *m)
 	if (admin_body(m, &body))
 		table_bytes(t, slice(buf_cstr(&body), body.len));
 	else
-		table_str(t, "(compressed, and not to be read)");
+		table_str(t, "(compressed body that cannot be decompressed)");
 	buf_free(&body);
 }
 
@@ -210,8 +210,8 @@ bool admin_search(struct admin *a, struct admin_broker *b, const char *topic, co
 	else if (s.n >= strtoul(FIND_MOST, NULL, 10)) {
 		(void)err_set(&a->err, MOSAIC_E_LIMIT,
 			      "the broker returns at most "
-			      FIND_MOST " messages per query, and that many match within one "
-					"second");
+			      FIND_MOST " messages per query, and at least that many matching "
+					"messages were stored within one second");
 		admin_miss(a, b->name, "older messages are missing from the output");
 	}
 	map_free(&s.seen);

@@ -89,7 +89,8 @@ static void plan_broker(struct plan *p, struct admin_broker *b)
 	if (is_whole)
 		return;
 	p->n = n_before;
-	admin_miss(p->admin, b->name, "no offsets are changed on this broker");
+	admin_miss(p->admin, b->name, "no offsets are changed on this broker because its current "
+				      "offsets could not be determined");
 }
 
 static int by_queue(const void *x, const void *y)

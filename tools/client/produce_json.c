@@ -191,7 +191,8 @@ static bool read_either(struct json_line *l, const json_t *root, const char *fie
 	if (!read_value(l, json_object_get(root, "properties"), property, &other))
 		return false;
 	if (*out && other && strcmp(*out, other) != 0)
-		return refuse(l, property, "in \"properties\" contradicts the field beside it");
+		return refuse(l, property, "in \"properties\" contradicts the corresponding "
+					   "top-level field; remove one");
 	*out = *out ? *out : other;
 	return true;
 }
@@ -236,8 +237,8 @@ static void warn_of_position(struct produce *p, int field)
 		return;
 	p->warned_fields |= 1u << field;
 	snprintf(text, sizeof(text),
-		 "warning: line %llu: \"%s\" has no effect; the command line and the broker "
-		 "determine it", (unsigned long long)p->line, position_fields[field]);
+		 "warning: line %llu: \"%s\" has no effect; its value comes from the command line "
+		 "or the broker", (unsigned long long)p->line, position_fields[field]);
 	progress_hide(&p->progress);
 	output_error("mosaic produce", text);
 }

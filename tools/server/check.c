@@ -134,7 +134,8 @@ static int check_in(const char *command, const char *directory, const char *file
 		return usage_error(command, "--directory %s: %s", directory, strerror(errno));
 	if (!directory && chdir(SERVICE_DIRECTORY) != 0)
 		printf("note: cannot enter the service's working directory " SERVICE_DIRECTORY
-		       " (%s), so relative paths are checked in the current one\n",
+		       " (%s), so relative paths are checked against the current directory "
+		       "instead\n",
 		       strerror(errno));
 	return check(file ? absolute : NULL, plugins);
 }

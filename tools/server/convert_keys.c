@@ -47,7 +47,8 @@ static const struct convert_key broker_keys[] = {
 	VALUE("brokerRole", "ASYNC_MASTER", "replication.plugin", "\"repl-async\"", NULL),
 	VALUE("brokerRole", "SYNC_MASTER", "role", "\"master\"", NULL),
 	VALUE("brokerRole", "SYNC_MASTER", "replication.plugin", "\"repl-sync\"",
-	      "the master waits for a slave; RocketMQ 5 does so only if inSyncReplicas is above 1"),
+	      "the master waits for a slave before it acknowledges a send; RocketMQ 5 does so only "
+	      "if inSyncReplicas is above 1"),
 	VALUE("brokerRole", "SLAVE", "role", "\"slave\"", NULL),
 	VALUE("brokerRole", "SLAVE", "replication.plugin", "\"repl-async\"",
 	      "if the master uses repl-sync, give this slave the same \"replication\" section"),
@@ -130,7 +131,8 @@ static const struct convert_key broker_keys[] = {
 	UNIT("timerPrecisionMs", "timers.precision", 0, "ms"),
 	UNIT("timerMaxDelaySec", "timers.maxDelay", 0, "s"),
 	FLAG("recallMessageEnable", "timers.recall"),
-	NOTHING("timerCongestNumEachSlot", "timers.maxPending sets one limit for all slots"),
+	NOTHING("timerCongestNumEachSlot", "Mosaic has no limit per timer slot; timers.maxPending "
+					   "limits all pending timer messages"),
 	NOTHING("timerRollWindowSlot",
 		"not needed: timer messages are rewritten before their segment is deleted"),
 	VALUE("storeType", "default", NULL, NULL, NULL),

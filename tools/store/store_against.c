@@ -60,7 +60,8 @@ static void report_ends(struct report *r, const char *other, uint64_t end, uint6
 		.what = report_text(r, "the commit log of %s is %" PRIu64 " bytes %s", other,
 				    is_shorter ? end - other_end : other_end - end,
 				    is_shorter ? "shorter" : "longer"),
-		.cost = "Messages after this offset are not replicated",
+		.cost = "Messages after this offset are not replicated: only one of the two stores "
+			"has them",
 		.action = "Start both brokers to replicate them, unless a promotion has discarded "
 			  "them" });
 }

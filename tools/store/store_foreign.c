@@ -98,8 +98,9 @@ static void report_unfinished(void *report, const struct unfinished_item *item)
 		.at = -1,
 		.what = report_text(r, "%s: %s", store_unfinished_name(item, name), item->todo),
 		.cost = item->stops_start ? "Mosaic refuses to open this store"
-					  : "Mosaic ignores this state and leaves it for an Apache "
-					    "RocketMQ broker",
+					  : "Mosaic does not use this data and leaves it on disk "
+					    "unchanged; only an Apache RocketMQ broker can process "
+					    "it",
 		.action = "Resolve this before you switch to Mosaic" });
 }
 

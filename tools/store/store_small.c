@@ -195,7 +195,8 @@ static bool move_unreadable(struct store_dir *d, struct report *r, const char *p
 		.what = report_text(r,
 				    "the disk cannot read the file; it was renamed to %s", aside),
 		.cost = "The next start uses the backup; without one, the file's contents are lost",
-		.action = "Done. The disk is failing: copy the store to another disk" });
+		.action = "The file needs no further repair. The disk is failing: copy the store "
+			  "to another disk" });
 	return true;
 }
 

@@ -213,8 +213,8 @@ void queue_check_end(struct store_dir *d, struct store_queue *q, struct report *
 					    "offset %" PRId64 ", point to no record of this queue",
 					    lost.n, lost.first),
 			.cost = "Consumers receive no message, or a wrong one, at these offsets",
-			.action = is_cut ? "The next start truncates them as part of normal crash "
-					   "recovery"
+			.action = is_cut ? "The next start removes these entries as part of normal "
+					   "crash recovery"
 					 : "Run repair to rebuild the consume queue from the "
 					   "commit log" });
 	if (q->n_missing > 0 && has_all_units(d))

@@ -40,7 +40,8 @@ static void rival_end(struct nameserver *ns, bool lives)
 			 "a running broker at %s is registered with this identity", ns->rival);
 	} else if (rival_may_return(r)) {
 		snprintf(why, sizeof(why), "this identity is reserved for the broker at %s, which "
-			 "may be restarting, for %d seconds", r->rival, PLACE_KEPT_SECONDS);
+					   "may be restarting; the reservation lasts %d seconds",
+					   r->rival, PLACE_KEPT_SECONDS);
 	} else {
 		ns->looked(ns, NULL);
 		return;

@@ -21,7 +21,8 @@ static const char *take_document(struct state *s, const uint8_t *p, size_t len)
 		return "the state file is damaged";
 	uint64_t at = get_be64(p + 8), next = get_be64(p + 16);
 	if (at > log_end(s->log) || next > (uint64_t)s->queue->max_offset)
-		return "the state file is newer than the commit log";
+		return "the state file is newer than the commit log: it refers to records beyond "
+		       "the log's end";
 	if (get_be32(p + 4) != FORMAT ||
 	    s->ops->load(s->owner, slice(p + HEAD_BYTES, len - HEAD_BYTES)) != 0) {
 		s->ops->clear(s->owner);

@@ -120,7 +120,7 @@ static const char *read_status(struct legacy_poll *p, const json_t *root)
 		return "this broker is not the master";
 	return json_get_bool(ours, "hasYours", false)
 		       ? NULL
-		       : "this broker's commit log does not contain the requester's";
+		       : "this broker's commit log does not contain the requester's commit log";
 }
 
 /* Returns the reason why the poll has failed, or NULL. */

@@ -29,7 +29,8 @@ static void take_page(struct table_fetch *f, const struct call *call)
 	if (header_i64(call->response, "copyId", &f->id) != 0 ||
 	    header_i64(call->response, "total", &total) != 0 || total > COPY_BYTES_MOST ||
 	    call->body.len == 0) {
-		fail(f, slice_str("the response is not a page of a table copy"));
+		fail(f, slice_str("the response is not a valid part of the requested metadata "
+				  "table"));
 		return;
 	}
 	buf_append_slice(&f->bytes, call->body);

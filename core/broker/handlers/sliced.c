@@ -117,10 +117,11 @@ static bool is_aborted(const struct slicer *slicer, const struct sliced_job *job
 			     "service not available now: the broker is stopping");
 	} else if (job->s.n_restarts > RESTARTS_MAX) {
 		reply_remark(to, RES_SYSTEM_BUSY,
-			     "the table changed too often while it was read: try again");
+			     "the metadata table changed too often while it was being read: try "
+			     "again");
 	} else if (own > COPY_BYTES_MAX && own >= fair_share(BODY_BYTES_MAX, slicer->body_bytes)) {
 		reply_remark(to, RES_SYSTEM_BUSY,
-			     "the responses in progress exceed %u MiB: request less at a time",
+			     "the responses in progress exceed %u MiB: request less data at a time",
 			     BODY_BYTES_MAX >> 20);
 	} else {
 		return !peer_is_open(to->peer) && !job->ops->changes_tables;

@@ -156,7 +156,8 @@ static int check_successor(const json_t *old, json_t *mapping, struct mosaic_err
 	const char *key;
 	json_t *had;
 	if (epoch < was)
-		return err_set(err, MOSAIC_E_INVAL, "the mapping's epoch %lld is older than %lld",
+		return err_set(err, MOSAIC_E_INVAL, "the mapping's epoch %lld is older than the "
+						    "epoch of the current mapping, %lld",
 			       epoch, was);
 	json_object_foreach(hosted(old), key, had) {
 		const json_t *pieces = json_object_get(hosted(mapping), key);

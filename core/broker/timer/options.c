@@ -13,7 +13,7 @@ static const struct mosaic_option options[] = {
 	  "(timerMaxDelaySec)" },
 	{ "maxPending", MOSAIC_T_INT, VALUE_RELOAD, AT(max_pending), "20000000", "1", "1000000000",
 	  NULL, "Maximum number of pending timer messages, not counting recalled ones. At the "
-	  "limit, the topics that have many of them are rejected" },
+		"limit, new timer messages are rejected for the topics that have many pending" },
 	{ "maxDiskPercent", MOSAIC_T_INT, VALUE_RELOAD, AT(max_disk_percent), "25", "1", "100",
 	  NULL, "Maximum percentage of the disk that pending timer messages may use, because "
 	  "retention does not delete them" },

@@ -36,7 +36,8 @@ void inbox_log_lost_commit(const struct request *req, const char *reason)
 	struct mosaic_slice group = header_str(h, "producerGroup");
 	peer_warn(req->ticket.peer, "commit_not_applied",
 		  "group=%.*s offset=%lld reason=\"%s\" text=\"this commit published no message. "
-		  "If the transaction was given up, find it in " TOPIC_GIVEN_UP " and run mosaic "
+		  "If the broker abandoned the transaction, find it "
+		  "in " TOPIC_GIVEN_UP " and run mosaic "
 		  "admin resume\"",
 		  SLICE_ARG(group), (long long)offset, reason);
 }

@@ -17,8 +17,8 @@ static const struct mosaic_option options[] = {
 	  "Age at which the broker abandons a half message if no producer of its group is "
 	  "connected" },
 	{ "maxOpen", VALUE_INT32, 0, AT(max_open), "1000000", "1", "4000000", NULL,
-	  "Maximum number of open transactions. At the limit, the producer groups that "
-	  "have many of them are rejected with SYSTEM_BUSY" },
+	  "Maximum number of open transactions. At the limit, new half messages are rejected with "
+	  "SYSTEM_BUSY for the producer groups that have many open transactions" },
 	{ "maxDiskPercent", MOSAIC_T_INT, VALUE_RELOAD, AT(max_disk_percent), "10", "1", "100",
 	  NULL, "Maximum percentage of the disk that open half messages may use, because retention "
 	  "does not delete them" },

@@ -29,8 +29,10 @@ static const char intro[] =
 	"| changes | takes effect |\n"
 	"|---|---|\n"
 	"| restart | at the next start |\n"
-	"| reload | also on SIGHUP, which `systemctl reload mosaic` sends |\n"
-	"| live | also on SIGHUP, or with `mosaic admin set` and the RocketMQ setting name |\n";
+	"| reload | at the next start, or when the process receives SIGHUP, which `systemctl "
+	"reload mosaic` sends |\n"
+	"| live | at the next start, on SIGHUP, or immediately when you run `mosaic admin set "
+	"BROKER KEY=VALUE`, where KEY is the name of the corresponding RocketMQ setting |\n";
 
 /* A cell of a table, which `|` would end; a full stop at the end is left out. */
 static void print_cell(const char *text, struct buf *out)
@@ -131,7 +133,7 @@ struct chapter {
 
 static void print_caps(const struct mosaic_plugin *desc, struct buf *out)
 {
-	const char *between = "Offers: ";
+	const char *between = "Capabilities of this plugin: ";
 	for (uint32_t i = 0; i < 64; i++) {
 		uint64_t bit = UINT64_C(1) << i;
 		if ((desc->caps & bit) == 0 || !plugin_cap_text(desc->kind, bit))

@@ -56,9 +56,10 @@ static const struct mosaic_option broker[] = {
 	  "Address advertised to clients: an IP address, or \"ip:port\" if they must use another "
 	  "port. By default, the listening address or this machine's first IP address" },
 	{ "vipPort", MOSAIC_T_BOOL, 0, BR(vip_port), "true", NULL, NULL, NULL,
-	  "Also listens on the VIP channel port (the listening port minus 2) if it is free. Java "
-	  "clients older than 4.5 and the RocketMQ dashboard use it. Unless set explicitly, the "
-	  "port is not used once another broker has claimed it" },
+	  "Also listens on the VIP channel port (the listening port minus 2) if it is free. An "
+	  "Apache RocketMQ slave needs this port to copy its master's topics. Java clients older "
+	  "than 4.5 and the RocketMQ dashboard also use it. Unless this option is set explicitly, "
+	  "the broker stops using the port once another broker has claimed it" },
 	{ "namesrv", VALUE_LIST, 0, BR(namesrv), NULL, NULL, NULL, NULL,
 	  "NameServers to register with, or [] for none. By default, the NameServer in this "
 	  "process, or else 127.0.0.1:9876" },

@@ -136,7 +136,8 @@ static void judge_save(struct errand *e, const struct mosaic_doc *doc)
 {
 	if (hash_crc32(doc->content, doc->len) != e->content_crc)
 		guard_tell(e->guard, e->who, false,
-			   "modified the content of %s, which it had only borrowed", doc->name);
+			   "modified the content of %s, which it had only borrowed and must treat "
+			   "as read-only", doc->name);
 }
 
 static void finish(struct errand *e)
@@ -164,7 +165,9 @@ static void answered(struct mosaic_req *copy)
 			   e->what);
 		g->host->post(g->host, copy);
 	} else if (e->state == CALLED) {
-		guard_tell(g, e->who, false, "completed %s before the call had returned", e->what);
+		guard_tell(g, e->who, false, "completed %s before the call had returned; it must "
+					     "complete a request only after returning "
+					     "MOSAIC_PENDING", e->what);
 		e->state = INSIDE;
 	} else if (e->state == ASKED) {
 		finish(e);

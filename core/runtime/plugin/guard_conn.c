@@ -109,7 +109,8 @@ static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, cons
 		tell_closed(c, status, why);
 		return;
 	}
-	guard_tell(g, g->plugin, false, "called closed() from inside a call by the core");
+	guard_tell(g, g->plugin, false, "called closed() from inside a call by the core; it must "
+					"call closed() later, from the event loop");
 	c->real = NULL;
 	c->is_closed = true;
 	c->late = (struct mosaic_req){ .done = closed_late, .data = c, .status = status };

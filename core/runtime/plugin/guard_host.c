@@ -64,7 +64,9 @@ static void watermark(const struct mosaic_host *api, uint32_t which, uint64_t up
 	struct guard *g = of_api(api);
 	uint64_t synced = atomic_load_explicit(&g->synced, memory_order_relaxed);
 	if (!is_its_own(g, which))
-		guard_tell(g, g->plugin, false, "published a watermark that it does not own (%u)",
+		guard_tell(g, g->plugin, false, "published a watermark that it does not own (%u); "
+						"a plugin may publish only the watermarks of its "
+						"kind",
 			   which);
 	else if (upto > synced)
 		guard_tell(g, g->plugin, true,

@@ -120,7 +120,7 @@ static void on_welcome(struct repl_link *l, uint32_t len)
 		repl_master_is(r, m.at == w.end ? MOSAIC_REPLICA_LEVEL : MOSAIC_REPLICA_BEHIND,
 			       "");
 	} else if (m.step == REPL_DONE) {
-		repl_link_drop(l, "there is nothing more to copy");
+		repl_link_drop(l, "there is nothing more to copy from the other replica");
 		repl_master_is(r, MOSAIC_REPLICA_LEVEL, "");
 	} else if (m.step == REPL_STUCK) {
 		repl_master_fails(r, MOSAIC_REPLICA_STUCK, m.why);

@@ -57,7 +57,8 @@ struct repl_meeting repl_meet(const struct repl_history *own, const struct repl_
 	uint64_t shared = repl_shared(own, master);
 	if (shared >= own->end && has_idle_epochs(own, master))
 		return (struct repl_meeting){ REPL_CUT, own->end,
-					      "this commit log has no data in its latest epochs" };
+					      "this commit log has no data in its latest epochs, "
+					      "so those epochs are discarded" };
 	if (shared >= own->end)
 		return (struct repl_meeting){ REPL_FOLLOW, own->end, "" };
 	if ((flags & MOSAIC_ROLE_FROM_SLAVE) && shared == master->end)
@@ -67,11 +68,11 @@ struct repl_meeting repl_meet(const struct repl_history *own, const struct repl_
 					      "the two commit logs have no data in common" };
 	if (shared < promised && !may_forget)
 		return (struct repl_meeting){ REPL_STUCK, shared,
-					      "this slave has possibly acknowledged messages that "
-					      "the master lacks" };
+					      "this slave has messages that the master lacks, and "
+					      "they may have been acknowledged to producers" };
 	if (shared <= own->begin)
-		return (struct repl_meeting){ REPL_ANEW, 0, "all data retained here has diverged "
-					      "from the master" };
+		return (struct repl_meeting){ REPL_ANEW, 0,
+			"all data in this slave's commit log has diverged from the master" };
 	return (struct repl_meeting){ REPL_CUT, shared,
 				      "the commit log diverges from the master's at this offset" };
 }
