@@ -144,6 +144,10 @@ static void successor_queried(struct question *q, enum question_outcome outcome)
 	else
 		c.lacks = "the successor does not respond";
 	json_decref(root);
+	/* Offsets have no checksum, so a reset reaches the successor for sure only as a record. */
+	const struct changes *changes = n->broker->tables.changes;
+	if (changes->offsets_changed_at > changes_queue_end(changes))
+		c.lacks = "an offset reset is not in the commit log yet; free space on this disk";
 	n->replication.handing_over.lacks = c.lacks;
 	if (c.lacks)
 		continue_in(n, PAUSE_POLL_NS);

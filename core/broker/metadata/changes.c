@@ -215,6 +215,8 @@ void changes_note(struct changes *c, struct table_change change)
 	list_add_tail(&c->pending, &p->link);
 	c->pending_bytes += p->body.len;
 	(void)changes_advance(c, c->stamps[TABLE_TOPICS]);
+	if (change.kind >= CHANGE_RESET)
+		c->offsets_changed_at = c->stamps[TABLE_TOPICS];
 	write_soon(c);
 }
 
