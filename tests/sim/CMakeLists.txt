@@ -110,7 +110,7 @@ foreach(scenario pair-async pair-sync pair-promote pair-disks pair-trimmed trio 
 		trio-async)
 	seeds_test(${scenario} 1001 1600)
 endforeach()
-foreach(scenario pair durable trio acks2 async)
+foreach(scenario pair durable acks2 async full)
 	seeds_test(roles-${scenario} 1 1380)
 endforeach()
 seeds_test(roles-history 1 300)
