@@ -83,15 +83,35 @@ static struct send_result decide(struct transactions *t, const struct request *r
 	return send_status(rc);
 }
 
+static void confirm_rollback_again(void *transactions, struct request *req);
+
+/* Responds to a rollback once its op record, the only trace of a rollback, is in the log. */
+static void confirm_rollback(struct transactions *t, const struct request *req)
+{
+	int rc = half_ops_write(t);
+	if (rc == 0)
+		sends_answer_kept(t->sends, req);
+	else if (rc == MOSAIC_E_AGAIN)
+		sends_await_space(t->sends, req, confirm_rollback_again, t);
+	else
+		reply_remark(&req->ticket, RES_FLUSH_DISK_TIMEOUT,
+			     "the transaction was rolled back, but the commit log cannot accept "
+			     "the rollback record now");
+}
+
+static void confirm_rollback_again(void *transactions, struct request *req)
+{
+	confirm_rollback(OBJECT_OF(transactions, transactions, TRANSACTIONS_MAGIC), req);
+}
+
 static struct send_result roll_back(struct transactions *t, const struct request *req,
 				    const struct message *half)
 {
 	struct send_result result = decide(t, req, half, false);
-	if (result.status == 0 && !req->ticket.oneway && half_ops_write(t) != 0)
-		return send_refused(RES_FLUSH_DISK_TIMEOUT,
-				    "the transaction was rolled back, but the commit log cannot "
-				    "accept the rollback record now");
-	return result;
+	if (result.status != 0 || req->ticket.oneway)
+		return result;
+	confirm_rollback(t, req);
+	return send_status(MOSAIC_PENDING);
 }
 
 static struct send_result commit(struct transactions *t, const struct request *req,
