@@ -96,11 +96,28 @@ static void unit_fetched(struct mosaic_req *req)
 	run_after(f, req->status == 0 ? 0 : RETRY_NS);
 }
 
+/* Moves the cursor past records that retention has deleted. A slave does not report them, because
+ * its master may still have them. */
+static void skip_deleted(struct follower *f)
+{
+	int64_t n_deleted = f->queue->min_offset - f->cursor;
+	if (n_deleted <= 0)
+		return;
+	f->cursor = f->queue->min_offset;
+	if (log_bytes(f->log)->is_copy)
+		return;
+	tell_lost(f);
+	f->n_lost = (uint64_t)n_deleted;
+	f->lost_at = f->unit.phys_offset;
+	f->lost_why = MOSAIC_E_NOTFOUND;
+	tell_lost(f);
+	f->moved(f);
+}
+
 /* The unit under the cursor. 0; MOSAIC_PENDING; E_NOTFOUND when the cursor is at the end. */
 static int read_unit(struct follower *f)
 {
-	if (f->cursor < f->queue->min_offset)
-		f->cursor = f->queue->min_offset;
+	skip_deleted(f);
 	if (f->cursor >= f->queue->visible)
 		return MOSAIC_E_NOTFOUND;
 	f->units.req.done = unit_fetched;
@@ -180,8 +197,16 @@ static void follower_gone(struct queue_watch *w)
 	follower_stop(CONTAINER_OF(w, struct follower, watch));
 }
 
+void follower_check_deleted(struct follower *f)
+{
+	if (f->is_started && !f->is_busy && f->cursor < f->queue->min_offset)
+		run_after(f, 0);
+}
+
 void follower_start(struct follower *f)
 {
+	if (f->cursor == 0) /* no saved progress: the deleted records may have been handled */
+		f->cursor = f->queue->min_offset;
 	f->watch.revealed = follower_revealed;
 	f->watch.gone = follower_gone;
 	queue_watch(f->queue, &f->watch);

@@ -24,6 +24,8 @@ void delay_watch_clock(struct mosaic_timer *timer)
 	clock_look(log_clock(s->tables.log));
 	if (log_end(s->tables.log) - s->saved_end > SAVE_BYTES)
 		document_changed(s->document);
+	for (uint32_t i = 0; i < DELAY_LEVELS; i++)
+		follower_check_deleted(&s->levels[i].f);
 	if (host_now_ns(host) < s->waits_until_ns)
 		host->timer_start(host, timer, SECOND_NS);
 }
@@ -272,7 +274,8 @@ static void level_lost(struct follower *f)
 	LOG_WARN(f->host, "delayed_message_lost",
 		 "level=%d messages=%llu first_offset=%llu reason=\"%s\"", f->queue->queue_id + 1,
 		 (unsigned long long)f->n_lost, (unsigned long long)f->lost_at,
-		 status_text(f->lost_why));
+		 f->lost_why == MOSAIC_E_NOTFOUND ? "they are no longer in the commit log"
+						  : status_text(f->lost_why));
 }
 
 void delay_level_init(struct level *l, struct levels *s, struct holds *holds)

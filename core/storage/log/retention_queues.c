@@ -11,6 +11,7 @@
 
 #include "base/err.h"
 #include "base/mem.h"
+#include "records/delay.h"
 #include <inttypes.h>
 #include <stdlib.h>
 
@@ -154,7 +155,10 @@ static bool has_longer_time(const struct retention *r, const struct queue *q)
 static enum retention_result hold_for(struct retention *r, struct queue *q)
 {
 	bool by_time = has_longer_time(r, q);
-	bool by_group = r->config.keep_unconsumed && q->wish.consumed < q->visible;
+	/* Delayed messages cannot be rewritten. They do not hold the log against the disk and size
+	 * rules, or one of them could stop all sends for two hours. */
+	bool by_delay = r->is_by_time && slice_is(queue_topic(q), DELAY_TOPIC);
+	bool by_group = (r->config.keep_unconsumed || by_delay) && q->wish.consumed < q->visible;
 	if (q->min_offset >= q->visible || (!by_time && !by_group))
 		return RETENTION_DONE;
 	struct queue_unit unit = { 0 };
@@ -167,7 +171,9 @@ static enum retention_result hold_for(struct retention *r, struct queue *q)
 	if (by_time && q->min_phys < r->next)
 		return end_held(r, q, "the topic has a longer retention time");
 	if (by_group && unit.phys_offset < r->next)
-		return end_held(r, q, "a consumer group has not consumed its messages");
+		return end_held(r, q,
+				by_delay ? "it holds delayed messages that are still pending"
+					 : "a consumer group has not consumed its messages");
 	return RETENTION_DONE;
 }
 

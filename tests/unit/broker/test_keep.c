@@ -57,6 +57,48 @@ static void delayed_messages_are_wanted(void **state)
 	rig_close(&r);
 }
 
+/* Sends three messages with a delay of one minute, and fills several segments after them. */
+static void bury_delayed_messages(struct rig *r, struct retention_config retention)
+{
+	static char filler[20000];
+	memset(filler, 'x', sizeof(filler) - 1);
+	retention.interval_ns = 100 * MS_NS;
+	retention.hours = UINT32_MAX;
+	rig_open(r, &(struct rig_options){ .segment = 65536, .retention = retention });
+	r->log->retention.config.look = keep_look;
+	r->log->retention.config.ctx = r->broker;
+	struct mosaic_conn *c = rig_dial(r);
+	for (int i = 0; i < 3; i++)
+		assert_int_equal(rig_send(r, c, "T", 0, "DELAY\0015", "late").header.code, 0);
+	for (int i = 0; i < 20; i++)
+		assert_int_equal(rig_send(r, c, "T", 1, "", filler).header.code, 0);
+	fake_host_advance_ms(&r->host, 10000);
+}
+
+static void the_time_rule_waits_for_delayed_messages(void **state)
+{
+	struct rig r;
+	(void)state;
+	bury_delayed_messages(&r, (struct retention_config){ .time_ms = 1000 });
+	assert_int_equal(log_begin(r.log), 0);
+	assert_true(fake_host_logged(&r.host, "delayed messages that are still pending"));
+	fake_host_advance_ms(&r.host, 70000);
+	assert_int_equal(log_queue_find(r.log, slice_str("T"), 0)->visible, 3);
+	assert_true(log_begin(r.log) > 0);
+	assert_false(fake_host_logged(&r.host, "delayed_message_lost"));
+	rig_close(&r);
+}
+
+static void delayed_messages_that_the_size_rule_deletes_are_logged(void **state)
+{
+	struct rig r;
+	(void)state;
+	bury_delayed_messages(&r, (struct retention_config){ .size_bytes = 200000 });
+	assert_true(log_begin(r.log) > 0);
+	assert_true(fake_host_logged(&r.host, "level=5 messages=3 "));
+	rig_close(&r);
+}
+
 static void an_open_transaction_does_not_count_as_unconsumed(void **state)
 {
 	static const char *const topics[] = { TOPIC_HALVES, TOPIC_HALF_OPS };
@@ -79,6 +121,8 @@ int main(void)
 		cmocka_unit_test(reserve_time_is_in_hours),
 		cmocka_unit_test(the_slowest_group_counts_in_all_queues),
 		cmocka_unit_test(delayed_messages_are_wanted),
+		cmocka_unit_test(the_time_rule_waits_for_delayed_messages),
+		cmocka_unit_test(delayed_messages_that_the_size_rule_deletes_are_logged),
 		cmocka_unit_test(an_open_transaction_does_not_count_as_unconsumed),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
