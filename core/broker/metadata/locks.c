@@ -8,6 +8,7 @@
 #include "base/fair_share.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "rpc/peer.h"
 #include <stdlib.h>
 
 #define LOCKS_MAX 1000000 /* of all groups together: base/fair_share.h */
@@ -15,6 +16,7 @@
 #define WRITTEN_MOST (2u << 20) /* bytes, each second: some 15,000 locks */
 /* Clients trust a confirmed lock for 30 s, which must end before the lock expires. */
 #define CONFIRM_NS (25 * SECOND_NS)
+#define LOG_INTERVAL_NS (60 * SECOND_NS) /* for one group */
 #define KEY_MAX (2 * LOCK_NAME_MAX + 16)
 
 struct lock {
@@ -28,6 +30,7 @@ struct lock {
 
 struct lock_group {
 	struct map queues; /* topic \0 broker \0 queue id -> struct lock */
+	uint64_t logged_ns;
 };
 
 struct locks {
@@ -35,6 +38,7 @@ struct locks {
 	struct map groups; /* group -> struct lock_group */
 	uint32_t n_locks;
 	uint64_t purged_ns;
+	struct peer_log lines;
 };
 
 struct locks *locks_create(const struct mosaic_host *host)
@@ -145,13 +149,30 @@ static struct mosaic_slice lock_key(const struct lock_queue *queue, uint8_t room
 	return slice(room, (size_t)(at - room) + 4);
 }
 
+/* g is NULL if the group has no locks. */
+static void log_refusal(struct locks *l, struct mosaic_slice group, struct lock_group *g)
+{
+	uint64_t now_ns = host_now_ns(l->host);
+	if ((g && g->logged_ns > 0 && now_ns - g->logged_ns < LOG_INTERVAL_NS) ||
+	    !peer_log_takes(&l->lines, l->host))
+		return;
+	if (g)
+		g->logged_ns = now_ns;
+	LOG_WARN(l->host, "lock_limit_reached",
+		 "group=%.*s own=%u total=%u limit=%d text=\"this consumer group gets no new queue "
+		 "locks until fewer are held\"",
+		 SLICE_ARG(group), g ? map_count(&g->queues) : 0, l->n_locks, LOCKS_MAX);
+}
+
 static struct lock *lock_add(struct locks *l, struct mosaic_slice group, struct mosaic_slice key)
 {
 	if (l->n_locks >= LOCKS_MAX)
 		purge_expired(l);
 	struct lock_group *g = map_get(&l->groups, group);
-	if ((g ? map_count(&g->queues) : 0) >= fair_share(LOCKS_MAX, l->n_locks))
+	if ((g ? map_count(&g->queues) : 0) >= fair_share(LOCKS_MAX, l->n_locks)) {
+		log_refusal(l, group, g);
 		return NULL;
+	}
 	if (!g) {
 		g = mem_alloc(sizeof(*g));
 		map_put(&l->groups, group, g);

@@ -115,12 +115,27 @@ static void a_request_names_a_few_thousand_queues_at_most(void **state)
 	rig_close(&r);
 }
 
+static void the_group_at_the_limit_is_refused_and_logged(void **state)
+{
+	struct lock_queue queue = { slice_str("T"), slice_str("broker-a"), 0 };
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	while (locks_take(r.broker->tables.locks, slice_str("Bad"), &queue, slice_str("a")))
+		queue.queue_id++;
+	assert_true(fake_host_logged(&r.host, "lock_limit_reached group=Bad own=1000000 "));
+	struct fake_frame f = ask(&r, rig_dial(&r), REQ_LOCK_BATCH_MQ, "b", Q0);
+	assert_body(&f, GOT(Q0));
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(lock_belongs_to_one_client),
 		cmocka_unit_test(only_the_owner_unlocks),
 		cmocka_unit_test(lock_expires_a_minute_after_it_was_last_asked_for),
+		cmocka_unit_test(the_group_at_the_limit_is_refused_and_logged),
 		cmocka_unit_test(nonsense_is_answered),
 		cmocka_unit_test(a_request_names_a_few_thousand_queues_at_most),
 	};
