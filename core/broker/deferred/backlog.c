@@ -10,6 +10,7 @@
 #define SLICE_RECORDS 256
 #define READ_AHEAD_BYTES (64u << 10)
 #define LOG_INTERVAL_NS (60 * SECOND_NS) /* for one owner */
+#define SAMPLES_MAX 65536 /* at the limit: about 5 MiB, and an error of about 0.5 % */
 #define MORE (MOSAIC_PENDING + 1)
 
 /* The owners' names are chosen by clients and can be long, so maps use their hashes as keys. */
@@ -17,6 +18,7 @@
 
 struct usage {
 	uint64_t of[BACKLOG_MEASURES]; /* recalls are not yet subtracted from the messages */
+	uint64_t n_recalled;           /* messages that were matched with a recall, weighted */
 	uint64_t logged_ns;
 };
 
@@ -42,6 +44,9 @@ struct backlog {
 	/* What owners were granted from the reserve while their records were still being read.
 	 * Without it, one owner could take the whole reserve during a slow scan. */
 	struct map granted;
+	struct map unrecalled;  /* identity -> number of sampled messages without a recall */
+	uint64_t sample_weight; /* one identity in this many is sampled */
+	uint64_t n_read_recalls; /* pending recalls that SCAN_OWNERS has read */
 	struct scan scans[N_SCANS];
 	struct cursor records;
 	struct mosaic_timer timer;
@@ -73,7 +78,7 @@ static uint64_t amount_of(const struct usage *u, enum backlog_measure measure)
 {
 	if (!u)
 		return 0;
-	uint64_t recalls = measure == BACKLOG_MESSAGES ? u->of[BACKLOG_RECALLS] : 0;
+	uint64_t recalls = measure == BACKLOG_MESSAGES ? u->n_recalled : 0;
 	return u->of[measure] > recalls ? u->of[measure] - recalls : 0;
 }
 
@@ -99,7 +104,9 @@ static void forget_counts(struct backlog *b)
 {
 	free_usages(&b->owners);
 	free_usages(&b->granted);
+	map_free(&b->unrecalled);
 	b->total = (struct usage){ 0 };
+	b->n_read_recalls = 0;
 	b->needs_owners = false;
 	for (uint32_t i = 0; i < b->config.n_queues; i++)
 		b->positions[i] = (struct position){ .first = b->positions[i].first };
@@ -114,6 +121,37 @@ static uint64_t owner_of(const struct backlog *b, const struct message *m)
 static bool is_recall(const struct backlog *b, int64_t tags_code)
 {
 	return b->config.is_recall && b->config.is_recall(b->config.ctx, tags_code);
+}
+
+static uint64_t less(uint64_t amount, uint64_t part)
+{
+	return amount > part ? amount - part : 0;
+}
+
+/* Updates the number of recalled messages for a record that was read or is no longer pending. */
+static void match_recalls(struct backlog *b, struct usage *own, const struct message *m,
+			  bool is_recall, bool is_added)
+{
+	if (is_recall)
+		b->n_read_recalls = is_added ? b->n_read_recalls + 1 : less(b->n_read_recalls, 1);
+	if (!b->config.identify || (is_recall && !is_added))
+		return;
+	uint64_t identity = b->config.identify(m), weight = b->sample_weight;
+	if (identity % weight != 0)
+		return;
+	uintptr_t n = (uintptr_t)map_remove(&b->unrecalled, KEY_OF(identity));
+	if (is_added && !is_recall) {
+		n++;
+	} else if (n > 0) {
+		n--;
+		own->n_recalled += is_recall ? weight : 0;
+		b->total.n_recalled += is_recall ? weight : 0;
+	} else if (!is_recall) { /* a recalled message has ended */
+		own->n_recalled = less(own->n_recalled, weight);
+		b->total.n_recalled = less(b->total.n_recalled, weight);
+	}
+	if (n > 0)
+		map_put(&b->unrecalled, KEY_OF(identity), (void *)n);
 }
 
 void backlog_remove(struct backlog *b, const struct message *m, int64_t tags_code)
@@ -133,6 +171,7 @@ void backlog_remove(struct backlog *b, const struct message *m, int64_t tags_cod
 	uint64_t hash = owner_of(b, m);
 	struct usage *u = find_or_add(&b->owners, hash);
 	adjust(u, is_recall(b, tags_code), record_len(m), false);
+	match_recalls(b, u, m, is_recall(b, tags_code), false);
 	if (n_records(u) == 0)
 		free(map_remove(&b->owners, KEY_OF(hash)));
 }
@@ -176,9 +215,11 @@ static int add_to_owner(struct backlog *b, const struct queue_unit *entry)
 	int rc = cursor_get(&b->records, log_bytes(b->log)->stream, entry->phys_offset, entry->size,
 			    entry->size > READ_AHEAD_BYTES ? entry->size : READ_AHEAD_BYTES, &bytes,
 			    &have);
-	if (rc == 0 && record_decode(bytes, have, false, &m, &len) == RECORD_MESSAGE)
-		adjust(find_or_add(&b->owners, owner_of(b, &m)), is_recall(b, entry->tags_code),
-		       len, true);
+	if (rc == 0 && record_decode(bytes, have, false, &m, &len) == RECORD_MESSAGE) {
+		struct usage *own = find_or_add(&b->owners, owner_of(b, &m));
+		adjust(own, is_recall(b, entry->tags_code), len, true);
+		match_recalls(b, own, &m, is_recall(b, entry->tags_code), true);
+	}
 	return rc == MOSAIC_PENDING ? rc : 0;
 }
 
@@ -282,6 +323,7 @@ uint64_t backlog_total(struct backlog *b, enum backlog_measure measure)
 	struct usage total = b->total;
 	if (measure == BACKLOG_MESSAGES) /* includes the records that are not yet scanned */
 		total.of[measure] = count_pending(b) - total.of[BACKLOG_RECALLS];
+	total.n_recalled += less(total.of[BACKLOG_RECALLS], b->n_read_recalls);
 	return amount_of(&total, measure);
 }
 
@@ -307,10 +349,22 @@ static void log_refusal(struct backlog *b, const struct backlog_request *r, stru
 		 total, r->limit, b->config.owner_kind);
 }
 
+/* Starts the scan that matches recalls once half of the limit would be in use without them. */
+static void prepare_matching(struct backlog *b, uint64_t limit)
+{
+	uint64_t weight = (limit - 1) / SAMPLES_MAX + 1;
+	if (weight != b->sample_weight && b->needs_owners)
+		forget_counts(b);
+	b->sample_weight = weight;
+	b->needs_owners |= b->total.of[BACKLOG_MESSAGES] > limit / 2;
+}
+
 bool backlog_admits(struct backlog *b, const struct backlog_request *r)
 {
 	if (r->limit == 0)
 		return true;
+	if (b->config.identify && r->measure == BACKLOG_MESSAGES)
+		prepare_matching(b, r->limit);
 	uint64_t total = backlog_total(b, r->measure);
 	b->needs_owners |= total > r->limit / 2;
 	if (total < r->limit)
@@ -337,6 +391,7 @@ struct backlog *backlog_create(const struct backlog_config *config)
 	struct backlog *b = mem_alloc(sizeof(*b) + n_queues * sizeof(b->positions[0]));
 	b->config = *config;
 	b->config.n_queues = n_queues;
+	b->sample_weight = SAMPLES_MAX; /* until the first request names the limit */
 	b->host = config->tables->host;
 	b->log = config->tables->log;
 	b->timer = (struct mosaic_timer){ .fire = timer_fired, .data = b };

@@ -6,6 +6,10 @@
  * Nothing is saved. The totals come from the consume-queue entries. The records themselves are read
  * to find their owners only after half of a limit is in use. Both scans run in bounded slices.
  *
+ * A recall is subtracted from the messages when it is written. The scan of the records takes that
+ * back unless the recall matches a pending message. To bound its memory, the scan matches only a
+ * sample of the messages if the limit is large, and gives each match a weight.
+ *
  * Failure modes: a record that cannot be read belongs to no owner. If records disappear without
  * backlog_remove(), because they were damaged or deleted, everything is counted again. All [core].
  */
@@ -15,7 +19,7 @@
 #include "deferred/window.h"
 
 enum backlog_measure {
-	BACKLOG_MESSAGES, /* pending messages, less one for each recall */
+	BACKLOG_MESSAGES, /* pending messages, less those that were recalled */
 	BACKLOG_BYTES,    /* their size, recalled or not */
 	BACKLOG_RECALLS,
 	BACKLOG_RECALL_BYTES,
@@ -32,6 +36,8 @@ struct backlog_config {
 	uint32_t n_queues;
 	struct queue *(*queue)(void *ctx, uint32_t index, int64_t *first);
 	bool (*is_recall)(void *ctx, int64_t tags_code); /* may be NULL */
+	/* With is_recall: returns a hash that a message and its recall have in common. */
+	uint64_t (*identify)(const struct message *m);
 	void *ctx;
 };
 

@@ -63,23 +63,28 @@ static bool send_read(struct sends *sends, struct send *s)
 	return send_check(sends, s);
 }
 
-static inline bool gate_refuses(const struct sends *s)
+struct send_result sends_check_gate(struct sends *s, const struct ticket *to)
 {
-	return send_gate_is_full(s) || gate_lacks_slaves(log_gate(s->tables.log));
-}
-
-struct send_result sends_check_gate(const struct sends *s)
-{
-	if (!gate_refuses(s))
-		return send_status(0);
-	if (send_gate_is_full(s))
+	if (send_gate_is_full(s, to))
 		return send_refused(RES_SYSTEM_BUSY,
 				    "[SYNC_BUSY]broker busy, start flow control for a while: too "
 				    "many messages are waiting for a flush or for slaves "
 				    "(maxWaitingAcks)");
+	if (!gate_lacks_slaves(log_gate(s->tables.log)))
+		return send_status(0);
 	return send_refused(RES_SERVICE_NOT_AVAILABLE,
 			    "service not available now: fewer slaves are in sync than "
 			    "broker.replication requires (acks)");
+}
+
+/* Returns true after responding with a refusal. */
+static inline bool gate_refuses(struct sends *s, const struct ticket *to)
+{
+	if (LIKELY(!send_gate_is_full(s, to) && !gate_lacks_slaves(log_gate(s->tables.log))))
+		return false;
+	struct send_result refusal = sends_check_gate(s, to);
+	send_refuse(to, refusal.code, refusal.remark);
+	return true;
 }
 
 static void send_run(struct sends *sends, const struct request *req, bool is_parked)
@@ -97,11 +102,8 @@ static void send_run(struct sends *sends, const struct request *req, bool is_par
 		send_refuse(&req->ticket, code, why);
 		return;
 	}
-	if (s.waits && !req->ticket.oneway && UNLIKELY(gate_refuses(sends))) {
-		struct send_result refusal = sends_check_gate(sends);
-		send_refuse(&req->ticket, refusal.code, refusal.remark);
+	if (s.waits && !req->ticket.oneway && gate_refuses(sends, &req->ticket))
 		return;
-	}
 	bool done;
 	if (s.batch) {
 		done = send_append_batch(sends, &s, edit);

@@ -122,6 +122,7 @@ struct send_wait {
 	int64_t queue_offset;
 	int64_t phys_offset;
 	enum sent_kind kind;
+	bool is_attributed; /* rpc/peer_share.h */
 	char *text; /* owned */
 	uint32_t uniq_len;
 	uint8_t uniq[UNIQ_INLINE];
@@ -145,24 +146,27 @@ static uint64_t wait_weight(const struct send_wait *w)
 	return sizeof(*w) + (w->text ? strlen(w->text) : 0);
 }
 
-bool send_gate_is_full(const struct sends *s)
+static struct share_limit wait_limit(const struct sends *s)
 {
-	const struct message_limits *c = s->limits;
-	return s->n_waits >= c->max_waiting_acks || s->wait_bytes >= c->max_parked_bytes;
+	return (struct share_limit){ s->limits->max_waiting_acks, s->limits->max_parked_bytes,
+				     "send_responses" };
+}
+
+bool send_gate_is_full(struct sends *s, const struct ticket *to)
+{
+	return !peer_share_admits(&s->waits, to->peer, wait_limit(s));
 }
 
 static void wait_add(struct sends *s, struct send_wait *w, const struct ticket *to, uint64_t end)
 {
 	w->to = ticket_keep(to);
-	s->n_waits++;
-	s->wait_bytes += wait_weight(w);
+	w->is_attributed = peer_share_add(&s->waits, to->peer, wait_weight(w), wait_limit(s));
 	gate_add(log_gate(s->tables.log), &w->gate, end);
 }
 
 static void wait_give(struct sends *s, struct send_wait *w)
 {
-	s->n_waits--;
-	s->wait_bytes -= wait_weight(w);
+	peer_share_remove(&s->waits, w->to.peer, wait_weight(w), w->is_attributed);
 	ticket_drop(&w->to);
 	free(w->text);
 	w->text = NULL;
@@ -240,7 +244,7 @@ void sends_answer_kept(struct sends *s, const struct request *req)
 	struct log *log = s->tables.log;
 	if (gate_is_open(log_gate(log), log_end(log))) {
 		reply_code(&req->ticket, RES_SUCCESS);
-	} else if (send_gate_is_full(s)) {
+	} else if (send_gate_is_full(s, &req->ticket)) {
 		reply_code(&req->ticket, RES_FLUSH_DISK_TIMEOUT);
 	} else {
 		struct send_wait *w = wait_take(s);

@@ -171,7 +171,7 @@ static void back_run(struct back *back)
 			     SLICE_ARG(back->group));
 		return;
 	}
-	struct send_result result = sends_check_gate(back->sends);
+	struct send_result result = sends_check_gate(back->sends, to);
 	if (result.status == 0)
 		result.status = back_store(back, group, &back->record.m);
 	if (result.status == 0)

@@ -9,6 +9,7 @@
 #include "base/list.h"
 #include "base/object.h"
 #include "messages/sends.h"
+#include "rpc/peer_share.h"
 
 struct send_wait;
 
@@ -25,12 +26,11 @@ struct sends {
 	/* Runs a parked request again. is_parked: it stays where it is while there is no room. */
 	void (*run)(struct sends *s, const struct request *req, bool is_parked);
 	struct send_wait *free_waits; /* send_answer.c */
-	uint32_t n_waits, n_free;     /* answers at the gate, and storage that is kept for more */
-	uint64_t wait_bytes;          /* of those at the gate */
+	uint32_t n_free;              /* their number */
+	struct peer_share waits;      /* responses at the gate */
 	struct list parked;           /* send_wait.c: until the log has room */
 	struct list early;            /* until their topic is saved */
-	uint32_t n_parked;            /* of both */
-	uint64_t parked_bytes;
+	struct peer_share kept;       /* the requests in both lists */
 	struct mosaic_req room, topics_saved;
 	uint64_t saving_change, saved_change; /* topics.n_changes that the file will have, has */
 	bool waits_for_room, waits_for_topics;
@@ -119,8 +119,8 @@ void send_refuse(const struct ticket *to, int32_t code, const char *remark);
 	} while (0)
 /* The refusal of a send that the log did not take. */
 void send_failed(const struct sends *sends, const struct ticket *to, int error);
-/* No more answers may wait at the gate: the disk or the slaves do not keep up. */
-bool send_gate_is_full(const struct sends *s);
+/* Returns true if no more responses to this connection may wait at the gate. */
+bool send_gate_is_full(struct sends *s, const struct ticket *to);
 /* Answers, now or when everything below `end` is as safe as this broker promises. */
 void send_wait_gate(struct sends *s, const struct send *send, const struct sent *sent,
 		    uint64_t end);

@@ -16,13 +16,13 @@ struct parked {
 	/* Runs the request again. NULL for a send that waits for space: it keeps its position. */
 	void (*again)(void *ctx, struct request *req);
 	void *ctx;
+	bool is_attributed; /* rpc/peer_share.h */
 };
 
 static void parked_free(struct sends *s, struct parked *p)
 {
 	list_remove(&p->link);
-	s->n_parked--;
-	s->parked_bytes -= p->kept->bytes;
+	peer_share_remove(&s->kept, p->kept->req.ticket.peer, p->kept->bytes, p->is_attributed);
 	kept_request_free(p->kept);
 	free(p);
 }
@@ -31,8 +31,9 @@ static void parked_free(struct sends *s, struct parked *p)
 static struct parked *send_keep(struct sends *s, struct list *list, const struct request *req)
 {
 	const struct message_limits *c = s->limits;
+	struct share_limit limit = { c->max_parked_sends, c->max_parked_bytes, "parked_sends" };
 	struct kept_request *kept = NULL;
-	if (s->n_parked < c->max_parked_sends && s->parked_bytes < c->max_parked_bytes)
+	if (peer_share_admits(&s->kept, req->ticket.peer, limit))
 		kept = request_keep(req);
 	if (!kept) {
 		send_refuse(&req->ticket, RES_SYSTEM_BUSY,
@@ -42,14 +43,13 @@ static struct parked *send_keep(struct sends *s, struct list *list, const struct
 	struct parked *p = mem_alloc(sizeof(*p));
 	p->kept = kept;
 	list_add_tail(list, &p->link);
-	s->n_parked++;
-	s->parked_bytes += kept->bytes;
+	p->is_attributed = peer_share_add(&s->kept, req->ticket.peer, kept->bytes, limit);
 	return p;
 }
 
 uint32_t sends_parked(const struct sends *s)
 {
-	return s->n_parked;
+	return (uint32_t)s->kept.count;
 }
 
 static void sends_refuse_all(struct sends *s, struct list *list, const char *why)

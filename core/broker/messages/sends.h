@@ -78,7 +78,7 @@ struct props_edit *sends_edit(struct sends *s);
 NODISCARD int sends_append(struct sends *s, struct message *m, uint64_t *end);
 /* Checks, before an append, whether its response could wait at the gate. Returns status 0, or the
  * refusal if too many responses are waiting or too few slaves are in sync. */
-struct send_result sends_check_gate(const struct sends *s);
+struct send_result sends_check_gate(struct sends *s, const struct ticket *to);
 /* Answers a request that has appended something, without fields: 0 when the log up to its end is as
  * safe as the broker promises; else 10, 11 or 12, as of a send. */
 void sends_answer_kept(struct sends *s, const struct request *req);

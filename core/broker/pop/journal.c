@@ -15,9 +15,14 @@ struct page {
 
 /* ---- answers ---- */
 
+static struct share_limit wait_limit(const struct journal *j)
+{
+	return (struct share_limit){ j->limits->max_waiting_acks, UINT64_MAX, "pop_responses" };
+}
+
 static void owed_free(struct owed *owed)
 {
-	owed->journal->n_owed--;
+	peer_share_remove(&owed->journal->waits, owed->to.peer, 0, owed->is_attributed);
 	if (owed->release)
 		owed->release(owed);
 	ticket_drop(&owed->to);
@@ -60,7 +65,7 @@ void journal_owe(struct journal *j, const struct ticket *to, struct owed *owed)
 	owed->to = ticket_keep(to);
 	owed->gate.done = owed_kept;
 	list_add_tail(&j->owed, &owed->gate.link);
-	j->n_owed++;
+	owed->is_attributed = peer_share_add(&j->waits, to->peer, 0, wait_limit(j));
 }
 
 bool journal_admits(struct journal *j, const struct ticket *to)
@@ -68,7 +73,7 @@ bool journal_admits(struct journal *j, const struct ticket *to)
 	if (!state_leads(j->state))
 		reply_remark(to, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: the broker is changing its role");
-	else if (j->n_owed >= j->limits->max_waiting_acks ||
+	else if (!peer_share_admits(&j->waits, to->peer, wait_limit(j)) ||
 		 j->bytes >= j->limits->max_parked_bytes)
 		reply_remark(to, RES_SYSTEM_BUSY,
 			     "too many responses are waiting for a flush or for slaves "

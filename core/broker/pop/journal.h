@@ -16,12 +16,14 @@
 #include "messages/sends.h"
 #include "pop/ledger.h"
 #include "deferred/state.h"
+#include "rpc/peer_share.h"
 
 /* An answer that is owed. Storage is the waiter's, from mem_alloc(), and begins with this. */
 struct owed {
 	struct gate_wait gate; /* private */
 	struct journal *journal;
 	struct ticket to;
+	bool is_attributed; /* private: rpc/peer_share.h */
 	/* In: the entries are written; `code` is that of a send that has come so far: 0, or which
 	 * promise is not kept. */
 	void (*answer)(struct owed *owed, int32_t code);
@@ -39,7 +41,7 @@ struct journal {
 
 	struct list pages; /* private from here: records that are not written */
 	struct list owed;  /* gate.link of those who wait for them */
-	uint32_t n_owed;   /* with those at the gate */
+	struct peer_share waits; /* owed responses, with those at the gate */
 	size_t bytes;      /* of pages */
 	uint64_t end;      /* of the last record */
 	struct mosaic_timer retry;

@@ -19,7 +19,8 @@
 #define COLD_TRIES 128 /* each warms one read; data that keeps going cold ends here */
 #define NO_ROOM_NS (5 * (int64_t)MS_NS)
 #define OUTBOX_RETRY_NS (20 * (int64_t)MS_NS)
-#define SEARCH_MS 1000 /* a pop without a poll time waits this long to search a wide topic */
+#define FENCED_RETRY_NS (100 * (int64_t)MS_NS)
+#define SEARCH_MS 1000 /* a pop without a poll time waits this long while it is unfinished */
 
 static void pop_warmed(struct gather *g, int32_t status);
 
@@ -62,9 +63,21 @@ static bool pop_refuse_unread(struct pop *p, enum outbox_verdict verdict)
 	return true;
 }
 
+/* Makes the pop try again later, also if it has no poll time. */
+static void pop_postpone(struct pop *p, int64_t delay_ns)
+{
+	p->again_ns = (int64_t)host_now_ns(p->pops->tables.host) + delay_ns;
+	p->is_unfinished = true;
+}
+
 /* False: there is nothing for it now, and it has no answer. */
 static bool pop_try(struct pop *p)
 {
+	/* The fence may have closed while the pop was waiting. */
+	if (identity_is_fenced(p->pops->tables.self)) {
+		pop_postpone(p, FENCED_RETRY_NS);
+		return false;
+	}
 	if (p->req->header.code != REQ_NOTIFICATION) {
 		enum outbox_verdict verdict = outbox_check(&p->pops->outbox, p->req->ticket.peer);
 		if (verdict != OUTBOX_OPEN)
@@ -79,8 +92,8 @@ static bool pop_try(struct pop *p)
 					    p->cost >= POP_COST_MOST);
 	if (has_found) {
 		pop_answer(p);
-	} else if (rc == MOSAIC_E_AGAIN && p->left_ms > 0) {
-		p->again_ns = (int64_t)host_now_ns(p->pops->tables.host) + NO_ROOM_NS;
+	} else if (rc == MOSAIC_E_AGAIN) {
+		pop_postpone(p, NO_ROOM_NS);
 		rc = 0;
 	} else if (rc < 0) {
 		journal_refuse(journal, &p->req->ticket, rc);

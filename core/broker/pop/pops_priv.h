@@ -86,7 +86,7 @@ struct pop {
 	int64_t again_ns;   /* there may be more then, without any news; LANE_NEVER */
 	int64_t cost;       /* of its reads */
 	bool has_passed;    /* progress without picks: it skipped messages or checked a queue */
-	bool is_unfinished; /* it has not searched all queues of a wide topic yet (scan.h) */
+	bool is_unfinished; /* it is postponed, or has more of a wide topic to search (scan.h) */
 	bool is_cold;       /* pops->read pends */
 };
 

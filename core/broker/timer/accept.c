@@ -58,17 +58,23 @@ bool timers_admit_recall(struct timers *t, struct mosaic_slice topic, uint64_t b
 							 "timers.maxDiskPercent" });
 }
 
+bool timers_admit_message(struct timers *t, struct mosaic_slice topic)
+{
+	return backlog_admits(t->backlog,
+			      &(struct backlog_request){ topic, BACKLOG_MESSAGES, 1,
+							 (uint64_t)t->options->max_pending,
+							 "timers.maxPending" });
+}
+
 /* Retention frees no pending message, so without limits timers could stop all other sends. */
 static struct send_result admit(struct timers *t, const struct message *m,
 				const struct props_edit *props)
 {
 	uint64_t bytes = RECORD_FIXED_BYTES + m->body.len;
-	struct backlog_request count = { m->topic, BACKLOG_MESSAGES, 1,
-					 (uint64_t)t->options->max_pending, "timers.maxPending" };
 	struct backlog_request disk = { m->topic, BACKLOG_BYTES, bytes, disk_share(t),
 					"timers.maxDiskPercent" };
 	bool is_recall = props_edit_find(props, PROP_TIMER_RECALLS).ptr != NULL;
-	if (!is_recall && !backlog_admits(t->backlog, &count))
+	if (!is_recall && !timers_admit_message(t, m->topic))
 		return send_refused(RES_SYSTEM_ERROR,
 				    "timer message is under flow control: too many timer messages "
 				    "are pending (timers.maxPending)");

@@ -9,12 +9,14 @@
 #include "wire/recall_handle.h"
 #include <stdlib.h>
 
-#define WAITING_MOST 100000 /* answers at the gate */
+#define WAIT_LIMIT ((struct share_limit){ 100000, UINT64_MAX, "recall_responses" })
 #define RECENT_MAX 16384    /* in each of the two sets of recent recalls */
 
 struct recall_answer {
 	struct gate_wait gate;
 	struct ticket to;
+	struct peer_share *waits;
+	bool is_attributed;
 	size_t key_len;
 	uint8_t key[];
 };
@@ -33,16 +35,20 @@ static void recall_kept(struct gate_wait *gate, enum gate_result result)
 		header_put_str(&reply.w, PROP_MSG_REGION, "DefaultRegion");
 		reply_end(&reply);
 	}
+	peer_share_remove(r->waits, r->to.peer, 0, r->is_attributed);
 	ticket_drop(&r->to);
 	free(r);
 }
 
-static void answer_when_kept(struct gate *gate, const struct ticket *to, struct mosaic_slice key,
+static void answer_when_kept(struct timers *t, const struct ticket *to, struct mosaic_slice key,
 			     uint64_t end)
 {
+	struct gate *gate = log_gate(t->tables.log);
 	struct recall_answer *r = mem_alloc(sizeof(*r) + key.len);
 	r->gate.done = recall_kept;
 	r->to = ticket_keep(to);
+	r->waits = &t->recall_waits;
+	r->is_attributed = peer_share_add(r->waits, to->peer, 0, WAIT_LIMIT);
 	r->key_len = key.len;
 	memcpy(r->key, key.ptr, key.len);
 	if (gate_is_open(gate, end))
@@ -98,7 +104,9 @@ static int append_once(struct timers *t, struct mosaic_slice handle, const struc
 	*end = (uintptr_t)(first ? first : map_get(&recent[1], handle));
 	if (*end > 0)
 		return 0;
-	if (!timers_admit_recall(t, h->topic, RECORD_FIXED_BYTES + 2 * handle.len))
+	/* A recall between two slots is counted as a message: see is_recall() in timers.c. */
+	if ((slot_ms % t->precision_ms != 0 && !timers_admit_message(t, h->topic)) ||
+	    !timers_admit_recall(t, h->topic, RECORD_FIXED_BYTES + 2 * handle.len))
 		return MOSAIC_E_INVAL;
 	int rc = append_recall(t, h, slot_ms, end);
 	if (rc != 0)
@@ -116,7 +124,6 @@ static void recall(struct timers *t, const struct request *req, struct mosaic_sl
 		   struct mosaic_slice handle)
 {
 	const struct ticket *to = &req->ticket;
-	struct gate *gate = log_gate(t->tables.log);
 	struct recall_handle h;
 	int64_t slot_ms = 0;
 	uint64_t end = 0;
@@ -127,16 +134,16 @@ static void recall(struct timers *t, const struct request *req, struct mosaic_sl
 		reply_remark(to, RES_ILLEGAL_OPERATION, "%s", why);
 		return;
 	}
-	bool is_busy = gate->n_waits >= WAITING_MOST;
+	bool is_busy = !peer_share_admits(&t->recall_waits, to->peer, WAIT_LIMIT);
 	int rc = is_busy ? MOSAIC_E_AGAIN : append_once(t, handle, &h, slot_ms, &end);
 	if (rc == MOSAIC_E_INVAL) {
 		reply_remark(to, RES_SYSTEM_BUSY,
-			     "recall failed, pending recalls have reached their disk limit "
-			     "(timers.maxDiskPercent)");
+			     "recall failed, pending recalls have reached their limit "
+			     "(timers.maxDiskPercent, timers.maxPending)");
 		return;
 	}
 	if (rc == 0) {
-		answer_when_kept(gate, to, h.key, end);
+		answer_when_kept(t, to, h.key, end);
 		return;
 	}
 	if (rc == MOSAIC_E_AGAIN && !is_busy) {

@@ -22,6 +22,22 @@ static bool is_recall(void *timers, int64_t tags_code)
 	return timer_is_time(tags_code) && tags_code % t->precision_ms == 0;
 }
 
+/* Hashes slot, topic and key. A recall names its message as "TOPIC+KEY" or as "KEY". */
+static uint64_t identify(const struct message *m)
+{
+	struct mosaic_slice slot = props_find(m->props, PROP_TIMER_SLOT);
+	struct mosaic_slice topic = props_find(m->props, PROP_REAL_TOPIC);
+	struct mosaic_slice key = props_find(m->props, PROP_TIMER_RECALLS);
+	if (!key.ptr)
+		key = props_find(m->props, PROP_UNIQ_KEY);
+	else if (key.len > topic.len && key.ptr[topic.len] == '+' &&
+		 slice_eq(slice(key.ptr, topic.len), topic))
+		key = slice(key.ptr + topic.len + 1, key.len - topic.len - 1);
+	uint64_t parts[] = { hash_bytes(slot.ptr, slot.len), hash_bytes(topic.ptr, topic.len),
+			     hash_bytes(key.ptr, key.len) };
+	return hash_bytes(parts, sizeof(parts));
+}
+
 struct timers *timers_create(const struct tables *tables, const struct timer_options *options,
 			     struct sends *sends, struct holds *holds, struct states *states)
 {
@@ -43,6 +59,7 @@ struct timers *timers_create(const struct tables *tables, const struct timer_opt
 							      .owner_kind = "topic",
 							      .window = t->window,
 							      .is_recall = is_recall,
+							      .identify = identify,
 							      .ctx = t });
 	t->checkpoint = documents_add(tables->documents, &timers_checkpoint, t, NULL);
 	timers_claim(t);

@@ -4,6 +4,7 @@
 
 #include "base/object.h"
 #include "records/timer.h"
+#include "rpc/peer_share.h"
 #include "timer/timers.h"
 #include "deferred/backlog.h"
 
@@ -29,6 +30,7 @@ struct timers {
 	struct backlog *backlog;
 	/* Recent recall handles -> the end of their records. [1] is the older set. */
 	struct map recent_recalls[2];
+	struct peer_share recall_waits; /* responses at the gate */
 
 	struct send_claim claims[3];
 	uint8_t slot_text[20], queue_text[20]; /* of the message that is being stored */
@@ -57,6 +59,8 @@ struct timers {
 
 /* accept.c */
 void timers_claim(struct timers *t);
+/* Returns false if this topic has reached timers.maxPending. */
+bool timers_admit_message(struct timers *t, struct mosaic_slice topic);
 /* Returns false if this topic may not add a recall record of this size. */
 bool timers_admit_recall(struct timers *t, struct mosaic_slice topic, uint64_t bytes);
 

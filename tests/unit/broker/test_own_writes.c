@@ -143,6 +143,78 @@ static void transaction_ends_wait_for_a_busy_store(void **state)
 	shop_close(&s);
 }
 
+static void post_pop(struct shop *s, const char *poll_ms)
+{
+	fake_conn_request(s->c, REQ_POP_MESSAGE, NO_BODY, "consumerGroup", "G", "topic", "T",
+			  "queueId", "0", "maxMsgNums", "1", "invisibleTime", "1000", "pollTime",
+			  poll_ms, "initMode", "0", NULL);
+}
+
+/* The second pop finds the entry of the first one still unwritten. */
+static void short_polling_pops_wait_for_a_busy_store(void **state)
+{
+	struct shop s = { 0 };
+	(void)state;
+	open_broker(&s);
+	rig_send(&s.r, s.c, "T", 0, "", "next");
+	make_store_busy(&s.r);
+	post_pop(&s, "0");
+	post_pop(&s, "0");
+	fake_host_advance_ms(&s.r.host, 50);
+	rig_no_answer(&s.r, s.c);
+	free_store(&s.r);
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(rig_wait(&s.r, s.c).header.code, RES_SUCCESS);
+	shop_close(&s);
+}
+
+static void one_producer_cannot_park_for_everyone(void **state)
+{
+	struct shop s = { 0 };
+	(void)state;
+	open_broker(&s);
+	struct mosaic_conn *bad = rig_dial(&s.r);
+	make_store_busy(&s.r);
+	for (int i = 0; i < 200; i++)
+		rig_post(bad, "T", 0, "", "flood");
+	assert_int_equal(rig_answer(&s.r, bad).header.code, RES_SYSTEM_BUSY);
+	assert_int_equal(sends_parked(s.r.broker->sends), 100);
+	assert_true(fake_host_logged(&s.r.host, "kind=parked_sends"));
+	rig_post(s.c, "T", 0, "", "job");
+	assert_waits_for_space(&s);
+	shop_close(&s);
+}
+
+static void one_client_cannot_fill_the_gate_for_everyone(void **state)
+{
+	struct shop s = { 0 };
+	(void)state;
+	open_broker(&s);
+	struct mosaic_conn *good = s.c, *bad = rig_dial(&s.r);
+	struct gate *gate = log_gate(s.r.log);
+	for (int i = 0; i < 20; i++)
+		rig_send(&s.r, good, "T", 0, "", "job");
+	s.r.broker->config.messages.max_waiting_acks = 8;
+	gate->repl_gates = true;
+	gate_set_repl_promise(gate, MOSAIC_PROMISE_KEPT);
+	s.c = bad;
+	for (int i = 0; i < 12; i++) {
+		rig_post(bad, "T", 0, "", "flood");
+		post_pop(&s, "0");
+	}
+	for (int i = 0; i < 8; i++)
+		assert_int_equal(rig_answer(&s.r, bad).header.code, RES_SYSTEM_BUSY);
+	s.c = good;
+	rig_post(good, "T", 0, "", "job");
+	post_pop(&s, "0");
+	rig_no_answer(&s.r, good);
+	gate_set_ackable(gate, log_end(s.r.log));
+	for (int i = 0; i < 2; i++)
+		assert_int_equal(rig_answer(&s.r, good).header.code, RES_SUCCESS);
+	gate->repl_gates = false;
+	shop_close(&s);
+}
+
 static void deliveries_wait_for_a_busy_store(void **state)
 {
 	struct shop s = { 0 };
@@ -177,6 +249,26 @@ static void a_fenced_master_delivers_nothing(void **state)
 	is_fenced = false;
 	fake_host_advance_ms(&s.r.host, 200);
 	assert_int_equal(count(&s, "T"), 3);
+	shop_close(&s);
+}
+
+static void a_fenced_master_redelivers_nothing_to_a_waiting_pop(void **state)
+{
+	struct shop s = { 0 };
+	bool is_fenced = true;
+	(void)state;
+	open_broker(&s);
+	post_pop(&s, "0");
+	assert_int_equal(rig_wait(&s.r, s.c).header.code, RES_SUCCESS);
+	post_pop(&s, "20000");
+	rig_no_answer(&s.r, s.c);
+	s.r.broker->config.self.is_fenced = read_flag;
+	s.r.broker->config.self.fence_ctx = &is_fenced;
+	fake_host_advance_ms(&s.r.host, 5000);
+	rig_no_answer(&s.r, s.c);
+	is_fenced = false;
+	fake_host_advance_ms(&s.r.host, 200);
+	assert_int_equal(rig_answer(&s.r, s.c).header.code, RES_SUCCESS);
 	shop_close(&s);
 }
 
@@ -215,8 +307,12 @@ int main(void)
 		cmocka_unit_test(a_send_back_waits_for_a_busy_store),
 		cmocka_unit_test(a_recall_waits_for_a_busy_store),
 		cmocka_unit_test(transaction_ends_wait_for_a_busy_store),
+		cmocka_unit_test(short_polling_pops_wait_for_a_busy_store),
+		cmocka_unit_test(one_producer_cannot_park_for_everyone),
+		cmocka_unit_test(one_client_cannot_fill_the_gate_for_everyone),
 		cmocka_unit_test(deliveries_wait_for_a_busy_store),
 		cmocka_unit_test(a_fenced_master_delivers_nothing),
+		cmocka_unit_test(a_fenced_master_redelivers_nothing_to_a_waiting_pop),
 		cmocka_unit_test(a_send_back_is_confirmed_only_when_it_is_replicated),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -212,6 +212,70 @@ static void recalled_messages_do_not_count_and_a_repeat_writes_nothing(void **st
 	after(4000, "kept");
 }
 
+static int32_t recall_nothing(int64_t slot_ms, int n)
+{
+	char time[24], key[24];
+	struct buf handle = BUF_INIT;
+	snprintf(time, sizeof(time), "%lld", (long long)slot_ms + 1);
+	snprintf(key, sizeof(key), "none%d", n);
+	recall_handle_write(&(struct recall_handle){ .topic = slice_str("T"),
+						     .broker = slice_str("broker-a"),
+						     .time = slice_str(time),
+						     .key = slice_str(key) },
+			    &handle);
+	int32_t code = recall("T", buf_cstr(&handle));
+	buf_free(&handle);
+	return code;
+}
+
+static void recalls_of_missing_timers_free_no_capacity(void **state)
+{
+	int n_accepted = 0;
+	(void)state;
+	w.options.timers.max_pending = 8;
+	restart();
+	for (int i = 0; i < 40; i++) {
+		assert_int_equal(recall_nothing(now() + 59000, i), RES_SUCCESS);
+		n_accepted += send_with("TIMER_DELAY_SEC\00160", "x") == RES_SUCCESS;
+	}
+	assert_int_equal(n_accepted, 8);
+	restart();
+	assert_int_equal(send_with("TIMER_DELAY_SEC\00160", "x"), RES_SYSTEM_ERROR);
+	assert_int_equal(pending(), 8);
+	fake_host_advance_ms(&w.r.host, 61000);
+	assert_int_equal(pending(), 0);
+}
+
+static void recalls_between_slots_do_not_block_other_topics(void **state)
+{
+	(void)state;
+	w.options.timers.max_pending = 8;
+	restart();
+	for (int i = 0; i < 40; i++)
+		recall_nothing(now() + 59007, i);
+	assert_int_equal(rig_send(&w.r, w.c, "U", 0, "TIMER_DELAY_SEC\00160", "x").header.code,
+			 RES_SUCCESS);
+}
+
+/* The disk limit starts the scan here, long before the count would. */
+static void a_sample_estimates_the_recalled_messages_under_a_large_limit(void **state)
+{
+	char key[16];
+	(void)state;
+	w.options.timers.max_pending = 200000;
+	w.options.timers.max_disk_percent = 10;
+	w.options.store_limit = 24 << 20;
+	w.options.retention.interval_ns = 100 * MS_NS;
+	restart();
+	for (int i = 0; i < 6000; i++) {
+		snprintf(key, sizeof(key), "k%d", i);
+		send_in(60000, key);
+		assert_int_equal(i % 3 == 0 ? recall("T", w.handle) : 0, RES_SUCCESS);
+		assert_int_equal(i % 20 == 0 ? recall_nothing(now() + 59000, i) : 0, RES_SUCCESS);
+	}
+	assert_in_range(pending(), 3800, 4200);
+}
+
 static void handle_and_recall_are_answered_when_they_are_durable(void **state)
 {
 	(void)state;
@@ -582,6 +646,9 @@ int main(void)
 		CASE(refusals_have_apaches_codes),
 		CASE(a_recall_takes_back_its_message_and_no_other),
 		CASE(recalled_messages_do_not_count_and_a_repeat_writes_nothing),
+		CASE(recalls_of_missing_timers_free_no_capacity),
+		CASE(recalls_between_slots_do_not_block_other_topics),
+		CASE(a_sample_estimates_the_recalled_messages_under_a_large_limit),
 		CASE(handle_and_recall_are_answered_when_they_are_durable),
 		CASE(a_clock_that_leaps_ahead_is_believed_when_it_stays),
 		CASE(many_more_than_fit_into_memory_come_in_order),

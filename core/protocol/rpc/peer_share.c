@@ -1,0 +1,57 @@
+#include "rpc/peer_share.h"
+#include "base/fair_share.h"
+#include "base/mem.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define LOG_INTERVAL_NS (60 * SECOND_NS) /* for one connection */
+#define KEY_OF(address) slice(&(address), sizeof(uintptr_t))
+
+struct holding {
+	uint64_t count, bytes;
+	uint64_t logged_ns;
+};
+
+bool peer_share_has_reserve(struct peer_share *s, struct peer *peer, struct share_limit limit)
+{
+	uintptr_t key = (uintptr_t)peer;
+	struct holding none = { 0 }, *own = map_get(&s->peers, KEY_OF(key));
+	if (!own)
+		own = &none;
+	if (own->count < fair_share(limit.count, s->count) &&
+	    own->bytes < fair_share(limit.bytes, s->bytes))
+		return true;
+	uint64_t now_ns = host_now_ns(peer->host);
+	if (own->logged_ns > 0 && now_ns - own->logged_ns < LOG_INTERVAL_NS)
+		return false;
+	own->logged_ns = now_ns;
+	peer_warn(peer, "waiting_limit_reached",
+		  "peer=%s kind=%s waiting=%" PRIu64 " bytes=%" PRIu64
+		  " text=\"requests of this connection are rejected until fewer are waiting\"",
+		  peer->address.text, limit.name, s->count, s->bytes);
+	return false;
+}
+
+void peer_share_attribute(struct peer_share *s, const struct peer *peer, uint64_t bytes)
+{
+	uintptr_t key = (uintptr_t)peer;
+	struct holding *own = map_get(&s->peers, KEY_OF(key));
+	if (!own) {
+		own = mem_alloc(sizeof(*own));
+		map_put(&s->peers, KEY_OF(key), own);
+	}
+	own->count++;
+	own->bytes += bytes;
+}
+
+void peer_share_release(struct peer_share *s, const struct peer *peer, uint64_t bytes)
+{
+	uintptr_t key = (uintptr_t)peer;
+	struct holding *own = map_get(&s->peers, KEY_OF(key));
+	own->bytes -= bytes;
+	if (--own->count > 0)
+		return;
+	free(map_remove(&s->peers, KEY_OF(key)));
+	if (map_count(&s->peers) == 0)
+		map_free(&s->peers);
+}
