@@ -54,7 +54,7 @@ const struct request_row broker_rows[] = {
 	OF(pops, NOTIFICATION, pop_on_message, SUBSCRIBES, AT_SLAVE, "topic", "consumerGroup"),
 	OF(pops, POLLING_INFO, pop_on_polling_info, SUBSCRIBES, AT_SLAVE, "topic", "consumerGroup"),
 	OF(pops, ACK_MESSAGE, pop_on_ack, SUBSCRIBES, AT_SLAVE, "topic", "consumerGroup"),
-	OF(pops, BATCH_ACK_MESSAGE, pop_on_batch_ack, SUBSCRIBES, AT_SLAVE, NULL, NULL),
+	ROW(BATCH_ACK_MESSAGE, batch_ack_on_request, SUBSCRIBES, AT_SLAVE, NULL, NULL),
 	OF(pops, CHANGE_MESSAGE_INVISIBLETIME, pop_on_change, SUBSCRIBES, AT_SLAVE, "topic",
 	   "consumerGroup"),
 	ROW(SET_MESSAGE_REQUEST_MODE, mode_on_set, ADMINISTRATES, AT_SLAVE, NULL, NULL),

@@ -117,40 +117,55 @@ static void write_connections(const struct list *members, bool differ, struct js
 	jw_array_end(w);
 }
 
+static const struct consumer_group *requested_group(const struct sliced *s)
+{
+	return clients_consumers(s->control->tables.clients,
+				 header_str(&s->req->header, "consumerGroup"));
+}
+
+static enum sliced_result consumers_head(struct sliced *s)
+{
+	const struct consumer_group *g = requested_group(s);
+	if (!g) {
+		reply_remark(&s->req->ticket, RES_CONSUMER_NOT_ONLINE,
+			     "the consumer group[%.*s] not online",
+			     SLICE_ARG(header_str(&s->req->header, "consumerGroup")));
+		return SLICED_ANSWERED;
+	}
+	jw_object(&s->w);
+	write_connections(&g->members, !agreement_holds(g), &s->w);
+	jw_put_cstr(&s->w, "consumeFromWhere", consume_from_wheres[g->from_where]);
+	jw_put_cstr(&s->w, "consumeType", consume_types[g->consume_type]);
+	jw_put_cstr(&s->w, "messageModel", consume_models[g->model]);
+	jw_key(&s->w, "subscriptionTable");
+	jw_object(&s->w);
+	return SLICED_NEXT;
+}
+
+static enum sliced_result consumer_subscriptions(struct sliced *s)
+{
+	const struct consumer_group *g = requested_group(s);
+	if (!g)
+		return SLICED_RESTART;
+	const struct map_entry *e = sliced_next(s, &g->subscriptions);
+	if (!e) {
+		jw_object_end(&s->w);
+		jw_object_end(&s->w);
+		return SLICED_NEXT;
+	}
+	jw_key_slice(&s->w, e->key);
+	subscription_write(e->value, &s->w);
+	return SLICED_AGAIN;
+}
+
 void client_on_consumer_conns(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	const struct mosaic_slice *group = header_find(&req->header, "consumerGroup");
-	const struct consumer_group *g =
-		group ? clients_consumers(c->tables.clients, *group) : NULL;
-	struct buf body = BUF_INIT;
-	struct json_writer w;
-	struct map_entry *e;
-	if (!group) {
+	static const struct sliced_ops ops = { .phases = { consumers_head,
+							   consumer_subscriptions } };
+	if (header_find(&req->header, "consumerGroup"))
+		control_run_sliced(control, req, &ops);
+	else
 		reply_missing(&req->ticket, "consumerGroup");
-		return;
-	}
-	if (!g) {
-		reply_remark(&req->ticket, RES_CONSUMER_NOT_ONLINE,
-			     "the consumer group[%.*s] not online", SLICE_ARG(*group));
-		return;
-	}
-	jw_init(&w, &body);
-	jw_object(&w);
-	write_connections(&g->members, !agreement_holds(g), &w);
-	jw_put_cstr(&w, "consumeFromWhere", consume_from_wheres[g->from_where]);
-	jw_put_cstr(&w, "consumeType", consume_types[g->consume_type]);
-	jw_put_cstr(&w, "messageModel", consume_models[g->model]);
-	jw_key(&w, "subscriptionTable");
-	jw_object(&w);
-	for (uint32_t pos = 0; (e = map_next(&g->subscriptions, &pos));) {
-		jw_key_slice(&w, e->key);
-		subscription_write(e->value, &w);
-	}
-	jw_object_end(&w);
-	jw_object_end(&w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
-	buf_free(&body);
 }
 
 void client_on_producer_conns(void *control, struct request *req)

@@ -2,14 +2,13 @@
 #include "base/err.h"
 #include "handlers/answer_when_saved.h"
 #include "handlers/control.h"
+#include "handlers/list_update.h"
 #include "handlers/requests.h"
 #include "rpc/request_json.h"
 #include "wire/codes.h"
 #include "wire/json.h"
 
-#define LIST_MAX 10000 /* groups in one request */
-#define GROUP_MOST (64 * 1024) /* bytes of one */
-#define LIST_MOST (1024 * 1024) /* bytes of a list, some 3000 groups */
+#define GROUP_MOST (64 * 1024) /* bytes of one group */
 
 void group_on_update(void *control, struct request *req)
 {
@@ -26,31 +25,27 @@ void group_on_update(void *control, struct request *req)
 	json_decref(config);
 }
 
+static int32_t apply_config(struct control *c, const json_t *config, struct buf *remark)
+{
+	struct mosaic_error err = ERR_INIT;
+	struct group *group;
+	if (groups_set(c->tables.groups, config, &group, &err) == 0)
+		return 0;
+	buf_append_str(remark, err.text);
+	return RES_SYSTEM_ERROR;
+}
+
+static enum sliced_result update_list(struct sliced *s)
+{
+	return list_update_step(s, &(struct list_kind){ "groupConfigList", "groups", NULL,
+							apply_config,
+							s->control->tables.groups->document });
+}
+
 void group_on_update_list(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	struct mosaic_error err = ERR_INIT;
-	json_t *body = answer_if_changes_full(c, req) ? NULL : request_json(req, LIST_MOST);
-	json_t *list = json_object_get(body, "groupConfigList"), *config;
-	struct group *group;
-	int rc = 0;
-	size_t i;
-	if (!body)
-		return;
-	if (!json_is_array(list) || json_array_size(list) > LIST_MAX)
-		rc = err_set(&err, MOSAIC_E_INVAL,
-			     "the request body must contain a groupConfigList of at most %d "
-			     "groups", LIST_MAX);
-	json_array_foreach(list, i, config) {
-		if (rc != 0)
-			break;
-		rc = groups_set(c->tables.groups, config, &group, &err);
-	}
-	if (rc == 0)
-		answer_when_saved(c, req, c->tables.groups->document);
-	else
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "%s", err.text);
-	json_decref(body);
+	static const struct sliced_ops ops = LIST_UPDATE_OPS(update_list);
+	control_run_sliced(control, req, &ops);
 }
 
 void group_on_get(void *control, struct request *req)

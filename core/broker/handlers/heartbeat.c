@@ -4,6 +4,8 @@
  *   client_on_heartbeat -> take_consumer: group, retry topic, member, subscriptions
  *                       -> clients_add_producer
  *
+ * A large heartbeat is parsed in slices, and one group is applied in each step.
+ *
  * Failure modes: what passes a bound is left out, the rest is taken, and the answer names the first
  * group that it happened to.
  */
@@ -12,6 +14,7 @@
 #include "base/mem.h"
 #include "handlers/control.h"
 #include "handlers/requests.h"
+#include "handlers/sliced_body.h"
 #include "messages/hold.h"
 #include "rpc/request_json.h"
 #include "metadata/agreement.h"
@@ -22,6 +25,7 @@
 #define TOPIC_SUBSCRIBED_MAX 255
 #define EXPRESSION_MAX 65536
 #define BODY_MOST (1024 * 1024) /* some 5000 subscriptions */
+#define GROUP_NS 20000 /* the estimated time to apply one group */
 
 const char *const consume_types[N_CONSUME_TYPES] = { "CONSUME_ACTIVELY", "CONSUME_PASSIVELY",
 						     "CONSUME_POP" };
@@ -239,59 +243,109 @@ static void take_consumer(struct heartbeat *h, const json_t *data)
 		clients_group_changed(c, g);
 }
 
-static void take_heartbeat(struct heartbeat *h, const json_t *body)
+static void take_producer(struct heartbeat *h, const json_t *data)
 {
-	size_t i;
-	json_t *data;
-	json_array_foreach(json_object_get(body, "consumerDataSet"), i, data)
-		take_consumer(h, data);
-	json_array_foreach(json_object_get(body, "producerDataSet"), i, data) {
-		struct mosaic_slice name = json_get_str(data, "groupName");
-		const char *why = name.len == 0 ? NULL
-						: clients_add_producer(h->control->tables.clients,
-								       &h->client, name);
-		if (why)
-			refuse_part(h, name, slice_str(""), why);
-	}
+	struct mosaic_slice name = json_get_str(data, "groupName");
+	const char *why =
+		name.len == 0 ? NULL
+			      : clients_add_producer(h->control->tables.clients, &h->client, name);
+	if (why)
+		refuse_part(h, name, slice_str(""), why);
 }
 
-void client_on_heartbeat(void *control, struct request *req)
+/* Applies the n-th group, counting the consumer groups first. Returns false after the last one. */
+static bool take_group(struct heartbeat *h, const json_t *body, size_t n)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	json_t *body = request_json(req, BODY_MOST);
-	struct heartbeat h = { .control = c };
-	struct reply r;
-	if (!body)
-		return;
-	h.client = (struct client_info){
+	const json_t *consumers = json_object_get(body, "consumerDataSet");
+	const json_t *producers = json_object_get(body, "producerDataSet");
+	size_t n_consumers = json_array_size(consumers);
+	if (!peer_is_open(h->client.peer) || n >= n_consumers + json_array_size(producers))
+		return false;
+	if (n < n_consumers)
+		take_consumer(h, json_array_get(consumers, n));
+	else
+		take_producer(h, json_array_get(producers, n - n_consumers));
+	return true;
+}
+
+/* Returns false after responding with an error. */
+static bool read_client(struct heartbeat *h, const struct request *req, const json_t *body)
+{
+	h->client = (struct client_info){
 		.peer = req->ticket.peer,
 		.client_id = json_get_str(body, "clientID"),
 		.version = req->header.version,
 		.language = req->header.language,
 	};
-	if (h.client.client_id.len == 0) {
+	if (h->client.client_id.len == 0) {
 		reply_missing(&req->ticket, "clientID");
-		json_decref(body);
-		return;
+		return false;
 	}
-	h.fingerprint = (int32_t)json_get_i64(body, "heartbeatFingerprint", 0);
-	h.without_sub = h.fingerprint != 0 && json_get_bool(body, "withoutSub", false);
-	h.is_sub_change = h.fingerprint == 0;
-	if (peer_is_open(req->ticket.peer))
-		take_heartbeat(&h, body);
-	json_decref(body);
-	if (h.refusal[0] != 0) {
-		char why[sizeof(h.refusal) + 100];
+	h->fingerprint = (int32_t)json_get_i64(body, "heartbeatFingerprint", 0);
+	h->without_sub = h->fingerprint != 0 && json_get_bool(body, "withoutSub", false);
+	h->is_sub_change = h->fingerprint == 0;
+	return true;
+}
+
+static void respond(const struct heartbeat *h, const struct request *req)
+{
+	struct reply r;
+	if (h->refusal[0] != 0) {
+		char why[sizeof(h->refusal) + 100];
 		peer_warn(req->ticket.peer, "client_refused", "peer=%s reason=%s",
 			  req->ticket.peer->address.text,
-			  host_log_quote(why, sizeof(why), h.refusal));
+			  host_log_quote(why, sizeof(why), h->refusal));
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "part of the heartbeat was rejected: %s", h.refusal);
+			     "part of the heartbeat was rejected: %s", h->refusal);
 		return;
 	}
 	if (!reply_begin(&r, &req->ticket, RES_SUCCESS, REPLY_ROOM, 0))
 		return;
 	header_put_bool(&r.w, "IS_SUPPORT_HEART_BEAT_V2", true);
-	header_put_bool(&r.w, "IS_SUB_CHANGE", h.is_sub_change);
+	header_put_bool(&r.w, "IS_SUB_CHANGE", h->is_sub_change);
 	reply_end(&r);
+}
+
+struct large_heartbeat {
+	struct sliced_body body;
+	struct heartbeat h;
+	size_t n_groups; /* that were applied */
+};
+
+static enum sliced_result take_next_group(struct sliced *s)
+{
+	struct large_heartbeat *l = s->state;
+	l->h.control = s->control;
+	if (l->n_groups == 0 && !read_client(&l->h, s->req, l->body.root))
+		return SLICED_ANSWERED;
+	s->cost_ns += GROUP_NS;
+	return take_group(&l->h, l->body.root, l->n_groups++) ? SLICED_AGAIN : SLICED_NEXT;
+}
+
+static enum sliced_result respond_to_large(struct sliced *s)
+{
+	respond(&((struct large_heartbeat *)s->state)->h, s->req);
+	return SLICED_ANSWERED;
+}
+
+void client_on_heartbeat(void *control, struct request *req)
+{
+	static const struct sliced_ops ops = {
+		.phases = { sliced_body_parse, take_next_group, sliced_body_discard,
+			    respond_to_large },
+		.state_bytes = sizeof(struct large_heartbeat),
+		.release = sliced_body_release,
+	};
+	if (req->body.len > SLICED_BODY_SMALL_BYTES && req->body.len <= BODY_MOST) {
+		control_run_sliced(control, req, &ops);
+		return;
+	}
+	struct heartbeat h = { .control = OBJECT_OF(control, control, CONTROL_MAGIC) };
+	json_t *body = request_json(req, BODY_MOST);
+	if (body && read_client(&h, req, body)) {
+		for (size_t n = 0; take_group(&h, body, n);)
+			n++;
+		respond(&h, req);
+	}
+	json_decref(body);
 }

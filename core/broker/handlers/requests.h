@@ -89,6 +89,9 @@ void admin_on_consumer_status(void *control, struct request *req); /* 223 */
 void admin_on_consumer_running_info(void *control, struct request *req); /* 307 */
 void admin_on_consume_directly(void *control, struct request *req);      /* 309 */
 
+/* batch_ack.c */
+void batch_ack_on_request(void *control, struct request *req); /* 200151 */
+
 /* mode_requests.c */
 void mode_on_set(void *control, struct request *req);     /* 401 */
 void mode_on_get_all(void *control, struct request *req); /* 402 */

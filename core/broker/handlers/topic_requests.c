@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "handlers/answer_when_saved.h"
 #include "handlers/control.h"
+#include "handlers/list_update.h"
 #include "handlers/requests.h"
 #include "rpc/request_json.h"
 #include "metadata/attributes.h"
@@ -11,8 +12,7 @@
 #include "wire/codes.h"
 #include <stdlib.h>
 
-#define LIST_MAX 10000 /* topics in one request */
-#define LIST_MOST (1024 * 1024) /* bytes of a list, some 5000 topics */
+#define MAPPING_BYTES_MAX (1024 * 1024)
 
 /* Why a topic may not be changed: a code and a remark, or 0. */
 static int32_t name_refusal(const struct control *c, struct mosaic_slice name, struct buf *remark)
@@ -162,7 +162,7 @@ void topic_on_update(void *control, struct request *req)
 
 void topic_on_update_static(void *control, struct request *req)
 {
-	json_t *mapping = request_json(req, LIST_MOST);
+	json_t *mapping = request_json(req, MAPPING_BYTES_MAX);
 	if (mapping)
 		update(OBJECT_OF(control, control, CONTROL_MAGIC), req, mapping);
 	json_decref(mapping);
@@ -185,39 +185,22 @@ static int32_t apply_json(struct control *c, const json_t *config, struct buf *r
 	return apply_settings(c, name, &s, changes, remark);
 }
 
+static int32_t check_name(struct control *c, const json_t *config, struct buf *remark)
+{
+	return name_refusal(c, json_get_str(config, "topicName"), remark);
+}
+
+static enum sliced_result update_list(struct sliced *s)
+{
+	return list_update_step(s, &(struct list_kind){ "topicConfigList", "topics", check_name,
+							apply_json,
+							s->control->tables.topics->document });
+}
+
 void topic_on_update_list(void *control, struct request *req)
 {
-	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
-	json_t *body = answer_if_changes_full(c, req) ? NULL : request_json(req, LIST_MOST);
-	json_t *list = json_object_get(body, "topicConfigList"), *config;
-	struct buf remark = BUF_INIT;
-	int32_t code = 0;
-	size_t i;
-	if (!body)
-		return;
-	if (!json_is_array(list) || json_array_size(list) > LIST_MAX) {
-		code = RES_SYSTEM_ERROR;
-		buf_printf(&remark,
-			   "the request body must contain a topicConfigList of at most %d topics",
-			   LIST_MAX);
-	}
-	/* All names are checked before the first topic is made. */
-	json_array_foreach(list, i, config) {
-		if (code != 0)
-			break;
-		code = name_refusal(c, json_get_str(config, "topicName"), &remark);
-	}
-	json_array_foreach(list, i, config) {
-		if (code != 0)
-			break;
-		code = apply_json(c, config, &remark);
-	}
-	if (code == 0)
-		answer_when_saved(c, req, c->tables.topics->document);
-	else
-		reply_remark(&req->ticket, code, "%s", buf_cstr(&remark));
-	json_decref(body);
-	buf_free(&remark);
+	static const struct sliced_ops ops = LIST_UPDATE_OPS(update_list);
+	control_run_sliced(control, req, &ops);
 }
 
 /* ---- 305, 351 ---- */

@@ -3,8 +3,6 @@
 #include "base/mem.h"
 #include <stdlib.h>
 
-#define TABLE "messageRequestModeMap"
-
 static json_t *member(const json_t *object, struct mosaic_slice name)
 {
 	return json_object_getn(object, (const char *)name.ptr, name.len);
@@ -84,7 +82,7 @@ static int modes_load(void *table, struct mosaic_slice text, struct mosaic_error
 	if (!root)
 		return MOSAIC_E_CORRUPT;
 	json_object_clear(m->topics);
-	json_object_update(m->topics, json_object_get(root, TABLE));
+	json_object_update(m->topics, json_object_get(root, MODES_TABLE));
 	changes_read_stamp(m->changes, TABLE_MODES, root);
 	json_decref(root);
 	return 0;
@@ -93,18 +91,9 @@ static int modes_load(void *table, struct mosaic_slice text, struct mosaic_error
 static void write_table(const struct modes *m, struct json_writer *w)
 {
 	char *text = json_dumps(m->topics, JSON_COMPACT | JSON_SORT_KEYS);
-	jw_key(w, TABLE);
+	jw_key(w, MODES_TABLE);
 	jw_raw(w, slice_str(text ? text : "{}"));
 	free(text);
-}
-
-void modes_write(const struct modes *m, struct buf *out)
-{
-	struct json_writer w;
-	jw_init(&w, out);
-	jw_object(&w);
-	write_table(m, &w);
-	jw_object_end(&w);
 }
 
 static void modes_save(void *table, struct buf *out)

@@ -7,6 +7,8 @@
 
 #include "metadata/topics.h"
 
+#define MODES_TABLE "messageRequestModeMap" /* the member that holds all modes */
+
 struct mode {
 	bool pops;
 	/* A member pops its own queues and those of so many others; 0 or less: all. */
@@ -36,8 +38,6 @@ void modes_take(struct modes *m, struct mosaic_slice topic, struct mosaic_slice 
 		json_t *value);
 /* Replaces all entries by those of `topics`, which may be NULL. */
 void modes_replace(struct modes *m, json_t *topics);
-/* Writes the response to GET_ALL_MESSAGE_REQUEST_MODE. */
-void modes_write(const struct modes *m, struct buf *out);
 /* config/messageRequestMode.json. Loading replaces all. */
 extern const struct document_row modes_document;
 

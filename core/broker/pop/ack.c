@@ -17,7 +17,6 @@
 #include <inttypes.h>
 
 /* These bound the time that a batch takes on the core thread. */
-#define BATCH_BYTES_MOST (256 * 1024) /* the receipts of about 2,000 pops */
 #define BATCH_MESSAGES_MAX 65536      /* all messages of those pops, at 32 each */
 
 /* ---- one receipt ---- */
@@ -192,12 +191,18 @@ static void add_batch(struct pops *pops, const struct request *req, const json_t
 	buf_free(&b.bits);
 }
 
+void pop_ack_batch(struct pops *p, const struct request *req, const json_t *body)
+{
+	if (pops_for(p, req))
+		add_batch(p, req, body);
+}
+
 void pop_on_batch_ack(void *service, struct request *req)
 {
 	struct pops *pops = pops_for(service, req);
 	if (!pops)
 		return;
-	json_t *body = req->body.len > 0 ? request_json(req, BATCH_BYTES_MOST) : json_object();
+	json_t *body = req->body.len > 0 ? request_json(req, POP_BATCH_BYTES_MAX) : json_object();
 	if (body)
 		add_batch(pops, req, body);
 	json_decref(body);

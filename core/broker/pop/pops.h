@@ -49,4 +49,8 @@ void pop_on_ack(void *pops, struct request *req);          /* 200051 */
 void pop_on_batch_ack(void *pops, struct request *req);    /* 200151 */
 void pop_on_change(void *pops, struct request *req);       /* 200053 */
 
+#define POP_BATCH_BYTES_MAX (256 * 1024) /* the receipts of about 2,000 pops */
+/* Like pop_on_batch_ack(), for a body that is already parsed. The caller ends the burst. */
+void pop_ack_batch(struct pops *p, const struct request *req, const json_t *body);
+
 #endif

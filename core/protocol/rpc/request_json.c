@@ -2,18 +2,23 @@
 #include "base/err.h"
 #include "wire/codes.h"
 
+bool request_body_fits(const struct request *req, uint32_t most)
+{
+	if (req->body.len <= most)
+		return true;
+	reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+		     "the request body has %zu bytes, but request code %d allows at most %u: split "
+		     "the request",
+		     req->body.len, req->header.code, most);
+	return false;
+}
+
 json_t *request_json(const struct request *req, uint32_t most)
 {
 	struct mosaic_error err = ERR_INIT;
-	json_t *body = NULL;
-	if (req->body.len > most) {
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "the request body has %zu bytes, but request code %d allows at most "
-			     "%u: split the request",
-			     req->body.len, req->header.code, most);
+	if (!request_body_fits(req, most))
 		return NULL;
-	}
-	body = json_read(req->body, &err);
+	json_t *body = json_read(req->body, &err);
 	if (!body)
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "cannot parse the request body: %s",
 			     err.text);

@@ -8,6 +8,8 @@
 #include "rpc/request.h"
 #include "wire/json.h"
 
+/* Returns false, after responding, if the body is longer than `most` bytes. */
+bool request_body_fits(const struct request *req, uint32_t most);
 /* NULL: it is longer than `most` bytes or cannot be read, and that was answered. Else the caller
  * gives it back with json_decref. */
 json_t *request_json(const struct request *req, uint32_t most);

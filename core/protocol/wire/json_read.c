@@ -1,8 +1,10 @@
 /* Reading of JSON bodies and files, as leniently as fastjson does, into jansson's values. */
 #include "base/err.h"
+#include "base/mem.h"
 #include "base/num.h"
 #include "base/utf8.h"
 #include "wire/json.h"
+#include "wire/json_steps.h"
 #include <math.h>
 #include <stdlib.h>
 
@@ -160,21 +162,33 @@ static bool take_unquoted_key(struct lenient *r, uint8_t first, unsigned depth)
 	return true;
 }
 
-static bool take_member(struct lenient *r, json_t *object, unsigned depth)
+/* Appends a member's key to r->text, and consumes the colon. */
+static bool take_key(struct lenient *r, unsigned depth)
 {
 	size_t from = r->text.len;
 	uint8_t c = peek(r);
 	if (c == '"' || c == '\'' ? !take_string(r) : !take_unquoted_key(r, c, depth))
 		return false;
-	size_t len = r->text.len - from;
-	if (memchr(r->text.data + from, 0, len)) /* keys are used as C strings */
+	if (memchr(r->text.data + from, 0, r->text.len - from)) /* keys are used as C strings */
 		return fail(r, "a key without NUL");
 	if (peek(r) != ':')
 		return fail(r, "':'");
 	r->at++;
-	json_t *value = take_value(r, depth);
+	return true;
+}
+
+/* Adds a member whose key is in r->text from `from` on. Takes the reference to value. */
+static bool put_member(struct lenient *r, json_t *object, size_t from, json_t *value)
+{
+	size_t len = r->text.len - from;
 	r->text.len = from;
 	return json_object_setn_new_nocheck(object, (char *)r->text.data + from, len, value) == 0;
+}
+
+static bool take_member(struct lenient *r, json_t *object, unsigned depth)
+{
+	size_t from = r->text.len;
+	return take_key(r, depth) && put_member(r, object, from, take_value(r, depth));
 }
 
 /* Members or elements, at the opening bracket; commas too many are left out. */
@@ -277,7 +291,7 @@ static int line_of(const struct lenient *r)
 	return line;
 }
 
-json_t *json_read(struct mosaic_slice text, struct mosaic_error *err)
+static struct lenient lenient_of(struct mosaic_slice text)
 {
 	/* An editor's mark in a document that somebody has changed. */
 	if (slice_has_prefix(text, "\xef\xbb\xbf"))
@@ -286,13 +300,121 @@ json_t *json_read(struct mosaic_slice text, struct mosaic_error *err)
 			    .at = text.ptr,
 			    .end = text.len != 0 ? text.ptr + text.len : text.ptr };
 	(void)buf_room(&r.text, 1); /* an empty string needs an address too */
+	return r;
+}
+
+static int explain_failure(const struct lenient *r, struct mosaic_error *err)
+{
+	if (!r->expected)
+		return err_set(err, MOSAIC_E_NOMEM, "out of memory");
+	return err_set(err, MOSAIC_E_CORRUPT, "line %d: %s expected", line_of(r), r->expected);
+}
+
+json_t *json_read(struct mosaic_slice text, struct mosaic_error *err)
+{
+	struct lenient r = lenient_of(text);
 	json_t *json = take_document(&r);
-	if (!json && r.expected)
-		err_set(err, MOSAIC_E_CORRUPT, "line %d: %s expected", line_of(&r), r.expected);
-	else if (!json)
-		err_set(err, MOSAIC_E_NOMEM, "out of memory");
+	if (!json)
+		(void)explain_failure(&r, err);
 	buf_free(&r.text);
 	return json;
+}
+
+/* ---- in steps ---- */
+
+struct json_steps {
+	struct lenient r;
+	json_t *root;
+	json_t *open[JSON_DEPTH_MAX]; /* the objects and arrays that are not closed yet */
+	unsigned depth;
+	bool has_comma;
+};
+
+struct json_steps *json_steps_create(struct mosaic_slice text)
+{
+	struct json_steps *s = mem_alloc(sizeof(*s));
+	s->r = lenient_of(text);
+	return s;
+}
+
+void json_steps_destroy(struct json_steps *s)
+{
+	if (!s)
+		return;
+	json_decref(s->root);
+	buf_free(&s->r.text);
+	free(s);
+}
+
+/* Reads a scalar, or only the opening bracket of an object or array. */
+static json_t *begin_value(struct json_steps *s)
+{
+	uint8_t c = peek(&s->r);
+	if (c != '{' && c != '[')
+		return take_value(&s->r, s->depth);
+	s->r.at++;
+	if (s->depth == JSON_DEPTH_MAX) {
+		fail(&s->r, "less nesting");
+		return NULL;
+	}
+	s->has_comma = true;
+	s->open[s->depth] = c == '{' ? json_object() : json_array();
+	return s->open[s->depth++];
+}
+
+static bool step(struct json_steps *s)
+{
+	struct lenient *r = &s->r;
+	uint8_t c = peek(r);
+	if (!s->root) {
+		s->root = c == '{' ? begin_value(s) : NULL;
+		return s->root || fail(r, "'{'");
+	}
+	json_t *list = s->open[s->depth - 1];
+	bool is_object = json_is_object(list), had_comma = s->has_comma;
+	s->has_comma = c == ',';
+	if (c == ',' || c == (is_object ? '}' : ']')) {
+		r->at++;
+		s->depth -= c != ',';
+		peek(r);
+		return s->depth > 0 || r->at == r->end || fail(r, "the end of the input");
+	}
+	if (!had_comma)
+		return fail(r, is_object ? "',' or '}'" : "',' or ']'");
+	if (is_object)
+		return take_key(r, s->depth) && put_member(r, list, 0, begin_value(s));
+	return json_array_append_new(list, begin_value(s)) == 0;
+}
+
+int json_steps_next(struct json_steps *s, json_t **root, struct mosaic_error *err)
+{
+	const uint8_t *from = s->r.at;
+	if (!step(s))
+		return explain_failure(&s->r, err);
+	*root = s->depth == 0 ? s->root : NULL;
+	return (int)(s->r.at - from);
+}
+
+/* Returns the child that is cheapest to remove, or NULL if the value has none. */
+static json_t *edge_of(json_t *value)
+{
+	if (json_is_array(value))
+		return json_array_get(value, json_array_size(value) - 1);
+	return json_object_iter_value(json_object_iter(value));
+}
+
+bool json_steps_shrink(struct json_steps *s)
+{
+	json_t *parent = s->root;
+	if (!edge_of(parent))
+		return false;
+	while (edge_of(edge_of(parent)))
+		parent = edge_of(parent);
+	if (json_is_array(parent))
+		json_array_remove(parent, json_array_size(parent) - 1);
+	else
+		json_object_del(parent, json_object_iter_key(json_object_iter(parent)));
+	return true;
 }
 
 /* "4.00" -> "4", as Java reads a text where a number belongs. */

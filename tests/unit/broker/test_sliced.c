@@ -117,6 +117,112 @@ static void the_sliced_offsets_equal_the_whole_table(void **state)
 	buf_free(&whole);
 }
 
+static uint32_t count_iterations(void)
+{
+	uint32_t n = 0;
+	while (iterate())
+		n++;
+	return n;
+}
+
+static void consume_modes_are_listed_in_slices(void **state)
+{
+	struct modes *modes = r.broker->tables.modes;
+	(void)state;
+	for (int i = 0; i < N_TOPICS; i++)
+		modes_set(modes, (const char *)name_of("T", i % 7).ptr,
+			  (const char *)name_of("G", i).ptr, (struct mode){ true, i });
+	fake_host_advance_ms(&r.host, 10000);
+	post(REQ_GET_ALL_MESSAGE_REQUEST_MODE);
+	modes_delete_topic(modes, slice_str("T0")); /* the response has reached this topic */
+	assert_true(count_iterations() > 10);
+	struct fake_frame f = rig_wait(&r, tool);
+	json_t *body = rig_json(&f);
+	assert_true(json_equal(json_object_get(body, MODES_TABLE), modes->topics));
+	json_decref(body);
+}
+
+/* Posts a body of n entries. Each one is `member` with a name that starts with "Listed". */
+static void post_list(int32_t code, const char *head, const char *member, int n, const char *tail)
+{
+	struct buf body = BUF_INIT;
+	buf_append_str(&body, head);
+	for (int i = 0; i < n; i++)
+		buf_printf(&body, "{%s:'Listed%d'},", member, i);
+	buf_append_str(&body, tail);
+	fake_conn_request(tool, code, buf_slice(&body), NULL);
+	buf_free(&body);
+}
+
+static void subscriptions_are_listed_in_slices(void **state)
+{
+	(void)state;
+	post_list(REQ_HEART_BEAT,
+		  "{clientID:'c',consumerDataSet:[{groupName:'All',subscriptionDataSet:[", "topic",
+		  N_TOPICS, "]}]}");
+	assert_true(count_iterations() > 5);
+	fake_host_advance_ms(&r.host, 10000);
+	for (struct fake_frame f; fake_conn_next(tool, &f);)
+		assert_true(!header_is_response(&f.header) || f.header.code == RES_SUCCESS);
+	post(REQ_GET_CONSUMER_CONNECTION_LIST);
+	assert_true(count_iterations() > 4);
+	struct fake_frame f = rig_wait(&r, tool);
+	json_t *body = rig_json(&f);
+	assert_int_equal(json_object_size(json_object_get(body, "subscriptionTable")), N_TOPICS);
+	json_decref(body);
+}
+
+static void a_large_batch_ack_is_parsed_in_slices(void **state)
+{
+	uint64_t n_stale = pops_stats(r.broker->pops).stale;
+	(void)state;
+	post_list(REQ_BATCH_ACK_MESSAGE, "{acks:[", "t:'T1',q:0,so:0,pt:1,b:'AQ==',c", 5000, "]}");
+	assert_true(count_iterations() > 5);
+	assert_int_equal(rig_wait(&r, tool).header.code, RES_SUCCESS);
+	assert_int_equal(pops_stats(r.broker->pops).stale - n_stale, 5000);
+}
+
+static bool is_fenced(void *ctx)
+{
+	(void)ctx;
+	return true;
+}
+
+static void a_list_stops_when_the_master_is_fenced(void **state)
+{
+	(void)state;
+	post_list(REQ_UPDATE_AND_CREATE_TOPIC_LIST, "{topicConfigList:[", "topicName", 3000, "]}");
+	r.broker->config.self.is_fenced = is_fenced;
+	assert_int_equal(rig_wait(&r, tool).header.code, RES_SERVICE_NOT_AVAILABLE);
+	r.broker->config.self.is_fenced = NULL;
+	assert_null(topics_find(r.broker->tables.topics, slice_str("Listed0")));
+}
+
+static void lists_are_applied_in_slices_unless_they_are_malformed(void **state)
+{
+	static const char *const bad_tails[] = {
+		"", "]", "]}x", "{} {}]}", "] a:1}", "{topicName:'a b'}]}", "],topicConfigList:1}",
+	};
+	const struct tables *t = &r.broker->tables;
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(bad_tails); i++) {
+		post_list(REQ_UPDATE_AND_CREATE_TOPIC_LIST, "{topicConfigList:[", "topicName", 2,
+			  bad_tails[i]);
+		assert_int_not_equal(rig_wait(&r, tool).header.code, RES_SUCCESS);
+		assert_null(topics_find(t->topics, slice_str("Listed0")));
+	}
+	post_list(REQ_UPDATE_AND_CREATE_TOPIC_LIST, " {a:[],b:{},topicConfigList:[", "topicName",
+		  3000, "],c:1}\r\n");
+	assert_true(count_iterations() > 20);
+	assert_int_equal(rig_wait(&r, tool).header.code, RES_SUCCESS);
+	assert_non_null(topics_find(t->topics, slice_str("Listed2999")));
+	post_list(REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP_LIST, "{groupConfigList:[", "groupName",
+		  3000, "]}");
+	assert_true(count_iterations() > 20);
+	assert_int_equal(rig_wait(&r, tool).header.code, RES_SUCCESS);
+	assert_non_null(groups_find(t->groups, slice_str("Listed2999")));
+}
+
 static void no_entry_is_skipped_when_the_table_is_compacted(void **state)
 {
 	struct groups *groups = r.broker->tables.groups;
@@ -164,6 +270,11 @@ int main(void)
 		cmocka_unit_test(other_connections_are_served_meanwhile),
 		cmocka_unit_test(the_sliced_offsets_equal_the_whole_table),
 		cmocka_unit_test(no_entry_is_skipped_when_the_table_is_compacted),
+		cmocka_unit_test(consume_modes_are_listed_in_slices),
+		cmocka_unit_test(subscriptions_are_listed_in_slices),
+		cmocka_unit_test(a_large_batch_ack_is_parsed_in_slices),
+		cmocka_unit_test(a_list_stops_when_the_master_is_fenced),
+		cmocka_unit_test(lists_are_applied_in_slices_unless_they_are_malformed),
 		cmocka_unit_test(a_closed_connection_costs_no_more_work),
 		cmocka_unit_test(a_stop_ends_the_requests_in_progress),
 	};
