@@ -269,6 +269,16 @@ static uint32_t take_record(const uint8_t *p, size_t left, int queue, int64_t *o
 	return total;
 }
 
+static int64_t first_offset(struct client *c, const char *topic, const char *queue)
+{
+	struct answer a;
+	client_call(c, &a, 31, NULL, 0, "topic", topic, "queueId", queue, NULL);
+	assert_int_equal(a.code, 0);
+	int64_t offset = atoll(answer_field(&a, "offset"));
+	answer_free(&a);
+	return offset;
+}
+
 int64_t client_pull_all(struct client *c, const char *topic, int queue,
 			void (*each)(void *ctx, int64_t offset, const uint8_t *body, uint32_t len),
 			void *ctx)
@@ -287,6 +297,9 @@ int64_t client_pull_all(struct client *c, const char *topic, int queue,
 			const char *next = answer_field(&a, "nextBeginOffset");
 			offset = next && a.code == 20 ? atoll(next) : offset;
 			answer_free(&a);
+			/* Below its first offset, a slave redirects to its master. */
+			if (offset == 0)
+				offset = first_offset(c, topic, queue_text);
 			continue;
 		}
 		if (a.code == 21 && offset == 0) { /* what was first is deleted */
