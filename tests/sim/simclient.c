@@ -474,7 +474,10 @@ static void on_pull(struct op *op, enum op_result result)
 		if (next > p->offset && !c->config.is_trimmed)
 			sim_fail(c->node->sim, "broker %u queue %u begins at %" PRId64, p->broker,
 				 p->queue, next);
-		if (c->config.model->n_replicas > 0 && next <= p->offset)
+		/* After a crash a master may repeat messages that it has; roles/ bounds that. */
+		int64_t end = -1;
+		(void)header_i64(op->call.response, "maxOffset", &end);
+		if (c->config.model->n_replicas > 0 && next <= p->offset && p->offset > end)
 			sim_fail(c->node->sim, "C2: %s sends a consumer back", op->address);
 		model_trimmed(c->config.model, p->broker, p->queue, p->offset, next);
 		p->offset = next;
