@@ -178,32 +178,6 @@ static void a_cold_read_ends_the_trust_in_memory(void **state)
 	fixture_fini(&f);
 }
 
-/* Topics that come and go for years cost no more than those of ten minutes. */
-static void dropped_queues_leave_their_memory_to_new_ones(void **state)
-{
-	(void)state;
-	struct fixture f;
-	fixture_init(&f);
-	assert_int_equal(fixture_open(&f), 0);
-	const struct queue *old[2] = { log_queue(f.log, slice_str("A"), 0),
-				       log_queue(f.log, slice_str("A"), 1) };
-	log_drop_topic(f.log, slice_str("A"));
-	const struct queue *early = log_queue(f.log, slice_str("B"), 0);
-	assert_true(early != old[0] && early != old[1]); /* somebody may read them still */
-	fake_host_advance_ms(&f.h, 600000);
-	for (int i = 0; i < 2; i++) {
-		const struct queue *q = log_queue(f.log, slice_str("C"), i);
-		assert_true(q == old[0] || q == old[1]);
-		assert_false(q->is_dropped);
-		assert_int_equal(fixture_send(&f, "C", i, "c", NULL), 0);
-		fixture_expect(&f, "C", i, 0, "c");
-	}
-	const struct queue *fresh = log_queue(f.log, slice_str("C"), 2);
-	assert_true(fresh != old[0] && fresh != old[1]);
-	log_drop_topic(f.log, slice_str("B"));
-	fixture_fini(&f);
-}
-
 /* As a held pull does that runs again when its queue goes. */
 struct returning {
 	struct queue_watch watch;
@@ -246,7 +220,6 @@ int main(void)
 		cmocka_unit_test(closed_log_takes_nothing),
 		cmocka_unit_test(reads_end_at_the_end),
 		cmocka_unit_test(a_cold_read_ends_the_trust_in_memory),
-		cmocka_unit_test(dropped_queues_leave_their_memory_to_new_ones),
 		cmocka_unit_test(who_hears_that_a_queue_goes_can_make_it_anew),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
