@@ -18,7 +18,8 @@ void batch_ack_on_request(void *control, struct request *req)
 	static const struct sliced_ops ops = { .phases = { sliced_body_parse, apply },
 					       .state_bytes = sizeof(struct sliced_body),
 					       .release = sliced_body_release,
-					       .changes_tables = true };
+					       .changes_tables = true,
+					       .is_exclusive = true };
 	if (req->body.len > SLICED_BODY_SMALL_BYTES && req->body.len <= POP_BATCH_BYTES_MAX)
 		control_run_sliced(control, req, &ops);
 	else

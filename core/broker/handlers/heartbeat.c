@@ -335,6 +335,7 @@ void client_on_heartbeat(void *control, struct request *req)
 			    respond_to_large },
 		.state_bytes = sizeof(struct large_heartbeat),
 		.release = sliced_body_release,
+		.is_exclusive = true,
 	};
 	if (req->body.len > SLICED_BODY_SMALL_BYTES && req->body.len <= BODY_MOST) {
 		control_run_sliced(control, req, &ops);

@@ -36,7 +36,7 @@ enum sliced_result list_update_step(struct sliced *s, const struct list_kind *ki
 	{                                                                                         \
 		.phases = { list_update_admit, sliced_body_parse, phase },                        \
 		.state_bytes = sizeof(struct list_update), .release = sliced_body_release,        \
-		.changes_tables = true                                                            \
+		.changes_tables = true, .is_exclusive = true                                      \
 	}
 
 #endif

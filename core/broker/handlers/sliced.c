@@ -29,7 +29,7 @@ struct sliced_job {
 
 /* The requests of one connection. Only the first one runs. */
 struct sliced_lane {
-	struct list link; /* in slicer.ready, unless the first job waits */
+	struct list link; /* in slicer.ready or slicer.blocked, unless the first job waits */
 	struct list jobs;
 	struct slicer *slicer;
 	uintptr_t key;
@@ -41,6 +41,8 @@ struct slicer {
 	struct control *control;
 	struct map lanes; /* the address of a peer -> struct sliced_lane */
 	struct list ready;
+	struct sliced_lane *exclusive; /* the lane that may run an exclusive job, or NULL */
+	struct list blocked;           /* lanes that wait for that right */
 	struct mosaic_timer next_iteration;
 	uint64_t spent_ns; /* in this iteration */
 	uint64_t body_bytes;
@@ -186,15 +188,38 @@ static bool has_time(const struct slicer *slicer)
 	return slicer->spent_ns < SLICE_NS || slicer->is_stopped;
 }
 
+/* Returns false, and blocks the lane, if another lane is running an exclusive job. */
+static bool acquire_exclusive(struct slicer *slicer, struct sliced_lane *lane)
+{
+	if (!slicer->exclusive)
+		slicer->exclusive = lane;
+	if (slicer->exclusive != lane)
+		list_add_tail(&slicer->blocked, &lane->link);
+	return slicer->exclusive == lane;
+}
+
+static void pass_exclusive_on(struct slicer *slicer)
+{
+	slicer->exclusive = NULL;
+	if (list_empty(&slicer->blocked))
+		return;
+	slicer->exclusive = LIST_ENTRY(take_first(&slicer->blocked), struct sliced_lane, link);
+	list_add_tail(&slicer->ready, &slicer->exclusive->link);
+}
+
 /* Runs the first job of a lane that is in no list, and schedules the lane again. */
 static void run_lane(struct slicer *slicer, struct sliced_lane *lane)
 {
 	struct sliced_job *job = LIST_ENTRY(lane->jobs.next, struct sliced_job, link);
 	bool is_alive = true;
+	if (job->ops->is_exclusive && !acquire_exclusive(slicer, lane))
+		return;
 	while (is_alive && !job->is_waiting && has_time(slicer))
 		is_alive = step(slicer, job);
 	if (is_alive && job->is_waiting)
 		return;
+	if (!is_alive && slicer->exclusive == lane)
+		pass_exclusive_on(slicer);
 	if (!is_alive)
 		free_first_job(lane);
 	if (list_empty(&lane->jobs))
@@ -280,6 +305,7 @@ struct slicer *slicer_create(const struct mosaic_host *host, struct control *con
 	slicer->control = control;
 	slicer->next_iteration = (struct mosaic_timer){ .fire = iteration_began, .data = slicer };
 	list_init(&slicer->ready);
+	list_init(&slicer->blocked);
 	return slicer;
 }
 

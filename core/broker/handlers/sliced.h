@@ -53,6 +53,8 @@ struct sliced_ops {
 	void (*release)(void *state);                                   /* may be NULL */
 	void (*put_fields)(struct sliced *s, struct header_writer *to); /* may be NULL */
 	bool changes_tables; /* it completes even if its connection closes */
+	/* Only one such request runs at a time. Parsing can multiply a body's size by 60. */
+	bool is_exclusive;
 };
 
 struct slicer *slicer_create(const struct mosaic_host *host, struct control *control);

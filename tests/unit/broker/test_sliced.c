@@ -182,6 +182,26 @@ static void a_large_batch_ack_is_parsed_in_slices(void **state)
 	assert_int_equal(pops_stats(r.broker->pops).stale - n_stale, 5000);
 }
 
+/* Otherwise each connection could hold a parsed body in memory. */
+static void large_bodies_are_parsed_one_after_the_other(void **state)
+{
+	struct mosaic_conn *first = tool, *conns[] = { first, rig_dial(&r), rig_dial(&r) };
+	struct fake_frame f;
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(conns); i++) {
+		tool = conns[i];
+		post_list(REQ_HEART_BEAT, "{clientID:'c',unused:[", "name", N_TOPICS, "]}");
+	}
+	tool = first;
+	for (size_t i = 0; i < ARRAY_LEN(conns); i++) {
+		uint32_t n = 0;
+		for (; !fake_conn_next(conns[i], &f); n++)
+			assert_true(iterate());
+		assert_int_equal(f.header.code, RES_SUCCESS);
+		assert_true(n > 5);
+	}
+}
+
 static bool is_fenced(void *ctx)
 {
 	(void)ctx;
@@ -273,6 +293,7 @@ int main(void)
 		cmocka_unit_test(consume_modes_are_listed_in_slices),
 		cmocka_unit_test(subscriptions_are_listed_in_slices),
 		cmocka_unit_test(a_large_batch_ack_is_parsed_in_slices),
+		cmocka_unit_test(large_bodies_are_parsed_one_after_the_other),
 		cmocka_unit_test(a_list_stops_when_the_master_is_fenced),
 		cmocka_unit_test(lists_are_applied_in_slices_unless_they_are_malformed),
 		cmocka_unit_test(a_closed_connection_costs_no_more_work),
