@@ -567,7 +567,7 @@ const struct scenario scenarios[] = {
 	GROUP_MUTANT("C5", mutant_copies_wrong, 0),
 	GROUP_MUTANT("C6", mutant_shows_early, LOSES_MASTER),
 	GROUP_MUTANT("C7", mutant_shows_early, FAULT_PARTITION),
-	GROUP_MUTANT("C8", mutant_renumbers_epochs, 0),
+	SUCCESSION_MUTANT("C8", mutant_renumbers_epochs, 2, 0),
 	GROUP_MUTANT("C9", mutant_forges_bodies, 0),
 	SUCCESSION_MUTANT("restore", mutant_never_restores, 2, FAULT_POWER),
 	SUCCESSION_MUTANT("term", mutant_never_gives_way, 2, LOSES_MASTER),

@@ -7,6 +7,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "sim/cluster.h"
 #include "sim/simheap.h"
 #include "wire/codes.h"
 #include "wire/json.h"
@@ -445,6 +446,17 @@ static void pull_committed(struct op *op, enum op_result result)
 		model_commit_done(m, op->broker, op->queue, op->offset);
 }
 
+static bool is_slave_at(const struct client *c, const char *address)
+{
+	for (uint32_t i = 0; i < c->config.model->n_replicas; i++) {
+		const struct member *m = c->config.model->nodes[i]->owner;
+		if (strcmp(m->address, address) == 0)
+			return m->state == MEMBER_UP && !m->broker->is_between &&
+			       m->broker->service.broker->config.self.is_slave;
+	}
+	return false;
+}
+
 static void on_pull(struct op *op, enum op_result result)
 {
 	struct puller *p = op->puller;
@@ -477,7 +489,8 @@ static void on_pull(struct op *op, enum op_result result)
 		/* After a crash a master may repeat messages that it has; roles/ bounds that. */
 		int64_t end = -1;
 		(void)header_i64(op->call.response, "maxOffset", &end);
-		if (c->config.model->n_replicas > 0 && next <= p->offset && p->offset > end)
+		if (c->config.model->n_replicas > 0 && next <= p->offset && p->offset > end &&
+		    is_slave_at(c, op->address))
 			sim_fail(c->node->sim, "C2: %s sends a consumer back", op->address);
 		model_trimmed(c->config.model, p->broker, p->queue, p->offset, next);
 		p->offset = next;
