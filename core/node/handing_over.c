@@ -291,6 +291,8 @@ void handing_over_open(struct broker_service *n)
 	n->config.has_just_offered = false;
 	if (r->part != PART_FOLLOWS || r->roster.handover.state == HANDOVER_NONE)
 		return;
+	if (r->roster.handover.is_unclaimed)
+		state_copy_after_handover(r->state_copy);
 	if (r->roster.handover.state == HANDOVER_ACCEPTED)
 		set_state(n, HANDOVER_NONE); /* the offer was not confirmed */
 	else

@@ -4,6 +4,7 @@
  *
  *   replaced   it gets the id of a slave, for good; following.c sets its tail aside
  *   restore    its port stays closed; it copies log and tables from a slave, and opens anew
+ *   discard    it truncates a log that has only metadata changes, and then restores
  *   pause      it takes no messages until it hears from somebody
  *
  * After a crash it appends nothing, of its own either, until enough slaves have said what they
@@ -45,6 +46,10 @@ static enum verdict judge(struct broker_service *n, const struct standing **who)
 		.epoch = r->part == PART_LEADS ? r->replica.file.epochs.highest : 0,
 		.last_epoch = r->replica.loaded.epoch,
 		.has_acked = has_acked(n),
+		.has_only_changes = replica_has_only_changes(&r->replica),
+		.restored_to = n->config.restored_to,
+		.lacks_tables =
+			n->broker->tables.changes->lost_tables != 0 && n->config.restored_to < end,
 	};
 	return succession_judge(&c, &r->roll_call.roll, who);
 }
@@ -99,7 +104,8 @@ static void serve(struct broker_service *n, enum verdict verdict)
 	struct mosaic_replication_status status = log_replication(n->log);
 	bool lacks_slaves = status.counted < status.wanted && !status.is_alone;
 	bool is_cut_off = verdict == VERDICT_PAUSE, waits = must_wait(n);
-	bool is_paused = waits || r->roster.handover.state != HANDOVER_NONE;
+	bool is_paused = waits || r->roster.handover.state != HANDOVER_NONE ||
+			 verdict == VERDICT_DISCARD;
 	if (is_cut_off && !r->is_cut_off)
 		LOG_ERROR(r->roster.host, "master_cut_off",
 			  "text=\"no slave and no NameServer is reachable, so a slave may have "
@@ -152,9 +158,10 @@ static void begin_restore(struct broker_service *n, const struct standing *slave
 	struct replication *r = &n->replication;
 	char *ha_address = registrar_ha_address(slave->address, slave->ha_port);
 	LOG_WARN(r->roster.host, "master_restores",
-		 "from=%s end=%" PRIu64 " upto=%" PRIu64 " text=\"a slave has messages that this "
+		 "from=%s end=%" PRIu64 " upto=%" PRIu64 " text=\"a slave has %s that this "
 		 "master lacks: they are copied before clients are served\"",
-		 slave->address, r->replica.loaded.end, slave->end);
+		 slave->address, r->replica.loaded.end, slave->end,
+		 slave->end > r->replica.loaded.end ? "messages" : "metadata files");
 	r->source = *slave;
 	n->broker->is_restoring = true;
 	replica_restore_from(&r->replica, ha_address);
@@ -177,6 +184,7 @@ static void restored(void *ctx)
 	LOG_INFO(r->roster.host, "master_restored", "from=%s bytes=%" PRIu64, r->source.address,
 		 r->source.end - r->replica.loaded.end);
 	n->config.restored_to = r->source.end;
+	changes_forget_lost_tables(n->broker->tables.changes);
 	n->config.reopen(n->config.life_ctx);
 }
 
@@ -209,7 +217,8 @@ enum replication_part leading_choose(struct broker_service *n)
 		return PART_FOLLOWS;
 	}
 	/* What a promoted slave lacks, the operator has given up. */
-	if (!r->roster.was_slave && (r->replica.has_crashed || verdict == VERDICT_RESTORE))
+	bool has_lost_messages = verdict == VERDICT_RESTORE && who->end > r->replica.loaded.end;
+	if (!r->roster.was_slave && (r->replica.has_crashed || has_lost_messages))
 		roster_set_may_lack(&r->roster, true);
 	if (verdict == VERDICT_RESTORE) {
 		begin_restore(n, who);
@@ -232,7 +241,7 @@ static void open_to_restore(struct broker_service *n)
 	uint64_t end = replica->loaded.end;
 	if (replica_tip(replica).end > end)
 		n->config.cut(n->config.life_ctx, end, end,
-			      "a slave has messages that this master lost");
+			      "a slave has messages or metadata that this master lost");
 	else
 		n->config.reopen(n->config.life_ctx);
 }
@@ -249,6 +258,10 @@ void leading_judge(struct broker_service *n)
 	} else if (r->part == PART_LEADS && verdict == VERDICT_RESTORE) {
 		broker_end_requests(n->broker);
 		open_to_restore(n);
+	} else if (r->part == PART_LEADS && verdict == VERDICT_DISCARD) {
+		broker_end_requests(n->broker);
+		n->config.cut(n->config.life_ctx, 0, 0,
+			      "a slave has messages, and this master has only metadata changes");
 	} else if (r->part == PART_LEADS) {
 		roster_lead(&r->roster, n->address); /* it may have heard of its own term */
 		n->broker->config.registrar.term = r->roster.term;

@@ -344,6 +344,7 @@ void replication_info(const struct broker_service *n,
 	if (!r->has_replica)
 		return;
 	put(to, "mosaicCaughtUp", slave_progress_has_caught_up(n));
+	put(to, "mosaicMasterAcks", r->progress.acks);
 	put(to, "mosaicLogEpoch", replica_tip(&r->replica).epoch);
 	put(to, "mosaicLogEnd", (int64_t)replica_tip(&r->replica).end);
 }

@@ -25,11 +25,12 @@ struct broker_service;
 /* What the broker does until it closes. */
 enum replication_part { PART_UNDECIDED, PART_LEADS, PART_FOLLOWS, PART_RESTORES };
 
-/* Where the master's log ended when this slave first copied from it in `term`. */
+/* Where the master's log ended when this slave first copied from it with `term` and `acks`. */
 struct slave_progress {
 	bool has_target;
 	int64_t term;
 	uint64_t target;
+	uint32_t acks; /* as the master reported it; this slave's own setting may differ */
 };
 
 struct replication {

@@ -16,10 +16,17 @@ void slave_progress_update(struct broker_service *n)
 		roster_hear(&r->roster, r->look.found.term, r->look.address, 0);
 		roster_follow(&r->roster, r->look.found.term);
 	}
-	if (!progress->has_target || progress->term != r->roster.log_term)
+	const struct standing *polled =
+		r->look.address ? roll_find(&r->roll_call.roll, r->look.address) : NULL;
+	bool is_same_term = progress->has_target && progress->term == r->roster.log_term;
+	uint32_t acks = is_same_term ? progress->acks : 0;
+	if (polled && polled->is_master)
+		acks = polled->acks;
+	if (!is_same_term || progress->acks != acks)
 		*progress = (struct slave_progress){ .has_target = true,
 						     .term = r->roster.log_term,
-						     .target = master.received };
+						     .target = master.received,
+						     .acks = acks };
 }
 
 bool slave_progress_has_caught_up(const struct broker_service *n)

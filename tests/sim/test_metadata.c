@@ -282,6 +282,40 @@ static void an_empty_master_with_a_new_slave_still_restores(void **state)
 	world_destroy(w);
 }
 
+/* After a restart, those records make its log differ from the old slave's at the first byte. */
+static void an_empty_master_that_has_restarted_still_restores(void **state)
+{
+	(void)state;
+	for (int variant = 0; variant < 12; variant++) {
+		struct world *w = world_with_group(variant % 2 ? SYNC : ASYNC);
+		bool is_slave_late = variant / 2 % 2;
+		crash(w, B, MOSAIC_CRASH_PROCESS);
+		lose_disk(w, A);
+		start(w, A);
+		start(w, C);
+		pass_ms(w, 5000);
+		assert_int_equal(set_topic(w, A, "Other", "1"), RES_SUCCESS);
+		pass_ms(w, 1000);
+		if (variant / 4 == 0)
+			stop(w, A);
+		else if (variant / 4 == 1)
+			crash(w, A, MOSAIC_CRASH_PROCESS);
+		else
+			lose_disk(w, A); /* it first restores the new slave's records */
+		start(w, is_slave_late ? A : B);
+		pass_ms(w, 3000);
+		start(w, is_slave_late ? B : A);
+		pass_ms(w, 2 * SETTLE_MS);
+		for (enum who who = A; who <= C; who++) {
+			assert_int_equal(count_messages(w, who), 20);
+			assert_equal_tables(w, who, B);
+		}
+		assert_int_equal(committed(w, A), 17);
+		send_many(w, A, 1);
+		world_destroy(w);
+	}
+}
+
 static void tables_of_several_pages_are_copied(void **state)
 {
 	struct world *w = world_create(ASYNC);
@@ -386,6 +420,99 @@ static void a_master_lowers_a_stamp_beyond_its_log(void **state)
 	assert_int_equal(set_topic(w, A, "Next", "1"), RES_SUCCESS);
 	pass_ms(w, 5000);
 	assert_true(has_topic(w, B, "Unrecorded") && has_topic(w, B, "Next"));
+	assert_equal_tables(w, A, B);
+	world_destroy(w);
+}
+
+/* ---- lost metadata files ---- */
+
+#define ALL_FILES 31u
+
+/* Stops the broker and empties the files in the bit set, with their backups. */
+static void lose_files(struct world *w, enum who who, uint32_t which)
+{
+	static const char *const tables[] = { "topics", "subscriptionGroup", "consumerOffset",
+					      "topicQueueMapping", "messageRequestMode" };
+	stop(w, who);
+	for (size_t i = 0; i < 2 * ARRAY_LEN(tables); i++) {
+		char name[64];
+		snprintf(name, sizeof(name), "config/%s.json%s", tables[i / 2],
+			 i % 2 ? ".bak" : "");
+		struct blob *empty = blob_create((const uint8_t *)"", 0);
+		if (which & 1u << i / 2)
+			assert_true(document_put(disk_of(w, who), name, empty, true, false));
+		blob_unref(empty);
+	}
+}
+
+static void a_master_takes_lost_metadata_files_from_its_slave(void **state)
+{
+	static const uint32_t lost[] = { 1, 2, 4, 8, 16, ALL_FILES };
+	(void)state;
+	for (size_t i = 0; i < 2 * ARRAY_LEN(lost); i++) {
+		struct world *w = world_with_group(i % 4 < 2 ? SYNC : ASYNC);
+		bool is_slave_late = i % 2;
+		change_everything(w, A);
+		pass_ms(w, 3000);
+		int64_t topics = metric(w, A, "mosaicTopicsChecksum");
+		int64_t groups = metric(w, A, "mosaicGroupsChecksum");
+		lose_files(w, A, lost[i / 2]);
+		if (is_slave_late) {
+			stop(w, B);
+			start(w, A);
+			crash(w, A, MOSAIC_CRASH_PROCESS); /* the files exist again */
+		}
+		start(w, A);
+		if (is_slave_late)
+			start(w, B);
+		pass_ms(w, SETTLE_MS);
+		assert_equal_tables(w, A, B);
+		assert_int_equal(metric(w, A, "mosaicTopicsChecksum"), topics);
+		assert_int_equal(metric(w, A, "mosaicGroupsChecksum"), groups);
+		assert_int_equal(committed(w, A), 3);
+		assert_false(is_on_disk(w, A, "config/topics.json", "mosaicIncomplete"));
+		send_many(w, A, 1);
+		assert_int_equal(count_messages(w, A), 21);
+		world_destroy(w);
+	}
+}
+
+static void an_outdated_file_whose_records_have_expired_counts_as_lost(void **state)
+{
+	struct world *w = world_with_group(ASYNC);
+	(void)state;
+	w->cluster.config.keep_bytes = 128 << 10;
+	w->cluster.config.is_greedy = true;
+	stop(w, A);
+	struct blob *old = blob_ref(document_find(disk_of(w, A), "config/topics.json")->now);
+	start(w, A);
+	assert_int_equal(set_topic(w, A, "Empty", "1"), RES_SUCCESS);
+	send_many(w, A, 3000);
+	pass_ms(w, SETTLE_MS);
+	assert_true(member_log(w->members[A])->begin > 0);
+	stop(w, A);
+	assert_true(document_put(disk_of(w, A), "config/topics.json", old, true, false));
+	blob_unref(old);
+	start(w, A);
+	pass_ms(w, SETTLE_MS);
+	assert_true(has_topic(w, A, "Empty") && has_topic(w, B, "Empty"));
+	world_destroy(w);
+}
+
+static void without_an_equal_slave_lost_files_are_rebuilt_from_the_records(void **state)
+{
+	struct world *w = world_with_group(ASYNC);
+	(void)state;
+	stop(w, B);
+	assert_int_equal(set_topic(w, A, "Empty", "3"), RES_SUCCESS);
+	int64_t groups = metric(w, A, "mosaicGroupsChecksum");
+	lose_files(w, A, ALL_FILES);
+	start(w, A);
+	start(w, B);
+	pass_ms(w, SETTLE_MS);
+	assert_true(has_topic(w, B, "Empty"));
+	assert_int_equal(metric(w, B, "mosaicGroupsChecksum"), groups);
+	assert_int_equal(count_messages(w, B), 20);
 	assert_equal_tables(w, A, B);
 	world_destroy(w);
 }
@@ -598,11 +725,15 @@ int main(void)
 		cmocka_unit_test(a_new_slave_saves_the_tables_before_the_first_byte),
 		cmocka_unit_test(an_empty_broker_at_the_masters_address_erases_nothing),
 		cmocka_unit_test(an_empty_master_with_a_new_slave_still_restores),
+		cmocka_unit_test(an_empty_master_that_has_restarted_still_restores),
 		cmocka_unit_test(tables_of_several_pages_are_copied),
 		cmocka_unit_test(a_damaged_record_is_repaired_by_checksum),
 		cmocka_unit_test(opening_replays_what_each_file_lacks),
 		cmocka_unit_test(a_promoted_slave_applies_changes_that_were_not_visible),
 		cmocka_unit_test(a_master_lowers_a_stamp_beyond_its_log),
+		cmocka_unit_test(a_master_takes_lost_metadata_files_from_its_slave),
+		cmocka_unit_test(an_outdated_file_whose_records_have_expired_counts_as_lost),
+		cmocka_unit_test(without_an_equal_slave_lost_files_are_rebuilt_from_the_records),
 		cmocka_unit_test(a_former_master_gets_back_the_topic_that_only_it_deleted),
 		cmocka_unit_test(a_quiet_queue_continues_on_a_new_replica),
 		cmocka_unit_test(polled_offsets_never_undo_a_reset),

@@ -328,6 +328,24 @@ static void a_handover_waits_for_equal_tables(void **state)
 	world_destroy(w);
 }
 
+static void a_handover_keeps_the_offsets_of_its_last_moment(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	send_many(w, A, 5);
+	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
+	pass_ms(w, 2000);
+	assert_int_equal(ask(w, A, REQ_UPDATE_CONSUMER_OFFSET,
+			     FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0",
+				    "commitOffset", "4"), ""), RES_SUCCESS);
+	assert_int_equal(request_handover(w, A, B), RES_SUCCESS);
+	assert_int_equal(assert_one_master(w, 5), B);
+	assert_int_equal(ask(w, B, REQ_QUERY_CONSUMER_OFFSET,
+			     FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0"), ""), 0);
+	assert_int_equal(w->offset, 4);
+	world_destroy(w);
+}
+
 static void invalid_handover_requests_change_nothing(void **state)
 {
 	struct world *w = world_create(SYNC);
@@ -414,6 +432,26 @@ static void acknowledged_messages_are_claimed_only_if_the_slaves_prove_it(void *
 	assert_int_equal(c.promotion.claim, PROMOTION_MAY_LOSE);
 	assert_names(&c, "Could not check that ", C);
 	assert_string_equal(c.promotion.chosen, w->members[B]->address);
+	world_destroy(w);
+}
+
+/* While a group changes from repl-async to repl-sync, its replicas have different settings. */
+static void the_claim_follows_the_masters_setting_not_the_slaves(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	struct command c = { .w = w, .is_forced = true };
+	(void)state;
+	stop(w, B);
+	w->cluster.replication = w->plugins.repl_sync;
+	start(w, B);
+	pass_ms(w, 5000);
+	part(w, A, B);
+	send_many(w, A, 5);
+	crash(w, A, MOSAIC_CRASH_POWER);
+	assert_int_equal(run(&c), 0);
+	assert_non_null(strstr(c.output, "(acks: 1)"));
+	assert_int_equal(count_messages(w, B), 0);
+	assert_int_equal(c.promotion.claim, PROMOTION_MAY_LOSE);
 	world_destroy(w);
 }
 
@@ -517,11 +555,13 @@ int main(void)
 		cmocka_unit_test(a_handover_survives_a_crash_of_both_brokers_at_any_moment),
 		cmocka_unit_test(the_master_resumes_if_its_successor_is_lost_before_the_claim),
 		cmocka_unit_test(a_handover_waits_for_equal_tables),
+		cmocka_unit_test(a_handover_keeps_the_offsets_of_its_last_moment),
 		cmocka_unit_test(invalid_handover_requests_change_nothing),
 		cmocka_unit_test(a_handover_names_a_replica_that_is_down),
 		cmocka_unit_test(settings_that_differ_are_printed),
 		cmocka_unit_test(a_slave_that_is_listed_with_id_0_is_not_the_master),
 		cmocka_unit_test(acknowledged_messages_are_claimed_only_if_the_slaves_prove_it),
+		cmocka_unit_test(the_claim_follows_the_masters_setting_not_the_slaves),
 		cmocka_unit_test(the_log_that_was_written_last_is_chosen_over_a_longer_one),
 		cmocka_unit_test(a_slave_with_a_stale_log_refuses_its_promotion),
 		cmocka_unit_test(a_promoted_slave_fetches_messages_of_the_current_term),

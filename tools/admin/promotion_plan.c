@@ -291,9 +291,11 @@ static uint32_t report_restarted(const struct promotion_plan *plan,
 	return n;
 }
 
-static void report_failover_loss(const struct promotion_plan *plan, int64_t acks)
+/* The master's setting decided how many copies a message got. The slave's may differ. */
+static void report_failover_loss(const struct promotion_plan *plan)
 {
 	struct promotion *p = plan->promotion;
+	int64_t acks = survey_metric(plan->slave, "mosaicMasterAcks");
 	const struct surveyed_replica *lost_master = find_lost_master(plan->survey);
 	bool has_other_logs = report_other_logs(plan, plan->slave) > 0;
 	bool has_gaps = report_gaps(plan);
@@ -321,7 +323,7 @@ static int plan_failover(const struct promotion_plan *plan)
 	if (lag > 0)
 		promotion_print(p, "The slave is at least %" PRId64 " bytes behind its master",
 				lag);
-	report_failover_loss(plan, acks);
+	report_failover_loss(plan);
 	SURVEY_EACH(plan->survey, r)
 		n_slaves += r->responds && r != plan->slave;
 	if (n_slaves < acks)

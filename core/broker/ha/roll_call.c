@@ -117,6 +117,7 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	bool has_theirs = header_i64(question, "mosaicEpoch", &epoch) == 0 &&
 			  header_i64(question, "mosaicEnd", &end) == 0 &&
 			  replica_has(rc->replica, (uint32_t)epoch, (uint64_t)end);
+	jw_put_i64(w, "acks", log_replication(rc->tables->log).wanted);
 	jw_put_cstr(w, "brokerName", rc->tables->self->name);
 	jw_put_i64(w, "end", (int64_t)own.end);
 	jw_put_i64(w, "epoch", own.epoch);
@@ -139,6 +140,7 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 static void take_standing(struct roll_call *rc, struct standing *s, const json_t *ours)
 {
 	const char *leader = json_string_value(json_object_get(ours, "leader"));
+	s->acks = (uint32_t)json_get_i64(ours, "acks", 0);
 	s->confirms_offer = json_get_bool(ours, "confirmsOffer", false);
 	s->end = (uint64_t)json_get_i64(ours, "end", 0);
 	s->epoch = (uint32_t)json_get_i64(ours, "epoch", 0);

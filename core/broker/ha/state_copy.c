@@ -49,6 +49,7 @@ struct state_copy {
 	struct polled_state polled;
 	bool has_offsets;   /* the master's were taken at some time */
 	uint32_t n_commits; /* of the broker's offsets, then */
+	bool was_master;    /* until a moment ago, so all its offsets may be the newer ones */
 	struct state_return back;
 	struct state_kept kept;
 	bool has_loaded_kept;
@@ -129,6 +130,7 @@ static void offsets_returned(void *ctx, int status)
 	struct state_copy *s = ctx;
 	if (status == 0)
 		s->n_commits = s->tables->offsets->n_commits;
+	s->was_master = false;
 	next_round(s); /* the master has other offsets now */
 }
 
@@ -138,6 +140,8 @@ static bool return_progress(struct state_copy *s)
 	struct peer *master = dialer_peek(&s->dialer, s->master);
 	bool has_commits = s->has_offsets && s->tables->offsets->n_commits != s->n_commits;
 	struct mosaic_slice then = has_commits ? buf_slice(&s->polled.offsets) : slice(NULL, 0);
+	if (s->was_master)
+		then = slice_str("{}");
 	if (!master || !state_return_begin(&s->back, s->tables, then, s->copy->texts[TEXT_OFFSETS]))
 		return false;
 	s->step = ROUND_RETURNING;
@@ -157,6 +161,7 @@ static void take_polled(struct state_copy *s)
 	}
 	polled_state_take_cursors(&s->polled, s->copy);
 	s->has_offsets = true;
+	s->was_master = false;
 	s->n_commits = s->tables->offsets->n_commits;
 	state_kept_forget(&s->kept);
 	/* Only a log whose beginning is gone can lack all records of a queue. */
@@ -433,6 +438,11 @@ void state_copy_from(struct state_copy *s, const char *address)
 		start_timer(s, 0);
 	else if (!s->kept.is_busy)
 		state_kept_load(&s->kept);
+}
+
+void state_copy_after_handover(struct state_copy *s)
+{
+	s->was_master = true;
 }
 
 void state_copy_needs_tables(struct state_copy *s)

@@ -47,6 +47,26 @@ static const struct standing *find_longest(const struct candidate *c, const stru
 	return best;
 }
 
+/* The tables of a slave with the same log are those that this broker had. */
+static const struct standing *find_equal(const struct candidate *c, const struct roll *roll)
+{
+	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
+		if (s->has_ours && s->end == c->end && s->epoch != 0)
+			return s;
+	return NULL;
+}
+
+/* A master that has lost its disk may have written metadata changes and restarted. Its log then is
+ * no prefix of the log that has the messages. */
+static const struct standing *find_stranded(const struct candidate *c, const struct roll *roll)
+{
+	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
+		if (s->epoch != 0 && !s->has_only_changes && !s->has_ours && !s->is_in_ours &&
+		    s->log_term >= c->roster->log_term && s->end > c->restored_to)
+			return s;
+	return NULL;
+}
+
 /* A promotion would make that replica truncate the messages that were acknowledged last. */
 static const struct standing *find_newer_diverged(const struct candidate *c,
 						  const struct roll *roll)
@@ -96,7 +116,12 @@ enum verdict succession_judge(const struct candidate *c, const struct roll *roll
 		if (*who)
 			return VERDICT_STALE;
 	}
+	*who = c->has_only_changes ? find_stranded(c, roll) : NULL;
+	if (*who)
+		return VERDICT_DISCARD;
 	*who = c->has_acked ? NULL : find_longest(c, roll);
+	if (!*who && !c->has_acked && c->lacks_tables)
+		*who = find_equal(c, roll);
 	if (*who)
 		return VERDICT_RESTORE;
 	return is_cut_off(roll) ? VERDICT_PAUSE : VERDICT_LEAD;

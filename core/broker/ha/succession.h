@@ -28,6 +28,7 @@ struct standing {
 	bool has_crashed;
 	bool has_stepped_down;    /* it was the master, and stopped cleanly */
 	enum log_history history; /* of a master */
+	uint32_t acks; /* of a master: slaves that must confirm a message; 0 if not reported */
 };
 
 struct roll {
@@ -47,12 +48,16 @@ struct candidate {
 	uint32_t epoch; /* that it writes; 0: none yet */
 	uint32_t last_epoch; /* of its last record */
 	bool has_acked; /* messages, since it was opened: its log cannot go back any more */
+	bool has_only_changes; /* its log has metadata changes, but never had a message */
+	uint64_t restored_to;  /* the end of the last restore since the process started */
+	bool lacks_tables; /* it has lost a metadata file */
 };
 
 enum verdict {
 	VERDICT_LEAD,
 	VERDICT_PAUSE,    /* it is cut off, and another one may have been promoted */
-	VERDICT_RESTORE,  /* `who` has messages that this log has lost */
+	VERDICT_RESTORE,  /* `who` has messages or tables that this broker has lost */
+	VERDICT_DISCARD,  /* the same, but this broker must first discard its own log */
 	VERDICT_REPLACED, /* another one was promoted */
 	VERDICT_TAKEN,    /* it was to be promoted, and `who` is still the master */
 	VERDICT_STALE,    /* it was to be promoted, but `who` has a newer log that has diverged */
@@ -64,7 +69,8 @@ enum verdict succession_judge(const struct candidate *c, const struct roll *roll
 /* Returns true if the verdict makes the candidate a slave. */
 static inline bool verdict_demotes(enum verdict verdict)
 {
-	return verdict != VERDICT_LEAD && verdict != VERDICT_PAUSE && verdict != VERDICT_RESTORE;
+	return verdict != VERDICT_LEAD && verdict != VERDICT_PAUSE && verdict != VERDICT_RESTORE &&
+	       verdict != VERDICT_DISCARD;
 }
 bool succession_is_replaced(const struct roster *roster, const char *address);
 /* Whether each message that `acks` slaves have acknowledged is at one that has answered. */

@@ -2,6 +2,7 @@
 #include "wire/codes.h"
 
 #define KEEP_NS (10 * SECOND_NS) /* after the last page request */
+#define WITHHOLD_NS (6 * SECOND_NS) /* enough for two polls of the replicas */
 
 /* ---- the response ---- */
 
@@ -96,8 +97,26 @@ static void answer_page(struct table_server *s, const struct request *req, int64
 		send_page(s, copy, (size_t)from, &req->ticket);
 }
 
+/* Incomplete tables would replace the slave's, which may be the only complete ones. The master
+ * first gets time to find that slave and to restore from it. */
+static bool withholds_tables(struct table_server *s)
+{
+	const struct tables *t = s->tables;
+	if (t->changes->lost_tables == 0)
+		return false;
+	if (s->withholds_until_ns == 0)
+		s->withholds_until_ns = host_now_ns(t->host) + WITHHOLD_NS;
+	if (host_now_ns(t->host) < s->withholds_until_ns)
+		return true;
+	LOG_WARN(t->host, "metadata_not_restored",
+		 "text=\"this master has lost a metadata file, and no slave has the same commit "
+		 "log: check the topics, consumer groups and consumer offsets\"");
+	changes_forget_lost_tables(t->changes);
+	return false;
+}
+
 /* Returns the reason why the requester must not get this broker's tables, or NULL. */
-static const char *why_refused(const struct table_server *s, const struct table_request *r)
+static const char *why_refused(struct table_server *s, const struct table_request *r)
 {
 	if (!s->replica->is_open || replica_last_epoch(s->replica) == 0)
 		return "this broker does not replicate its commit log now";
@@ -105,6 +124,8 @@ static const char *why_refused(const struct table_server *s, const struct table_
 		return "this broker is not the master";
 	if (!replica_may_serve_tables(s->replica, r->tip))
 		return "this broker's commit log does not contain the requester's";
+	if (!r->is_restore && withholds_tables(s))
+		return "this master has lost a metadata file and tries to restore it from a slave";
 	return NULL;
 }
 

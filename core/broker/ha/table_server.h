@@ -25,6 +25,7 @@ struct table_server {
 		struct buf bytes;
 		struct mosaic_timer expiry;
 	} copies[TABLE_SERVER_COPIES_MOST];
+	uint64_t withholds_until_ns; /* incomplete tables; 0: no slave has asked for them yet */
 };
 
 /* The public members are set, the others are zero. */

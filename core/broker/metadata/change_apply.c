@@ -176,6 +176,7 @@ static void replay_record_read(struct record_read *record)
 
 void change_replay(struct tables *t, struct change_replay *r)
 {
+	changes_find_lost_tables(t->changes);
 	/* Loading drops the mappings of topics that an outdated topics.json lacks. */
 	int64_t *stamps = t->changes->stamps;
 	stamps[TABLE_MAPPINGS] = num_min(stamps[TABLE_MAPPINGS], stamps[TABLE_TOPICS]);

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #define STAMP_KEY "mosaicStamp"
+#define LOST_KEY "mosaicIncomplete"
 /* All files are saved this often, which bounds the replay. */
 #define SAVE_EVERY_RECORDS 100000
 #define RETRY_BUSY_NS (2 * MS_NS)
@@ -32,6 +33,8 @@ void changes_read_stamp(struct changes *c, enum table_id table, const json_t *fi
 		return;
 	c->file_stamps[table] = num_max(json_get_i64(file, STAMP_KEY, NO_STAMP), NO_STAMP);
 	c->stamps[table] = c->file_stamps[table];
+	if (json_get_bool(file, LOST_KEY, false))
+		c->lost_tables |= TABLE_BIT(table);
 }
 
 void changes_put_stamp(struct changes *c, enum table_id table, struct json_writer *w)
@@ -42,6 +45,41 @@ void changes_put_stamp(struct changes *c, enum table_id table, struct json_write
 	c->file_stamps[table] = c->stamps[table];
 	if (c->stamps[table] != NO_STAMP)
 		jw_put_i64(w, STAMP_KEY, c->stamps[table]);
+	if (c->lost_tables & TABLE_BIT(table))
+		jw_put_bool(w, LOST_KEY, true);
+}
+
+void changes_find_lost_tables(struct changes *c)
+{
+	const struct queue *q = log_queue_find(c->log, slice_str(CHANGES_TOPIC), CHANGES_QUEUE_ID);
+	if (!q || q->max_offset == 0)
+		return;
+	/* If no file that is present has a stamp, an earlier version wrote them. It saves no
+	 * empty table, and its changes have no records. */
+	bool has_file = false;
+	for (uint32_t i = 0; i < N_TABLES; i++)
+		has_file |= !document_is_old(c->documents[i]);
+	if (has_file && changes_replay_from(c) == INT64_MAX)
+		return;
+	for (uint32_t i = 0; i < N_TABLES; i++) {
+		bool is_missing = c->stamps[i] == NO_STAMP && document_is_old(c->documents[i]);
+		/* A clean close saves all stamps. After a crash, an old one is normal. */
+		bool is_outdated = c->stamps[i] != NO_STAMP && c->stamps[i] < q->min_offset &&
+				   !log_has_crashed(c->log);
+		if (is_missing || is_outdated)
+			c->lost_tables |= TABLE_BIT(i);
+		/* Commits have no records, so an old reset or clone would be the final offset. */
+		if (is_missing && i != TABLE_OFFSETS)
+			c->stamps[i] = 0;
+	}
+}
+
+void changes_forget_lost_tables(struct changes *c)
+{
+	for (uint32_t i = 0; i < N_TABLES; i++)
+		if (c->lost_tables & TABLE_BIT(i))
+			document_changed(c->documents[i]);
+	c->lost_tables = 0;
 }
 
 int64_t changes_replay_from(const struct changes *c)
@@ -93,6 +131,7 @@ void changes_set_stamp(struct changes *c, int64_t stamp)
 	for (uint32_t i = 0; i < N_TABLES; i++)
 		c->stamps[i] = i == TABLE_OFFSETS ? of_offsets : stamp;
 	c->offsets_changed_at = num_min(c->offsets_changed_at, of_offsets);
+	changes_forget_lost_tables(c);
 	changes_save_stamps(c);
 }
 

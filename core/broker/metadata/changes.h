@@ -83,6 +83,7 @@ struct changes {
 
 	int64_t stamps[N_TABLES];      /* NO_STAMP: records are not applied to the table */
 	int64_t file_stamps[N_TABLES]; /* last written to, or read from, the files */
+	uint32_t lost_tables;          /* TABLE_BITs: lost, and not yet taken from a replica */
 	int64_t offsets_changed_at;    /* the stamp after the last record that changed offsets */
 	struct {
 		uint64_t version; /* of the table's document when the sum was computed, plus 1 */
@@ -112,6 +113,11 @@ int64_t changes_queue_end(const struct changes *c);
 void changes_read_stamp(struct changes *c, enum table_id table, const json_t *file);
 /* Writes a table's stamp, if it has one, as a member of the file that is being saved. */
 void changes_put_stamp(struct changes *c, enum table_id table, struct json_writer *w);
+/* Notes each table whose file is missing although the log has records, or lacks records that have
+ * expired. Call it before the replay, which then applies all remaining records to such a table. */
+void changes_find_lost_tables(struct changes *c);
+/* Accepts the present tables as complete. */
+void changes_forget_lost_tables(struct changes *c);
 /* Returns the first record that any file lacks, or INT64_MAX if none has a stamp (invariant M4). */
 int64_t changes_replay_from(const struct changes *c);
 /* Returns the TABLE_BITs of the tables that lack this record, and advances their stamps. */
