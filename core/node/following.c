@@ -8,7 +8,11 @@
 #include "metadata/earlier_life.h"
 #include "node/replication_priv.h"
 #include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
+
+/* A promoted slave repeats its claim with every roll call, and then reopens and registers. */
+#define CANDIDATE_SILENCE_NS (5 * ROLL_ANSWER_NS)
 
 /* RocketMQ's masters cannot say where two logs have parted: what can be seen is looked at here. */
 static const char *why_not_follow(const struct broker_service *n, const struct master_log *master)
@@ -22,6 +26,12 @@ static const char *why_not_follow(const struct broker_service *n, const struct m
 		"the slave with an empty store" : NULL;
 }
 
+static bool awaits_candidate(const struct replication *r)
+{
+	return r->candidate.address[0] != '\0' &&
+	       !(r->look.address && strcmp(r->look.address, r->candidate.address) == 0);
+}
+
 static void master_known(void *ctx, const struct master_log *master)
 {
 	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
@@ -33,7 +43,8 @@ static void master_known(void *ctx, const struct master_log *master)
 			  r->ha_address, master->end, log_end(n->log), why);
 	r->why_not = why;
 	replica_set_classic(&r->replica, master->is_classic, master->begin);
-	replica_follow(&r->replica, why ? NULL : r->ha_address);
+	r->candidate.has_master = !why;
+	replica_follow(&r->replica, why || awaits_candidate(r) ? NULL : r->ha_address);
 	slave_progress_update(n);
 }
 
@@ -49,6 +60,8 @@ void following_master_is(void *ctx, const char *address, const char *ha_address)
 		replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);
 	free(r->ha_address);
 	r->ha_address = mem_strdup(ha_address);
+	if (r->look.address && strcmp(r->look.address, address) != 0)
+		r->candidate.has_master = false; /* until master_known() has accepted the new one */
 	master_look_at(&r->look, address);
 	state_copy_from(r->state_copy, address);
 	if (r->replica.master[0] && !r->replica.is_classic)
@@ -83,6 +96,38 @@ void following_master_opens(struct roll_call *rc, struct mosaic_slice address)
 		return;
 	replica_follow(&r->replica, NULL);
 	replica_follow(&r->replica, r->ha_address);
+}
+
+/* The candidate relies on the log end that this slave is about to report. If the slave kept
+ * confirming writes, the old master could acknowledge some that the candidate lacks. */
+void following_promotion_begins(struct roll_call *rc, struct mosaic_slice address)
+{
+	struct broker_service *n = OBJECT_OF(rc->data, broker_service, BROKER_SERVICE_MAGIC);
+	struct replication *r = &n->replication;
+	if (r->part != PART_FOLLOWS || address.len == 0 || address.len >= ROSTER_ADDRESS)
+		return;
+	snprintf(r->candidate.address, ROSTER_ADDRESS, "%.*s", SLICE_ARG(address));
+	r->candidate.heard_ns = host_now_ns(r->roster.host);
+	if (!r->replica.is_open || !r->replica.master[0] || !awaits_candidate(r))
+		return;
+	r->candidate.has_master = true;
+	replica_follow(&r->replica, NULL);
+}
+
+/* Ends the wait if the candidate has become a slave again, or has not been heard for too long. */
+static void judge_candidate(struct replication *r)
+{
+	if (r->candidate.address[0] == '\0')
+		return;
+	const struct standing *s = roll_find(&r->roll_call.roll, r->candidate.address);
+	bool has_withdrawn = s && s->id != BROKER_MASTER_ID &&
+			     r->roll_call.began_ns > r->candidate.heard_ns;
+	if (!has_withdrawn &&
+	    host_now_ns(r->roster.host) - r->candidate.heard_ns < CANDIDATE_SILENCE_NS)
+		return;
+	r->candidate.address[0] = '\0';
+	if (r->candidate.has_master && r->replica.is_open && !r->replica.master[0])
+		replica_follow(&r->replica, r->ha_address);
 }
 
 void following_start(struct broker_service *n)
@@ -145,6 +190,7 @@ void following_judge(struct broker_service *n)
 	if (master)
 		n->broker->config.self.history = master->history;
 	make_id_unique(n);
+	judge_candidate(r);
 	r->is_leader_up = master_at(&r->roll_call.roll, r->roster.leader) != NULL;
 	bool is_linked = master && log_replica_at(n->log, 0, &link);
 	/* A master of RocketMQ would not hear of what was delivered for it. */

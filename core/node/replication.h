@@ -54,6 +54,12 @@ struct replication {
 	char *ha_address;              /* where the master's log is to be had; NULL: not known */
 	const char *why_not;           /* that is not copied; NULL: it is */
 	bool is_leader_up;             /* who was promoted last answers as the master */
+	/* While another slave is being promoted by force, this one copies from no other broker. */
+	struct {
+		char address[ROSTER_ADDRESS]; /* empty: no such promotion is in progress */
+		uint64_t heard_ns;
+		bool has_master; /* copying from ha_address resumes if the promotion fails */
+	} candidate;
 	struct slave_progress progress;
 	struct handing_over handing_over;
 	char listen[300];

@@ -22,6 +22,8 @@ void following_start(struct broker_service *n);
 void following_master_is(void *ctx, const char *address, const char *ha_address);
 /* roll_call.master_opens */
 void following_master_opens(struct roll_call *rc, struct mosaic_slice address);
+/* roll_call.promotion_begins */
+void following_promotion_begins(struct roll_call *rc, struct mosaic_slice address);
 /* After each roll call. */
 void following_judge(struct broker_service *n);
 

@@ -74,6 +74,7 @@ foreach(name succession stand_in operations metadata consumers forwarding)
 	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_cluster)
 	target_sources(sim_${name} PRIVATE scene.c)
 endforeach()
+target_link_options(sim_metadata PRIVATE -Wl,--wrap=changes_allow_offsets)
 
 # The real logic of `mosaic promote` against whole brokers.
 mosaic_test(sim_promote test_promote.c sim LIBS sim_cluster)
@@ -110,7 +111,7 @@ foreach(scenario pair-async pair-sync pair-promote pair-disks pair-trimmed trio 
 		trio-async)
 	seeds_test(${scenario} 1001 1600)
 endforeach()
-foreach(scenario pair durable acks2 async full)
-	seeds_test(roles-${scenario} 1 1380)
+foreach(scenario pair durable trio acks2 async full)
+	seeds_test(roles-${scenario} 1 1150)
 endforeach()
 seeds_test(roles-history 1 300)

@@ -550,7 +550,7 @@ const struct scenario scenarios[] = {
 	{ .name = "roles-durable", .about = "role changes of a pair that syncs; messages expire",
 	  ROLES(2, COPIES_DURABLE), EXPIRING, .flush_sync = true },
 	{ .name = "roles-trio", .about = "role changes of three replicas with acks 1",
-	  ROLES(3, COPIES_DURABLE), .is_manual = true },
+	  ROLES(3, COPIES_DURABLE) },
 	{ .name = "roles-acks2", .about = "role changes of three replicas with acks 2; expiry",
 	  ROLES(3, COPIES_TWO_DURABLE), EXPIRING },
 	{ .name = "roles-async", .about = "role changes of a repl-async pair; messages expire",

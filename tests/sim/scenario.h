@@ -34,7 +34,6 @@ struct scenario {
 	uint64_t slave_keep_bytes;
 	bool has_own_clients; /* run() starts them, instead of those of simclient.h */
 	bool is_long;    /* takes seconds: one run for each 50 of the others */
-	bool is_manual;  /* runs only if it is named */
 	bool must_fail;  /* a mutant: some seed must break it */
 	void (*run)(struct cluster *c, const struct scenario *sc);
 };

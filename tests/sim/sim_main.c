@@ -165,7 +165,7 @@ static uint32_t run_all(struct options *o)
 		const struct scenario *sc = &scenarios[i];
 		struct totals t = { 0 };
 		if (o->scenario ? strcmp(o->scenario, sc->name) != 0
-				: sc->must_fail != o->mutants || sc->is_manual)
+				: sc->must_fail != o->mutants)
 			continue;
 		if (o->mutants) {
 			failed += !run_mutant(o, sc);

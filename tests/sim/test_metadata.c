@@ -1,6 +1,7 @@
 /* Replication of topics, groups and resets: invariants M1 to M6 and M8 of core/broker/metadata. */
 #include "scene.h"
 #include "disk.h"
+#include "metadata/changes.h"
 #include "wire/codes.h"
 
 #define SETTLE_MS 15000
@@ -585,10 +586,19 @@ static void a_quiet_queue_continues_on_a_new_replica(void **state)
 
 /* ---- M8 and resets ---- */
 
-static void polled_offsets_never_undo_a_reset(void **state)
+/* The mutant of M8. CMakeLists.txt passes this name to the linker's --wrap. */
+static bool takes_any_offsets;
+__typeof__(changes_allow_offsets) __real_changes_allow_offsets, __wrap_changes_allow_offsets;
+
+bool __wrap_changes_allow_offsets(const struct changes *c, int64_t stamp)
+{
+	return takes_any_offsets || __real_changes_allow_offsets(c, stamp);
+}
+
+static bool is_a_reset_undone_by_a_poll(void)
 {
 	struct world *w = world_with_group(ASYNC);
-	(void)state;
+	bool is_undone = false;
 	const struct offsets *at_slave = w->members[B]->broker->service.broker->tables.offsets;
 	for (int to = 10; to > 0; to--) {
 		char text[12];
@@ -603,12 +613,23 @@ static void polled_offsets_never_undo_a_reset(void **state)
 		for (int ms = 0; ms < 3000; ms++) {
 			pass_ms(w, 1);
 			int64_t offset = offsets_get(at_slave, slice_str(TOPIC), slice_str("G"), 0);
-			assert_true(offset == to || !is_applied);
+			is_undone |= is_applied && offset != to;
 			is_applied = offset == to;
 		}
 		assert_true(is_applied);
 	}
 	world_destroy(w);
+	return is_undone;
+}
+
+static void polled_offsets_never_undo_a_reset(void **state)
+{
+	(void)state;
+	assert_false(is_a_reset_undone_by_a_poll());
+	takes_any_offsets = true;
+	bool is_mutant_caught = is_a_reset_undone_by_a_poll();
+	takes_any_offsets = false;
+	assert_true(is_mutant_caught);
 }
 
 static void a_slave_refuses_resets_and_clones(void **state)

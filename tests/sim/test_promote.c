@@ -264,6 +264,46 @@ static struct world *slow_disks_create(void)
 	return w;
 }
 
+/* B waits for the silent master after C has reported its log end, so a send that C confirmed in
+ * the meantime would be missing on the new master. */
+static void no_slave_confirms_writes_during_a_forced_promotion(void **state)
+{
+	struct world *w = trio_create(SYNC);
+	(void)state;
+	send_many(w, A, 3);
+	pass_ms(w, 1000);
+	part(w, A, B);
+	set(w, B, "brokerId=0");
+	pass_ms(w, 1000);
+	assert_int_not_equal(send_one(w, A, ""), RES_SUCCESS);
+	simnet_heal(w->cluster.sim.net);
+	pass_ms(w, SETTLE_MS);
+	assert_true(is_master(w, B));
+	send_many(w, B, 1);
+	pass_ms(w, 2000);
+	assert_int_equal(count_messages(w, C), 4);
+	world_destroy(w);
+}
+
+static void the_other_slave_resumes_if_a_forced_promotion_fails(void **state)
+{
+	(void)state;
+	for (int is_killed = 0; is_killed <= 1; is_killed++) {
+		struct world *w = trio_create(SYNC);
+		if (is_killed)
+			part(w, A, B);
+		set(w, B, "brokerId=0"); /* B refuses if it reaches the master */
+		pass_ms(w, 1000);
+		if (is_killed)
+			crash(w, B, MOSAIC_CRASH_PROCESS);
+		pass_ms(w, is_killed ? SETTLE_MS : 4000);
+		send_many(w, A, 1);
+		pass_ms(w, 1000);
+		assert_int_equal(count_messages(w, C), 1);
+		world_destroy(w);
+	}
+}
+
 /* A role change writes two files, and a crash between them must not leave the group stuck. */
 static void a_handover_survives_a_crash_of_both_brokers_at_any_moment(void **state)
 {
@@ -550,6 +590,8 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_handover_loses_nothing_and_can_be_reversed),
+		cmocka_unit_test(no_slave_confirms_writes_during_a_forced_promotion),
+		cmocka_unit_test(the_other_slave_resumes_if_a_forced_promotion_fails),
 		cmocka_unit_test(a_handover_ends_by_itself_if_the_command_is_killed),
 		cmocka_unit_test(a_handover_ends_by_itself_after_a_fault_at_any_step),
 		cmocka_unit_test(a_handover_survives_a_crash_of_both_brokers_at_any_moment),

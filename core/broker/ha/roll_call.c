@@ -31,6 +31,13 @@ static void one_less(struct roll_call *rc)
 
 /* ---- members ---- */
 
+/* True from the opening of a promoted slave until it leads, including any restore in between. */
+static bool is_forced_promotion(const struct roll_call *rc)
+{
+	return rc->tables->self->broker_id == BROKER_MASTER_ID && rc->roster->was_slave &&
+	       rc->roster->handover.state == HANDOVER_NONE;
+}
+
 static void put_own_log(struct question *q, struct call_writer *cw)
 {
 	const struct roll_call *rc = q->data;
@@ -40,6 +47,8 @@ static void put_own_log(struct question *q, struct call_writer *cw)
 	/* A slave of an earlier version polls sooner when this changes. */
 	header_put_i64(&cw->w, "mosaicTopics", rc->tables->topics->version.counter);
 	header_put_bool(&cw->w, "mosaicOpens", !rc->replica->is_open);
+	if (is_forced_promotion(rc))
+		header_put_bool(&cw->w, "mosaicForced", true);
 }
 
 static void hear_master(struct roll_call *rc, const struct header *question)
@@ -48,6 +57,8 @@ static void hear_master(struct roll_call *rc, const struct header *question)
 	if (header_i64(question, "brokerId", &id) != 0 || id != BROKER_MASTER_ID)
 		return;
 	rc->master_ns = host_now_ns(rc->tables->host);
+	if (header_bool(question, "mosaicForced", false))
+		rc->promotion_begins(rc, header_str(question, "brokerAddr"));
 	if (header_bool(question, "mosaicOpens", false))
 		rc->master_opens(rc, header_str(question, "brokerAddr"));
 }

@@ -30,6 +30,8 @@ struct roll_call {
 	void (*done)(struct roll_call *rc); /* `roll` is complete; never inside a call */
 	/* A broker that opens as a master is about to hear where this log ends. */
 	void (*master_opens)(struct roll_call *rc, struct mosaic_slice address);
+	/* The same for a slave that is being promoted without the consent of its master. */
+	void (*promotion_begins)(struct roll_call *rc, struct mosaic_slice address);
 	void *data;
 
 	struct roll roll;
