@@ -108,26 +108,42 @@ void following_promotion_begins(struct roll_call *rc, struct mosaic_slice addres
 		return;
 	snprintf(r->candidate.address, ROSTER_ADDRESS, "%.*s", SLICE_ARG(address));
 	r->candidate.heard_ns = host_now_ns(r->roster.host);
+	r->candidate.term = r->roster.term;
+	r->candidate.is_logged = false;
 	if (!r->replica.is_open || !r->replica.master[0] || !awaits_candidate(r))
 		return;
 	r->candidate.has_master = true;
 	replica_follow(&r->replica, NULL);
 }
 
-/* Ends the wait if the candidate has become a slave again, or has not been heard for too long. */
-static void judge_candidate(struct replication *r)
+static bool is_promotion_over(const struct replication *r)
 {
+	const struct standing *s = roll_find(&r->roll_call.roll, r->candidate.address);
+	if (s && s->id != BROKER_MASTER_ID && r->roll_call.began_ns > r->candidate.heard_ns)
+		return true; /* it is a slave again */
+	return !awaits_candidate(r) || (r->roster.term > r->candidate.term && r->look.address &&
+					strcmp(r->look.address, r->roster.leader) == 0);
+}
+
+/* A silent candidate may have saved its new term, and would later discard whatever the old master
+ * acknowledges now. A timeout therefore ends the wait only if acknowledgements need no slave. */
+static void judge_candidate(struct broker_service *n)
+{
+	struct replication *r = &n->replication;
 	if (r->candidate.address[0] == '\0')
 		return;
-	const struct standing *s = roll_find(&r->roll_call.roll, r->candidate.address);
-	bool has_withdrawn = s && s->id != BROKER_MASTER_ID &&
-			     r->roll_call.began_ns > r->candidate.heard_ns;
-	if (!has_withdrawn &&
-	    host_now_ns(r->roster.host) - r->candidate.heard_ns < CANDIDATE_SILENCE_NS)
-		return;
-	r->candidate.address[0] = '\0';
-	if (r->candidate.has_master && r->replica.is_open && !r->replica.master[0])
-		replica_follow(&r->replica, r->ha_address);
+	bool is_silent = host_now_ns(r->roster.host) - r->candidate.heard_ns > CANDIDATE_SILENCE_NS;
+	if (is_promotion_over(r) || (is_silent && !log_gate(n->log)->repl_gates)) {
+		r->candidate.address[0] = '\0';
+		if (r->candidate.has_master && r->replica.is_open && !r->replica.master[0])
+			replica_follow(&r->replica, r->ha_address);
+	} else if (is_silent && !r->candidate.is_logged) {
+		r->candidate.is_logged = true;
+		LOG_WARN(r->roster.host, "promotion_unfinished",
+			 "candidate=%s text=\"that slave went silent during its forced promotion, "
+			 "so this slave copies from no master until it responds. If it is lost for "
+			 "good, restart this slave\"", r->candidate.address);
+	}
 }
 
 void following_start(struct broker_service *n)
@@ -190,7 +206,7 @@ void following_judge(struct broker_service *n)
 	if (master)
 		n->broker->config.self.history = master->history;
 	make_id_unique(n);
-	judge_candidate(r);
+	judge_candidate(n);
 	r->is_leader_up = master_at(&r->roll_call.roll, r->roster.leader) != NULL;
 	bool is_linked = master && log_replica_at(n->log, 0, &link);
 	/* A master of RocketMQ would not hear of what was delivered for it. */

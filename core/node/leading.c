@@ -46,6 +46,7 @@ static enum verdict judge(struct broker_service *n, const struct standing **who)
 		.epoch = r->part == PART_LEADS ? r->replica.file.epochs.highest : 0,
 		.last_epoch = r->replica.loaded.epoch,
 		.has_acked = has_acked(n),
+		.acks_need_slaves = log_gate(n->log)->repl_gates,
 		.has_only_changes = replica_has_only_changes(&r->replica),
 		.restored_to = n->config.restored_to,
 		.lacks_tables =
@@ -67,6 +68,11 @@ static int64_t give_way(struct broker_service *n, enum verdict verdict, const st
 		LOG_INFO(roster->host, "handover_postponed",
 			 "id=%" PRId64 " text=\"the former master did not confirm the handover, so "
 			 "this broker remains a slave for now\"", id);
+	else if (verdict == VERDICT_ISOLATED)
+		LOG_ERROR(roster->host, "not_promoted",
+			  "id=%" PRId64 " text=\"this broker reaches no other replica and no "
+			  "NameServer, so it remains a slave: restore its network connection and "
+			  "promote it again\"", id);
 	else if (verdict == VERDICT_STALE)
 		LOG_ERROR(roster->host, "not_promoted",
 			  "replica=%s id=%" PRId64 " text=\"that replica has newer messages and "

@@ -58,6 +58,8 @@ struct replication {
 	struct {
 		char address[ROSTER_ADDRESS]; /* empty: no such promotion is in progress */
 		uint64_t heard_ns;
+		int64_t term; /* the newest known term at heard_ns */
+		bool is_logged;
 		bool has_master; /* copying from ha_address resumes if the promotion fails */
 	} candidate;
 	struct slave_progress progress;

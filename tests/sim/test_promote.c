@@ -285,23 +285,51 @@ static void no_slave_confirms_writes_during_a_forced_promotion(void **state)
 	world_destroy(w);
 }
 
-static void the_other_slave_resumes_if_a_forced_promotion_fails(void **state)
+static void the_other_slave_resumes_if_a_forced_promotion_is_refused(void **state)
 {
+	struct world *w = trio_create(SYNC);
 	(void)state;
-	for (int is_killed = 0; is_killed <= 1; is_killed++) {
-		struct world *w = trio_create(SYNC);
-		if (is_killed)
-			part(w, A, B);
-		set(w, B, "brokerId=0"); /* B refuses if it reaches the master */
-		pass_ms(w, 1000);
-		if (is_killed)
-			crash(w, B, MOSAIC_CRASH_PROCESS);
-		pass_ms(w, is_killed ? SETTLE_MS : 4000);
-		send_many(w, A, 1);
-		pass_ms(w, 1000);
-		assert_int_equal(count_messages(w, C), 1);
-		world_destroy(w);
-	}
+	set(w, B, "brokerId=0"); /* B refuses because it reaches the master */
+	pass_ms(w, 5000);
+	send_many(w, A, 1);
+	pass_ms(w, 1000);
+	assert_int_equal(count_messages(w, C), 1);
+	world_destroy(w);
+}
+
+static void the_other_slave_waits_for_a_candidate_that_went_silent(void **state)
+{
+	struct world *w = trio_create(SYNC);
+	(void)state;
+	part(w, A, B);
+	set(w, B, "brokerId=0");
+	pass_ms(w, 1000);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, 13000);
+	assert_true(was_logged(w, "promotion_unfinished"));
+	assert_int_not_equal(send_one(w, A, ""), RES_SUCCESS);
+	stop(w, C);
+	start(w, C);
+	pass_ms(w, 5000);
+	send_many(w, A, 1);
+	world_destroy(w);
+}
+
+static void an_isolated_slave_refuses_its_promotion(void **state)
+{
+	struct world *w = trio_create(SYNC);
+	(void)state;
+	part(w, B, A);
+	part(w, B, C);
+	part(w, B, NAMESRV);
+	set(w, B, "brokerId=0");
+	pass_ms(w, 8000);
+	send_many(w, A, 2);
+	simnet_heal(w->cluster.sim.net);
+	pass_ms(w, SETTLE_MS);
+	assert_true(is_master(w, A));
+	assert_int_equal(count_messages(w, B), 2);
+	world_destroy(w);
 }
 
 /* A role change writes two files, and a crash between them must not leave the group stuck. */
@@ -591,7 +619,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_handover_loses_nothing_and_can_be_reversed),
 		cmocka_unit_test(no_slave_confirms_writes_during_a_forced_promotion),
-		cmocka_unit_test(the_other_slave_resumes_if_a_forced_promotion_fails),
+		cmocka_unit_test(the_other_slave_resumes_if_a_forced_promotion_is_refused),
+		cmocka_unit_test(the_other_slave_waits_for_a_candidate_that_went_silent),
+		cmocka_unit_test(an_isolated_slave_refuses_its_promotion),
 		cmocka_unit_test(a_handover_ends_by_itself_if_the_command_is_killed),
 		cmocka_unit_test(a_handover_ends_by_itself_after_a_fault_at_any_step),
 		cmocka_unit_test(a_handover_survives_a_crash_of_both_brokers_at_any_moment),

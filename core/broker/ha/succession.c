@@ -115,6 +115,9 @@ enum verdict succession_judge(const struct candidate *c, const struct roll *roll
 		*who = find_newer_diverged(c, roll);
 		if (*who)
 			return VERDICT_STALE;
+		/* The others would keep acknowledging writes without knowing the new term. */
+		if (c->acks_need_slaves && is_cut_off(roll))
+			return VERDICT_ISOLATED;
 	}
 	*who = c->has_only_changes ? find_stranded(c, roll) : NULL;
 	if (*who)

@@ -48,6 +48,7 @@ struct candidate {
 	uint32_t epoch; /* that it writes; 0: none yet */
 	uint32_t last_epoch; /* of its last record */
 	bool has_acked; /* messages, since it was opened: its log cannot go back any more */
+	bool acks_need_slaves; /* so a promotion is expected to keep all acknowledged writes */
 	bool has_only_changes; /* its log has metadata changes, but never had a message */
 	uint64_t restored_to;  /* the end of the last restore since the process started */
 	bool lacks_tables; /* it has lost a metadata file */
@@ -61,6 +62,7 @@ enum verdict {
 	VERDICT_REPLACED, /* another one was promoted */
 	VERDICT_TAKEN,    /* it was to be promoted, and `who` is still the master */
 	VERDICT_STALE,    /* it was to be promoted, but `who` has a newer log that has diverged */
+	VERDICT_ISOLATED, /* it was to be promoted, but reaches no replica and no NameServer */
 	VERDICT_NO_OFFER  /* it has accepted a handover that the former master does not confirm */
 };
 
