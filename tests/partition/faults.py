@@ -216,9 +216,10 @@ def damage_slave(g):
     store = g.slave.disk / 'store'
     g.slave.stop()
     with open(min((store / 'commitlog').iterdir()), 'r+b') as segment:
-        first = segment.read(stores.HEAD.size + 1)
-        segment.seek(stores.HEAD.size)
-        segment.write(bytes([first[-1] ^ 1]))
+        data = segment.read()
+        body = stores.first_message(data) + stores.HEAD.size
+        segment.seek(body)
+        segment.write(bytes([data[body] ^ 1]))
     if subprocess.run([g.mosaic, 'store', 'verify', store], capture_output=True).returncode != 1:
         raise Failure('mosaic store verify does not see the damage')
     g.slave.start()

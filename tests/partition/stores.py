@@ -3,6 +3,7 @@ import collections, dataclasses, pathlib, struct, zlib
 
 MESSAGE, FILLER = 0xDAA320A7, 0xCBD43194
 HEAD = struct.Struct('>IIIiiq56xI') # size, magic, CRC, queue, flag, offset, ..., size of the body
+CHANGES = ('rmq_sys_mosaic_pop', 1) # topic and queue of the broker's metadata change records
 
 Record = collections.namedtuple('Record', 'topic queue offset id crc')
 
@@ -22,6 +23,16 @@ def parse(data, at=0):
                                   body.split(b' ')[0].decode('latin-1'), zlib.crc32(body)))
         at += size
     return records, at
+
+
+def first_message(data):
+    """Returns the position of the first record that is not a metadata change."""
+    at = 0
+    while True:
+        size, = struct.unpack_from('>I', data, at)
+        if any((r.topic, r.queue) != CHANGES for r in parse(data[at:at + size])[0]):
+            return at
+        at += size
 
 
 def joined(folder):
@@ -56,6 +67,6 @@ def load(path):
     begin, data = joined(folder / 'commitlog')
     records, end = parse(data)
     lines = (folder / 'epochFileCheckpoint').read_text().split()[2:]
-    return Store(str(path), begin, data[:end], records,
+    return Store(str(path), begin, data[:end], [r for r in records if (r.topic, r.queue) != CHANGES],
                  [record for cut in folder.glob('cut/*') for record in kept_aside(cut)],
                  [tuple(map(int, line.split('-'))) for line in lines])
