@@ -28,6 +28,8 @@ static void on_sample_signal(int number, siginfo_t *info, void *context)
 	if (info->si_code != SI_QUEUE || info->si_pid != getpid())
 		return;
 	struct watchdog *w = info->si_value.sival_ptr;
+	/* Orders the writes below after the watchdog's reads of the previous sample. */
+	(void)atomic_load_explicit(&w->n_frames, memory_order_acquire);
 	int n = backtrace(frames, WATCHDOG_FRAMES);
 	while (first < n && frames[first++] != __builtin_return_address(0))
 		;

@@ -20,5 +20,4 @@ mosaic_label(unit plugins_new plugins_outside)
 mosaic_test(plugins_bad_flush test_bad_flush.c unit LIBS robust_support)
 add_dependencies(plugins_bad_flush mosaic_program bad_flush_early bad_flush_closes-twice
 	bad_flush_never-closes)
-mosaic_run(plugins_tls contract COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tls $<TARGET_FILE:mosaic>)
-mosaic_label(contract mosaic_program)
+mosaic_run(plugins_tls unit COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/tls $<TARGET_FILE:mosaic>)
