@@ -289,6 +289,16 @@ static void fit_resets(struct offsets *o)
 		document_changed(o->document);
 }
 
+/* Removes the offsets of topics that this broker has deleted. A slave accepts commits until it
+ * applies the deletion, and keeps them if it has already copied offsets that are newer than it. */
+static void drop_deleted_topics(struct offsets *o)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&o->no_topic, &pos));)
+		if (deleted_topic_begin(o->deleted, e->key) > 0 && !topics_find(o->topics, e->key))
+			offsets_delete_topic(o, e->key);
+}
+
 void offsets_fit(struct offsets *o)
 {
 	struct misfits found = { 0 };
@@ -302,6 +312,7 @@ void offsets_fit(struct offsets *o)
 		else
 			map_put(&o->no_topic, topic, o);
 	}
+	drop_deleted_topics(o);
 	fit_resets(o);
 	if (found.n == 0)
 		return;
