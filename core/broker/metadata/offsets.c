@@ -295,8 +295,24 @@ void offsets_rewind(struct offsets *o, const struct queue *q)
 	}
 }
 
+/* Adds the groups that keep offsets in the master's table, if that master writes its deletions to
+ * the commit log. Replay then removes the deleted offsets of these groups after a crash. */
+static void find_remaining_groups(struct offsets *o, const json_t *table, struct map *groups)
+{
+	struct map_entry *e;
+	if (o->topics->changes->stamps[TABLE_OFFSETS] == NO_STAMP)
+		return;
+	for (uint32_t pos = 0; (e = map_next(&o->table, &pos));) {
+		const struct offset_table *t = e->value;
+		if (json_object_get(table, t->key))
+			map_put(groups, group_of(e->key), o);
+	}
+}
+
 void offsets_keep(struct offsets *o, const json_t *table)
 {
+	struct map remaining = MAP_INIT;
+	bool has_searched = false;
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&o->table, &pos));) {
 		struct offset_table *t = e->value;
@@ -307,13 +323,19 @@ void offsets_keep(struct offsets *o, const json_t *table)
 			if (!json_object_get(queues, id))
 				t->offsets[i] = -1;
 		}
-		if (!queues) {
-			/* The file has them until it is saved, which may be some seconds. */
+		if (queues)
+			continue;
+		if (!has_searched)
+			find_remaining_groups(o, table, &remaining);
+		has_searched = true;
+		/* The file has them until it is saved, which may be some seconds. This entry voids
+		 * the group's offsets in every topic of that file. */
+		if (!map_get(&remaining, group_of(e->key)))
 			deleted_group_offsets(o->deleted, group_of(e->key));
-			(void)map_remove(&o->table, e->key);
-			table_free(t);
-		}
+		(void)map_remove(&o->table, e->key);
+		table_free(t);
 	}
+	map_free(&remaining);
 }
 
 struct offsets *offsets_create(const struct mosaic_host *host, struct log *log,
