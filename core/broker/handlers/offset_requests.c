@@ -99,6 +99,15 @@ static void tell_offset(struct control *c, const struct ticket *to, struct mosai
 	reply_offset(to, "offset", offset);
 }
 
+/* A new slave copies the master's offsets only after it has published the messages that they refer
+ * to. Until then, "not found" would make a consumer start at the beginning or the end. */
+static bool awaits_offsets(const struct control *c)
+{
+	const struct log *log = c->tables.log;
+	return c->tables.self->is_slave && log_revealed(log) <= log_begin(log) &&
+	       log_begin(log) < log_end(log);
+}
+
 void offset_on_query(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
@@ -119,6 +128,10 @@ void offset_on_query(void *control, struct request *req)
 	else if (!header_bool(&req->header, "setZeroIfNotFound", true))
 		reply_remark(&req->ticket, RES_QUERY_NOT_FOUND,
 			     "Not found, do not set to zero, maybe this group boot first");
+	else if (awaits_offsets(c))
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "this slave has not copied the consumer offsets yet: retry, or query "
+			     "the master");
 	else if (awaits_first_message(c, topic, *group, queue_id))
 		reply_offset(&req->ticket, "offset", 0);
 	else
