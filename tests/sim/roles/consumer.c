@@ -1,5 +1,6 @@
 #include "sim/roles/consumer.h"
 #include "base/num.h"
+#include "sim/group.h"
 #include <inttypes.h>
 
 #define HOLD_MS 5000
@@ -171,6 +172,17 @@ static void pull(struct assigned_queue *q)
 
 /* ---- the start position ---- */
 
+/* After a reset, a push consumer queries its offset again, at a slave if the master is down. */
+static void note_start_at_slave(const struct assigned_queue *q)
+{
+	struct reset_record *reset = &q->consumer->history->reset;
+	const struct member *master = group_find_master(q->consumer->agent.cluster);
+	bool is_slave = !master || master->address != q->queried_at;
+	if (q->consumer->reader == READER_PUSH && q->queue == QUEUE_BUSY_0 && is_slave &&
+	    reset->began_ns != 0 && q->record->position > reset->offset)
+		reset->is_hidden_by_slave = true;
+}
+
 static void on_offset(void *ctx, uint32_t generation, const struct response *response)
 {
 	struct assigned_queue *q = ctx;
@@ -182,6 +194,7 @@ static void on_offset(void *ctx, uint32_t generation, const struct response *res
 							      : 0);
 		int64_t *queried = &q->consumer->history->queried[q->consumer->reader][q->queue];
 		*queried = num_max(*queried, q->record->position);
+		note_start_at_slave(q);
 		if (q->record->position > 0)
 			sim_say(q->consumer->agent.sim, "group %s starts in %s:%d at %" PRId64,
 				QUEUE_ARGS(q), q->record->position);
@@ -196,6 +209,7 @@ static void query_offset(struct assigned_queue *q)
 	const struct agent_request request = { .address = agent_find_broker(a, 0),
 					       .code = REQ_QUERY_CONSUMER_OFFSET,
 					       .done = on_offset, .ctx = q, .tag = q->generation };
+	q->queried_at = request.address;
 	agent_send(a, &request, QUEUE_FIELDS, QUEUE_ARGS(q));
 }
 

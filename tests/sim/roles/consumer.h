@@ -24,6 +24,7 @@ struct assigned_queue {
 	uint64_t requested_ns;
 	const char *requested_at, *served_at; /* addresses of the latest pull and response */
 	struct mosaic_timer timer;
+	const char *queried_at; /* the broker of the latest offset query */
 };
 
 struct consumer {

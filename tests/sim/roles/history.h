@@ -49,6 +49,7 @@ struct reset_record {
 	uint64_t began_ns;
 	int64_t offset;
 	enum outcome outcome;
+	bool is_hidden_by_slave; /* a slave then gave the consumer a later start offset */
 };
 
 struct history {
