@@ -22,12 +22,17 @@ static void locate(struct history *h, const struct snapshot *master, int16_t *fo
 
 /* ---- what the master must have ---- */
 
-/* If the topic exists although it was not created again, then no deletion took effect. */
+/* If the topic exists although it was not created again, then no deletion took effect. The
+ * exception is a master with a full disk that failed between saving deletions.json and topics.json:
+ * it has no change record to complete the deletion, and keeps the topic without its messages. */
 static bool may_be_deleted(const struct history *h, const struct snapshot *master,
 			   enum test_queue queue)
 {
 	const struct deletion_record *d = &h->deletions[queue];
-	return d->until_ns != 0 && (d->is_recreated || !master->queues[queue].exists);
+	bool may_be_emptied = d->until_ns == UINT64_MAX && h->episode->has_full_master &&
+			      h->episode->n_restarts > 0;
+	return d->until_ns != 0 &&
+	       (d->is_recreated || may_be_emptied || !master->queues[queue].exists);
 }
 
 static bool must_exist(const struct history *h, const struct snapshot *master,
