@@ -140,6 +140,10 @@ static void begin_next_episode(struct run *r)
 	for (enum test_queue queue = QUEUE_TEMP_A; queue <= QUEUE_TEMP_B; queue++)
 		for (int i = 0; i < 2 && !r->master.queues[queue].exists; i++)
 			consumer_drop_queue(&r->consumers[i], queue);
+	/* The automatically created topic can be lost together with its messages. */
+	if (!r->master.queues[QUEUE_AUTO].exists &&
+	    r->history.readers[READER_PUSH][QUEUE_AUTO].position > 0)
+		consumer_drop_queue(&r->consumers[READER_PUSH], QUEUE_AUTO);
 	history_settle(&r->history, &r->master);
 	catalog_settle(&r->catalog, &r->master);
 	r->episode = (struct episode){ .number = r->episode.number + 1 };
