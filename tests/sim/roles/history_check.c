@@ -97,7 +97,8 @@ static bool may_skip(const struct history *h, enum reader reader, enum test_queu
 	const struct reader_record *r = &h->readers[reader][queue];
 	if (reader == READER_POP || offset >= r->highest)
 		return false;
-	/* The administrator chose an offset from before the loss, and so moved the group forward. */
+	/* The administrator chose an offset from before the loss, and so moved the group
+	 * forward. */
 	if (e->loss == LOSS_ANY && reader == READER_PUSH && queue == QUEUE_BUSY_0 &&
 	    h->reset.began_ns != 0 && h->reset.outcome != OUTCOME_REFUSED &&
 	    offset < h->reset.offset)
