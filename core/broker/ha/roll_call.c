@@ -107,7 +107,7 @@ static void put_history(const struct roll_call *rc, struct json_writer *w)
 	const struct replica *r = rc->replica;
 	bool is_unchanged = replica_tip(r).end == r->loaded.end;
 	jw_put_bool(w, "hasCrashed", is_unchanged && r->has_crashed);
-	jw_put_bool(w, "hasSteppedDown", is_unchanged && rc->was_master && !r->has_crashed);
+	jw_put_bool(w, "hasSteppedDown", is_unchanged && rc->was_master && r->was_closed);
 	jw_put_i64(w, "history", rc->tables->self->history);
 }
 

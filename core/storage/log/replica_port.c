@@ -317,6 +317,7 @@ static void epochs_loaded(struct mosaic_req *step)
 	}
 	r->loaded = replica_tip(r);
 	r->has_crashed = r->config.log->recovered.is_crash;
+	r->was_closed = !r->has_crashed || r->config.log->recovered.is_rebuild;
 	opened(r, 0);
 }
 

@@ -61,6 +61,7 @@ struct replica {
 	struct lend lend;
 	struct replica_tip loaded; /* as the log was found */
 	bool has_crashed;          /* before that */
+	bool was_closed;  /* cleanly, even if its queues then had to be rebuilt as after a crash */
 	uint32_t known_epoch;      /* of other replicas: a master takes a higher one */
 	enum replica_cuts cuts;
 	uint64_t messages_end; /* with REPLICA_CUTS_UNPROMISED: what follows may be truncated */

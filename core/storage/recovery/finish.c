@@ -88,6 +88,7 @@ static void end_well(struct recovery *r)
 	r->queues->n_trimmed = r->units.n_trimmed;
 	r->queues->n_expired = r->start.is_recount ? 0 : c->n_expired;
 	r->outcome->is_crash = r->start.is_crash;
+	r->outcome->is_rebuild = r->found.was_clean && r->start.is_recount && !r->start.is_cut;
 	r->outcome->are_units_durable =
 		!r->start.is_crash && r->found.dropped_from == UINT64_MAX;
 	recovery_free_queues(r);

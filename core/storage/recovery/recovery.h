@@ -67,6 +67,7 @@ struct recovery_outcome {
 	/* status 0, or negative: then the error of the request says why. */
 	void (*done)(struct recovery_outcome *outcome, int status);
 	bool is_crash;          /* nobody has closed the log */
+	bool is_rebuild; /* it was closed cleanly; is_crash is set only to rebuild the queues */
 	bool are_units_durable; /* all of them are on the disk */
 	uint64_t scanned_bytes, units_made;
 };
