@@ -105,8 +105,7 @@ mosaic_label(seeds sim)
 mosaic_run(sim_mutants_are_found seeds COMMAND sim --mutants --runs 500)
 function(seeds_test scenario first runs)
 	mosaic_run(seeds_${scenario}_${first} seeds
-		COMMAND sim --scenario ${scenario} --seed ${first} --runs ${runs}
-		--except ${CMAKE_CURRENT_SOURCE_DIR}/known_failures.txt)
+		COMMAND sim --scenario ${scenario} --seed ${first} --runs ${runs})
 endfunction()
 foreach(scenario pair-async pair-sync pair-promote pair-disks pair-trimmed trio trio-promote
 		trio-async)

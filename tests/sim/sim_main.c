@@ -19,7 +19,6 @@ static const char usage[] =
 	"  --seed N          the first seed (1)\n"
 	"  --runs N          how many seeds of each scenario (20)\n"
 	"  --seeds FILE      also the lines \"SCENARIO SEED\" of this file\n"
-	"  --except FILE     skip the seeds that this file lists in the same format\n"
 	"  --twice           every run again, and its trace compared\n"
 	"  --mutants         the scenarios that must fail, until they do\n"
 	"  --rule TEXT       report only failures that begin with TEXT\n"
@@ -27,7 +26,7 @@ static const char usage[] =
 	"  --list            the scenarios\n";
 
 struct options {
-	const char *scenario, *seeds, *except, *rule;
+	const char *scenario, *seeds, *rule;
 	int64_t seed, runs;
 	bool twice, mutants, verbose;
 	struct cluster_plugins plugins;
@@ -159,23 +158,6 @@ static uint32_t run_file(struct options *o)
 	return t.failed;
 }
 
-/* Returns true, and reports the skip, if the file of --except lists this seed. */
-static bool skips(const struct options *o, const struct scenario *sc, uint64_t seed)
-{
-	FILE *f = o->except ? fopen(o->except, "r") : NULL;
-	char line[256], name[64];
-	uint64_t listed;
-	bool is_listed = false;
-	while (f && !is_listed && fgets(line, sizeof(line), f))
-		is_listed = sscanf(line, "%63s %" SCNu64, name, &listed) == 2 && listed == seed &&
-			    strcmp(name, sc->name) == 0;
-	if (is_listed)
-		printf("left out: known failure: %s", line);
-	if (f)
-		fclose(f);
-	return is_listed;
-}
-
 static uint32_t run_all(struct options *o)
 {
 	uint32_t failed = o->seeds ? run_file(o) : 0;
@@ -191,8 +173,7 @@ static uint32_t run_all(struct options *o)
 		}
 		int64_t runs = sc->is_long && !o->scenario ? (o->runs + 49) / 50 : o->runs;
 		for (int64_t k = 0; k < runs; k++)
-			if (!skips(o, sc, (uint64_t)(o->seed + k)))
-				run_one(o, sc, (uint64_t)(o->seed + k), &t);
+			run_one(o, sc, (uint64_t)(o->seed + k), &t);
 		if (t.runs > 0)
 			print_totals(sc->name, &t);
 		failed += t.failed;
@@ -213,7 +194,6 @@ int main(int argc, char **argv)
 						 { "seed", required_argument, NULL, 's' },
 						 { "runs", required_argument, NULL, 'n' },
 						 { "seeds", required_argument, NULL, 'f' },
-						 { "except", required_argument, NULL, 'x' },
 						 { "rule", required_argument, NULL, 'r' },
 						 { "twice", no_argument, NULL, 't' },
 						 { "mutants", no_argument, NULL, 'm' },
@@ -233,8 +213,6 @@ int main(int argc, char **argv)
 			bad = bad || num_parse_i64(slice_str(optarg), &o.runs) != 0;
 		else if (ch == 'f')
 			o.seeds = optarg;
-		else if (ch == 'x')
-			o.except = optarg;
 		else if (ch == 'r')
 			o.rule = optarg;
 		else if (ch == 't')
