@@ -23,7 +23,11 @@ function(mosaic_run name label)
 	if(label MATCHES "^(sim|robust|fault|crash|soak|released|thread)$")
 		set(cost 10) # the long ones begin first, so that no core waits for them in the end
 	endif()
-	set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT 600 COST ${cost} SKIP_RETURN_CODE 77
+	set(timeout 600)
+	if(label MATCHES "^(matrix|seeds)$")
+		set(timeout 1200) # each of these tests needs minutes of CPU time
+	endif()
+	set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} COST ${cost} SKIP_RETURN_CODE 77
 		ENVIRONMENT "MOSAIC_BUILD=${CMAKE_BINARY_DIR};MOSAIC_SOURCE=${CMAKE_SOURCE_DIR};${R_ENV}")
 endfunction()
 
