@@ -117,8 +117,13 @@ enum request_code {
 	REQ_EXCHANGE_BROKER_HA_INFO = 906,
 	REQ_GET_BROKER_HA_STATUS = 907,
 	REQ_RESET_MASTER_FLUSH_OFFSET = 908,
+	REQ_CONTROLLER_ELECT_MASTER = 1002,
+	REQ_CONTROLLER_GET_REPLICA_INFO = 1004,
+	REQ_CONTROLLER_GET_METADATA_INFO = 1005,
+	REQ_CONTROLLER_GET_SYNC_STATE_DATA = 1006,
 	REQ_GET_BROKER_EPOCH_CACHE = 1007,
 	REQ_NOTIFY_BROKER_ROLE_CHANGED = 1008,
+	REQ_CLEAN_BROKER_DATA = 1011,
 	REQ_GET_COLD_DATA_FLOW_CTR_INFO = 2003,
 	REQ_POP_MESSAGE = 200050,
 	REQ_ACK_MESSAGE = 200051,
@@ -139,6 +144,12 @@ enum request_code {
 	/* Operator -> master, then former master -> successor: a handover to the replica at the
 	 * address in `successor` (ha/handover.h). */
 	REQ_MOSAIC_HAND_OVER = 700004,
+	/* Replica -> NameServer: the group record (wire/record_requests.h). */
+	REQ_MOSAIC_READ_RECORD = 700010,
+	REQ_MOSAIC_SWAP_RECORD = 700011,
+	/* Operator -> NameServer: the state and the members of its coordinator. */
+	REQ_MOSAIC_GET_COORDINATOR = 700012,
+	REQ_MOSAIC_SET_COORDINATOR_MEMBERS = 700013,
 };
 
 /* So long a place that two brokers have contested is kept for the one that had it, when it has

@@ -1,0 +1,195 @@
+#include "wire/group_record.h"
+#include "base/err.h"
+#include "base/num.h"
+#include "wire/json.h"
+#include <inttypes.h>
+#include <stdio.h>
+
+const struct group_replica *group_record_replica(const struct group_record *record, int64_t id)
+{
+	for (uint32_t i = 0; i < record->n_replicas; i++)
+		if (record->replicas[i].id == id)
+			return &record->replicas[i];
+	return NULL;
+}
+
+const struct group_member *group_record_member(const struct group_record *record, int64_t id)
+{
+	for (uint32_t i = 0; i < record->n_in_sync; i++)
+		if (record->in_sync[i].id == id)
+			return &record->in_sync[i];
+	return NULL;
+}
+
+/* ---- encoding ---- */
+
+/* Writes 16 hex digits, because many JSON tools round 64-bit numbers. */
+static void put_hex(struct json_writer *w, const char *key, uint64_t value)
+{
+	char text[17];
+	snprintf(text, sizeof(text), "%016" PRIx64, value);
+	jw_put_cstr(w, key, text);
+}
+
+static void write_in_sync(struct json_writer *w, const struct group_record *record)
+{
+	jw_key(w, "inSync");
+	jw_array(w);
+	for (uint32_t i = 0; i < record->n_in_sync; i++) {
+		jw_object(w);
+		jw_put_i64(w, "id", record->in_sync[i].id);
+		put_hex(w, "incarnation", record->in_sync[i].incarnation);
+		put_hex(w, "store", record->in_sync[i].store);
+		jw_object_end(w);
+	}
+	jw_array_end(w);
+}
+
+static void write_replicas(struct json_writer *w, const struct group_record *record)
+{
+	jw_key(w, "replicas");
+	jw_array(w);
+	for (uint32_t i = 0; i < record->n_replicas; i++) {
+		jw_object(w);
+		jw_put_cstr(w, "address", record->replicas[i].address);
+		jw_put_i64(w, "haPort", record->replicas[i].ha_port);
+		jw_put_i64(w, "id", record->replicas[i].id);
+		put_hex(w, "store", record->replicas[i].store);
+		jw_object_end(w);
+	}
+	jw_array_end(w);
+}
+
+void group_record_encode(const struct group_record *record, struct buf *out)
+{
+	struct json_writer w;
+	jw_init(&w, out);
+	jw_object(&w);
+	jw_put_i64(&w, "epoch", record->epoch);
+	jw_put_i64(&w, "forcedTerm", record->forced_term);
+	jw_put_cstr(&w, "groupAddress", record->group_address[0] ? record->group_address : NULL);
+	write_in_sync(&w, record);
+	jw_put_i64(&w, "master", record->master);
+	write_replicas(&w, record);
+	jw_put_i64(&w, "term", record->term);
+	jw_put_i64(&w, "timeoutMs", record->timeout_ms);
+	jw_put_i64(&w, "version", record->version);
+	jw_put_i64(&w, "wanted", record->wanted);
+	jw_object_end(&w);
+}
+
+/* ---- decoding ---- */
+
+static bool get_hex(const json_t *object, const char *key, uint64_t *out)
+{
+	uint8_t bytes[8];
+	if (num_parse_hex(json_get_str(object, key), bytes, sizeof(bytes)) != 0)
+		return false;
+	*out = 0;
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		*out = *out << 8 | bytes[i];
+	return true;
+}
+
+/* Addresses appear in log lines, so they must not contain blanks, quotes or control characters. */
+static bool get_address(const json_t *object, const char *key, char *out)
+{
+	struct mosaic_slice text = json_get_str(object, key);
+	if (text.len >= GROUP_RECORD_ADDRESS_BYTES)
+		return false;
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.ptr[i] <= ' ' || text.ptr[i] == '"' || text.ptr[i] == 0x7F)
+			return false;
+		out[i] = (char)text.ptr[i];
+	}
+	out[text.len] = '\0';
+	return true;
+}
+
+static bool read_replicas(const json_t *list, struct group_record *out)
+{
+	if (!json_is_array(list) || json_array_size(list) > GROUP_RECORD_MAX_REPLICAS)
+		return false;
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *item = json_array_get(list, i);
+		struct group_replica *replica = &out->replicas[i];
+		int64_t port = json_get_i64(item, "haPort", -1);
+		replica->id = json_get_i64(item, "id", 0);
+		if (replica->id < 1 || group_record_replica(out, replica->id) || port < 0 ||
+		    port > UINT16_MAX || !get_hex(item, "store", &replica->store) ||
+		    !get_address(item, "address", replica->address))
+			return false;
+		replica->ha_port = (int32_t)port;
+		out->n_replicas++;
+	}
+	return true;
+}
+
+static bool read_in_sync(const json_t *list, struct group_record *out)
+{
+	if (!json_is_array(list) || json_array_size(list) > GROUP_RECORD_MAX_REPLICAS)
+		return false;
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *item = json_array_get(list, i);
+		struct group_member *member = &out->in_sync[i];
+		member->id = json_get_i64(item, "id", 0);
+		if (!group_record_replica(out, member->id) ||
+		    group_record_member(out, member->id) ||
+		    !get_hex(item, "store", &member->store) ||
+		    !get_hex(item, "incarnation", &member->incarnation))
+			return false;
+		out->n_in_sync++;
+	}
+	return true;
+}
+
+static bool is_replica_or_nobody(const struct group_record *record, int64_t id)
+{
+	return id == GROUP_RECORD_NOBODY || group_record_replica(record, id);
+}
+
+/* Returns the name of the first invalid member, or NULL. */
+static const char *read_record(const json_t *root, struct group_record *out)
+{
+	int64_t epoch = json_get_i64(root, "epoch", -1);
+	out->version = json_get_i64(root, "version", 0);
+	out->term = json_get_i64(root, "term", -1);
+	out->forced_term = json_get_i64(root, "forcedTerm", 0);
+	out->master = json_get_i64(root, "master", -1);
+	out->wanted = json_get_i64(root, "wanted", GROUP_RECORD_NOBODY);
+	out->timeout_ms = json_get_i64(root, "timeoutMs", 0);
+	if (out->version < 1 || out->version == INT64_MAX)
+		return "version";
+	if (out->term < 0 || out->forced_term < 0)
+		return out->term < 0 ? "term" : "forcedTerm";
+	if (epoch < 0 || epoch > UINT32_MAX)
+		return "epoch";
+	out->epoch = (uint32_t)epoch;
+	if (out->timeout_ms < 0 || out->timeout_ms > INT32_MAX)
+		return "timeoutMs";
+	if (!get_address(root, "groupAddress", out->group_address))
+		return "groupAddress";
+	if (!read_replicas(json_object_get(root, "replicas"), out))
+		return "replicas";
+	if (!read_in_sync(json_object_get(root, "inSync"), out))
+		return "inSync";
+	if (!is_replica_or_nobody(out, out->master))
+		return "master";
+	return is_replica_or_nobody(out, out->wanted) ? NULL : "wanted";
+}
+
+int group_record_decode(struct mosaic_slice text, struct group_record *out,
+			struct mosaic_error *err)
+{
+	memset(out, 0, sizeof(*out));
+	json_t *root = json_read(text, err);
+	if (!root)
+		return MOSAIC_E_CORRUPT;
+	const char *invalid = read_record(root, out);
+	json_decref(root);
+	if (invalid)
+		return err_set(err, MOSAIC_E_CORRUPT,
+			       "the member \"%s\" of the group record is missing or invalid",
+			       invalid);
+	return 0;
+}
