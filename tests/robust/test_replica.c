@@ -498,7 +498,8 @@ static void a_slave_that_was_away_too_long_begins_anew(void **state)
 	}
 	child_start(&p.slave);
 	child_log_wait(&p.slave, "event=slave_has_parted", "discards its commit log");
-	child_log_wait(&p.slave, "event=nameserver_registered", "topics=14");
+	/* The port is closed from before this event until the emptied log is open. */
+	child_log_wait(&p.slave, "event=recovery_from_begin", "at=0");
 	await_port(&p.slave);
 	await_level(&p);
 	load_check(&p.load, p.slave.broker[0]);
