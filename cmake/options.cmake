@@ -29,6 +29,9 @@ elseif(MOSAIC_SANITIZE STREQUAL "thread")
 	add_compile_options(-fsanitize=thread)
 	add_link_options(-fsanitize=thread)
 endif()
+if(MOSAIC_SANITIZE)
+	add_compile_options(-g1) # a sanitizer's report needs only line numbers, and the build is faster
+endif()
 if(MOSAIC_FUZZ)
 	add_compile_options(-fsanitize=fuzzer-no-link) # coverage of the code under test
 endif()

@@ -22,6 +22,8 @@ lint_test(structs ${CMAKE_SOURCE_DIR})
 lint_test(exports ${CMAKE_BINARY_DIR})
 lint_test(globals ${CMAKE_BINARY_DIR})
 lint_test(circles ${CMAKE_BINARY_DIR})
-lint_test(linters --build ${CMAKE_BINARY_DIR})
-set_tests_properties(lint_linters PROPERTIES COST 10 TIMEOUT 1800) # long: start it first
+# At low priority, because this test keeps every core busy for minutes beside other tests.
+mosaic_run(lint_linters linters
+	COMMAND nice -n 19 ${CMAKE_CURRENT_SOURCE_DIR}/linters --build ${CMAKE_BINARY_DIR})
+set_tests_properties(lint_linters PROPERTIES COST 20 TIMEOUT 1800) # long: start it first
 lint_test(selftest)

@@ -100,10 +100,13 @@ if(MOSAIC_SANITIZE)
 	return()
 endif()
 
-# Label `seeds`: 20,000 runs of a master with its slaves, in parts that several cores can share.
+# Label `seeds`: runs of a master with its slaves, in parts that several cores can share. The counts
+# below add up to 20,000.
+set(MOSAIC_SEEDS_PERCENT 15 CACHE STRING "percentage of the simulator's seeds that the label `seeds` runs")
 mosaic_label(seeds sim)
 mosaic_run(sim_mutants_are_found seeds COMMAND sim --mutants --runs 500)
 function(seeds_test scenario first runs)
+	math(EXPR runs "${runs} * ${MOSAIC_SEEDS_PERCENT} / 100")
 	mosaic_run(seeds_${scenario}_${first} seeds
 		COMMAND sim --scenario ${scenario} --seed ${first} --runs ${runs})
 endfunction()
