@@ -42,6 +42,8 @@ struct admin {
 	struct mosaic_error err;    /* of the last function that failed */
 	struct buf said;            /* admin_say(), for programs */
 	json_t *shown;              /* admin_show(), for programs */
+	json_t *warnings;           /* if not NULL, admin_warn() appends to this array */
+	bool dials_listed_only;     /* refuse addresses that are not in `namesrv` or `brokers` */
 };
 
 /* An answer: its body, and a header field that the request asked for. */
@@ -93,12 +95,17 @@ bool admin_change(struct admin *a, const struct admin_broker *b, int32_t code,
 		  const char *const *fields);
 /* Else it is named: nothing can be changed on a slave. */
 bool admin_is_master(struct admin *a, const struct admin_broker *b);
+/* Prints a warning on standard error, or appends it to a->warnings. */
+void admin_warn(struct admin *a, const char *text);
 /* "NAME: WHAT (err)": the command ends with status 1. */
 void admin_miss(struct admin *a, const char *name, const char *what);
 /* Its settings or its offsets; also false when the broker does not answer, which is told. */
 bool admin_has_group(struct admin *a, struct admin_broker *b, const char *group);
 /* What is said when none has it. */
 int admin_no_group(struct admin *a, const char *group);
+bool admin_is_system_group(const char *group);
+/* Returns "normal", "retry", "dead letters" or "system". */
+const char *admin_topic_kind(const struct admin_broker *b, const char *topic);
 /* admin_topics.c: whether the broker had the topic; it has told what became of it. */
 bool admin_drop_topic(struct admin *a, struct admin_broker *b, const char *topic);
 void admin_forget_routes(struct admin *a, const char *topic);
@@ -113,6 +120,8 @@ typedef void (*admin_found_fn)(void *ctx, const struct message *m);
  * Returns false if the broker has no key index; a->err then explains that. */
 bool admin_search(struct admin *a, struct admin_broker *b, const char *topic, const char *key,
 		  admin_found_fn found, void *ctx);
+/* Calls `found` with the message that has this broker-assigned ID. */
+NODISCARD int admin_view(struct admin *a, const char *offset_id, admin_found_fn found, void *ctx);
 bool admin_has_key(const struct message *m, const char *key); /* or this id of its producer */
 bool admin_keys_have(struct mosaic_slice keys, const char *key);
 /* Appends the body as consumers get it. False: it cannot be decompressed. */

@@ -17,16 +17,39 @@ static int take_answer(void *data, const struct header *response, struct mosaic_
 	struct asking *q = data;
 	struct admin_answer *answer = q->answer;
 	q->admin->code = response->code;
+	if (answer->field)
+		snprintf(answer->value, sizeof(answer->value), "%.*s",
+			 SLICE_ARG(header_str(response, answer->field)));
 	if (response->code != RES_SUCCESS)
 		return err_set(&q->admin->err, MOSAIC_E_IO,
 			       "%s responded with code %d: %.*s", q->address,
 			       response->code, SLICE_ARG(response->remark));
 	buf_append_slice(&answer->body, body);
 	snprintf(answer->remark, sizeof(answer->remark), "%.*s", SLICE_ARG(response->remark));
-	if (answer->field)
-		snprintf(answer->value, sizeof(answer->value), "%.*s",
-			 SLICE_ARG(header_str(response, answer->field)));
 	return 0;
+}
+
+/* An address is cut off the list; false: there is none left. */
+static bool next_server(const char **list, char address[ADMIN_ADDRESS_BYTES])
+{
+	size_t len = strcspn(*list, ";");
+	if (len == 0)
+		return false;
+	snprintf(address, ADMIN_ADDRESS_BYTES, "%.*s", (int)len, *list);
+	*list += len + ((*list)[len] == ';');
+	return true;
+}
+
+static bool is_listed(const struct admin *a, const char *address)
+{
+	char server[ADMIN_ADDRESS_BYTES];
+	for (const char *list = a->namesrv; next_server(&list, server);)
+		if (strcmp(server, address) == 0)
+			return true;
+	for (uint32_t i = 0; i < a->n_brokers; i++)
+		if (strcmp(a->brokers[i].address, address) == 0)
+			return true;
+	return false;
 }
 
 int admin_ask(struct admin *a, const char *address, int32_t code, const char *const *fields,
@@ -37,6 +60,9 @@ int admin_ask(struct admin *a, const char *address, int32_t code, const char *co
 						.fields = fields, .body = body, .take = take_answer,
 						.data = &q };
 	a->code = 0;
+	if (a->dials_listed_only && !is_listed(a, address))
+		return err_set(&a->err, MOSAIC_E_NOTFOUND,
+			       "no broker is registered at the address %s", address);
 	return mosaic_tool_request(a->client, address, &request, &a->err);
 }
 
@@ -79,11 +105,23 @@ struct survey_io admin_survey_io(struct admin *a)
 
 /* ---- what is missing ---- */
 
+void admin_warn(struct admin *a, const char *text)
+{
+	if (!a->warnings) {
+		output_error("mosaic admin", text);
+		return;
+	}
+	struct buf escaped = BUF_INIT; /* a remark or a truncated text may not be UTF-8 */
+	output_escape(&escaped, slice_str(text));
+	json_array_append_new(a->warnings, json_string(buf_cstr(&escaped)));
+	buf_free(&escaped);
+}
+
 void admin_miss(struct admin *a, const char *name, const char *what)
 {
 	char text[sizeof(a->err.text) + 300];
 	snprintf(text, sizeof(text), "%s: %s (%s)", name, what, a->err.text);
-	output_error("mosaic admin", text);
+	admin_warn(a, text);
 	a->n_missing++;
 }
 
@@ -123,17 +161,6 @@ bool admin_change(struct admin *a, const struct admin_broker *b, int32_t code,
 }
 
 /* ---- who is there ---- */
-
-/* An address is cut off the list; false: there is none left. */
-static bool next_server(const char **list, char address[ADMIN_ADDRESS_BYTES])
-{
-	size_t len = strcspn(*list, ";");
-	if (len == 0)
-		return false;
-	snprintf(address, ADMIN_ADDRESS_BYTES, "%.*s", (int)len, *list);
-	*list += len + ((*list)[len] == ';');
-	return true;
-}
 
 int admin_each_namesrv(struct admin *a, bool (*fn)(struct admin *a, const char *address, void *ctx),
 		       void *ctx)
@@ -195,6 +222,9 @@ static int by_name(const void *x, const void *y)
 int admin_brokers(struct admin *a)
 {
 	struct mosaic_error silent = ERR_INIT;
+	if (a->n_brokers > 0)
+		return 0;
+	free(a->brokers);
 	a->brokers = mem_alloc(ADMIN_BROKERS_MAX * sizeof(*a->brokers));
 	int n_heard = admin_each_namesrv(a, add_brokers, &silent);
 	if (n_heard == 0) {
@@ -202,7 +232,7 @@ int admin_brokers(struct admin *a)
 		return connect_hint(silent.code, &a->err);
 	}
 	if (silent.code != 0) /* brokers register with each: another one knows them too */
-		output_error("mosaic admin", silent.text);
+		admin_warn(a, silent.text);
 	qsort(a->brokers, a->n_brokers, sizeof(*a->brokers), by_name);
 	if (a->n_brokers > 0)
 		return 0;

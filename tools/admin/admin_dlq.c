@@ -3,7 +3,9 @@
  * and shows, exports or resends each. None is taken away, and no offset is committed.
  */
 #include "admin/admin_dlq.h"
+#include "admin/admin_queue.h"
 #include "base/mem.h"
+#include "common/output.h"
 #include "common/show.h"
 #include "wire/props.h"
 #include <inttypes.h>
@@ -20,19 +22,35 @@ struct dlq_walk {
 
 /* ---- one dead letter ---- */
 
-static void export_letter(struct dlq_walk *w, const struct dead_letter *d)
+void dead_letter_init(struct dead_letter *d, const char *group, struct admin_broker *broker,
+		      const struct message *m)
+{
+	struct mosaic_slice id = props_find(m->props, PROP_UNIQ_KEY);
+	*d = (struct dead_letter){ .group = group, .broker = broker, .m = m };
+	message_offset_id((uint8_t *)d->offset_id, &m->store_host, m->phys_offset);
+	d->id = slice_dup(id.ptr ? id : slice_str(d->offset_id));
+	d->origin = slice_dup(props_find(m->props, PROP_RETRY_TOPIC));
+}
+
+void dead_letter_fini(struct dead_letter *d)
+{
+	free(d->id);
+	free(d->origin);
+}
+
+json_t *dead_letter_json(struct admin *a, const struct dead_letter *d)
 {
 	struct buf body = BUF_INIT;
 	if (!admin_body(d->m, &body)) {
-		(void)err_set(&w->admin->err, MOSAIC_E_CORRUPT,
-			      "the message body cannot be decompressed");
-		admin_miss(w->admin, d->offset_id, "not exported");
-		return;
+		(void)err_set(&a->err, MOSAIC_E_CORRUPT, "the message body cannot be decompressed");
+		admin_miss(a, d->offset_id, "not exported");
+		return NULL;
 	}
+	char *topic = slice_dup(d->m->topic);
 	struct mosaic_received r = {
 		.struct_size = sizeof(r),
-		.topic = d->origin[0] != '\0' ? d->origin : w->topic,
-		.broker = w->broker->name,
+		.topic = d->origin[0] != '\0' ? d->origin : topic,
+		.broker = d->broker->name,
 		.message_id = d->id,
 		.offset_id = d->offset_id,
 		.body = buf_slice(&body),
@@ -40,8 +58,18 @@ static void export_letter(struct dlq_walk *w, const struct dead_letter *d)
 		.queue_offset = d->m->queue_offset,
 		.store_ms = d->m->store_ms,
 	};
-	show_json(&r, d->m->props);
+	json_t *letter = show_as_json(&r, d->m->props);
+	free(topic);
 	buf_free(&body);
+	return letter;
+}
+
+static void export_letter(struct dlq_walk *w, const struct dead_letter *d)
+{
+	json_t *letter = dead_letter_json(w->admin, d);
+	if (letter)
+		output_json(letter, JSON_COMPACT);
+	json_decref(letter);
 }
 
 /* Resends it if that is asked for, and adds what has become of it to its row. */
@@ -83,23 +111,20 @@ static void add_letter(struct dlq_walk *w, const struct dead_letter *d)
 	add_outcome(w, d);
 }
 
-static void take_letter(struct dlq_walk *w, const struct message *m)
+static void take_letter(void *walk, const struct message *m)
 {
-	struct dead_letter d = { .group = w->group, .broker = w->broker, .m = m };
-	struct mosaic_slice id = props_find(m->props, PROP_UNIQ_KEY);
+	struct dlq_walk *w = walk;
 	const char *key = w->admin->key;
-	message_offset_id((uint8_t *)d.offset_id, &m->store_host, m->phys_offset);
-	if (key && !admin_has_key(m, key) && strcmp(key, d.offset_id) != 0)
-		return;
-	d.id = slice_dup(id.ptr ? id : slice_str(d.offset_id));
-	d.origin = slice_dup(props_find(m->props, PROP_RETRY_TOPIC));
-	w->n_letters++;
-	if (w->admin->exports)
-		export_letter(w, &d);
-	else
-		add_letter(w, &d);
-	free(d.id);
-	free(d.origin);
+	struct dead_letter d;
+	dead_letter_init(&d, w->group, w->broker, m);
+	if (!key || admin_has_key(m, key) || strcmp(key, d.offset_id) == 0) {
+		w->n_letters++;
+		if (w->admin->exports)
+			export_letter(w, &d);
+		else
+			add_letter(w, &d);
+	}
+	dead_letter_fini(&d);
 }
 
 /* ---- all of them ---- */
@@ -107,33 +132,10 @@ static void take_letter(struct dlq_walk *w, const struct message *m)
 /* Takes what one pull gives below `end`. Where to go on; `end` after a failure, which is named. */
 static int64_t pull_letters(struct dlq_walk *w, int64_t queue_id, int64_t from, int64_t end)
 {
-	struct admin_answer answer = { .body = BUF_INIT, .field = "nextBeginOffset" };
-	char queue[24], offset[24];
-	struct message m;
-	uint32_t len;
-	snprintf(queue, sizeof(queue), "%" PRId64, queue_id);
-	snprintf(offset, sizeof(offset), "%" PRId64, from);
-	const char *const fields[] = { "consumerGroup", "TOOLS_CONSUMER", "topic", w->topic,
-				       "queueId", queue, "queueOffset", offset, "maxMsgNums", "32",
-				       "sysFlag", "4" /* has a subscription */, "subscription", "*",
-				       "expressionType", "TAG", "subVersion", "0",
-				       "commitOffset", "0", "suspendTimeoutMillis", "0", NULL };
-	int rc = admin_ask(w->admin, w->broker->address, REQ_PULL_MESSAGE, fields, slice(NULL, 0),
-			   &answer);
-	int64_t next = strtoll(answer.value, NULL, 10);
-	for (size_t at = 0; at < answer.body.len && !w->broker->is_silent; at += len) {
-		if (record_decode(answer.body.data + at, answer.body.len - at, true, &m, &len) !=
-		    RECORD_MESSAGE) {
-			rc = err_set(&w->admin->err, MOSAIC_E_CORRUPT,
-				     "the broker's response does not contain a valid message");
-			break;
-		}
-		if (m.queue_offset < end)
-			take_letter(w, &m);
-	}
-	buf_free(&answer.body);
-	if (rc == 0 && next > from && !w->broker->is_silent)
-		return next;
+	struct admin_queue q = { .broker = w->broker, .topic = w->topic, .id = queue_id,
+				 .begin = from, .end = end };
+	if (admin_pull(w->admin, &q, take_letter, w) == 0)
+		return q.begin;
 	admin_miss(w->admin, w->broker->name,
 		   "this broker's dead letters may be missing from the output");
 	return end;

@@ -14,6 +14,12 @@ struct dead_letter {
 	char *origin; /* the topic that it was sent to; "": it does not say */
 };
 
+/* Describes the message `m`, which must outlive `d`. */
+void dead_letter_init(struct dead_letter *d, const char *group, struct admin_broker *broker,
+		      const struct message *m);
+void dead_letter_fini(struct dead_letter *d);
+/* Returns the export format of a dead letter, or NULL after a warning. The caller owns it. */
+json_t *dead_letter_json(struct admin *a, const struct dead_letter *d);
 /* Whether its broker has a copy that dead_letter_resend() made. */
 bool dead_letter_was_resent(struct admin *a, const struct dead_letter *d);
 /* Sends a copy where --resend says. 0, or err says why it is not known to be there. */

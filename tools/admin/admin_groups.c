@@ -45,7 +45,7 @@ static void add_group(struct admin *a, struct admin_broker *b, const char *name,
 }
 
 /* RocketMQ's own groups. */
-static bool is_system(const char *group)
+bool admin_is_system_group(const char *group)
 {
 	static const char *const names[] = { "TOOLS_CONSUMER", "FILTERSRV_CONSUMER",
 					     "SELF_TEST_C_GROUP", "CID_ONS-HTTP-PROXY",
@@ -73,7 +73,7 @@ int admin_groups(struct admin *a, char **args)
 	ADMIN_EACH_BROKER(a, b) {
 		json_t *root = admin_hear(a, b, REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, NULL, 0);
 		json_object_foreach(json_object_get(root, "subscriptionGroupTable"), name, config)
-			if (a->all || !is_system(name))
+			if (a->all || !admin_is_system_group(name))
 				add_group(a, b, name, &t);
 		json_decref(root);
 	}

@@ -89,13 +89,13 @@ bool admin_has_key(const struct message *m, const char *key)
 }
 
 /* An answer is records, one after the other. */
-static int add_records(struct admin *a, struct table *t, struct mosaic_slice body)
+static int each_record(struct admin *a, struct mosaic_slice body, admin_found_fn found, void *ctx)
 {
 	struct message m;
 	uint32_t len;
 	for (uint64_t at = 0; at < body.len; at += len)
 		switch (record_decode(body.ptr + at, body.len - at, false, &m, &len)) {
-		case RECORD_MESSAGE: add_message(t, &m); break;
+		case RECORD_MESSAGE: found(ctx, &m); break;
 		default:
 			return err_set(&a->err, MOSAIC_E_CORRUPT,
 				       "the broker's response does not contain a valid message");
@@ -130,22 +130,28 @@ int admin_resume(struct admin *a, char **args)
 	return rc;
 }
 
-int admin_message(struct admin *a, char **args)
+int admin_view(struct admin *a, const char *offset_id, admin_found_fn found, void *ctx)
 {
 	struct admin_answer answer = { .body = BUF_INIT };
 	char address[ADMIN_ADDRESS_BYTES], offset[24];
 	int64_t phys;
-	struct table t;
-	int rc = locate(a, args[0], address, &phys);
+	int rc = locate(a, offset_id, address, &phys);
 	if (rc != 0)
 		return rc;
 	snprintf(offset, sizeof(offset), "%" PRId64, phys);
 	const char *const fields[] = { "offset", offset, NULL };
-	table_init(&t, columns);
 	rc = admin_ask(a, address, REQ_VIEW_MESSAGE_BY_ID, fields, slice(NULL, 0), &answer);
 	if (rc == 0)
-		rc = add_records(a, &t, buf_slice(&answer.body));
+		rc = each_record(a, buf_slice(&answer.body), found, ctx);
 	buf_free(&answer.body);
+	return rc;
+}
+
+int admin_message(struct admin *a, char **args)
+{
+	struct table t;
+	table_init(&t, columns);
+	int rc = admin_view(a, args[0], add_message, &t);
 	if (rc == 0)
 		admin_show(a, &t);
 	else

@@ -2,7 +2,7 @@
  * mosaic admin reset-offsets: where each queue would land is found out and shown first, from the
  * queues' offsets and those that the group has committed; then exactly that is done.
  */
-#include "admin/admin.h"
+#include "admin/admin_queue.h"
 #include "base/mem.h"
 #include "common/moment.h"
 #include <inttypes.h>
@@ -21,21 +21,6 @@ struct plan {
 	struct move *moves;
 	uint32_t n, cap;
 };
-
-/* By time: the first message that was stored at that moment or behind it. */
-static int find_offset(struct plan *p, const char *address, const char *queue, int64_t *out)
-{
-	char when[24];
-	struct admin_answer found = { .body = BUF_INIT, .field = "offset" };
-	const char *const fields[] = { "topic", p->topic, "queueId", queue, "timestamp", when,
-				       NULL };
-	snprintf(when, sizeof(when), "%" PRId64, p->admin->to_ms);
-	int rc = admin_ask(p->admin, address, REQ_SEARCH_OFFSET_BY_TIMESTAMP, fields,
-			   slice(NULL, 0), &found);
-	*out = strtoll(found.value, NULL, 10);
-	buf_free(&found.body);
-	return rc;
-}
 
 /* What the group has committed in a queue; -1: nothing. */
 static int64_t committed(struct plan *p, const char *address, const char *queue)
@@ -57,7 +42,8 @@ static bool plan_queue(struct plan *p, struct admin_broker *b, int64_t queue, js
 	move.first = json_get_i64(offsets, "minOffset", 0);
 	move.to = p->admin->to_ms == MOMENT_FIRST ? move.first
 						  : json_get_i64(offsets, "maxOffset", 0);
-	if (p->admin->to_ms > 0 && find_offset(p, b->address, id, &move.to) != 0)
+	const struct admin_queue q = { .broker = b, .topic = p->topic, .id = queue };
+	if (p->admin->to_ms > 0 && admin_offset_at(p->admin, &q, p->admin->to_ms, &move.to) != 0)
 		return false;
 	move.from = committed(p, b->address, id);
 	if (p->n == p->cap) {

@@ -30,7 +30,7 @@ static bool is_system(const struct admin_broker *b, const char *topic)
 		(topic[cluster] == '\0' || strcmp(topic + cluster, "_REPLY_TOPIC") == 0));
 }
 
-static const char *kind_of(const struct admin_broker *b, const char *topic)
+const char *admin_topic_kind(const struct admin_broker *b, const char *topic)
 {
 	if (starts_with(topic, "%RETRY%"))
 		return "retry";
@@ -51,7 +51,7 @@ static void add_topics(struct admin *a, const struct admin_broker *b, json_t *ta
 	const char *name;
 	json_t *config;
 	json_object_foreach(table, name, config) {
-		const char *kind = kind_of(b, name);
+		const char *kind = admin_topic_kind(b, name);
 		if (!a->all && strcmp(kind, "system") == 0)
 			continue;
 		table_row(t);

@@ -112,7 +112,7 @@ static void put_properties(json_t *message, struct mosaic_slice props)
 	json_decref(odd);
 }
 
-void show_json(const struct mosaic_received *m, struct mosaic_slice props)
+json_t *show_as_json(const struct mosaic_received *m, struct mosaic_slice props)
 {
 	json_t *all = json_object();
 	struct mosaic_slice id = props_find(props, PROP_UNIQ_KEY);
@@ -127,8 +127,7 @@ void show_json(const struct mosaic_received *m, struct mosaic_slice props)
 	output_member(all, "tag", props_find(props, PROP_TAGS));
 	output_member(all, "keys", props_find(props, PROP_KEYS));
 	output_member(all, "body", m->body);
-	output_json(all, JSON_COMPACT);
-	json_decref(all);
+	return all;
 }
 
 /* Restores the stored form of the properties, including any NUL bytes. */
@@ -149,7 +148,9 @@ void show_received(const struct show *s, const struct mosaic_received *m)
 	struct buf props = BUF_INIT;
 	encode_properties(m, &props);
 	if (s->as_json) {
-		show_json(m, buf_slice(&props));
+		json_t *all = show_as_json(m, buf_slice(&props));
+		output_json(all, JSON_COMPACT);
+		json_decref(all);
 	} else if (s->format) {
 		put_format(s->format, m, buf_slice(&props));
 	} else {

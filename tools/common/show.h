@@ -2,6 +2,7 @@
 #ifndef TOOLS_SHOW_H
 #define TOOLS_SHOW_H
 
+#include "wire/json.h"
 #include <mosaic/client.h>
 #include <stdbool.h>
 
@@ -15,8 +16,8 @@ extern const char show_format_help[];
 /* NULL when the format is fine, else the bytes that mean nothing. */
 const char *show_check(const char *format);
 void show_received(const struct show *s, const struct mosaic_received *m);
-/* Prints a message as one line of JSON. Its properties, tag and keys are taken from `props`, which
- * has the stored format. */
-void show_json(const struct mosaic_received *m, struct mosaic_slice props);
+/* Returns a message as a JSON object, which the caller owns. Its properties, tag and keys are taken
+ * from `props`, which has the stored format. */
+json_t *show_as_json(const struct mosaic_received *m, struct mosaic_slice props);
 
 #endif

@@ -1,0 +1,71 @@
+#include "admin/admin_queue.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define PULL_MESSAGES_MAX 32
+#define PULL_HAS_SUBSCRIPTION "4" /* a bit of sysFlag */
+
+static int request_messages(struct admin *a, const struct admin_queue *q,
+			    struct admin_answer *answer)
+{
+	char queue[24], offset[24], count[24];
+	int64_t left = q->end - q->begin;
+	snprintf(queue, sizeof(queue), "%" PRId64, q->id);
+	snprintf(offset, sizeof(offset), "%" PRId64, q->begin);
+	snprintf(count, sizeof(count), "%" PRId64,
+		 left < PULL_MESSAGES_MAX ? left : PULL_MESSAGES_MAX);
+	const char *const fields[] = { "consumerGroup", "TOOLS_CONSUMER", "topic", q->topic,
+				       "queueId", queue, "queueOffset", offset, "maxMsgNums", count,
+				       "sysFlag", PULL_HAS_SUBSCRIPTION,
+				       "subscription", q->expression ? q->expression : "*",
+				       "expressionType", q->is_sql ? "SQL92" : "TAG",
+				       "subVersion", "0", "commitOffset", "0",
+				       "suspendTimeoutMillis", "0", NULL };
+	int rc = admin_ask(a, q->broker->address, REQ_PULL_MESSAGE, fields, slice(NULL, 0), answer);
+	/* These responses contain no messages, but they name the offset at which to continue. */
+	bool is_empty = a->code == RES_PULL_NOT_FOUND || a->code == RES_PULL_RETRY_IMMEDIATELY ||
+			a->code == RES_PULL_OFFSET_MOVED;
+	return is_empty && strtoll(answer->value, NULL, 10) > q->begin ? 0 : rc;
+}
+
+int admin_pull(struct admin *a, struct admin_queue *q, admin_found_fn found, void *ctx)
+{
+	struct admin_answer answer = { .body = BUF_INIT, .field = "nextBeginOffset" };
+	struct message m;
+	uint32_t len = 0;
+	int rc = request_messages(a, q, &answer);
+	for (size_t at = 0; rc == 0 && at < answer.body.len; at += len) {
+		if (record_decode(answer.body.data + at, answer.body.len - at, true, &m, &len) !=
+		    RECORD_MESSAGE)
+			rc = err_set(&a->err, MOSAIC_E_CORRUPT,
+				     "the broker's response does not contain a valid message");
+		else if (m.queue_offset < q->end)
+			found(ctx, &m);
+		if (q->broker->is_silent) /* a request of `found` has failed and set a->err */
+			rc = MOSAIC_E_CLOSED;
+	}
+	buf_free(&answer.body);
+	int64_t next = strtoll(answer.value, NULL, 10);
+	if (rc != 0)
+		return rc;
+	if (next <= q->begin)
+		return err_set(&a->err, MOSAIC_E_CORRUPT,
+			       "the broker's response does not name the next offset to read");
+	q->begin = next < q->end ? next : q->end;
+	return 0;
+}
+
+int admin_offset_at(struct admin *a, const struct admin_queue *q, int64_t ms, int64_t *offset)
+{
+	struct admin_answer answer = { .body = BUF_INIT, .field = "offset" };
+	char queue[24], when[24];
+	snprintf(queue, sizeof(queue), "%" PRId64, q->id);
+	snprintf(when, sizeof(when), "%" PRId64, ms);
+	const char *const fields[] = { "topic", q->topic, "queueId", queue, "timestamp", when,
+				       NULL };
+	int rc = admin_ask(a, q->broker->address, REQ_SEARCH_OFFSET_BY_TIMESTAMP, fields,
+			   slice(NULL, 0), &answer);
+	*offset = strtoll(answer.value, NULL, 10);
+	buf_free(&answer.body);
+	return rc;
+}

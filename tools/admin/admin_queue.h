@@ -1,0 +1,24 @@
+/* Reads messages from a queue without joining a consumer group or committing an offset. */
+#ifndef TOOLS_ADMIN_QUEUE_H
+#define TOOLS_ADMIN_QUEUE_H
+
+#include "admin/admin.h"
+
+/* A range of offsets in one queue of one broker. */
+struct admin_queue {
+	struct admin_broker *broker;
+	const char *topic;
+	int64_t id;
+	int64_t begin, end;     /* `end` is the first offset after the range */
+	const char *expression; /* selects messages; NULL selects all */
+	bool is_sql;            /* the expression is SQL92 instead of a list of tags */
+};
+
+/* Pulls once from q->begin, calls `found` for each message below q->end, and advances q->begin.
+ * Returns 0 only if q->begin has advanced. */
+NODISCARD int admin_pull(struct admin *a, struct admin_queue *q, admin_found_fn found, void *ctx);
+/* Finds the offset of the first message that was stored at or after the time `ms`. */
+NODISCARD int admin_offset_at(struct admin *a, const struct admin_queue *q, int64_t ms,
+			      int64_t *offset);
+
+#endif
