@@ -16,7 +16,12 @@ static const char intro[] =
 	"counts the requests of each type as `mosaicRequests_NAME` in its runtime statistics\n"
 	"(GET_BROKER_RUNTIME_INFO).\n\n"
 	"The *rejected* column shows where a request is not carried out: by a slave, or on the VIP "
-	"port.\n";
+	"port.\n\n"
+	"The *needs* column lists the rights that the caller must have if the configuration has\n"
+	"an `access` section. The caller needs every listed right. \"Stored topic\" means the\n"
+	"topic of the stored message that the request refers to. For the retry topic `%RETRY%G`,\n"
+	"the broker checks the group `G` instead of the topic, and requires `Sub` in place of\n"
+	"`Pub`.\n";
 
 static int by_code(const void *x, const void *y)
 {
@@ -28,6 +33,52 @@ static int by_code(const void *x, const void *y)
 static void print_field(const char *name, struct buf *out)
 {
 	buf_printf(out, name ? " | `%s`" : " | %s", name ? name : "");
+}
+
+static void print_actions(uint32_t actions, struct buf *out)
+{
+	static const char *const names[] = { "Pub", "Sub", "Create", "Update", "Delete", "Get",
+					     "List" };
+	const char *separator = "";
+	for (uint32_t i = 0; i < ARRAY_LEN(names); i++) {
+		if ((actions & 1u << i) == 0)
+			continue;
+		buf_printf(out, "%s`%s`", separator, names[i]);
+		separator = " or ";
+	}
+}
+
+static void print_need(const struct need *need, struct buf *out)
+{
+	static const char *const callers[] = { [NEED_ANYONE] = "no credentials",
+					       [NEED_USER] = "any valid user",
+					       [NEED_NODE] = "the node user or a super user" };
+	const char *noun = need->resource == NEED_TOPIC ? "topic" : "group";
+	if (need->resource < NEED_TOPIC) {
+		buf_append_str(out, callers[need->resource]);
+		return;
+	}
+	print_actions(need->actions, out);
+	if (need->resource == NEED_CLUSTER && need->where)
+		buf_printf(out, " on the cluster, if the request has the field `%s`", need->where);
+	else if (need->resource == NEED_CLUSTER)
+		buf_append_str(out, " on the cluster");
+	else if (need->source == NAME_IN_RECORD)
+		buf_append_str(out, " on the stored topic");
+	else if (need->where)
+		buf_printf(out, " on each %s in the %s `%s`", noun,
+			   need->source == NAMES_IN_BODY ? "body member" : "field", need->where);
+	else
+		buf_printf(out, " on the %s%s", noun,
+			   need->source == NAME_IN_ROW_FIELD ? "" : ", if the request names one");
+}
+
+static void print_needs(const struct request_row *row, struct buf *out)
+{
+	for (uint32_t i = 0; i < ROW_NEEDS_MAX && row->needs[i].resource != NEED_END; i++) {
+		buf_append_str(out, i == 0 ? " | " : "; ");
+		print_need(&row->needs[i], out);
+	}
 }
 
 static const char *at_slave(const struct request_row *row)
@@ -50,13 +101,14 @@ static void print_table(const char *title, const struct request_row *rows, uint3
 	for (uint32_t i = 0; i < n; i++)
 		sorted[i] = &rows[i];
 	qsort(sorted, n, sizeof(*sorted), by_code);
-	buf_printf(out, "\n## %s\n\n| code | name | category | topic | group | rejected |\n"
-		   "|--:|---|---|---|---|---|\n", title);
+	buf_printf(out, "\n## %s\n\n| code | name | category | topic | group | needs | rejected |\n"
+		   "|--:|---|---|---|---|---|---|\n", title);
 	for (uint32_t i = 0; i < n; i++) {
 		const struct request_row *row = sorted[i];
 		buf_printf(out, "| %d | %s | %s", row->code, row->name, kinds[row->kind]);
 		print_field(row->topic, out);
 		print_field(row->group, out);
+		print_needs(row, out);
 		buf_printf(out, " | %s%s |\n", at_slave(row),
 			   row->never_at & AT_VIP_PORT ? "on the VIP port" : "");
 	}

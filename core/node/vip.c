@@ -72,7 +72,7 @@ static void give_way(void *service, struct request *req)
 }
 
 const struct request_row vip_rows[] = {
-	REQUEST_ROW(MOSAIC_GIVE_WAY, give_way, OF_NODES, 0, NULL, NULL),
+	REQUEST_ROW(MOSAIC_GIVE_WAY, give_way, OF_NODES, 0, NULL, NULL, NODE_USER),
 };
 const uint32_t vip_n_rows = ARRAY_LEN(vip_rows);
 

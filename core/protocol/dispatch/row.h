@@ -3,6 +3,7 @@
 #ifndef DISPATCH_ROW_H
 #define DISPATCH_ROW_H
 
+#include "dispatch/need.h"
 #include "rpc/request.h"
 
 /* What a request does, for whoever decides who may send it. */
@@ -34,12 +35,16 @@ struct request_row {
 	/* Where the service's struct has a pointer to the part that answers, which is given to the
 	 * handler in its place; 0: the service itself answers. */
 	size_t part;
+	struct need needs[ROW_NEEDS_MAX];
 };
 
-/* REQUEST_ROW(SEND_MESSAGE, send_on_message, PUBLISHES, AT_SLAVE, "topic", "producerGroup") */
+/* REQUEST_ROW(SEND_MESSAGE, send_on_message, PUBLISHES, AT_SLAVE, "topic", "producerGroup",
+ *             ON_TOPIC(MAY_PUB))
+ * The arguments after the group are the needs. A row without a need does not compile. */
 #define REQUEST_ROW(...) REQUEST_ROW_OF(0, __VA_ARGS__)
-#define REQUEST_ROW_OF(part, code, handle, kind, never_at, topic, group)                          \
-	{ REQ_##code, never_at, #code, handle, REQUEST_##kind, topic, group, part }
+#define REQUEST_ROW_OF(part, code, handle, kind, never_at, topic, group, ...)                     \
+	{ REQ_##code, never_at, #code, handle, REQUEST_##kind, topic, group, part,                \
+	  { [0] = __VA_ARGS__ } }
 
 static inline void *request_row_part(const struct request_row *row, void *service)
 {

@@ -6,6 +6,7 @@
  */
 #include "rpc/call.h"
 #include "wire/codes.h"
+#include "wire/signature.h"
 
 bool call_begin(struct call_writer *cw, struct peer *peer, int32_t code, bool oneway, uint32_t room,
 		uint32_t body_room)
@@ -14,6 +15,8 @@ bool call_begin(struct call_writer *cw, struct peer *peer, int32_t code, bool on
 		return false;
 	if (room < HEADER_ROOM)
 		room = HEADER_ROOM;
+	if (peer->signer)
+		room += signature_room(peer->signer);
 	uint8_t *memory = peer->ops->reserve(peer->conn, room + body_room);
 	if (!memory) {
 		/* Nothing waits for the other side to read it: the transport has seen the end of
@@ -35,6 +38,8 @@ bool call_begin(struct call_writer *cw, struct peer *peer, int32_t code, bool on
 static bool call_send(struct call_writer *cw, struct mosaic_slice body)
 {
 	ASSERT(body.len <= cw->body_room);
+	if (cw->peer->signer)
+		signature_put(&cw->w, body, cw->peer->signer);
 	uint32_t used = header_end(&cw->w, (uint32_t)body.len);
 	if (used == 0) {
 		LOG_ERROR(cw->peer->host, "call_too_long", "peer=%s opaque=%d",

@@ -69,6 +69,7 @@ struct dialer {
 	const struct mosaic_transport_ops *ops;
 	struct mosaic_transport *transport;
 	const struct peer_handler *handler; /* requests that come back on these connections */
+	const struct signer *signer; /* NULL, or set after dialer_init(): signs every request */
 	struct map links;                   /* address -> struct dial_link */
 	bool is_closing;
 };

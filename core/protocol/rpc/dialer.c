@@ -145,6 +145,7 @@ static void link_dial(struct dial_link *l)
 {
 	struct dialer *d = l->dialer;
 	l->peer = peer_create(d->host, d->ops, NULL, NULL, &l->handler);
+	l->peer->signer = d->signer;
 	l->was_tried = true;
 	l->attempt_ns = host_now_ns(d->host);
 	l->err = (struct mosaic_error){ .struct_size = sizeof(l->err) };

@@ -78,6 +78,7 @@ void peer_unref(struct peer *peer)
 	ASSERT(!peer->conn);
 	ASSERT(list_empty(&peer->calls));
 	peer->magic = 0;
+	free(peer->access);
 	free(peer);
 }
 

@@ -18,6 +18,8 @@
 struct peer;
 struct peer_listener;
 struct request;
+struct signer;
+struct peer_access;
 
 /* What the owner of a listener or an outgoing connection hears. */
 struct peer_handler {
@@ -59,6 +61,8 @@ struct peer {
 	struct list link;  /* in the owner's list of peers */
 	struct peer_listener *listener; /* that accepted it, else NULL */
 	struct peer_log *log;           /* its listener's */
+	const struct signer *signer;    /* signs our requests on this connection; may be NULL */
+	struct peer_access *access;     /* its logins (rpc/caller.h); NULL until the first check */
 	struct list held;  /* the service's: requests of this peer that it holds */
 	int32_t next_opaque;
 	bool is_counted, is_greeted; /* at a client: among its connections; by a heartbeat */

@@ -17,6 +17,7 @@ struct ticket {
 	int32_t opaque;
 	int32_t version;
 	bool oneway;
+	uint16_t login; /* identifies the caller among the peer's logins; 0: no access check ran */
 };
 
 struct request {

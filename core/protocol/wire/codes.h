@@ -125,6 +125,16 @@ enum request_code {
 	REQ_NOTIFY_BROKER_ROLE_CHANGED = 1008,
 	REQ_CLEAN_BROKER_DATA = 1011,
 	REQ_GET_COLD_DATA_FLOW_CTR_INFO = 2003,
+	REQ_AUTH_CREATE_USER = 3001,
+	REQ_AUTH_UPDATE_USER = 3002,
+	REQ_AUTH_DELETE_USER = 3003,
+	REQ_AUTH_GET_USER = 3004,
+	REQ_AUTH_LIST_USER = 3005,
+	REQ_AUTH_CREATE_ACL = 3006,
+	REQ_AUTH_UPDATE_ACL = 3007,
+	REQ_AUTH_DELETE_ACL = 3008,
+	REQ_AUTH_GET_ACL = 3009,
+	REQ_AUTH_LIST_ACL = 3010,
 	REQ_POP_MESSAGE = 200050,
 	REQ_ACK_MESSAGE = 200051,
 	REQ_PEEK_MESSAGE = 200052,
@@ -150,6 +160,10 @@ enum request_code {
 	/* Operator -> NameServer: the state and the members of its coordinator. */
 	REQ_MOSAIC_GET_COORDINATOR = 700012,
 	REQ_MOSAIC_SET_COORDINATOR_MEMBERS = 700013,
+	/* Access control; core/protocol/access/README.md lists the fields and responses. */
+	REQ_MOSAIC_WHO_AM_I = 700040,
+	REQ_MOSAIC_EXPLAIN_ACCESS = 700041,
+	REQ_MOSAIC_LIST_REFUSALS = 700042,
 };
 
 /* So long a place that two brokers have contested is kept for the one that had it, when it has

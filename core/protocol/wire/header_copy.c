@@ -1,5 +1,6 @@
 /* The fields of one header in another one: of requests and answers that are passed on. */
 #include "wire/header.h"
+#include "wire/signature.h"
 
 #define NAME_CHARS "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_"
 #define COPY_ROOM_MAX (1 << 20) /* twice what the longest properties or expression may need */
@@ -30,7 +31,7 @@ void header_copy_fields(struct header_writer *w, const struct header *h, const c
 	for (const struct field *f = h->fields; f < h->fields + h->n_fields; f++) {
 		char name[64] = "";
 		if (!f->value.ptr || f->key.len == 0 || f->key.len >= sizeof(name) ||
-		    is_among(f->key, but))
+		    is_among(f->key, but) || is_credential_field(f->key))
 			continue;
 		memcpy(name, f->key.ptr, f->key.len);
 		if (strspn(name, NAME_CHARS) == f->key.len)

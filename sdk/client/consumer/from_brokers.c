@@ -133,7 +133,7 @@ static void on_consume_directly(void *service, struct request *req)
 
 /* ---- the table ---- */
 
-#define ROW(code, handle) REQUEST_ROW(code, handle, OF_NODES, 0, NULL, NULL)
+#define ROW(code, handle) REQUEST_ROW(code, handle, OF_NODES, 0, NULL, NULL, ANYONE)
 
 static const struct request_row rows[] = {
 	ROW(NOTIFY_CONSUMER_IDS_CHANGED, on_ids_changed),

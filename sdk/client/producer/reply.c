@@ -169,7 +169,7 @@ static void on_reply(void *service, struct request *req)
 }
 
 static const struct request_row reply_rows[] = {
-	REQUEST_ROW(PUSH_REPLY_MESSAGE_TO_CLIENT, on_reply, OF_NODES, 0, NULL, NULL),
+	REQUEST_ROW(PUSH_REPLY_MESSAGE_TO_CLIENT, on_reply, OF_NODES, 0, NULL, NULL, ANYONE),
 };
 
 void requests_serve(struct engine *e)

@@ -298,7 +298,7 @@ static void on_check(void *service, struct request *req)
 }
 
 static const struct request_row check_rows[] = {
-	REQUEST_ROW(CHECK_TRANSACTION_STATE, on_check, OF_NODES, 0, NULL, NULL),
+	REQUEST_ROW(CHECK_TRANSACTION_STATE, on_check, OF_NODES, 0, NULL, NULL, ANYONE),
 };
 
 void check_serve(struct engine *e)

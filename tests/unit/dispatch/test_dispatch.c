@@ -40,12 +40,13 @@ static void must_not_run(void *service, struct request *req)
 }
 
 static const struct request_row rows[] = {
-	REQUEST_ROW(SEND_MESSAGE, answer_fine, PUBLISHES, AT_SLAVE, "topic", NULL),
-	REQUEST_ROW(UPDATE_AND_CREATE_TOPIC, answer_fine, ADMINISTRATES, AT_SLAVE, "topic", NULL),
+	REQUEST_ROW(SEND_MESSAGE, answer_fine, PUBLISHES, AT_SLAVE, "topic", NULL, ANYONE),
+	REQUEST_ROW(UPDATE_AND_CREATE_TOPIC, answer_fine, ADMINISTRATES, AT_SLAVE, "topic", NULL,
+		    ANYONE),
 	REQUEST_ROW(DELETE_TOPIC_IN_BROKER, must_not_run, ADMINISTRATES, AT_SLAVE | LEFT_TO_MASTER,
-		    "topic", NULL),
-	REQUEST_ROW(PULL_MESSAGE, answer_fine, SUBSCRIBES, AT_VIP_PORT, "topic", NULL),
-	REQUEST_ROW(PEEK_MESSAGE, answer_fine, SUBSCRIBES, AT_VIP_PORT, "topic", NULL),
+		    "topic", NULL, ANYONE),
+	REQUEST_ROW(PULL_MESSAGE, answer_fine, SUBSCRIBES, AT_VIP_PORT, "topic", NULL, ANYONE),
+	REQUEST_ROW(PEEK_MESSAGE, answer_fine, SUBSCRIBES, AT_VIP_PORT, "topic", NULL, ANYONE),
 };
 
 static struct mosaic_conn *server_start(struct server *s)

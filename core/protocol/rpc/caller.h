@@ -1,0 +1,41 @@
+/*
+ * The user who sent a request, and the access checks that only a handler can make.
+ *
+ * core/protocol/access checks a request before its handler runs, and records the caller in the
+ * request's ticket. Some names become known only later: those in a JSON body, in message properties
+ * or in a stored message. The code that reads such a name calls a function of this header. Each
+ * check returns true if access control is off or the broker itself made the request. Otherwise a
+ * check that returns false has already responded with NO_PERMISSION. All [core].
+ */
+#ifndef RPC_CALLER_H
+#define RPC_CALLER_H
+
+#include "rpc/request.h"
+
+struct json_t;
+
+/* Implemented by core/protocol/access. */
+struct caller_ops {
+	const char *(*user)(const struct ticket *ticket);
+	bool (*allows_body)(const struct request *req, const struct json_t *body);
+};
+
+/* The first member of the state that core/protocol/access keeps for a connection. */
+struct peer_access {
+	const struct caller_ops *ops;
+};
+
+/* Returns the name of the authenticated user, or "" for an anonymous caller. The name is valid
+ * until the current callback returns. */
+static inline const char *ticket_user(const struct ticket *ticket)
+{
+	return ticket->login == 0 ? "" : ticket->peer->access->ops->user(ticket);
+}
+
+/* Checks the IN_BODY needs of the request's row. */
+static inline bool request_allows_body(const struct request *req, const struct json_t *body)
+{
+	return req->ticket.login == 0 || req->ticket.peer->access->ops->allows_body(req, body);
+}
+
+#endif
