@@ -2,6 +2,7 @@
  * The host of mosaic/kit.h. Posted requests stand in one queue, works in a list of which any may be
  * next; `mutex` guards what threads of the plugin reach.
  */
+#include <mosaic/auth.h>
 #include <mosaic/balance.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
@@ -317,6 +318,7 @@ static uint32_t kind_version(const struct mosaic_host *host, uint32_t kind)
 		[MOSAIC_BALANCE] = MOSAIC_BALANCE_MAJOR << 16 | MOSAIC_BALANCE_MINOR,
 		[MOSAIC_TRANSPORT] = MOSAIC_TRANSPORT_MAJOR << 16 | MOSAIC_TRANSPORT_MINOR,
 		[MOSAIC_FILTER] = MOSAIC_FILTER_MAJOR << 16 | MOSAIC_FILTER_MINOR,
+		[MOSAIC_AUTH] = MOSAIC_AUTH_MAJOR << 16 | MOSAIC_AUTH_MINOR,
 	};
 	(void)host;
 	return kind < sizeof(versions) / sizeof(versions[0]) ? versions[kind] : 0;

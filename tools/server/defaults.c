@@ -11,6 +11,7 @@ static const struct {
 	{ MOSAIC_FLUSH, "flush-async" },
 	{ MOSAIC_BALANCE, "lb-roundrobin" },
 	{ MOSAIC_FILTER, "filter-tag filter-sql92" },
+	{ MOSAIC_AUTH, "auth-acl" },
 };
 
 struct plugins *tools_plugins(void)

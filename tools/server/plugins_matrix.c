@@ -205,7 +205,7 @@ static bool is_itself(const struct matrix *m, const struct config_broker *b)
 static void write_valid(const struct matrix *m, const struct config_broker *b, struct buf *out)
 {
 	const struct composition set = { &b->transport, &b->store, &b->flush, &b->replication,
-					 &b->balance, false, b->filters, b->n_filters };
+					 &b->balance, false, b->filters, b->n_filters, NULL };
 	struct buf text = BUF_INIT;
 	compose_survives(&set, &text);
 	write_set(m, "survives", buf_cstr(&text), out);

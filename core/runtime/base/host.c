@@ -1,6 +1,7 @@
 #include "base/host.h"
 #include "base/err.h"
 #include "base/log_format.h"
+#include <mosaic/auth.h>
 #include <mosaic/balance.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
@@ -38,6 +39,8 @@ uint32_t host_kind_version(const struct mosaic_host *h, uint32_t kind)
 		return MOSAIC_TRANSPORT_MAJOR << 16 | MOSAIC_TRANSPORT_MINOR;
 	case MOSAIC_FILTER:
 		return MOSAIC_FILTER_MAJOR << 16 | MOSAIC_FILTER_MINOR;
+	case MOSAIC_AUTH:
+		return MOSAIC_AUTH_MAJOR << 16 | MOSAIC_AUTH_MINOR;
 	default:
 		return 0;
 	}

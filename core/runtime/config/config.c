@@ -122,6 +122,7 @@ static void load_top(struct load *l, const json_t *root)
 	find_roles(l, namesrv, one || many);
 	if (!find_folders(l))
 		return;
+	load_access(l, json_object_get(root, "access"));
 	if (has_role(l->config, "namesrv"))
 		load_namesrv(l, namesrv);
 	if (has_role(l->config, "broker"))
@@ -251,6 +252,8 @@ void config_free(struct config **config)
 	plugin_instance_free(&c->namesrv.transport);
 	value_free(config_namesrv_table.options, config_namesrv_table.n, &c->namesrv);
 	free_section(&c->kinds->namesrv, c->namesrv.parts);
+	plugin_instance_free(&c->access.auth);
+	value_free(config_access_table.options, config_access_table.n, &c->access);
 	value_free(config_plugins.options, config_plugins.n, c);
 	value_free(config_top.options, config_top.n, c);
 	buf_free(&c->text);

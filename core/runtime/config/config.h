@@ -76,12 +76,29 @@ struct config_broker {
 	void *parts;          /* config_parts.size bytes */
 };
 
+enum config_access_mode { CONFIG_ACCESS_ENFORCE, CONFIG_ACCESS_REPORT };
+enum config_anonymous { CONFIG_ANONYMOUS_NONE, CONFIG_ANONYMOUS_LOCAL };
+enum config_routes { CONFIG_ROUTES_OPEN, CONFIG_ROUTES_USERS };
+enum config_verify { CONFIG_VERIFY_REQUEST, CONFIG_VERIFY_CONNECTION };
+
+/* The "access" section, which applies to every broker and to the NameServer of the process. */
+struct config_access {
+	struct plugin_instance auth; /* empty if the file has no such section: all is allowed */
+	uint32_t mode;               /* enum config_access_mode */
+	uint32_t anonymous;          /* enum config_anonymous */
+	uint32_t routes;             /* enum config_routes */
+	uint32_t verify;             /* enum config_verify */
+	struct value_list proxies;
+	const char *node_user; /* NULL: requests to other nodes are not signed */
+};
+
 struct config {
 	const struct config_kinds *kinds;
 	char *file; /* or the name that a text was given */
 	struct buf text; /* of it */
 	struct value_list roles, plugin_path, plugin_sums;
 	uint32_t log_level; /* enum mosaic_log_level */
+	struct config_access access;
 	bool has_namesrv;
 	struct config_namesrv namesrv;
 	struct config_broker *brokers;

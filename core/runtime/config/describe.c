@@ -261,6 +261,9 @@ void describe_schema(struct plugins *plugins, const struct config_kinds *kinds, 
 							   config_plugins.n)));
 	json_object_set_new(properties, "log",
 			    closed_object(table_properties(config_log.options, config_log.n)));
+	json_object_set_new(properties, "access",
+			    slot_schema(plugins, MOSAIC_AUTH, &config_access_table,
+					"authenticates and authorizes requests"));
 	json_object_set_new(properties, "namesrv", namesrv_schema(plugins, kinds));
 	json_object_set_new(properties, "broker", json_pack("{ss}", "$ref", "#/$defs/broker"));
 	json_object_set_new(properties, "brokers", brokers);

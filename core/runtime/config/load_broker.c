@@ -176,7 +176,8 @@ void load_broker(struct load *l, struct config_broker *b, const json_t *object,
 	default_namesrv(l, b, object);
 	check_broker(l, b, path);
 	struct composition set = { &b->transport, &b->store, &b->flush, &b->replication,
-				   &b->balance, b->is_slave != 0, b->filters, b->n_filters };
+				   &b->balance, b->is_slave != 0, b->filters, b->n_filters,
+				   &l->config->access.auth };
 	if (l->problems->count == before) /* needs of a plugin that is not there say nothing */
 		compose_check(&set, path, l->problems);
 }

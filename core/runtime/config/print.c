@@ -24,7 +24,7 @@ static void print_plugin(const char *place, const struct plugin_instance *i, str
 static void print_broker(const struct config_broker *b, struct buf *out)
 {
 	struct composition set = { &b->transport, &b->store, &b->flush, &b->replication,
-				   &b->balance, b->is_slave != 0, b->filters, b->n_filters };
+				   &b->balance, b->is_slave != 0, b->filters, b->n_filters, NULL };
 	buf_printf(out, "broker %s of %s, %s, id %lld\n", b->name, b->cluster,
 		   b->is_slave ? "slave" : "master", (long long)b->id);
 	buf_printf(out,
@@ -45,8 +45,23 @@ static void print_broker(const struct config_broker *b, struct buf *out)
 	buf_append_str(out, ".\n");
 }
 
+static void print_access(const struct config_access *access, struct buf *out)
+{
+	buf_append_str(out, "access control\n");
+	print_plugin("auth", &access->auth, out);
+	for (uint32_t i = 0; i < config_access_table.n; i++) {
+		const struct mosaic_option *o = &config_access_table.options[i];
+		buf_printf(out, "  %-12s ", o->name);
+		size_t before = out->len;
+		value_print(o, access, out);
+		buf_append_str(out, out->len == before ? "none\n" : "\n");
+	}
+}
+
 void config_print(const struct config *c, struct buf *out)
 {
+	if (c->access.auth.plugin)
+		print_access(&c->access, out);
 	if (c->has_namesrv) {
 		buf_append_str(out, "NameServer\n");
 		buf_printf(out, "  %-12s %s\n", "listen", c->namesrv.listen);

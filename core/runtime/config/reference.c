@@ -189,6 +189,14 @@ static void print_filters(struct plugins *plugins, struct buf *out)
 	plugins_each(plugins, print_plugin, &(struct chapter){ plugins, MOSAIC_FILTER, out });
 }
 
+static void print_access(struct plugins *plugins, struct buf *out)
+{
+	buf_append_str(out, "\n## access\n\nFormat: `{ \"plugin\": NAME, options }`. The section "
+			    "accepts these options in addition to the auth plugin's options:\n");
+	print_options(config_access_table.options, config_access_table.n, NULL, out);
+	plugins_each(plugins, print_plugin, &(struct chapter){ plugins, MOSAIC_AUTH, out });
+}
+
 void describe_reference(struct plugins *plugins, const struct config_kinds *kinds,
 			struct buf *out)
 {
@@ -196,6 +204,7 @@ void describe_reference(struct plugins *plugins, const struct config_kinds *kind
 	print_section("Top level", &config_top, out);
 	print_section("plugins", &config_plugins, out);
 	print_section("log", &config_log, out);
+	print_access(plugins, out);
 	print_parts("namesrv", "namesrv", &config_namesrv_table, &kinds->namesrv, out);
 	print_parts("broker, and each entry of brokers",
 		    "broker", &config_broker_table, &kinds->broker,

@@ -93,6 +93,15 @@ static void compare_broker(struct comparison c, const struct config_parts *parts
 	compare_parts(c, parts, running->parts, fresh->parts);
 }
 
+/* Adding or removing the section needs a restart, and must not change `mode` before then. */
+static void compare_access(struct comparison c, struct config_access *running,
+			   const struct config_access *fresh)
+{
+	if (running->auth.plugin && fresh->auth.plugin)
+		compare_table(c, &config_access_table, running, fresh);
+	compare_place(c, &running->auth, &fresh->auth);
+}
+
 /* Among several a broker is known by name and id, so that none gets its neighbour's options when
  * sections are moved. NULL: the file has it no more. */
 static struct config_broker *counterpart(const struct config *running,
@@ -114,6 +123,7 @@ void config_reload(struct config *running, const struct config *fresh,
 	compare_table(top, &config_top, running, fresh);
 	compare_table(inside(&top, "plugins"), &config_plugins, running, fresh);
 	compare_table(inside(&top, "log"), &config_log, running, fresh);
+	compare_access(inside(&top, "access"), &running->access, &fresh->access);
 	if (running->has_namesrv && fresh->has_namesrv) {
 		struct comparison c = inside(&top, "namesrv");
 		struct config_namesrv *ns = &running->namesrv;

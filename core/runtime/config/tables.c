@@ -10,6 +10,8 @@ static const struct mosaic_option top[] = {
 	  "both if neither has one" },
 	{ "plugins", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Where plugins are loaded from" },
 	{ "log", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Logging" },
+	{ "access", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
+	  "Access control. If the section is omitted, every client may do everything" },
 	{ "namesrv", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "NameServer settings" },
 	{ "broker", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Broker settings" },
 	{ "brokers", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,

@@ -21,6 +21,7 @@ static const struct plugin_instance *neighbour(const struct composition *c, uint
 	case MOSAIC_BALANCE: return c->balance;
 	case MOSAIC_TRANSPORT: return c->transport;
 	case MOSAIC_FILTER: return c->n_filters > 0 ? c->filters : NULL;
+	case MOSAIC_AUTH: return c->auth;
 	default: return NULL;
 	}
 }
@@ -106,6 +107,12 @@ void compose_check(const struct composition *c, const char *where, struct proble
 	if (c->is_slave && !is_there(c->replication))
 		problems_add(problems, where, "a slave needs a replication plugin to get its "
 			     "messages from the master");
+}
+
+void compose_check_alone(const struct plugin_instance *instance, const char *where,
+			 struct problems *problems)
+{
+	check_needs(&(struct composition){ 0 }, instance, where, problems);
 }
 
 /* "about the last 10s of messages", by the option that bounds for how long acknowledged data is at

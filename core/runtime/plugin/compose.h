@@ -15,10 +15,14 @@ struct composition {
 	bool is_slave;
 	const struct plugin_instance *filters;
 	uint32_t n_filters;
+	const struct plugin_instance *auth; /* may be NULL or empty */
 };
 
 /* Adds one problem per unmet need. where: the JSON path of the broker. */
 void compose_check(const struct composition *c, const char *where, struct problems *problems);
+/* Checks a plugin that also runs in a NameServer, and so cannot depend on a broker's plugins. */
+void compose_check_alone(const struct plugin_instance *instance, const char *where,
+			 struct problems *problems);
 /* One sentence: "process crash (kill -9) and power loss of this machine; not the loss of ...". */
 void compose_survives(const struct composition *c, struct buf *out);
 

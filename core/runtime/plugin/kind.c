@@ -7,6 +7,7 @@
 #define BALANCE(m) { #m, offsetof(struct mosaic_balance_ops, m) }
 #define TRANSPORT(m) { #m, offsetof(struct mosaic_transport_ops, m) }
 #define FILTER(m) { #m, offsetof(struct mosaic_filter_ops, m) }
+#define AUTH(m) { #m, offsetof(struct mosaic_auth_ops, m) }
 
 static const struct kind_member store_members[] = {
 	STORE(create), STORE(open), STORE(close), STORE(destroy), STORE(stream_at),
@@ -44,6 +45,10 @@ static const struct kind_member transport_members[] = {
 static const struct kind_member filter_members[] = {
 	FILTER(type), FILTER(example), FILTER(create), FILTER(destroy), FILTER(compile),
 	FILTER(release),
+};
+
+static const struct kind_member auth_members[] = {
+	AUTH(create), AUTH(destroy), AUTH(identify), AUTH(allows),
 };
 
 static const struct kind_cap store_caps[] = {
@@ -85,20 +90,20 @@ static const struct kind_cap transport_caps[] = {
 #define ROW(id, KIND, of)                                                                         \
 	ROW_WITHOUT_CAPS(id, KIND, of), .caps = id##_caps, .n_caps = ARRAY_LEN(id##_caps)
 
-static const struct kind kinds[] = {
+/* A kind without a row is not supported by this host. */
+static const struct kind kinds[PLUGIN_KINDS] = {
 	[MOSAIC_STORE] = { ROW(store, STORE, 0), .last_0 = 7, .always = STORE_ALWAYS },
 	[MOSAIC_FLUSH] = { ROW(flush, FLUSH, MOSAIC_STORE), .last_0 = 1 },
 	[MOSAIC_REPLICATION] = { ROW(replication, REPLICATION, MOSAIC_STORE) },
 	[MOSAIC_BALANCE] = { ROW(balance, BALANCE, 0), .last_0 = 1, .pairs = balance_pairs },
 	[MOSAIC_TRANSPORT] = { ROW(transport, TRANSPORT, 0), .last_0 = 2 },
 	[MOSAIC_FILTER] = { ROW_WITHOUT_CAPS(filter, FILTER, 0) },
+	[MOSAIC_AUTH] = { ROW_WITHOUT_CAPS(auth, AUTH, 0) },
 };
-
-_Static_assert(ARRAY_LEN(kinds) == PLUGIN_KINDS, "every kind has its row");
 
 const struct kind *kind_of(uint32_t kind)
 {
-	return kind >= 1 && kind < PLUGIN_KINDS ? &kinds[kind] : NULL;
+	return kind < PLUGIN_KINDS && kinds[kind].name ? &kinds[kind] : NULL;
 }
 
 const char *plugin_kind_name(uint32_t kind)

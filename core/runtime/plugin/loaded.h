@@ -6,6 +6,7 @@
 #define PLUGIN_LOADED_H
 
 #include "base/compiler.h"
+#include <mosaic/auth.h>
 #include <mosaic/balance.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
@@ -13,7 +14,7 @@
 #include <mosaic/store.h>
 #include <mosaic/transport.h>
 
-#define PLUGIN_KINDS 7 /* kinds are numbered from 1 */
+#define PLUGIN_KINDS 11 /* kinds are numbered from 1 */
 
 struct loaded_plugin {
 	/* The copy: ops points at the plugin's own table, options at rows of the host's size. */
@@ -29,6 +30,7 @@ struct loaded_plugin {
 		struct mosaic_balance_ops balance;
 		struct mosaic_transport_ops transport;
 		struct mosaic_filter_ops filter;
+		struct mosaic_auth_ops auth;
 	} ops; /* complete: only what may be NULL is */
 };
 

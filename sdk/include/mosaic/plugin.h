@@ -28,7 +28,11 @@ enum mosaic_kind {
 	MOSAIC_REPLICATION = 3,
 	MOSAIC_BALANCE = 4,
 	MOSAIC_TRANSPORT = 5,
-	MOSAIC_FILTER = 6
+	MOSAIC_FILTER = 6,
+	MOSAIC_AUTH = 7,
+	MOSAIC_HOOK = 8,
+	MOSAIC_COORDINATOR = 9,
+	MOSAIC_GATEWAY = 10
 };
 
 /* Capability bits common to all kinds live in the top byte; the rest belongs to each kind. */

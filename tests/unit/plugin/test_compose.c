@@ -30,7 +30,7 @@ static void init(struct set *s)
 	s->composition = (struct composition){ &s->places[MOSAIC_TRANSPORT],
 					       &s->places[MOSAIC_STORE], &s->places[MOSAIC_FLUSH],
 					       &s->places[MOSAIC_REPLICATION],
-					       &s->places[MOSAIC_BALANCE], false, NULL, 0 };
+					       &s->places[MOSAIC_BALANCE], false, NULL, 0, NULL };
 }
 
 static void assert_survives(const struct set *s, const char *text)

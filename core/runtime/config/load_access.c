@@ -1,0 +1,59 @@
+/* The "access" section: the core's options for access control, the auth plugin and its options. */
+#include "config/load.h"
+#include "plugin/compose.h"
+
+#define ACCESS(m) offsetof(struct config_access, m)
+
+static const struct mosaic_option options[] = {
+	{ "mode", MOSAIC_T_CHOICE, VALUE_RELOAD, ACCESS(mode), "enforce", NULL, NULL,
+	  "enforce|report",
+	  "With `enforce`, a request without the required permission is refused. With `report`, "
+	  "such a request is logged and then served" },
+	{ "anonymous", MOSAIC_T_CHOICE, VALUE_RELOAD, ACCESS(anonymous), "none", NULL, NULL,
+	  "none|local",
+	  "With `local`, a client that connects from a loopback address without credentials may do "
+	  "everything. Use `none` if a proxy on this machine forwards connections" },
+	{ "routes", MOSAIC_T_CHOICE, VALUE_RELOAD, ACCESS(routes), "open", NULL, NULL, "open|users",
+	  "With `open`, the NameServer returns topic routes and the list of brokers to any client. "
+	  "With `users`, it requires valid credentials" },
+	{ "verify", MOSAIC_T_CHOICE, 0, ACCESS(verify), "request", NULL, NULL, "request|connection",
+	  "With `request`, the signature of every request is verified. With `connection`, a user's "
+	  "signature is verified once per TLS connection" },
+	{ "proxies", VALUE_LIST, 0, ACCESS(proxies), NULL, NULL, NULL, NULL,
+	  "IP addresses or CIDR ranges of trusted proxies. Access rules use the client address in "
+	  "a PROXY protocol header only if the header comes from one of these proxies" },
+	{ "nodeUser", MOSAIC_T_STRING, 0, ACCESS(node_user), NULL, NULL, NULL, NULL,
+	  "Super user as which brokers and NameServers sign their requests to each other. The auth "
+	  "plugin must have this user's secret" },
+};
+
+const struct option_table config_access_table = OPTION_TABLE(options);
+
+/* Returns a new object with those members of `section` that are the core's options. */
+static json_t *copy_core_keys(json_t *section)
+{
+	json_t *core = json_object();
+	for (size_t i = 0; i < ARRAY_LEN(options); i++) {
+		json_t *value = json_object_get(section, options[i].name);
+		if (value)
+			json_object_set(core, options[i].name, value);
+	}
+	return core;
+}
+
+void load_access(struct load *l, json_t *section)
+{
+	struct config_access *access = &l->config->access;
+	const char *core_keys[ARRAY_LEN(options) + 2] = { "plugin" };
+	load_defaults(&config_access_table, access);
+	if (!section)
+		return;
+	for (size_t i = 0; i < ARRAY_LEN(options); i++)
+		core_keys[i + 1] = options[i].name;
+	json_t *core = copy_core_keys(section);
+	load_table(l, &config_access_table, access, core, "access");
+	json_decref(core);
+	load_slot(l, &access->auth, MOSAIC_AUTH, true, section, core_keys, "access");
+	if (access->auth.plugin)
+		compose_check_alone(&access->auth, "access", l->problems);
+}
