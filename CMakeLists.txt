@@ -71,8 +71,12 @@ mosaic_module(broker USES handlers static_topic ha cluster transaction pop reply
 
 mosaic_module(namesrv USES dispatch rpc wire base PUBLIC namesrv.h)
 
+# The HTTP listener. The program links only `http`; `httpd` is built as a loadable module.
+mosaic_module(web/http USES base)
+mosaic_module(web/httpd USES http base)
+
 # The composition root: configuration to plugins to running services.
-mosaic_module(node USES broker handlers static_topic ha cluster transaction pop reply timer messages
+mosaic_module(node USES http broker handlers static_topic ha cluster transaction pop reply timer messages
 	metadata namesrv log index records config plugin loop dispatch rpc wire base
 	PUBLIC kv_file.h node.h options.h requests_page.h)
 

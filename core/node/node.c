@@ -11,6 +11,7 @@
 #include "base/mem.h"
 #include "node/manager.h"
 #include "node/reload.h"
+#include "node/web.h"
 #include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -29,6 +30,7 @@ struct node {
 	struct roles roles;
 	struct manager manager; /* of the service */
 	struct reload reload;
+	struct web web;
 	uv_signal_t signals[5];
 	uint32_t n_signals, n_signals_open;
 	bool was_ready, is_stopping, wants_reload;
@@ -111,6 +113,7 @@ static void node_ready(struct node *n)
 {
 	n->was_ready = true;
 	struct node_ports ports = { .n_brokers = n->config->n_brokers, .brokers = n->broker_ports };
+	ports.http = n->web.port;
 	if (n->roles.namesrv)
 		ports.namesrv = n->roles.namesrv->endpoint.port;
 	for (uint32_t i = 0; i < n->config->n_brokers; i++)
@@ -234,8 +237,18 @@ static void listen_to_signals(struct node *n)
 	n->n_signals_open = n->n_signals;
 }
 
+/* The listener starts first, so that health checks get responses during a long recovery. */
+static int start_web(struct node *n, struct mosaic_error *err)
+{
+	const struct http_routes none = { 0 };
+	if (!n->config->has_http)
+		return 0;
+	return web_start(&n->web, &n->config->http, none, n->hooks ? n->hooks->routes : none, err);
+}
+
 static void node_free(struct node *n)
 {
+	web_stop(&n->web);
 	for (uint32_t i = n->n_threads; i-- > 0;)
 		thread_fini(&n->threads[i]);
 	roles_fini(&n->roles);
@@ -261,6 +274,8 @@ int node_run(struct config *config, struct logger *logger, const struct node_hoo
 			  .hooks = hooks, .err = err };
 	keep_heap();
 	int rc = make_threads(&n, err);
+	if (rc == 0)
+		rc = start_web(&n, err);
 	if (rc == 0) {
 		n.reload = (struct reload){ .config = config, .hooks = hooks, .roles = &n.roles,
 					    .threads = n.threads,

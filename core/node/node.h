@@ -8,6 +8,7 @@
 #define NODE_NODE_H
 
 #include "config/config.h"
+#include "http/http.h"
 #include "loop/logger.h"
 
 struct node;
@@ -17,6 +18,7 @@ struct node_ports {
 	uint32_t namesrv; /* 0: no NameServer */
 	uint32_t n_brokers;
 	const uint32_t *brokers;
+	uint32_t http; /* 0: no HTTP listener */
 };
 
 struct node_hooks {
@@ -25,6 +27,9 @@ struct node_hooks {
 	void (*ready)(void *ctx, const struct node_ports *ports);
 	/* Reads the configuration again, as config_load_file(). NULL: no reloads. [worker] */
 	int (*load)(void *ctx, struct config **out, struct problems *problems);
+	/* Further routes for the HTTP listener, searched after /metrics and /health. Handlers may
+	 * run from before ready() until node_run() returns. */
+	struct http_routes routes;
 };
 
 /* Runs until a signal ends it. 0 after a clean stop; an error when it could not start or lost

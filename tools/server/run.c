@@ -87,7 +87,7 @@ static void print_survival(const struct config_broker *b)
 	buf_free(&text);
 }
 
-/* Three lines: where it listens, where the data lies, what an ack survives. */
+/* Prints the listening addresses, the data directories, the durability guarantee and the URL. */
 static void on_ready(void *ctx, const struct node_ports *ports)
 {
 	const struct config *c = ((const struct run_source *)ctx)->config;
@@ -115,6 +115,11 @@ static void on_ready(void *ctx, const struct node_ports *ports)
 		print_survival(&c->brokers[i]);
 	}
 	printf("%s\n", c->n_brokers ? "" : "not applicable; this process runs only a NameServer");
+	if (c->has_http) {
+		printf("http:      %s://", c->http.certificate ? "https" : "http");
+		print_address(c->http.listen, ports->http);
+		printf("/ (web console, /metrics, /health/ready)\n");
+	}
 	/* Where nobody can read it the broker works all the same, and ends with status 0. */
 	if (fflush(stdout) != 0)
 		(void)!freopen("/dev/null", "w", stdout);

@@ -123,6 +123,8 @@ static void load_top(struct load *l, const json_t *root)
 	if (!find_folders(l))
 		return;
 	load_access(l, json_object_get(root, "access"));
+	if (json_object_get(root, "http"))
+		load_http(l, json_object_get(root, "http"));
 	if (has_role(l->config, "namesrv"))
 		load_namesrv(l, namesrv);
 	if (has_role(l->config, "broker"))
@@ -254,6 +256,8 @@ void config_free(struct config **config)
 	free_section(&c->kinds->namesrv, c->namesrv.parts);
 	plugin_instance_free(&c->access.auth);
 	value_free(config_access_table.options, config_access_table.n, &c->access);
+	value_free(config_http_table.options, config_http_table.n, &c->http);
+	free(c->http.module_file);
 	value_free(config_plugins.options, config_plugins.n, c);
 	value_free(config_top.options, config_top.n, c);
 	buf_free(&c->text);

@@ -92,12 +92,24 @@ struct config_access {
 	const char *node_user; /* NULL: requests to other nodes are not signed */
 };
 
+struct config_http {
+	const char *listen;
+	const char *certificate, *key; /* both NULL for plain HTTP */
+	struct value_list hosts, proxies;
+	uint8_t changes;
+	int64_t series_limit;
+	char *module_file; /* the shared object that implements the listener */
+};
+
 struct config {
 	const struct config_kinds *kinds;
 	char *file; /* or the name that a text was given */
 	struct buf text; /* of it */
 	struct value_list roles, plugin_path, plugin_sums;
 	uint32_t log_level; /* enum mosaic_log_level */
+	uint32_t log_is_json;
+	bool has_http;
+	struct config_http http;
 	struct config_access access;
 	bool has_namesrv;
 	struct config_namesrv namesrv;

@@ -264,6 +264,9 @@ void describe_schema(struct plugins *plugins, const struct config_kinds *kinds, 
 	json_object_set_new(properties, "access",
 			    slot_schema(plugins, MOSAIC_AUTH, &config_access_table,
 					"authenticates and authorizes requests"));
+	json_object_set_new(properties, "http",
+			    closed_object(table_properties(config_http_table.options,
+							   config_http_table.n)));
 	json_object_set_new(properties, "namesrv", namesrv_schema(plugins, kinds));
 	json_object_set_new(properties, "broker", json_pack("{ss}", "$ref", "#/$defs/broker"));
 	json_object_set_new(properties, "brokers", brokers);

@@ -29,6 +29,8 @@ static inline struct plugin_instance *load_place(struct config_broker *b, uint32
 	return (void *)((uint8_t *)b + config_slots[slot].offset);
 }
 
+/* Parses the "http" section. */
+void load_http(struct load *l, const json_t *object);
 /* From now on a plugin is loaded only if "plugins.sha256" has its sum. */
 void load_allow_list(struct load *l);
 /*

@@ -62,6 +62,9 @@ void config_print(const struct config *c, struct buf *out)
 {
 	if (c->access.auth.plugin)
 		print_access(&c->access, out);
+	if (c->has_http)
+		buf_printf(out, "%s listener\n  %-12s %s\n", c->http.certificate ? "HTTPS" : "HTTP",
+			   "listen", c->http.listen);
 	if (c->has_namesrv) {
 		buf_append_str(out, "NameServer\n");
 		buf_printf(out, "  %-12s %s\n", "listen", c->namesrv.listen);

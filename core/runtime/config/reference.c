@@ -204,6 +204,7 @@ void describe_reference(struct plugins *plugins, const struct config_kinds *kind
 	print_section("Top level", &config_top, out);
 	print_section("plugins", &config_plugins, out);
 	print_section("log", &config_log, out);
+	print_section("http", &config_http_table, out);
 	print_access(plugins, out);
 	print_parts("namesrv", "namesrv", &config_namesrv_table, &kinds->namesrv, out);
 	print_parts("broker, and each entry of brokers",

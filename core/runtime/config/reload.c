@@ -124,6 +124,11 @@ void config_reload(struct config *running, const struct config *fresh,
 	compare_table(inside(&top, "plugins"), &config_plugins, running, fresh);
 	compare_table(inside(&top, "log"), &config_log, running, fresh);
 	compare_access(inside(&top, "access"), &running->access, &fresh->access);
+	if (running->has_http != fresh->has_http)
+		list_key(&changes->waiting, &top, "http");
+	else if (running->has_http)
+		compare_table(inside(&top, "http"), &config_http_table, &running->http,
+			      &fresh->http);
 	if (running->has_namesrv && fresh->has_namesrv) {
 		struct comparison c = inside(&top, "namesrv");
 		struct config_namesrv *ns = &running->namesrv;

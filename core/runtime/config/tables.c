@@ -2,6 +2,7 @@
 
 #define TOP(m) offsetof(struct config, m)
 #define NS(m) offsetof(struct config_namesrv, m)
+#define HTTP(m) offsetof(struct config_http, m)
 #define BR(m) offsetof(struct config_broker, m)
 
 static const struct mosaic_option top[] = {
@@ -10,6 +11,9 @@ static const struct mosaic_option top[] = {
 	  "both if neither has one" },
 	{ "plugins", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Where plugins are loaded from" },
 	{ "log", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Logging" },
+	{ "http", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
+	  "HTTP listener for metrics, health checks and the web console. Without this section, the "
+	  "process opens no HTTP port" },
 	{ "access", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Access control. If the section is omitted, every client may do everything" },
 	{ "namesrv", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "NameServer settings" },
@@ -32,6 +36,29 @@ static const struct mosaic_option log_options[] = {
 	{ "level", MOSAIC_T_CHOICE, VALUE_LIVE, TOP(log_level), "info", NULL, NULL,
 	  "error|warn|info|debug",
 	  "Minimum severity of the log lines that are written" },
+	{ "format", MOSAIC_T_CHOICE, 0, TOP(log_is_json), "text", NULL, NULL, "text|json",
+	  "Format of each log line: key=value pairs, or one JSON object" },
+};
+
+static const struct mosaic_option http[] = {
+	{ "listen", MOSAIC_T_ADDRESS, 0, HTTP(listen), "127.0.0.1:5557", NULL, NULL, NULL,
+	  "Address on which the process accepts HTTP requests" },
+	{ "hosts", VALUE_LIST, 0, HTTP(hosts), NULL, NULL, NULL, NULL,
+	  "Host names that a URL may use to reach the listener, in addition to IP addresses and "
+	  "localhost" },
+	{ "proxies", VALUE_LIST, 0, HTTP(proxies), NULL, NULL, NULL, NULL,
+	  "IP addresses of reverse proxies that provide TLS for the listener. For a request from "
+	  "one of these addresses, the client's address is taken from X-Forwarded-For" },
+	{ "certificate", MOSAIC_T_STRING, MOSAIC_O_PATH, HTTP(certificate), NULL, NULL, NULL, NULL,
+	  "PEM file with the listener's certificate chain. If this option is set, the listener "
+	  "accepts only HTTPS. SIGHUP makes the process read the file again" },
+	{ "key", MOSAIC_T_STRING, MOSAIC_O_PATH, HTTP(key), NULL, NULL, NULL, NULL,
+	  "PEM file with the private key of the certificate" },
+	{ "changes", MOSAIC_T_BOOL, 0, HTTP(changes), "false", NULL, NULL, NULL,
+	  "Allows the web console to change the cluster when access control is not configured" },
+	{ "seriesLimit", MOSAIC_T_INT, 0, HTTP(series_limit), "20000", "0", "1000000", NULL,
+	  "Maximum number of series that each broker exports for one per-topic or per-group "
+	  "metric. Further topics and groups are added up under the label value _other" },
 };
 
 static const struct mosaic_option namesrv[] = {
@@ -89,6 +116,7 @@ static const struct mosaic_option transport[] = {
 const struct option_table config_top = OPTION_TABLE(top);
 const struct option_table config_plugins = OPTION_TABLE(plugins);
 const struct option_table config_log = OPTION_TABLE(log_options);
+const struct option_table config_http_table = OPTION_TABLE(http);
 const struct option_table config_namesrv_table = OPTION_TABLE(namesrv);
 const struct option_table config_broker_table = OPTION_TABLE(broker);
 const struct option_table config_transport = OPTION_TABLE(transport);

@@ -15,6 +15,7 @@ struct config_slot {
 };
 
 extern const struct option_table config_top, config_plugins, config_log;
+extern const struct option_table config_http_table;
 extern const struct option_table config_namesrv_table, config_broker_table;
 extern const struct option_table config_transport; /* keys of the core in a broker's transport */
 extern const struct option_table config_access_table; /* the core's keys in "access" */

@@ -261,6 +261,25 @@ int plugins_find(struct plugins *p, const char *name, uint32_t kind,
 	return 0;
 }
 
+int plugins_find_module(struct plugins *p, const char *name, char **file, struct mosaic_error *err)
+{
+	char path[PATH_MAX];
+	for (uint32_t i = 0; i < p->n_folders; i++) {
+		snprintf(path, sizeof(path), "%s/modules/%s" SUFFIX, p->folders[i], name);
+		if (access(path, F_OK) != 0)
+			continue;
+		int rc = p->admit ? p->admit(p->admit_ctx, path, err) : 0;
+		if (rc == 0)
+			rc = loader_check(path, err);
+		if (rc == 0)
+			*file = mem_strdup(path);
+		return rc;
+	}
+	return err_set(err, MOSAIC_E_NOTFOUND,
+		       "no plugin directory contains the file modules/%s" SUFFIX
+		       ": install the file, or remove this section", name);
+}
+
 /* Adds NAME -> FILE of every *.so; a name that is known already (earlier folder) stays. */
 static void list_folder(struct map *names, const char *folder)
 {

@@ -43,6 +43,11 @@ NODISCARD int plugins_find(struct plugins *plugins, const char *name, uint32_t k
 NODISCARD int plugins_load(struct plugins *plugins, const char *file,
 			   const struct loaded_plugin **out, struct mosaic_error *err);
 
+/* Finds modules/NAME.so in the plugin directories, and checks the file like a plugin's file
+ * without loading it. On success, the caller frees *file. */
+NODISCARD int plugins_find_module(struct plugins *plugins, const char *name, char **file,
+				  struct mosaic_error *err);
+
 /* Asked about each file before any of its code runs: 0, or why it is not loaded. May be NULL. */
 typedef int (*plugin_admit_fn)(void *ctx, const char *file, struct mosaic_error *err);
 void plugins_set_admit(struct plugins *plugins, plugin_admit_fn admit, void *ctx);

@@ -1,0 +1,39 @@
+#include "node/web.h"
+#include <dlfcn.h>
+
+static int load_module(struct web *web, const char *file, struct mosaic_error *err)
+{
+	void *handle = dlopen(file, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
+	if (!handle)
+		return err_set(err, MOSAIC_E_INVAL,
+			       "cannot load the HTTP module, which needs libmicrohttpd and GnuTLS: "
+			       "%s", dlerror());
+	web->module = dlsym(handle, HTTP_MODULE_SYMBOL);
+	if (!web->module || strcmp(web->module->version, HTTP_MODULE_VERSION) != 0)
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s is not the HTTP module of Mosaic " MOSAIC_VERSION
+			       ": install the program and the module from the same build", file);
+	return 0;
+}
+
+int web_start(struct web *web, const struct config_http *config, struct http_routes own,
+	      struct http_routes extra, struct mosaic_error *err)
+{
+	*web = (struct web){ .tables = { own, extra } };
+	const struct http_settings settings = { .listen = config->listen,
+						.certificate = config->certificate,
+						.key = config->key,
+						.hosts = config->hosts,
+						.proxies = config->proxies,
+						.tables = web->tables,
+						.n_tables = ARRAY_LEN(web->tables) };
+	int rc = load_module(web, config->module_file, err);
+	return rc == 0 ? web->module->start(&settings, &web->server, &web->port, err) : rc;
+}
+
+void web_stop(struct web *web)
+{
+	if (web->server)
+		web->module->stop(web->server);
+	web->server = NULL;
+}

@@ -1,0 +1,22 @@
+/* The HTTP listener of a process: loads the HTTP module and gives it the routes. [main] */
+#ifndef NODE_WEB_H
+#define NODE_WEB_H
+
+#include "config/config.h"
+#include "http/module.h"
+
+struct web {
+	const struct http_module *module;
+	struct http_server *server; /* NULL if the listener is not running */
+	struct http_routes tables[2];
+	uint32_t port;
+};
+
+/* Loads the module and opens the port. `own` is searched before `extra`. Returns 0 or an error. */
+NODISCARD int web_start(struct web *web, const struct config_http *config, struct http_routes own,
+			struct http_routes extra, struct mosaic_error *err);
+/* Waits for the running handlers and closes the port. Does nothing if web_start() has not
+ * succeeded. */
+void web_stop(struct web *web);
+
+#endif

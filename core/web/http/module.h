@@ -1,0 +1,42 @@
+/*
+ * The interface of the loadable HTTP module. Unlike the plugin interface, it is private: the
+ * module and the program must come from the same build, which the program checks by `version`.
+ */
+#ifndef HTTP_MODULE_H
+#define HTTP_MODULE_H
+
+#include "base/value.h"
+#include "http/http.h"
+
+#define HTTP_MODULE_SYMBOL "mosaic_http_module"
+#define HTTP_MODULE_VERSION MOSAIC_VERSION "/1"
+
+/* Everything that this struct points to must outlive the server. */
+struct http_settings {
+	const char *listen;            /* "host:port"; port 0 selects a free port */
+	const char *certificate, *key; /* PEM files; NULL for plain HTTP */
+	struct value_list hosts;       /* host names that are accepted in the Host header */
+	struct value_list proxies;     /* IP addresses of trusted reverse proxies */
+	const struct http_routes *tables; /* searched in order */
+	uint32_t n_tables;
+};
+
+struct http_server;
+
+struct http_module {
+	const char *version; /* HTTP_MODULE_VERSION */
+	/* Opens the port, stores its number in *port and starts the listener's thread. Returns
+	 * 0 or an error. */
+	int (*start)(const struct http_settings *settings, struct http_server **out, uint32_t *port,
+		     struct mosaic_error *err);
+	/* Reads the certificate and key again, for new connections. On an error the server keeps
+	 * its current pair. Returns 0 if the server does not use TLS. [any] */
+	int (*reload)(struct http_server *server, struct mosaic_error *err);
+	/* Returns the time at which the certificate expires, in seconds since 1970, or 0 if the
+	 * server does not use TLS. [any] */
+	int64_t (*certificate_expiry)(struct http_server *server);
+	/* Waits for the running handlers, closes the port and frees the server. */
+	void (*stop)(struct http_server *server);
+};
+
+#endif

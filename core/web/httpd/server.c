@@ -1,0 +1,198 @@
+/*
+ * The HTTP listener: one thread that runs libmicrohttpd.
+ *
+ * Normal path: admit.c checks a request's headers and selects a route, exchange.c collects the
+ * body, lanes.c runs the handler while the connection is suspended, and this file's loop resumes
+ * the connection so that the response is sent.
+ *
+ * Failure modes: a request that exceeds a limit gets a 4xx response, a full lane causes status
+ * 503, and connections.c closes a connection that is too slow.
+ */
+#include "base/mem.h"
+#include "httpd/httpd_priv.h"
+#include <errno.h>
+#include <netdb.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <time.h>
+#include <unistd.h>
+
+#define CONNECTION_MEMORY_BYTES (32u << 10) /* libmicrohttpd's buffers for one connection */
+#define EXPIRY_INTERVAL_MS 1000
+
+static int bind_socket(const struct addrinfo *address)
+{
+	int on = 1;
+	int fd = socket(address->ai_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return -errno;
+	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+	if (bind(fd, address->ai_addr, address->ai_addrlen) == 0 && listen(fd, SOMAXCONN) == 0)
+		return fd;
+	int os = errno;
+	close(fd);
+	return -os;
+}
+
+/* Returns the listening socket, or a negative error. */
+static int open_port(struct http_server *server, uint32_t *port, struct mosaic_error *err)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM, .ai_flags = AI_NUMERICSERV };
+	const char *text = server->settings.listen;
+	struct addrinfo *found = NULL;
+	char host[256], service[16];
+	if (value_parse_address(text, host, sizeof(host), port) != 0)
+		return err_set(err, MOSAIC_E_INVAL, "http.listen: %s is not HOST:PORT", text);
+	snprintf(service, sizeof(service), "%u", *port);
+	int rc = getaddrinfo(host, service, &hints, &found);
+	if (rc != 0)
+		return err_set(err, MOSAIC_E_NOTFOUND, "http.listen: cannot resolve \"%s\": %s",
+			       host, gai_strerror(rc));
+	int fd = bind_socket(found);
+	server->is_on_loopback = admit_is_loopback(found->ai_addr);
+	freeaddrinfo(found);
+	if (fd == -EADDRINUSE)
+		return err_set(err, MOSAIC_E_IO,
+			       "http.listen: the address %s is already in use: stop the program "
+			       "that uses it, or set \"http.listen\" to another port", text);
+	if (fd < 0)
+		return err_set_os(err, MOSAIC_E_IO, -fd, "http.listen: cannot listen on %s", text);
+	struct sockaddr_in6 bound = { 0 }; /* the port is at the same offset in sockaddr_in */
+	(void)getsockname(fd, (struct sockaddr *)&bound, &(socklen_t){ sizeof(bound) });
+	*port = ntohs(bound.sin6_port);
+	return fd;
+}
+
+/* The daemon owns `fd` afterwards. */
+static struct MHD_Daemon *start_daemon(struct http_server *server, int fd)
+{
+	char priorities[] = "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2";
+	struct MHD_OptionItem tls[] = { https_option(),
+					{ MHD_OPTION_HTTPS_PRIORITIES, 0, priorities },
+					{ MHD_OPTION_END, 0, NULL } };
+	unsigned flags = MHD_USE_EPOLL | MHD_ALLOW_SUSPEND_RESUME | (server->tls ? MHD_USE_TLS : 0);
+	/* The library's limit leaves room for connections that are being closed. */
+	return MHD_start_daemon(
+		flags, 0, NULL, NULL, exchange_continue, server, MHD_OPTION_LISTEN_SOCKET, fd,
+		MHD_OPTION_CONNECTION_LIMIT, 2u * HTTP_CONNECTIONS_MAX,
+		MHD_OPTION_CONNECTION_MEMORY_LIMIT, (size_t)CONNECTION_MEMORY_BYTES,
+		MHD_OPTION_URI_LOG_CALLBACK, exchange_begin, server, MHD_OPTION_NOTIFY_COMPLETED,
+		exchange_end, server, MHD_OPTION_NOTIFY_CONNECTION, connections_notify, server,
+		MHD_OPTION_ARRAY, server->tls ? tls : &tls[2], MHD_OPTION_END);
+}
+
+static void run_once(struct http_server *server)
+{
+	eventfd_t count;
+	(void)eventfd_read(server->lanes.wake_fd, &count);
+	for (struct http_exchange *x; (x = lanes_take_finished(&server->lanes));)
+		MHD_resume_connection(x->connection);
+	MHD_run(server->daemon);
+}
+
+/* Returns the timeout for poll(). Without connections the thread never wakes up. */
+static int sleep_ms(struct http_server *server)
+{
+	MHD_UNSIGNED_LONG_LONG wanted_ms;
+	if (MHD_get_timeout(server->daemon, &wanted_ms) == MHD_YES)
+		return wanted_ms < EXPIRY_INTERVAL_MS ? (int)wanted_ms : EXPIRY_INTERVAL_MS;
+	return list_empty(&server->connections) ? -1 : EXPIRY_INTERVAL_MS;
+}
+
+static void *run_listener(void *arg)
+{
+	struct http_server *server = arg;
+	struct pollfd fds[] = {
+		{ MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, POLLIN,
+		  0 },
+		{ server->lanes.wake_fd, POLLIN, 0 },
+	};
+	time_t expired_at = 0;
+	while (!atomic_load(&server->is_stopping)) {
+		(void)poll(fds, ARRAY_LEN(fds), sleep_ms(server));
+		run_once(server);
+		if (time(NULL) != expired_at) {
+			expired_at = time(NULL);
+			connections_expire(server);
+		}
+	}
+	/* libmicrohttpd must not be stopped while a connection is suspended. */
+	lanes_close(&server->lanes);
+	run_once(server);
+	return NULL;
+}
+
+/* The thread and its workers block the process's signals, which the main thread handles. */
+static int start_thread(struct http_server *server)
+{
+	static const int numbers[] = { SIGTERM, SIGINT, SIGHUP, SIGUSR1, SIGUSR2, SIGPIPE };
+	sigset_t blocked, previous;
+	sigemptyset(&blocked);
+	for (size_t i = 0; i < ARRAY_LEN(numbers); i++)
+		sigaddset(&blocked, numbers[i]);
+	pthread_sigmask(SIG_BLOCK, &blocked, &previous);
+	int os = pthread_create(&server->thread, NULL, run_listener, server);
+	pthread_sigmask(SIG_SETMASK, &previous, NULL);
+	return os;
+}
+
+static void server_free(struct http_server *server)
+{
+	if (server->daemon)
+		MHD_stop_daemon(server->daemon);
+	https_close(server);
+	close(server->lanes.wake_fd);
+	lanes_fini(&server->lanes);
+	free(server);
+}
+
+static int server_open(struct http_server *server, uint32_t *port, struct mosaic_error *err)
+{
+	int rc = server->settings.certificate ? https_open(server, err) : 0;
+	int fd = rc == 0 ? open_port(server, port, err) : rc;
+	if (fd < 0)
+		return fd;
+	server->daemon = start_daemon(server, fd);
+	if (!server->daemon)
+		return err_set_os(err, MOSAIC_E_IO, errno, "http: cannot start libmicrohttpd");
+	int os = start_thread(server);
+	return os == 0 ? 0 : err_set_os(err, MOSAIC_E_NOMEM, os, "http: cannot start a thread");
+}
+
+static int server_start(const struct http_settings *settings, struct http_server **out,
+			uint32_t *port, struct mosaic_error *err)
+{
+	int wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
+	if (wake_fd < 0)
+		return err_set_os(err, MOSAIC_E_IO, errno, "http: cannot create an eventfd");
+	struct http_server *server = mem_alloc(sizeof(*server));
+	server->settings = *settings;
+	list_init(&server->connections);
+	lanes_init(&server->lanes, wake_fd);
+	int rc = server_open(server, port, err);
+	if (rc == 0)
+		*out = server;
+	else
+		server_free(server);
+	return rc;
+}
+
+static void server_stop(struct http_server *server)
+{
+	atomic_store(&server->is_stopping, true);
+	(void)eventfd_write(server->lanes.wake_fd, 1);
+	pthread_join(server->thread, NULL);
+	server_free(server);
+}
+
+extern MOSAIC_EXPORT const struct http_module mosaic_http_module;
+const struct http_module mosaic_http_module = {
+	.version = HTTP_MODULE_VERSION,
+	.start = server_start,
+	.reload = https_reload,
+	.certificate_expiry = https_certificate_expiry,
+	.stop = server_stop,
+};

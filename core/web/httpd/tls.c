@@ -1,0 +1,154 @@
+/*
+ * The certificate and key of the HTTPS listener. libmicrohttpd cannot replace a certificate, so
+ * each handshake gets its own copy of the current pair through a GnuTLS callback.
+ */
+#include "base/mem.h"
+#include "httpd/httpd_priv.h"
+#include <gnutls/abstract.h>
+#include <gnutls/x509.h>
+#include <stdlib.h>
+
+#define CHAIN_MAX 16
+
+/* The content of the two PEM files. */
+struct https_pair {
+	gnutls_datum_t certificate, key;
+	int64_t expiry_s;
+};
+
+struct http_tls {
+	pthread_mutex_t lock; /* protects `pair` */
+	struct https_pair pair;
+};
+
+static void pair_free(struct https_pair *pair)
+{
+	if (pair->key.data)
+		gnutls_memset(pair->key.data, 0, pair->key.size);
+	gnutls_free(pair->key.data);
+	gnutls_free(pair->certificate.data);
+}
+
+/* Checks that the key belongs to the certificate, and reads the expiry. Returns a GnuTLS code. */
+static int pair_check(struct https_pair *pair)
+{
+	gnutls_certificate_credentials_t credentials = NULL;
+	gnutls_x509_crt_t leaf = NULL;
+	int rc = gnutls_certificate_allocate_credentials(&credentials);
+	if (rc >= 0)
+		rc = gnutls_certificate_set_x509_key_mem(credentials, &pair->certificate,
+							 &pair->key, GNUTLS_X509_FMT_PEM);
+	if (rc >= 0)
+		rc = gnutls_x509_crt_init(&leaf);
+	if (rc >= 0)
+		rc = gnutls_x509_crt_import(leaf, &pair->certificate, GNUTLS_X509_FMT_PEM);
+	if (rc >= 0)
+		pair->expiry_s = gnutls_x509_crt_get_expiration_time(leaf);
+	if (leaf)
+		gnutls_x509_crt_deinit(leaf);
+	if (credentials)
+		gnutls_certificate_free_credentials(credentials);
+	return rc;
+}
+
+static int pair_load(const struct http_settings *s, struct https_pair *pair,
+		     struct mosaic_error *err)
+{
+	if (gnutls_load_file(s->certificate, &pair->certificate) < 0)
+		return err_set(err, MOSAIC_E_IO, "http.certificate: cannot read the file %s",
+			       s->certificate);
+	if (gnutls_load_file(s->key, &pair->key) < 0)
+		return err_set(err, MOSAIC_E_IO, "http.key: cannot read the file %s", s->key);
+	int rc = pair_check(pair);
+	if (rc < 0)
+		return err_set(err, MOSAIC_E_INVAL,
+			       "http.certificate: %s and %s must be a PEM certificate and its "
+			       "unencrypted private key: %s",
+			       s->certificate, s->key, gnutls_strerror(rc));
+	return 0;
+}
+
+int https_reload(struct http_server *server, struct mosaic_error *err)
+{
+	struct https_pair pair = { 0 };
+	if (!server->tls)
+		return 0;
+	int rc = pair_load(&server->settings, &pair, err);
+	if (rc == 0) {
+		pthread_mutex_lock(&server->tls->lock);
+		struct https_pair previous = server->tls->pair;
+		server->tls->pair = pair;
+		pair = previous;
+		pthread_mutex_unlock(&server->tls->lock);
+	}
+	pair_free(&pair);
+	return rc;
+}
+
+int https_open(struct http_server *server, struct mosaic_error *err)
+{
+	server->tls = mem_alloc(sizeof(*server->tls));
+	pthread_mutex_init(&server->tls->lock, NULL);
+	return https_reload(server, err);
+}
+
+void https_close(struct http_server *server)
+{
+	if (!server->tls)
+		return;
+	pair_free(&server->tls->pair);
+	pthread_mutex_destroy(&server->tls->lock);
+	free(server->tls);
+}
+
+int64_t https_certificate_expiry(struct http_server *server)
+{
+	if (!server->tls)
+		return 0;
+	pthread_mutex_lock(&server->tls->lock);
+	int64_t expiry_s = server->tls->pair.expiry_s;
+	pthread_mutex_unlock(&server->tls->lock);
+	return expiry_s;
+}
+
+/* GnuTLS frees the chain and the key after the handshake (GNUTLS_CERT_RETR_DEINIT_ALL). */
+static int provide_pair(gnutls_session_t session, const struct gnutls_cert_retr_st *info,
+			gnutls_pcert_st **chain, unsigned *length, gnutls_ocsp_data_st **ocsp,
+			unsigned *ocsp_length, gnutls_privkey_t *key, unsigned *flags)
+{
+	struct http_tls *tls = gnutls_db_get_ptr(session);
+	(void)info;
+	*ocsp = NULL;
+	*ocsp_length = 0;
+	*flags = GNUTLS_CERT_RETR_DEINIT_ALL;
+	*length = CHAIN_MAX;
+	if (gnutls_privkey_init(key) < 0)
+		return -1;
+	*chain = gnutls_malloc(CHAIN_MAX * sizeof(**chain));
+	pthread_mutex_lock(&tls->lock);
+	bool is_loaded = *chain &&
+			 gnutls_privkey_import_x509_raw(*key, &tls->pair.key, GNUTLS_X509_FMT_PEM,
+							NULL, 0) >= 0 &&
+			 gnutls_pcert_list_import_x509_raw(*chain, length, &tls->pair.certificate,
+							   GNUTLS_X509_FMT_PEM, 0) >= 0;
+	pthread_mutex_unlock(&tls->lock);
+	if (is_loaded)
+		return 0;
+	gnutls_free(*chain);
+	gnutls_privkey_deinit(*key);
+	return -1;
+}
+
+struct MHD_OptionItem https_option(void)
+{
+	return (struct MHD_OptionItem){ MHD_OPTION_HTTPS_CERT_CALLBACK2, 0, (void *)provide_pair };
+}
+
+/* The callback has no context argument, and libmicrohttpd occupies the session's user pointer.
+ * The pointer for the session cache is free, because no cache is configured. */
+void https_attach(struct http_server *server, struct MHD_Connection *connection)
+{
+	const union MHD_ConnectionInfo *info =
+		MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+	gnutls_db_set_ptr(info->tls_session, server->tls);
+}
