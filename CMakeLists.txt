@@ -17,7 +17,7 @@ mosaic_module(runtime/base)
 mosaic_module(runtime/loop USES base
 	PUBLIC host.h host_events.h host_loop.h logger.h loop_watch.h replace_file.h)
 mosaic_module(runtime/plugin USES base
-	PUBLIC compose.h guard.h kind.h loaded.h plugins.h probe.h problems.h)
+	PUBLIC compose.h guard.h guard_coordinator.h kind.h loaded.h plugins.h probe.h problems.h)
 mosaic_module(runtime/config USES plugin base PUBLIC config.h describe.h)
 
 # RocketMQ's remoting protocol.

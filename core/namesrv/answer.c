@@ -30,6 +30,16 @@ bool namesrv_need(struct request *req, const char *field, struct mosaic_slice *o
 	return true;
 }
 
+bool namesrv_is_name(struct mosaic_slice s)
+{
+	if (s.len == 0 || s.len > NAME_MAX_BYTES)
+		return false;
+	for (size_t i = 0; i < s.len; i++)
+		if (s.ptr[i] <= ' ' || s.ptr[i] == '"' || s.ptr[i] == 0x7F)
+			return false;
+	return true;
+}
+
 struct mosaic_slice or_null(struct mosaic_slice s)
 {
 	return s.ptr ? s : slice_str("null");

@@ -1,6 +1,7 @@
 /* The NameServer as a whole: its options, its life, the expiry scan. */
 #include "namesrv/namesrv_priv.h"
 #include "base/mem.h"
+#include <stdio.h>
 #include <stdlib.h>
 
 #define AT(m) offsetof(struct namesrv_config, m)
@@ -41,6 +42,10 @@ struct namesrv *namesrv_create(const struct namesrv_config *config, struct mosai
 	routes_init(&n->routes, config->host, config->max_topics, config->max_brokers);
 	n->routes.min_id_changed = namesrv_min_id_changed;
 	n->routes.ctx = n;
+	n->coordinator = config->coordinator;
+	n->watched.routes = &n->routes;
+	list_init(&n->jobs);
+	n->publish_timer = (struct mosaic_timer){ .fire = namesrv_publish_address, .data = n };
 	namesrv_load_settings(n);
 	n->scan.fire = on_scan;
 	n->scan.data = n;
@@ -48,10 +53,17 @@ struct namesrv *namesrv_create(const struct namesrv_config *config, struct mosai
 	return n;
 }
 
+void namesrv_set_address(struct namesrv *n, const char *address)
+{
+	snprintf(n->address, sizeof(n->address), "%s", address);
+}
+
 void namesrv_start(struct namesrv *n)
 {
 	ASSERT(!n->is_running);
 	n->is_running = true;
+	if (n->coordinator.ops && n->coordinator.ops->set_members)
+		n->host->timer_start(n->host, &n->publish_timer, 0);
 	n->started_ns = host_now_ns(n->host);
 	n->host->timer_start(n->host, &n->scan, (uint64_t)n->options.scan_ms * MS_NS);
 }
@@ -60,6 +72,8 @@ void namesrv_stop(struct namesrv *n, struct mosaic_req *req)
 {
 	n->is_running = false;
 	n->host->timer_stop(n->host, &n->scan);
+	n->host->timer_stop(n->host, &n->publish_timer);
+	namesrv_end_jobs(n, true);
 	kv_stop(n->kv, req);
 }
 
@@ -68,6 +82,8 @@ void namesrv_destroy(struct namesrv *n)
 	if (!n)
 		return;
 	ASSERT(!n->is_running);
+	namesrv_end_jobs(n, false);
+	watched_groups_free(&n->watched);
 	routes_fini(&n->routes);
 	namesrv_places_free(n);
 	kv_destroy(n->kv);

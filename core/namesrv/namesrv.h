@@ -1,6 +1,7 @@
 /*
- * The NameServer: brokers register with it, clients ask it for routes. Each is independent of all
- * others; its only state on disk is the KV config. No sockets, no files, no clock. All [core].
+ * The NameServer: brokers register with it, clients ask it for routes. Its only state on disk is
+ * the KV config. NameServers share nothing except through an optional coordinator plugin, which
+ * holds the group records for automatic failover. No sockets, no files, no clock. All [core].
  */
 #ifndef NAMESRV_NAMESRV_H
 #define NAMESRV_NAMESRV_H
@@ -8,6 +9,7 @@
 #include "base/host.h"
 #include "base/value.h"
 #include "dispatch/row.h"
+#include <mosaic/coordinator.h>
 
 /* Where the KV config is kept: given by the node (a file) or the simulator (memory). */
 struct namesrv_docs {
@@ -19,9 +21,18 @@ struct namesrv_docs {
 	int (*save)(void *ctx, struct mosaic_slice content, struct mosaic_req *req);
 };
 
+/* A coordinator plugin. Its owner opens it before namesrv_start(), and closes it after
+ * namesrv_stop() and before namesrv_destroy(). */
+struct namesrv_coordinator {
+	const char *name;
+	const struct mosaic_coordinator_ops *ops; /* NULL: the NameServer has no coordinator */
+	struct mosaic_coordinator *instance;
+};
+
 struct namesrv_config {
 	const struct mosaic_host *host;
 	struct namesrv_docs docs;
+	struct namesrv_coordinator coordinator;
 	uint64_t broker_expiry_ms; /* without heartbeat */
 	uint64_t scan_ms;
 	uint32_t max_topics;       /* over all brokers */
@@ -40,6 +51,8 @@ extern const uint32_t namesrv_n_rows;
 
 /* NULL and *err when the KV config cannot be read. */
 struct namesrv *namesrv_create(const struct namesrv_config *config, struct mosaic_error *err);
+/* Sets the "host:port" at which tools reach this NameServer. Call it before namesrv_start(). */
+void namesrv_set_address(struct namesrv *n, const char *address);
 void namesrv_start(struct namesrv *n); /* the expiry scan */
 /* Stops timers and refuses changes of the KV config; req->done when those that were accepted are
  * saved and answered. */

@@ -7,6 +7,7 @@
 #include "namesrv/kv.h"
 #include "namesrv/namesrv.h"
 #include "namesrv/routes.h"
+#include "namesrv/watched_groups.h"
 #include "wire/codes.h"
 
 #define ORDER_TOPIC_NAMESPACE "ORDER_TOPIC_CONFIG"
@@ -43,12 +44,21 @@ struct namesrv {
 	size_t contest_bytes;
 	struct map lost_places; /* place.c: who has lost one -> struct lost_place */
 	bool is_running;
+	struct namesrv_coordinator coordinator;
+	struct watched_groups watched;
+	struct list jobs; /* struct coordinator_job */
+	uint32_t n_jobs;
+	struct mosaic_timer publish_timer; /* see coordinator_requests.c */
+	char address[NAME_MAX_BYTES + 1];
 };
 
 /* Answers with the JSON in n->out; code 1 when it is larger than a frame. */
 void namesrv_answer_out(struct namesrv *n, struct request *req);
 /* The value of a required field: true, or false after code 1 was answered. */
 bool namesrv_need(struct request *req, const char *field, struct mosaic_slice *out);
+/* Returns true for a valid name or address: 1 to NAME_MAX_BYTES bytes without blanks, quotes or
+ * control characters. Such a text can be used in log lines and keys without escaping. */
+bool namesrv_is_name(struct mosaic_slice s);
 /* "null" for an absent slice, as Java prints it. */
 struct mosaic_slice or_null(struct mosaic_slice s);
 void namesrv_default_options(struct namesrv_options *o, const struct namesrv_config *config);
@@ -82,6 +92,10 @@ void namesrv_load_settings(struct namesrv *n);
 /* Tells the brokers of a group (905), when configured. */
 void namesrv_min_id_changed(void *ctx, struct broker_group *group, const char *offline_addr);
 
+/* Ends all coordinator jobs without a response, or only the jobs that wait for a timer. */
+void namesrv_end_jobs(struct namesrv *n, bool only_waiting);
+void namesrv_publish_address(struct mosaic_timer *timer);
+
 /* Handlers; `service` is the struct namesrv. */
 void on_register_broker(void *service, struct request *req);
 void on_unregister_broker(void *service, struct request *req);
@@ -104,5 +118,13 @@ void on_delete_kv(void *service, struct request *req);
 void on_get_kv_list(void *service, struct request *req);
 void on_update_config(void *service, struct request *req);
 void on_get_config(void *service, struct request *req);
+void on_read_record(void *service, struct request *req);
+void on_swap_record(void *service, struct request *req);
+void on_get_coordinator(void *service, struct request *req);
+void on_set_coordinator_members(void *service, struct request *req);
+void on_get_controller_metadata(void *service, struct request *req);
+void on_get_sync_state(void *service, struct request *req);
+void on_elect_master(void *service, struct request *req);
+void on_clean_broker_data(void *service, struct request *req);
 
 #endif

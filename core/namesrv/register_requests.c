@@ -10,22 +10,10 @@
 
 #define RUN_MAX_BYTES 64
 
-/* A name or an address: 1 to NAME_MAX_BYTES bytes without blanks, quotes and control characters.
- * They go into log lines and keys as they are. */
-static bool is_name(struct mosaic_slice s)
-{
-	if (s.len == 0 || s.len > NAME_MAX_BYTES)
-		return false;
-	for (size_t i = 0; i < s.len; i++)
-		if (s.ptr[i] <= ' ' || s.ptr[i] == '"' || s.ptr[i] == 0x7F)
-			return false;
-	return true;
-}
-
 static bool need_name(struct request *req, const char *field, struct mosaic_slice *out)
 {
 	*out = header_str(&req->header, field);
-	if (is_name(*out))
+	if (namesrv_is_name(*out))
 		return true;
 	reply_missing(&req->ticket, field);
 	return false;
@@ -115,6 +103,12 @@ static bool is_taken(struct namesrv *n, const struct contest_claim *claim)
 	return true;
 }
 
+static bool is_deposed_master(struct namesrv *n, const struct registration *reg, int64_t term)
+{
+	const struct watched_group *g = watched_group(&n->watched, reg->name);
+	return reg->id == MASTER_ID && g && watched_group_deposes(g, reg->addr, term);
+}
+
 void on_register_broker(void *service, struct request *req)
 {
 	struct namesrv *n = OBJECT_OF(service, namesrv, NAMESRV_MAGIC);
@@ -122,7 +116,7 @@ void on_register_broker(void *service, struct request *req)
 	struct register_body body;
 	struct registration reg;
 	bool is_answered = false;
-	struct route_broker *b;
+	struct route_broker *b = NULL;
 	if (!crc_matches(req)) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "crc32 not match");
 		return;
@@ -132,7 +126,9 @@ void on_register_broker(void *service, struct request *req)
 	int rc = register_body_decode(&body, req->body,
 				      header_bool(&req->header, "compressed", false),
 				      req->header.version, &err);
-	if (rc == 0) {
+	if (rc == 0 && is_deposed_master(n, &reg, body.version.state_version)) {
+		register_body_free(&body); /* ignored, like a registration of an earlier term */
+	} else if (rc == 0) {
 		is_answered = is_taken(n, &(struct contest_claim){ .req = req,
 								   .reg = &reg,
 								   .version = &body.version,

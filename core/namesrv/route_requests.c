@@ -9,22 +9,25 @@
 #define FAQ_SUFFIX "\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details."
 #define SYNC_MEMBER_PREFIX "rmq_sys_SYNC_BROKER_MEMBER_"
 
-/* as_master: the smallest id is shown as 0. */
-static void write_addrs(struct json_writer *w, const struct broker_group *g, bool as_master)
+/* as_master: the smallest id is shown as 0. group_address: replaces the master's, or NULL. */
+static void write_addrs(struct json_writer *w, const struct broker_group *g, bool as_master,
+			const char *group_address)
 {
 	jw_key(w, "brokerAddrs");
 	jw_object(w);
 	for (uint32_t i = 0; i < g->n; i++) {
 		jw_key_int(w, as_master && i == 0 ? MASTER_ID : g->brokers[i]->id);
-		jw_cstr(w, g->brokers[i]->addr);
+		jw_cstr(w, group_address && g->brokers[i]->id == MASTER_ID ? group_address
+									   : g->brokers[i]->addr);
 	}
 	jw_object_end(w);
 }
 
-static void write_group(struct json_writer *w, const struct broker_group *g, bool as_master)
+static void write_group(struct json_writer *w, const struct broker_group *g, bool as_master,
+			const char *group_address)
 {
 	jw_object(w);
-	write_addrs(w, g, as_master);
+	write_addrs(w, g, as_master, group_address);
 	jw_put_cstr(w, "brokerName", g->name);
 	jw_put_cstr(w, "cluster", g->cluster->name);
 	jw_put_bool(w, "enableActingMaster", g->enable_acting_master);
@@ -114,6 +117,14 @@ static void write_mappings(struct json_writer *w, const struct topic_route *t)
 	jw_object_end(w);
 }
 
+/* Only topic routes give the group address. Tools take addresses from the cluster information, and
+ * their requests must reach the master itself, because other replicas do not relay them. */
+static const char *group_address_of(const struct namesrv *n, const struct broker_group *g)
+{
+	const struct watched_group *watched = watched_group(&n->watched, slice_str(g->name));
+	return watched && watched->record.group_address[0] ? watched->record.group_address : NULL;
+}
+
 static void write_route(struct json_writer *w, const struct route_query *q)
 {
 	struct mosaic_slice order = { NULL, 0 };
@@ -123,7 +134,8 @@ static void write_route(struct json_writer *w, const struct route_query *q)
 	for (uint32_t i = 0; i < q->topic->n; i++) {
 		const struct queue_data *queue = &q->topic->queues[i];
 		if (in_zone(q, queue))
-			write_group(w, queue->group, acts_as_master(q, queue));
+			write_group(w, queue->group, acts_as_master(q, queue),
+				    group_address_of(q->n, queue->group));
 	}
 	jw_array_end(w);
 	write_filter_servers(w, q);
@@ -183,7 +195,7 @@ void on_get_cluster_info(void *service, struct request *req)
 	jw_object(&w);
 	for (uint32_t pos = 0; (e = map_next(&n->routes.groups, &pos));) {
 		jw_key_slice(&w, e->key);
-		write_group(&w, e->value, false);
+		write_group(&w, e->value, false, NULL);
 	}
 	jw_object_end(&w);
 	jw_key(&w, "clusterAddrTable");

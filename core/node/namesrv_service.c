@@ -1,5 +1,8 @@
 #include "node/namesrv_service.h"
 #include "base/err.h"
+#include "base/own_address.h"
+#include <arpa/inet.h>
+#include <stdio.h>
 #include <string.h>
 
 static void on_request(void *ctx, struct request *req)
@@ -14,6 +17,18 @@ static void on_peer_closed(void *ctx, struct peer *peer)
 	namesrv_peer_closed(n->namesrv, peer);
 }
 
+static int create_coordinator(struct namesrv_service *n, struct mosaic_error *err)
+{
+	const struct plugin_instance *place = &n->config.coordinator;
+	const struct node_hosts *hosts = n->config.endpoint.hosts;
+	if (!place->plugin)
+		return 0;
+	n->coordinator.name = place->plugin->desc.name;
+	return guard_coordinator(&n->coordinator_guard, place,
+				 hosts->make(hosts->ctx, n->coordinator.name, NULL, n),
+				 &n->coordinator.ops, &n->coordinator.instance, err);
+}
+
 static int create_services(struct namesrv_service *n, struct mosaic_error *err)
 {
 	const struct mosaic_host *core = n->config.endpoint.hosts->core;
@@ -23,6 +38,7 @@ static int create_services(struct namesrv_service *n, struct mosaic_error *err)
 		return rc;
 	n->has_kv = true;
 	c.host = core;
+	c.coordinator = n->coordinator;
 	c.docs = (struct namesrv_docs){ .ctx = &n->kv,
 					.kv_config = buf_slice(&n->kv.content),
 					.save = kv_file_save };
@@ -39,6 +55,8 @@ static int create_services(struct namesrv_service *n, struct mosaic_error *err)
 static void namesrv_service_destroy(void *service)
 {
 	struct namesrv_service *n = OBJECT_OF(service, namesrv_service, NAMESRV_SERVICE_MAGIC);
+	if (n->coordinator.ops)
+		n->coordinator.ops->destroy(n->coordinator.instance);
 	if (n->namesrv)
 		namesrv_destroy(n->namesrv);
 	if (n->has_kv)
@@ -57,15 +75,46 @@ int namesrv_service_create(struct namesrv_service *n, const struct namesrv_servi
 		(struct peer_handler){ .ctx = n, .request = on_request, .closed = on_peer_closed };
 	int rc = endpoint_create(&n->endpoint, &config->endpoint, NULL, n, err);
 	if (rc == 0)
+		rc = create_coordinator(n, err);
+	if (rc == 0)
 		rc = create_services(n, err);
 	if (rc != 0)
 		namesrv_service_destroy(n);
 	return rc;
 }
 
+/* A NameServer that listens on all interfaces gives tools the machine's first address. */
+static void set_address(struct namesrv_service *n)
+{
+	char host[256] = "", address[272];
+	uint32_t port;
+	uint8_t ip[16];
+	(void)!value_parse_address(n->config.endpoint.listen, host, sizeof(host), &port);
+	if (!host[0] || strcmp(host, "0.0.0.0") == 0 || strcmp(host, "::") == 0) {
+		uint32_t len = own_address(ip);
+		if (len == 0 || !inet_ntop(len == 4 ? AF_INET : AF_INET6, ip, host, sizeof(host)))
+			snprintf(host, sizeof(host), "127.0.0.1");
+	}
+	snprintf(address, sizeof(address), strchr(host, ':') ? "[%s]:%u" : "%s:%u", host,
+		 n->endpoint.port);
+	namesrv_set_address(n->namesrv, address);
+}
+
+static int open_coordinator(struct namesrv_service *n)
+{
+	if (!n->coordinator.ops)
+		return 0;
+	set_address(n);
+	int rc = n->coordinator.ops->open(n->coordinator.instance, n->err);
+	n->is_coordinator_open = rc == 0;
+	return rc;
+}
+
 static void end_start(struct namesrv_service *n, int status)
 {
 	const struct mosaic_host *core = n->config.endpoint.hosts->core;
+	if (status == 0)
+		status = open_coordinator(n);
 	if (status == 0)
 		namesrv_start(n->namesrv);
 	n->waiter->status = status;
@@ -89,10 +138,19 @@ static void namesrv_service_start(void *service, struct mosaic_req *req, struct 
 		claim_port(&n->endpoint.claim, n->config.endpoint.listen, on_claimed, n);
 }
 
-static void on_services_stopped(struct mosaic_req *step)
+static void on_coordinator_closed(struct mosaic_req *step)
 {
 	struct namesrv_service *n = step->data;
 	endpoint_close(&n->endpoint, n->waiter);
+}
+
+static void on_services_stopped(struct mosaic_req *step)
+{
+	struct namesrv_service *n = step->data;
+	step->done = on_coordinator_closed;
+	if (!n->is_coordinator_open ||
+	    n->coordinator.ops->close(n->coordinator.instance, step) != MOSAIC_PENDING)
+		on_coordinator_closed(step);
 }
 
 static void namesrv_service_stop(void *service, struct mosaic_req *req)

@@ -8,11 +8,13 @@
 #include "node/endpoint.h"
 #include "node/kv_file.h"
 #include "node/service.h"
+#include "plugin/guard_coordinator.h"
 
 struct namesrv_service_config {
 	struct endpoint_config endpoint;
 	const char *kv_path; /* NULL: memory only */
-	struct namesrv_config settings; /* host and docs are set here */
+	struct plugin_instance coordinator; /* plugin NULL: none */
+	struct namesrv_config settings; /* host, docs and coordinator are set here */
 };
 
 #define NAMESRV_SERVICE_MAGIC OBJECT_WORD('n', 's', 'r', 'v')
@@ -26,6 +28,9 @@ struct namesrv_service {
 	struct dispatch dispatch;
 	struct peer_handler handler;
 	bool has_kv;
+	struct coordinator_guard coordinator_guard;
+	struct namesrv_coordinator coordinator;
+	bool is_coordinator_open;
 	struct mosaic_req step;
 	struct mosaic_req *waiter;
 	struct mosaic_error *err;

@@ -17,6 +17,12 @@ target_include_directories(test_support PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(test_support PRIVATE -Wno-conversion)
 target_link_libraries(test_support PUBLIC module_rpc module_wire module_base)
 
+# A coordinator plugin whose store and faults the test controls.
+add_library(test_coord_memory STATIC coord_memory.c)
+target_include_directories(test_coord_memory PUBLIC ${CMAKE_SOURCE_DIR}/tests)
+target_compile_options(test_coord_memory PRIVATE -Wno-conversion)
+target_link_libraries(test_coord_memory PUBLIC module_plugin module_base)
+
 # Starts the program as a child process. launcher.sh and launcher.py do the same for scripts.
 add_library(test_launcher STATIC launcher.c launcher_spawn.c)
 target_compile_options(test_launcher PRIVATE -Wno-conversion)

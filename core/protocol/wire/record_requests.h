@@ -8,7 +8,6 @@
  *
  *   Request fields   brokerName
  *                    brokerAddr     the sender's address as in the record; tools omit it
- *                    knownVersion   optional: the highest version that the sender has seen
  *   SUCCESS          The body is the record. The body is empty if the record does not exist.
  *   CONTROLLER_NOT_LEADER
  *                    The coordinator is unformed or unavailable. The remark has the cause.
@@ -42,7 +41,6 @@
 
 #define RECORD_FIELD_NAME "brokerName"
 #define RECORD_FIELD_ADDRESS "brokerAddr"
-#define RECORD_FIELD_KNOWN_VERSION "knownVersion"
 #define RECORD_FIELD_EXPECTED_BYTES "expectedBytes"
 #define RECORD_FIELD_IS_LEADER "isLeader"
 #define RECORD_FIELD_MASTER_ADDRESS "masterAddr"

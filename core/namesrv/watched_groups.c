@@ -1,0 +1,168 @@
+#include "namesrv/watched_groups.h"
+#include "base/mem.h"
+#include <stdlib.h>
+
+/* If no replica is heard for longer, this NameServer may itself have been paused or cut off. The
+ * rest of such a gap does not count as silence of any replica. */
+#define LONGEST_GAP_NS SECOND_NS
+#define ALIVE_NS (5 * SECOND_NS)
+
+static void drop_peer(struct replica_contact *contact)
+{
+	if (contact->peer)
+		peer_unref(contact->peer);
+	contact->peer = NULL;
+}
+
+static void drop_peers(struct watched_group *g)
+{
+	for (uint32_t i = 0; i < g->record.n_replicas; i++)
+		drop_peer(&g->contacts[i]);
+}
+
+static void forget(struct watched_groups *w, struct mosaic_slice name)
+{
+	struct watched_group *g = map_remove(&w->groups, name);
+	if (g)
+		drop_peers(g);
+	free(g);
+}
+
+void watched_groups_free(struct watched_groups *w)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&w->groups, &pos));) {
+		drop_peers(e->value);
+		free(e->value);
+	}
+	map_free(&w->groups);
+}
+
+struct watched_group *watched_group(const struct watched_groups *w, struct mosaic_slice name)
+{
+	return map_get(&w->groups, name);
+}
+
+const struct replica_contact *watched_group_contact(const struct watched_group *g, int64_t id)
+{
+	const struct group_replica *replica = group_record_replica(&g->record, id);
+	return replica ? &g->contacts[replica - g->record.replicas] : NULL;
+}
+
+bool watched_groups_is_alive(const struct watched_groups *w, struct mosaic_slice name, int64_t id)
+{
+	const struct watched_group *g = watched_group(w, name);
+	const struct replica_contact *contact = g ? watched_group_contact(g, id) : NULL;
+	return contact && contact->peer && peer_is_open(contact->peer) &&
+	       host_now_ns(w->routes->host) - contact->heard_ns < ALIVE_NS;
+}
+
+bool watched_group_deposes(const struct watched_group *g, struct mosaic_slice address, int64_t term)
+{
+	/* A master that has resigned stays until its successor is named, because it relays. */
+	const struct group_replica *master = group_record_replica(&g->record, g->record.master);
+	return master && term <= g->record.term && !slice_is(address, master->address);
+}
+
+static struct route_broker *registered_master(const struct watched_groups *w,
+					      struct mosaic_slice name)
+{
+	const struct broker_group *group = map_get(&w->routes->groups, name);
+	return group ? group_master(group) : NULL;
+}
+
+/* ---- records ---- */
+
+static void replace_record(struct watched_group *g, const struct group_record *record,
+			   uint64_t now_ns)
+{
+	struct replica_contact contacts[GROUP_RECORD_MAX_REPLICAS] = { 0 };
+	for (uint32_t i = 0; i < record->n_replicas; i++) {
+		int64_t id = record->replicas[i].id;
+		const struct replica_contact *old = watched_group_contact(g, id);
+		bool has_new_term = id == record->master && record->term != g->record.term;
+		contacts[i].id = id;
+		contacts[i].heard_ns = old && !has_new_term ? old->heard_ns : now_ns;
+		if (old && old->peer && (!has_new_term || peer_is_open(old->peer)))
+			contacts[i].peer = peer_ref(old->peer);
+	}
+	drop_peers(g);
+	g->record = *record;
+	memcpy(g->contacts, contacts, sizeof(contacts));
+}
+
+static bool is_later(const struct group_record *a, const struct group_record *b)
+{
+	return a->term != b->term ? a->term > b->term : a->version > b->version;
+}
+
+void watched_groups_update(struct watched_groups *w, struct mosaic_slice name,
+			   struct mosaic_slice text)
+{
+	const struct mosaic_host *host = w->routes->host;
+	struct watched_group *g = watched_group(w, name);
+	struct group_record record;
+	if (text.len == 0 || group_record_decode(text, &record, NULL) != 0) {
+		forget(w, name);
+		return;
+	}
+	if (g ? !is_later(&record, &g->record) : map_count(&w->groups) >= w->routes->max_brokers)
+		return;
+	if (!g) {
+		g = mem_alloc(sizeof(*g));
+		g->heard_ns = host_now_ns(host);
+		map_put(&w->groups, name, g);
+	}
+	replace_record(g, &record, host_now_ns(host));
+	struct route_broker *master = registered_master(w, name);
+	if (master &&
+	    watched_group_deposes(g, slice_str(master->addr), master->version.state_version)) {
+		LOG_INFO(host, "master_deposed", "broker=%.*s address=%s term=%lld",
+			 SLICE_ARG(name), master->addr, (long long)record.term);
+		routes_unregister(w->routes, master);
+	}
+}
+
+/* ---- silence ---- */
+
+static void remove_master_if_silent(struct watched_groups *w, struct mosaic_slice name,
+				    const struct watched_group *g, uint64_t now_ns)
+{
+	const struct replica_contact *contact = watched_group_contact(g, g->record.master);
+	struct route_broker *master = registered_master(w, name);
+	uint64_t timeout_ns = (uint64_t)g->record.timeout_ms * MS_NS;
+	if (!contact || !master || timeout_ns == 0 ||
+	    master->version.state_version > g->record.term ||
+	    now_ns - contact->heard_ns <= timeout_ns || now_ns - master->heard_ns <= timeout_ns)
+		return;
+	LOG_WARN(w->routes->host, "broker_expired", "broker=%.*s id=0 address=%s silent_ms=%llu",
+		 SLICE_ARG(name), master->addr,
+		 (unsigned long long)((now_ns - contact->heard_ns) / MS_NS));
+	/* If the master is alive, the closed connection makes it register again. */
+	peer_close(master->peer, false, "broker expired");
+	routes_unregister(w->routes, master);
+}
+
+void watched_groups_hear(struct watched_groups *w, struct mosaic_slice name,
+			 struct mosaic_slice address, struct peer *peer)
+{
+	struct watched_group *g = watched_group(w, name);
+	uint64_t now_ns = host_now_ns(w->routes->host);
+	if (!g || address.len == 0)
+		return;
+	uint64_t gap_ns = now_ns - g->heard_ns;
+	uint64_t excused_ns = gap_ns > LONGEST_GAP_NS ? gap_ns - LONGEST_GAP_NS : 0;
+	g->heard_ns = now_ns;
+	for (uint32_t i = 0; i < g->record.n_replicas; i++) {
+		struct replica_contact *contact = &g->contacts[i];
+		bool is_sender = slice_is(address, g->record.replicas[i].address);
+		contact->heard_ns += excused_ns;
+		if (is_sender || contact->heard_ns > now_ns)
+			contact->heard_ns = now_ns;
+		if (is_sender && contact->peer != peer) {
+			drop_peer(contact);
+			contact->peer = peer_ref(peer);
+		}
+	}
+	remove_master_if_silent(w, name, g, now_ns);
+}

@@ -1,0 +1,48 @@
+/*
+ * The groups that use automatic failover, as this NameServer knows them: the last group record that
+ * passed through the NameServer, and when each replica last sent a request. Replicas read their
+ * record twice a second, which keeps this table current. The routes follow the table. All [core].
+ */
+#ifndef NAMESRV_WATCHED_GROUPS_H
+#define NAMESRV_WATCHED_GROUPS_H
+
+#include "namesrv/routes.h"
+#include "wire/group_record.h"
+
+struct replica_contact {
+	int64_t id;
+	uint64_t heard_ns;
+	struct peer *peer; /* of the last request; a reference, or NULL */
+};
+
+struct watched_group {
+	struct group_record record;
+	struct replica_contact contacts[GROUP_RECORD_MAX_REPLICAS]; /* as record.replicas */
+	uint64_t heard_ns; /* the last request of any replica */
+};
+
+struct watched_groups {
+	struct routes *routes;
+	struct map groups; /* broker name -> struct watched_group; at most routes->max_brokers */
+};
+
+void watched_groups_free(struct watched_groups *w);
+/* Returns NULL if no record of the group is known. */
+struct watched_group *watched_group(const struct watched_groups *w, struct mosaic_slice name);
+/* Stores a record that the coordinator has returned or accepted, unless a later one is known, and
+ * removes a deposed master from the routes. An empty or invalid record removes the group. */
+void watched_groups_update(struct watched_groups *w, struct mosaic_slice name,
+			   struct mosaic_slice text);
+/* Notes a request of the replica at `address`, and removes a silent master from the routes. */
+void watched_groups_hear(struct watched_groups *w, struct mosaic_slice name,
+			 struct mosaic_slice address, struct peer *peer);
+/* Returns true if the record names another master than the broker at `address`. `term` is that
+ * broker's term; a record of an earlier term is outdated and deposes nobody. */
+bool watched_group_deposes(const struct watched_group *g, struct mosaic_slice address,
+			   int64_t term);
+/* Returns NULL if the record has no replica with this id. */
+const struct replica_contact *watched_group_contact(const struct watched_group *g, int64_t id);
+/* Returns true if the replica is connected and has sent a request in the last few seconds. */
+bool watched_groups_is_alive(const struct watched_groups *w, struct mosaic_slice name, int64_t id);
+
+#endif
