@@ -25,6 +25,7 @@ mosaic_module(protocol/wire USES base
 	PUBLIC codes.h frame.h header.h json.h json_steps.h language.h light.h message.h
 	property_lines.h props.h recall_handle.h receipt.h remarks.h group_record.h
 	record_requests.h signature.h)
+mosaic_module(protocol/codec USES base)
 mosaic_module(protocol/rpc USES wire base)
 mosaic_module(protocol/dispatch USES rpc wire base)
 

@@ -1,10 +1,9 @@
 # The mosaic program: main.c and one directory per group of commands.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
-# Bodies are read as the client reads them; the archive hides it.
-add_executable(mosaic ${sources} ${mosaic_SOURCE_DIR}/sdk/client/engine/codec.c)
+add_executable(mosaic ${sources})
 set_target_properties(mosaic PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${mosaic_BINARY_DIR})
 target_link_libraries(mosaic PRIVATE module_node plugin_templates ${mosaic_BINARY_DIR}/sdk/client/libmosaic.a ltdl
-	uv deflate jansson z lz4 zstd pthread)
+	uv deflate jansson module_codec pthread)
 # Of the client the program sees what its headers say, as a user's would, and request.h.
 target_include_directories(mosaic PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${mosaic_SOURCE_DIR}/sdk/client)
 add_dependencies(mosaic mosaic_client_archive http_module)

@@ -8,7 +8,7 @@
 
 #include "base/hash.h"
 #include "base/mem.h"
-#include "engine/codec.h"
+#include "codec/codec.h"
 #include "consumer/allocate.h"
 #include "consumer/offset_file.h"
 #include "consumer/process_queue.h"

@@ -1,6 +1,6 @@
 /* The n-th allocation on the caller's thread fails, n from 1 until there is no n-th. */
 #include "send_rig.h"
-#include "engine/codec.h"
+#include "codec/codec.h"
 #include "engine/received.h"
 #include "wire/message.h"
 #include "wrap_alloc.h"

@@ -1,6 +1,6 @@
 /* Routes, choice of queues, retries: the engine under virtual time. */
 #include "send_rig.h"
-#include "engine/codec.h"
+#include "codec/codec.h"
 #include "producer/linger.h"
 #include "wire/message.h"
 #include "wire/props.h"

@@ -2,7 +2,7 @@
 #include "admin/admin.h"
 #include "base/bytes.h"
 #include "base/map.h"
-#include "engine/codec.h"
+#include "codec/codec.h"
 #include "metadata/names.h"
 #include "wire/message.h"
 #include "wire/props.h"

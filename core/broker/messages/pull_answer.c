@@ -101,6 +101,7 @@ void pull_answer(const struct pull *p, struct pull_work *w)
 {
 	const struct gather *g = &w->gather;
 	stats_got(p->pulls->tables.stats, p->topic, p->group, g->n_records, g->n_bytes);
+	ticket_delivers(&p->req->ticket, g->n_records, g->n_bytes);
 	if (g->n_records == 0 || g->n_bytes <= COPY_MAX)
 		pull_answer_copy(p, w);
 	else

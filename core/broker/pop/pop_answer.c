@@ -266,6 +266,7 @@ static void lease_picks(const struct pop *p)
 	}
 	p->pops->stats.popped += p->n_picks;
 	stats_got(p->pops->tables.stats, p->key.topic, p->key.group, p->n_picks, p->records.len);
+	ticket_delivers(&p->req->ticket, p->n_picks, p->records.len);
 }
 
 void pop_answer(struct pop *p)

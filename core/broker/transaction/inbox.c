@@ -44,12 +44,12 @@ void inbox_log_lost_commit(const struct request *req, const char *reason)
 
 static void answer(struct transactions *t, const struct request *req, struct send_result result)
 {
-	if (req->ticket.oneway || result.status == MOSAIC_PENDING) /* the job responds itself */
+	if (result.status == MOSAIC_PENDING) /* the job responds itself */
 		return;
-	if (result.status == 0)
-		sends_answer_kept(t->sends, req);
-	else
+	if (result.status != 0) /* also for a one-way request, so that hooks learn of the failure */
 		sends_answer_failed(t->sends, &req->ticket, result);
+	else if (!req->ticket.oneway)
+		sends_answer_kept(t->sends, req);
 }
 
 /* The read of its record has ended. False: it waits for room. */

@@ -63,6 +63,7 @@ struct peer {
 	struct peer_log *log;           /* its listener's */
 	const struct signer *signer;    /* signs our requests on this connection; may be NULL */
 	struct peer_access *access;     /* its logins (rpc/caller.h); NULL until the first check */
+	struct request_observer *observer; /* of its requests (rpc/observer.h), or NULL */
 	struct list held;  /* the service's: requests of this peer that it holds */
 	int32_t next_opaque;
 	bool is_counted, is_greeted; /* at a client: among its connections; by a heartbeat */

@@ -10,6 +10,7 @@
  */
 #include "rpc/request.h"
 #include "base/mem.h"
+#include "rpc/observer.h"
 #include "wire/codes.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -21,6 +22,8 @@ struct ticket ticket_keep(const struct ticket *ticket)
 {
 	struct ticket kept = *ticket;
 	kept.peer = peer_ref(ticket->peer);
+	if (UNLIKELY(kept.observation))
+		kept.peer->observer->kept(kept.peer->observer, kept.observation);
 	return kept;
 }
 
@@ -28,8 +31,19 @@ void ticket_drop(struct ticket *ticket)
 {
 	struct peer *peer = ticket->peer;
 	ticket->peer = NULL;
-	if (peer)
-		peer_unref(peer);
+	if (!peer)
+		return;
+	if (UNLIKELY(ticket->observation))
+		peer->observer->dropped(peer->observer, ticket->observation);
+	peer_unref(peer);
+}
+
+void ticket_delivers(const struct ticket *ticket, uint32_t n_messages, uint64_t bytes)
+{
+	if (!ticket->observation)
+		return;
+	struct request_observer *observer = ticket->peer->observer;
+	observer->delivered(observer, ticket->observation, n_messages, bytes);
 }
 
 /* Copies the bytes of a slice to *at and points the slice at the copy. A null stays null. */
@@ -82,7 +96,13 @@ bool reply_begin(struct reply *r, const struct ticket *to, int32_t code, uint32_
 		 uint32_t body_room)
 {
 	struct peer *peer = to->peer;
-	if (to->oneway || !peer_is_open(peer))
+	if (UNLIKELY(to->oneway || to->observation)) {
+		if (to->observation)
+			peer->observer->responded(peer->observer, to->observation, code);
+		if (to->oneway)
+			return false;
+	}
+	if (!peer_is_open(peer))
 		return false;
 	if (room < HEADER_ROOM)
 		room = HEADER_ROOM;

@@ -16,9 +16,12 @@ struct ticket {
 	struct peer *peer;
 	int32_t opaque;
 	int32_t version;
-	bool oneway;
+	/* These two share one word, so that a single comparison shows that both are zero. */
+	bool oneway : 1;
+	uint32_t observation : 31; /* see rpc/observer.h; 0 if the request is not observed */
 	uint16_t login; /* identifies the caller among the peer's logins; 0: no access check ran */
 };
+#define TICKET_OBSERVATION_MAX 0x7fffffffu
 
 struct request {
 	struct ticket ticket; /* borrowed: no reference of its own */
@@ -29,6 +32,8 @@ struct request {
 /* The same ticket with a reference to the peer; give it back with ticket_drop after answering. */
 struct ticket ticket_keep(const struct ticket *ticket);
 void ticket_drop(struct ticket *ticket);
+/* Reports the messages that the response to a pull or pop contains, if the request is observed. */
+void ticket_delivers(const struct ticket *ticket, uint32_t n_messages, uint64_t bytes);
 
 /* A copy of a request on the heap, with its own frame and a reference to its peer. NULL when memory
  * is out. kept->bytes is what it weighs, for bounds. */

@@ -8,7 +8,7 @@
  */
 #include "base/err.h"
 #include "base/mem.h"
-#include "engine/codec.h"
+#include "codec/codec.h"
 #include "consumer/push.h"
 #include "consumer/received_set.h"
 #include "wire/codes.h"

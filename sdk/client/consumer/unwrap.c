@@ -1,6 +1,6 @@
 #include "consumer/unwrap.h"
 #include "base/bytes.h"
-#include "engine/codec.h"
+#include "codec/codec.h"
 #include "consumer/received_set.h"
 #include <stdlib.h>
 

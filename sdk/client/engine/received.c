@@ -1,5 +1,5 @@
 #include "engine/received.h"
-#include "engine/codec.h"
+#include "codec/codec.h"
 #include "wire/props.h"
 #include <stdlib.h>
 

@@ -4,7 +4,7 @@
  */
 #include "base/bytes.h"
 #include "base/hash.h"
-#include "engine/codec.h"
+#include "codec/codec.h"
 #include "producer/send.h"
 #include "wire/codes.h"
 #include "wire/message.h"

@@ -1,6 +1,6 @@
 /* Bodies, compressed as RocketMQ's clients do it: zlib, LZ4 frames, zstd. [any] */
-#ifndef CLIENT_CODEC_H
-#define CLIENT_CODEC_H
+#ifndef CODEC_CODEC_H
+#define CODEC_CODEC_H
 
 #include "base/slice.h"
 #include "base/compiler.h"

@@ -1,5 +1,5 @@
 /* Levels are those of the Java client (5 of zlib and zstd, LZ4's default). */
-#include "engine/codec.h"
+#include "codec/codec.h"
 #include <lz4frame.h>
 #include <mosaic/producer.h>
 #include <stdlib.h>
