@@ -28,6 +28,7 @@ mosaic_module(protocol/wire USES base
 mosaic_module(protocol/codec USES base)
 mosaic_module(protocol/rpc USES wire base)
 mosaic_module(protocol/dispatch USES rpc wire base)
+mosaic_module(protocol/hooks USES dispatch rpc codec wire base PUBLIC chain.h handlers.h)
 
 # Commit log, consume queues and key index.
 mosaic_module(storage/records USES wire base)
@@ -78,7 +79,7 @@ mosaic_module(web/httpd USES http base)
 
 # The composition root: configuration to plugins to running services.
 mosaic_module(node USES http broker handlers static_topic ha cluster transaction pop reply timer messages
-	metadata namesrv log index records config plugin loop dispatch rpc wire base
+	metadata namesrv log index records config plugin loop hooks dispatch rpc wire base
 	PUBLIC kv_file.h node.h options.h requests_page.h)
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME broker) # beside it: client, plugin

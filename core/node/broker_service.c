@@ -238,7 +238,11 @@ int broker_service_create(struct broker_service *n, const struct broker_service_
 					.handler = &n->handler,
 					.take = take_request };
 	vip_init(&n->vip, &vip);
-	return 0;
+	rc = endpoint_add_hooks(&n->endpoint, &n->dispatch, config->settings.self.name,
+				&n->broker->config.messages.max_message_bytes, err);
+	if (rc != 0)
+		broker_service_destroy(n);
+	return rc;
 }
 
 /* ---- start ---- */

@@ -20,6 +20,30 @@ int endpoint_create(struct endpoint *e, const struct endpoint_config *config,
 	return rc;
 }
 
+int endpoint_add_hooks(struct endpoint *e, struct dispatch *dispatch, const char *server,
+		       const uint32_t *max_body_bytes, struct mosaic_error *err)
+{
+	const struct hook_chain_config chain =
+		{ .server = server, .max_body_bytes = max_body_bytes };
+	e->dispatch = dispatch;
+	return hook_set_init(&e->hooks, e->config.hosts, e->config.hooks, e->config.n_hooks, chain,
+			     err);
+}
+
+/* Returns the handler that first receives the requests of a listener. */
+static const struct peer_handler *wrap_handler(struct endpoint *e, const struct peer_listener *l,
+					       const struct peer_handler *handler)
+{
+	struct hook_chain *chain = e->hooks.chain;
+	size_t index = l == &e->vip;
+	if (chain)
+		handler = hook_wrap_inner(&e->hooked[index].inner, chain, handler);
+	/* Access control belongs between the two wrappers. */
+	if (chain)
+		handler = hook_wrap_outer(&e->hooked[index].outer, chain, e->dispatch, handler);
+	return handler;
+}
+
 /* "0.0.0.0:port" means everywhere, which on a machine with IPv6 alone is [::]. */
 static const char *where_to_listen(struct endpoint *e)
 {
@@ -39,7 +63,7 @@ static int listen_at(struct endpoint *e, struct peer_listener *l, const char *ad
 	l->listener.max_frame = FRAME_MAX;
 	l->host = e->config.hosts->core;
 	l->ops = e->ops;
-	l->handler = handler;
+	l->handler = wrap_handler(e, l, handler);
 	l->max_peers = e->config.max_connections;
 	return peer_listen(l, e->transport, err);
 }
@@ -93,9 +117,18 @@ void endpoint_unlisten(struct endpoint *e)
 	claim_close(&e->claim);
 }
 
+static void on_transport_closed(struct mosaic_req *req)
+{
+	struct endpoint *e = req->data;
+	e->closing->status = req->status;
+	hook_set_close(&e->hooks, e->closing);
+}
+
 void endpoint_close(struct endpoint *e, struct mosaic_req *req)
 {
-	int rc = e->ops->close(e->transport, req);
+	e->closing = req;
+	e->transport_close = (struct mosaic_req){ .done = on_transport_closed, .data = e };
+	int rc = e->ops->close(e->transport, &e->transport_close);
 	ASSERT(rc >= 0); /* closing once is always accepted */
 }
 
@@ -107,5 +140,6 @@ void endpoint_destroy(struct endpoint *e)
 		e->ops->destroy(e->transport);
 	if (e->host)
 		hosts->mute(hosts->ctx, e->host);
+	hook_set_fini(&e->hooks);
 	memset(e, 0, sizeof(*e));
 }

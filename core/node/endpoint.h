@@ -3,7 +3,9 @@
 #ifndef NODE_ENDPOINT_H
 #define NODE_ENDPOINT_H
 
+#include "hooks/handlers.h"
 #include "node/claim.h"
+#include "node/hook_set.h"
 #include "node/hosts.h"
 #include "plugin/guard.h"
 #include "rpc/listener.h"
@@ -13,6 +15,8 @@ struct endpoint_config {
 	struct plugin_instance transport;
 	const char *listen; /* "0.0.0.0:10911"; port 0: any. Outlives the endpoint */
 	uint32_t max_connections;
+	const struct plugin_instance *hooks; /* outlive the endpoint */
+	uint32_t n_hooks;
 };
 
 struct endpoint {
@@ -29,6 +33,12 @@ struct endpoint {
 	char vip_address[272];
 	bool has_vip;
 	struct claim claim;
+	struct hook_set hooks;
+	struct dispatch *dispatch; /* set by endpoint_add_hooks() */
+	struct {
+		struct hook_wrapper outer, inner;
+	} hooked[2]; /* for `listener` and `vip` */
+	struct mosaic_req transport_close, *closing;
 };
 
 /* 0, or what the transport said; endpoint_destroy() follows in either case. events may be NULL.
@@ -36,6 +46,10 @@ struct endpoint {
 NODISCARD int endpoint_create(struct endpoint *e, const struct endpoint_config *config,
 			      const struct host_events *events, void *user,
 			      struct mosaic_error *err);
+/* Creates the configured hooks, before the endpoint listens. `server` and `max_body_bytes` are as
+ * in struct hook_chain_config. Returns 0 or a plugin's error. [main] */
+NODISCARD int endpoint_add_hooks(struct endpoint *e, struct dispatch *dispatch, const char *server,
+				 const uint32_t *max_body_bytes, struct mosaic_error *err);
 NODISCARD int endpoint_listen(struct endpoint *e, const struct peer_handler *handler,
 			      struct mosaic_error *err);
 /* After endpoint_listen: at the port less 2 too, with a handler of its own. Clients of before 4.5
@@ -48,7 +62,7 @@ uint32_t endpoint_vip_port(const struct endpoint *e);
 void endpoint_unlisten_vip(struct endpoint *e);
 /* No new peers; also when it never listened. */
 void endpoint_unlisten(struct endpoint *e);
-/* Ends all peers, then req->done. Once. */
+/* Closes all connections and then the hooks, and then calls req->done. Call it only once. */
 void endpoint_close(struct endpoint *e, struct mosaic_req *req);
 void endpoint_destroy(struct endpoint *e); /* [main] */
 

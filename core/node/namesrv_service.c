@@ -78,6 +78,8 @@ int namesrv_service_create(struct namesrv_service *n, const struct namesrv_servi
 		rc = create_coordinator(n, err);
 	if (rc == 0)
 		rc = create_services(n, err);
+	if (rc == 0)
+		rc = endpoint_add_hooks(&n->endpoint, &n->dispatch, "", NULL, err);
 	if (rc != 0)
 		namesrv_service_destroy(n);
 	return rc;

@@ -53,6 +53,8 @@ int roles_add_namesrv(struct roles *r, struct core_thread *t, struct mosaic_erro
 		.kv_path = c->kv_config,
 		.settings = *(const struct namesrv_config *)c->parts,
 	};
+	nc.endpoint.hooks = c->hooks.items;
+	nc.endpoint.n_hooks = c->hooks.count;
 	nc.settings.listen_port = port;
 	struct namesrv_service *service = mem_alloc(sizeof(*service));
 	int rc = namesrv_service_create(service, &nc, err);
@@ -86,6 +88,8 @@ int roles_add_broker(struct roles *r, struct core_thread *t, uint32_t index,
 		.settings = parts->broker,
 	};
 	struct broker_config *settings = &bc.settings;
+	bc.endpoint.hooks = c->hooks.items;
+	bc.endpoint.n_hooks = c->hooks.count;
 	settings->self.cluster = c->cluster;
 	settings->self.name = c->name;
 	settings->self.broker_id = c->id;

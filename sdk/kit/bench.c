@@ -98,7 +98,7 @@ static void of_kind(const struct trial *t)
 	else if (t->plugin->desc.kind == MOSAIC_FILTER)
 		of_filter(t);
 	else
-		trial_skip("there is no benchmark for flush plugins");
+		trial_skip("there is no benchmark for this plugin kind");
 }
 
 const struct rule bench_rules[] = {

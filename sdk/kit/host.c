@@ -6,6 +6,7 @@
 #include <mosaic/balance.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
+#include <mosaic/hook.h>
 #include <mosaic/kit.h>
 #include <mosaic/replication.h>
 #include <mosaic/transport.h>
@@ -318,6 +319,7 @@ static uint32_t kind_version(const struct mosaic_host *host, uint32_t kind)
 		[MOSAIC_BALANCE] = MOSAIC_BALANCE_MAJOR << 16 | MOSAIC_BALANCE_MINOR,
 		[MOSAIC_TRANSPORT] = MOSAIC_TRANSPORT_MAJOR << 16 | MOSAIC_TRANSPORT_MINOR,
 		[MOSAIC_FILTER] = MOSAIC_FILTER_MAJOR << 16 | MOSAIC_FILTER_MINOR,
+		[MOSAIC_HOOK] = MOSAIC_HOOK_MAJOR << 16 | MOSAIC_HOOK_MINOR,
 		[MOSAIC_AUTH] = MOSAIC_AUTH_MAJOR << 16 | MOSAIC_AUTH_MINOR,
 	};
 	(void)host;

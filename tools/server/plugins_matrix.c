@@ -30,6 +30,7 @@ struct matrix {
 	uint32_t n_all, n_bad, n_valid;
 	const char *set[ARRAY_LEN(places)]; /* a name for each place; NULL: empty */
 	const struct loaded_plugin *filter; /* NULL: the default filters */
+	const struct loaded_plugin *hook;   /* NULL: no hook */
 	const struct matrix_request *request;
 	bool as_json;
 	struct buf out;
@@ -117,6 +118,9 @@ static void write_broker(const struct matrix *m, struct buf *out)
 					    plugin_section(m, m->set[i]));
 	if (m->filter)
 		json_object_set_new(broker, "filters", filter_sections(m));
+	if (m->hook)
+		json_object_set_new(broker, "hooks",
+				    json_pack("[o]", plugin_section(m, m->hook->desc.name)));
 	char *text = json_dumps(broker, JSON_COMPACT);
 	buf_append_str(out, text);
 	free(text);
@@ -154,6 +158,8 @@ static void write_set(const struct matrix *m, const char *verdict, const char *t
 			buf_printf(out, "%-17s", m->set[i] ? m->set[i] : "-");
 		if (m->filter)
 			buf_printf(out, "%-16s ", m->filter->desc.name);
+		if (m->hook)
+			buf_printf(out, "%-16s ", m->hook->desc.name);
 		buf_printf(out, "%s: %s\n", verdict, text);
 		return;
 	}
@@ -165,6 +171,8 @@ static void write_set(const struct matrix *m, const char *verdict, const char *t
 	}
 	if (m->filter)
 		jw_put_cstr(&w, "filter", m->filter->desc.name);
+	if (m->hook)
+		jw_put_cstr(&w, "hook", m->hook->desc.name);
 	jw_put_cstr(&w, verdict, text);
 	if (m->request->with_config && strcmp(verdict, "survives") == 0)
 		write_run_members(m, out);
@@ -265,16 +273,41 @@ static void fill_from(struct matrix *m, uint32_t place)
 	}
 }
 
+/* Selects the default plugins, and the given replication plugin or none. */
+static void use_defaults(struct matrix *m, const char *replication)
+{
+	for (uint32_t i = 0; i < ARRAY_LEN(places); i++)
+		m->set[i] = places[i].kind == MOSAIC_REPLICATION
+				    ? replication
+				    : plugins_default(m->plugins, places[i].kind);
+}
+
 /* A filter does not depend on the other plugins, so each one is combined only with the defaults. */
 static void try_filters(struct matrix *m)
 {
-	for (uint32_t i = 0; i < ARRAY_LEN(places); i++)
-		m->set[i] = plugins_default(m->plugins, places[i].kind);
+	use_defaults(m, NULL);
 	for (uint32_t i = 0; i < m->n_all; i++) {
 		m->filter = m->all[i];
 		if (m->filter->desc.kind == MOSAIC_FILTER)
 			try_set(m);
 	}
+}
+
+/* A hook does not depend on the other plugins either. Each hook is combined with the defaults and
+ * each replication plugin, because a role change closes the hook and creates it again. */
+static void try_hooks(struct matrix *m)
+{
+	m->filter = NULL;
+	for (uint32_t i = 0; i < m->n_all; i++) {
+		m->hook = m->all[i];
+		for (uint32_t k = 0; k < m->n_all && m->hook->desc.kind == MOSAIC_HOOK; k++) {
+			if (m->all[k]->desc.kind != MOSAIC_REPLICATION)
+				continue;
+			use_defaults(m, m->all[k]->desc.name);
+			try_set(m);
+		}
+	}
+	m->hook = NULL;
 }
 
 static bool option_exists(const struct matrix *m, const char *given)
@@ -301,6 +334,7 @@ int plugins_matrix(struct plugins *plugins, const struct matrix_request *request
 		m.n_bad += !option_exists(&m, request->options[i]);
 	fill_from(&m, 0);
 	try_filters(&m);
+	try_hooks(&m);
 	if (as_json && m.out.len > 0)
 		m.out.len -= 2; /* the last comma */
 	printf(as_json ? "[\n%s\n]\n" : "%s", buf_cstr(&m.out));

@@ -20,6 +20,7 @@ static const struct kind {
 	{ "store", "\"store\": { \"plugin\": \"@NAME@\" }" },
 	{ "flush", DIRECTORY ",\n\t\t\"flush\": { \"plugin\": \"@NAME@\" }" },
 	{ "balance", DIRECTORY ",\n\t\t\"balance\": { \"plugin\": \"@NAME@\" }" },
+	{ "hook", DIRECTORY ",\n\t\t\"hooks\": [{ \"plugin\": \"@NAME@\" }]" },
 	{ "filter", DIRECTORY ",\n\t\t\"filters\": [{ \"plugin\": \"filter-tag\" }, "
 			      "{ \"plugin\": \"@NAME@\" }]" },
 };

@@ -43,6 +43,7 @@ static int create_once(void *creation, struct buf *out, struct mosaic_error *err
 	case MOSAIC_REPLICATION: CREATE_AND_DESTROY(replication); break;
 	case MOSAIC_BALANCE: CREATE_AND_DESTROY(balance); break;
 	case MOSAIC_FILTER: CREATE_AND_DESTROY(filter); break;
+	case MOSAIC_HOOK: CREATE_AND_DESTROY(hook); break;
 	case MOSAIC_AUTH: CREATE_AND_DESTROY(auth); break;
 	default: break;
 	}
@@ -71,6 +72,16 @@ static void try_plugin(const struct mosaic_host *host, const struct plugin_insta
 			     err.text + skip);
 	else
 		problems_add(problems, place, "%s", err.text[0] ? err.text : status_text(rc));
+}
+
+static void try_hooks(const struct mosaic_host *host, const struct config_hooks *hooks,
+		      bool in_child, const char *section, struct problems *problems)
+{
+	char where[300];
+	for (uint32_t i = 0; i < hooks->count; i++) {
+		path_at(where, sizeof(where), "%s.hooks[%u]", section, i);
+		try_plugin(host, &hooks->items[i], in_child, where, problems);
+	}
 }
 
 /* Slaves dial haPort, or the port behind that of the clients. */
@@ -110,6 +121,7 @@ static void try_broker(const struct mosaic_host *host, const struct config_broke
 		path_at(where, sizeof(where), "%s.filters[%u]", b->path, i);
 		try_plugin(host, &b->filters[i], notes != NULL, where, problems);
 	}
+	try_hooks(host, &b->hooks, notes != NULL, b->path, problems);
 	path_at(where, sizeof(where), "%s.store", b->path);
 	if (notes)
 		trial_store(&b->store, where, problems, notes);
@@ -156,6 +168,7 @@ static void try_all(const struct mosaic_host *host, const struct config *config,
 	for (uint32_t i = 0; i < config->n_brokers; i++)
 		try_broker(host, &config->brokers[i], problems, notes);
 	try_plugin(host, &config->namesrv.transport, notes != NULL, "namesrv.transport", problems);
+	try_hooks(host, &config->namesrv.hooks, notes != NULL, "namesrv", problems);
 	try_plugin(host, &config->access.auth, notes != NULL, "access", problems);
 	if (notes)
 		trial_files(config, problems, notes);

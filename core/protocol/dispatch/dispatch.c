@@ -31,6 +31,12 @@ static struct dispatch_entry *dispatch_find(struct dispatch *d, int32_t code)
 	return NULL;
 }
 
+const struct request_row *dispatch_row(struct dispatch *d, int32_t code)
+{
+	const struct dispatch_entry *e = dispatch_find(d, code);
+	return e ? e->row : NULL;
+}
+
 bool dispatch_refuses(struct dispatch *d, int32_t code, uint32_t place)
 {
 	const struct dispatch_entry *e = dispatch_find(d, code);

@@ -33,6 +33,8 @@ void dispatch_add(struct dispatch *d, const struct request_row *rows, uint32_t n
 		  void *service);
 /* place: bits of enum request_place, where the request arrived. */
 void dispatch_request(struct dispatch *d, struct request *req, uint32_t place);
+/* Returns the row for a request code, or NULL. */
+const struct request_row *dispatch_row(struct dispatch *d, int32_t code);
 /* Whether a request of this code would be refused there. */
 bool dispatch_refuses(struct dispatch *d, int32_t code, uint32_t place);
 /* The request whose handler runs, for a failed assertion; nothing when there is none. */

@@ -5,6 +5,7 @@
 #include <mosaic/balance.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
+#include <mosaic/hook.h>
 #include <mosaic/replication.h>
 #include <mosaic/store.h>
 #include <mosaic/transport.h>
@@ -39,6 +40,8 @@ uint32_t host_kind_version(const struct mosaic_host *h, uint32_t kind)
 		return MOSAIC_TRANSPORT_MAJOR << 16 | MOSAIC_TRANSPORT_MINOR;
 	case MOSAIC_FILTER:
 		return MOSAIC_FILTER_MAJOR << 16 | MOSAIC_FILTER_MINOR;
+	case MOSAIC_HOOK:
+		return MOSAIC_HOOK_MAJOR << 16 | MOSAIC_HOOK_MINOR;
 	case MOSAIC_AUTH:
 		return MOSAIC_AUTH_MAJOR << 16 | MOSAIC_AUTH_MINOR;
 	default:

@@ -28,6 +28,7 @@ static void load_namesrv(struct load *l, const json_t *object)
 	load_slot(l, &ns->transport, MOSAIC_TRANSPORT, true, transport, core_keys,
 		  "namesrv.transport");
 	load_pass_listen(&ns->transport, ns->listen);
+	load_hooks(l, &ns->hooks, object, "namesrv");
 }
 
 static void load_brokers(struct load *l, const json_t *one, const json_t *many)
@@ -238,6 +239,7 @@ static void free_broker(const struct config *c, struct config_broker *b)
 	for (uint32_t i = 0; i < b->n_filters; i++)
 		plugin_instance_free(&b->filters[i]);
 	free(b->filters);
+	free_hooks(&b->hooks);
 	value_free(config_broker_table.options, config_broker_table.n, b);
 	value_free(config_transport.options, config_transport.n, b);
 	free_section(&c->kinds->broker, b->parts);
@@ -252,6 +254,7 @@ void config_free(struct config **config)
 		free_broker(c, &c->brokers[i]);
 	free(c->brokers);
 	plugin_instance_free(&c->namesrv.transport);
+	free_hooks(&c->namesrv.hooks);
 	value_free(config_namesrv_table.options, config_namesrv_table.n, &c->namesrv);
 	free_section(&c->kinds->namesrv, c->namesrv.parts);
 	plugin_instance_free(&c->access.auth);

@@ -20,6 +20,7 @@
 #define CONFIG_FILE_MAX (1u << 20)
 #define CONFIG_BROKERS_MAX 64
 #define CONFIG_FILTERS_MAX 8 /* of one broker */
+#define CONFIG_HOOKS_MAX 32  /* of one broker or NameServer */
 
 /*
  * Options of the floors above: each part brings a table over a struct of its own. Parser, schema
@@ -46,10 +47,16 @@ struct config_kinds {
 	struct config_parts namesrv, broker;
 };
 
+struct config_hooks {
+	struct plugin_instance *items;
+	uint32_t count;
+};
+
 struct config_namesrv {
 	const char *listen;    /* "0.0.0.0:9876" */
 	const char *kv_config; /* file */
 	struct plugin_instance transport;
+	struct config_hooks hooks;
 	void *parts; /* config_parts.size bytes */
 };
 
@@ -72,6 +79,7 @@ struct config_broker {
 	struct plugin_instance transport, store, flush, replication, balance;
 	struct plugin_instance *filters;
 	uint32_t n_filters;
+	struct config_hooks hooks;
 	char store_note[640]; /* why `store` is the fallback; empty: it is not */
 	void *parts;          /* config_parts.size bytes */
 };

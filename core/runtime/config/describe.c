@@ -222,6 +222,13 @@ static void add_parts(json_t *properties, const struct config_parts *parts)
 	}
 }
 
+static void add_hooks(json_t *properties, struct plugins *plugins)
+{
+	json_t *hook = slot_schema(plugins, MOSAIC_HOOK, NULL, "inspects requests");
+	json_object_set_new(properties, "hooks",
+			    json_pack("{ssso}", "type", "array", "items", hook));
+}
+
 static json_t *broker_schema(struct plugins *plugins, const struct config_kinds *kinds)
 {
 	json_t *properties = table_properties(config_broker_table.options, config_broker_table.n);
@@ -237,6 +244,7 @@ static json_t *broker_schema(struct plugins *plugins, const struct config_kinds 
 	json_t *filter = slot_schema(plugins, MOSAIC_FILTER, NULL, "filters messages");
 	json_object_set_new(properties, "filters",
 			    json_pack("{ssso}", "type", "array", "items", filter));
+	add_hooks(properties, plugins);
 	return closed_object(properties);
 }
 
@@ -247,6 +255,7 @@ static json_t *namesrv_schema(struct plugins *plugins, const struct config_kinds
 	json_object_set_new(properties, "transport",
 			    slot_schema(plugins, MOSAIC_TRANSPORT, NULL,
 					"handles network connections"));
+	add_hooks(properties, plugins);
 	return closed_object(properties);
 }
 

@@ -44,6 +44,10 @@ void load_slot(struct load *l, struct plugin_instance *place, uint32_t kind, boo
 void load_store(struct load *l, struct config_broker *b, const json_t *object, const char *path);
 /* The list of filters; given NULL: those of the program. */
 void load_filters(struct load *l, struct config_broker *b, json_t *given, const char *path);
+/* Reads the "hooks" array of the section at `path`; `section` may be NULL. */
+void load_hooks(struct load *l, struct config_hooks *hooks, const json_t *section,
+		const char *path);
+void free_hooks(struct config_hooks *hooks);
 /* Reads the "access" section; NULL if the file has none. */
 void load_access(struct load *l, json_t *section);
 /* A transport that has an option "listen" of its own is given the address too. */

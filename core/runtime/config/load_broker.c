@@ -143,6 +143,7 @@ static void load_slots(struct load *l, struct config_broker *b, const json_t *ob
 	}
 	path_at(at, sizeof(at), "%s.filters", path);
 	load_filters(l, b, json_object_get(object, "filters"), at);
+	load_hooks(l, &b->hooks, object, path);
 }
 
 /* "listen" of a broker stands beside the options of its transport. */

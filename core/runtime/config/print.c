@@ -38,6 +38,8 @@ static void print_broker(const struct config_broker *b, struct buf *out)
 			     (const void *)((const uint8_t *)b + config_slots[i].offset), out);
 	for (uint32_t i = 0; i < b->n_filters; i++)
 		print_plugin("filter", &b->filters[i], out);
+	for (uint32_t i = 0; i < b->hooks.count; i++)
+		print_plugin("hook", &b->hooks.items[i], out);
 	if (b->store_note[0] != '\0')
 		buf_printf(out, "  note: %s\n", b->store_note);
 	buf_append_str(out, "  an acknowledged message survives: ");
@@ -73,6 +75,8 @@ void config_print(const struct config *c, struct buf *out)
 					"kvConfig"), &c->namesrv, out);
 		buf_append_byte(out, '\n');
 		print_plugin("transport", &c->namesrv.transport, out);
+		for (uint32_t i = 0; i < c->namesrv.hooks.count; i++)
+			print_plugin("hook", &c->namesrv.hooks.items[i], out);
 	}
 	for (uint32_t i = 0; i < c->n_brokers; i++)
 		print_broker(&c->brokers[i], out);

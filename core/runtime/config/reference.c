@@ -189,6 +189,14 @@ static void print_filters(struct plugins *plugins, struct buf *out)
 	plugins_each(plugins, print_plugin, &(struct chapter){ plugins, MOSAIC_FILTER, out });
 }
 
+static void print_hooks(struct plugins *plugins, struct buf *out)
+{
+	buf_append_str(out, "\n## broker.hooks and namesrv.hooks: the plugins that inspect requests"
+			    "\n\nFormat: `[{ \"plugin\": NAME, options }, ...]`. A plugin may be "
+			    "listed more than once. By default, there are no hooks.\n");
+	plugins_each(plugins, print_plugin, &(struct chapter){ plugins, MOSAIC_HOOK, out });
+}
+
 static void print_access(struct plugins *plugins, struct buf *out)
 {
 	buf_append_str(out, "\n## access\n\nFormat: `{ \"plugin\": NAME, options }`. The section "
@@ -213,4 +221,5 @@ void describe_reference(struct plugins *plugins, const struct config_kinds *kind
 	for (uint32_t i = 0; i < config_n_slots; i++)
 		print_chapter(plugins, &config_slots[i], out);
 	print_filters(plugins, out);
+	print_hooks(plugins, out);
 }

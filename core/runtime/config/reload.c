@@ -66,6 +66,19 @@ static void compare_filters(struct comparison c, struct config_broker *running,
 			      &running->filters[i], &fresh->filters[i]);
 }
 
+static void compare_hooks(struct comparison c, struct config_hooks *running,
+			  const struct config_hooks *fresh)
+{
+	char section[32];
+	if (running->count != fresh->count) {
+		list_key(&c.changes->waiting, &c, "hooks");
+		return;
+	}
+	for (uint32_t i = 0; i < running->count; i++)
+		compare_place(inside(&c, path_at(section, sizeof(section), "hooks[%u]", i)),
+			      &running->items[i], &fresh->items[i]);
+}
+
 static void ignore_problem(void *ctx, const char *key, const char *text)
 {
 	(void)ctx, (void)key, (void)text;
@@ -90,6 +103,7 @@ static void compare_broker(struct comparison c, const struct config_parts *parts
 		compare_place(inside(&c, config_slots[i].name), load_place(running, i),
 			      load_place(fresh, i));
 	compare_filters(c, running, fresh);
+	compare_hooks(c, &running->hooks, &fresh->hooks);
 	compare_parts(c, parts, running->parts, fresh->parts);
 }
 
@@ -134,6 +148,7 @@ void config_reload(struct config *running, const struct config *fresh,
 		struct config_namesrv *ns = &running->namesrv;
 		compare_table(c, &config_namesrv_table, ns, &fresh->namesrv);
 		compare_place(inside(&c, "transport"), &ns->transport, &fresh->namesrv.transport);
+		compare_hooks(c, &ns->hooks, &fresh->namesrv.hooks);
 		compare_parts(c, &running->kinds->namesrv, ns->parts, fresh->namesrv.parts);
 	}
 	for (uint32_t i = 0; i < running->n_brokers; i++) {

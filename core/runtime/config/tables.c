@@ -70,6 +70,8 @@ static const struct mosaic_option namesrv[] = {
 	  "state" },
 	{ "transport", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Plugin that handles network connections" },
+	{ "hooks", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
+	  "Array of hook plugins, which see each request in this order and may refuse it" },
 };
 
 static const struct mosaic_option broker[] = {
@@ -106,6 +108,8 @@ static const struct mosaic_option broker[] = {
 	  "Plugin that selects a queue for messages that do not specify one" },
 	{ "filters", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Array of plugins that filter messages for consumers, one per expression type" },
+	{ "hooks", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
+	  "Array of hook plugins, which see each request in this order and may refuse it" },
 };
 
 static const struct mosaic_option transport[] = {

@@ -7,6 +7,7 @@
 #define BALANCE(m) { #m, offsetof(struct mosaic_balance_ops, m) }
 #define TRANSPORT(m) { #m, offsetof(struct mosaic_transport_ops, m) }
 #define FILTER(m) { #m, offsetof(struct mosaic_filter_ops, m) }
+#define HOOK(m) { #m, offsetof(struct mosaic_hook_ops, m) }
 #define AUTH(m) { #m, offsetof(struct mosaic_auth_ops, m) }
 
 static const struct kind_member store_members[] = {
@@ -46,6 +47,8 @@ static const struct kind_member filter_members[] = {
 	FILTER(type), FILTER(example), FILTER(create), FILTER(destroy), FILTER(compile),
 	FILTER(release),
 };
+
+static const struct kind_member hook_members[] = { HOOK(create), HOOK(destroy) };
 
 static const struct kind_member auth_members[] = {
 	AUTH(create), AUTH(destroy), AUTH(identify), AUTH(allows),
@@ -98,6 +101,7 @@ static const struct kind kinds[PLUGIN_KINDS] = {
 	[MOSAIC_BALANCE] = { ROW(balance, BALANCE, 0), .last_0 = 1, .pairs = balance_pairs },
 	[MOSAIC_TRANSPORT] = { ROW(transport, TRANSPORT, 0), .last_0 = 2 },
 	[MOSAIC_FILTER] = { ROW_WITHOUT_CAPS(filter, FILTER, 0) },
+	[MOSAIC_HOOK] = { ROW_WITHOUT_CAPS(hook, HOOK, 0) },
 	[MOSAIC_AUTH] = { ROW_WITHOUT_CAPS(auth, AUTH, 0) },
 };
 

@@ -10,6 +10,7 @@
 #include <mosaic/balance.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
+#include <mosaic/hook.h>
 #include <mosaic/replication.h>
 #include <mosaic/store.h>
 #include <mosaic/transport.h>
@@ -30,6 +31,7 @@ struct loaded_plugin {
 		struct mosaic_balance_ops balance;
 		struct mosaic_transport_ops transport;
 		struct mosaic_filter_ops filter;
+		struct mosaic_hook_ops hook;
 		struct mosaic_auth_ops auth;
 	} ops; /* complete: only what may be NULL is */
 };

@@ -1,0 +1,375 @@
+/*
+ * The rules of <mosaic/hook.h>. The kit generates requests of every operation from the seed. The
+ * data of a request is in read-only pages, and each slice ends directly before an inaccessible
+ * page.
+ */
+#include "base/err.h"
+#include "rules.h"
+#include "wire/props.h"
+#include <malloc.h>
+#include <signal.h>
+#include <stdio.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#define REQUESTS 200
+#define OPEN_MAX 8          /* requests that wait for after() at the same time */
+#define ROUND_REQUESTS 20000 /* HOOK-05 compares the memory use after two such rounds */
+#define GROWTH_MAX (64 << 10)
+#define STEP_NS 10000000
+
+enum piece { USER, TOPIC, GROUP, FIELD_VALUE, PROPERTIES, BODY, N_PIECES };
+
+struct hook_trial {
+	const struct mosaic_hook_ops *ops;
+	struct mosaic_kit *kit;
+	struct mosaic_hook *hook;
+	struct mosaic_error error;
+	bool has_odd_data;     /* empty, binary and long values instead of ordinary ones */
+	bool is_fenced;        /* each request gets protected pages of its own */
+	bool has_odd_results;  /* denied requests, and results in a random order */
+	bool checks_verdicts;
+	uint64_t n_requests;
+	struct mosaic_request open[OPEN_MAX];
+	uint32_t n_open;
+};
+
+/* The data of one call. */
+struct call_data {
+	struct mosaic_hook_message message;
+	struct mosaic_slice pieces[N_PIECES];
+	struct mosaic_field field;
+	char text[N_PIECES][512];
+	uint8_t *pages; /* NULL unless the trial is fenced */
+};
+
+static const struct {
+	uint32_t operation;
+	int32_t code;
+	const char *name;
+} samples[] = {
+	{ MOSAIC_OP_SEND, 310, "SEND_MESSAGE_V2" },
+	{ MOSAIC_OP_RECEIVE, 11, "PULL_MESSAGE" },
+	{ MOSAIC_OP_CLIENT, 34, "HEART_BEAT" },
+	{ MOSAIC_OP_INSPECT, 202, "GET_TOPIC_STATS_INFO" },
+	{ MOSAIC_OP_CHANGE, 17, "UPDATE_AND_CREATE_TOPIC" },
+	{ MOSAIC_OP_CHANGE, 25, "UPDATE_BROKER_CONFIG" },
+	{ MOSAIC_OP_NODE, 103, "REGISTER_BROKER" },
+};
+
+/* ---- the data of a request ---- */
+
+static size_t page_bytes(void)
+{
+	return (size_t)sysconf(_SC_PAGESIZE);
+}
+
+static size_t generate(const struct hook_trial *p, enum piece piece, char text[512])
+{
+	static const char *const formats[] =
+		{ "user-", "topic-", "group-", "", "KEYS\001", "body " };
+	static const char odd[] = "\001\002\n\"\\%s{[=:\377\303a";
+	size_t len = (size_t)snprintf(text, 512, "%s%llu", formats[piece],
+				      (unsigned long long)p->n_requests);
+	if (!p->has_odd_data)
+		return len;
+	len = mosaic_kit_draw(p->kit, 3) == 0 ? 0 : mosaic_kit_draw(p->kit, 512);
+	/* Only the pieces that are slices may contain the NUL at the end of `odd`. */
+	for (size_t i = 0; i < len; i++)
+		text[i] = odd[mosaic_kit_draw(p->kit, sizeof(odd) - (piece <= GROUP))];
+	text[len] = '\0';
+	return len;
+}
+
+static void fence_pieces(struct call_data *d)
+{
+	size_t page = page_bytes();
+	d->pages = mmap(NULL, 2 * page * N_PIECES, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	if (d->pages == MAP_FAILED)
+		trial_skip("cannot allocate memory for a request");
+	for (size_t i = 0; i < N_PIECES; i++) {
+		uint8_t *start = d->pages + 2 * i * page;
+		size_t size = d->pieces[i].len + (i <= GROUP);
+		mprotect(start, page, PROT_READ | PROT_WRITE);
+		d->pieces[i].ptr = memcpy(start + page - size, d->text[i], size);
+		mprotect(start, page, PROT_READ);
+	}
+}
+
+static struct mosaic_slice find_field(const struct mosaic_request *request, const char *name)
+{
+	bool is_found = request->n_fields > 0 && slice_is(request->fields->name, name);
+	return is_found ? request->fields->value : slice(NULL, 0);
+}
+
+static struct mosaic_slice find_property(const struct mosaic_hook_message *m, const char *name)
+{
+	return props_find(m->properties, name);
+}
+
+static struct mosaic_slice body_of(const struct mosaic_hook_message *m)
+{
+	return ((const struct call_data *)(const void *)m)->pieces[BODY];
+}
+
+static void attach_data(const struct hook_trial *p, struct mosaic_request *r, struct call_data *d)
+{
+	d->pages = NULL;
+	for (enum piece i = 0; i < N_PIECES; i++)
+		d->pieces[i] = slice(d->text[i], generate(p, i, d->text[i]));
+	if (p->is_fenced)
+		fence_pieces(d);
+	d->field = (struct mosaic_field){ slice_str("queueId"), d->pieces[FIELD_VALUE] };
+	d->message = (struct mosaic_hook_message){ .struct_size = sizeof(d->message),
+						   .properties = d->pieces[PROPERTIES],
+						   .property = find_property,
+						   .body = body_of };
+	r->user = (const char *)d->pieces[USER].ptr;
+	r->topic = (const char *)d->pieces[TOPIC].ptr;
+	r->group = (const char *)d->pieces[GROUP].ptr;
+	r->fields = &d->field;
+	r->n_fields = 1;
+	r->body = d->pieces[BODY];
+}
+
+/* The pages stay mapped, so that a pointer that the hook has kept never becomes valid again. */
+static void revoke_data(const struct call_data *d)
+{
+	if (d->pages)
+		mprotect(d->pages, 2 * page_bytes() * N_PIECES, PROT_NONE);
+}
+
+/* ---- a host's calls ---- */
+
+static void report(struct hook_trial *p, const struct mosaic_request *r, uint32_t outcome,
+		   int32_t code)
+{
+	bool is_delivery = r->operation == MOSAIC_OP_RECEIVE && code == 0;
+	const struct mosaic_result result = { .struct_size = sizeof(result),
+					      .outcome = outcome,
+					      .code = code,
+					      .duration_ns = STEP_NS,
+					      .n_messages = is_delivery ? 32 : 0,
+					      .bytes = is_delivery ? 32768 : 0,
+					      .refused_by =
+						      outcome == MOSAIC_REFUSED ? "hook" : "" };
+	if (p->ops->after)
+		p->ops->after(p->hook, r, &result);
+}
+
+static void end_one(struct hook_trial *p)
+{
+	uint32_t index = (uint32_t)mosaic_kit_draw(p->kit, p->n_open);
+	bool is_abandoned = p->has_odd_results && mosaic_kit_draw(p->kit, 4) == 0;
+	struct mosaic_request r = p->open[index];
+	p->open[index] = p->open[--p->n_open];
+	report(p, &r, is_abandoned ? MOSAIC_ABANDONED : MOSAIC_HANDLED, is_abandoned ? -1 : 0);
+}
+
+static int32_t ask(struct hook_trial *p, struct mosaic_request *r, struct call_data *d)
+{
+	int32_t verdict = p->ops->before ? p->ops->before(p->hook, r) : MOSAIC_PASS;
+	for (uint32_t i = 0; p->ops->message && verdict == MOSAIC_PASS && i < r->n_messages; i++) {
+		d->message.index = i;
+		verdict = p->ops->message(p->hook, r, &d->message);
+	}
+	if (verdict == MOSAIC_PASS || !p->checks_verdicts)
+		return verdict;
+	if (!mosaic_is_refusal(verdict))
+		trial_broken("the hook returned %d, which is neither MOSAIC_PASS nor a valid "
+			     "refusal code", verdict);
+	if (!r->remark[0] || !memchr(r->remark, 0, sizeof(r->remark)))
+		trial_broken("the hook refused a request without writing a NUL-terminated reason "
+			     "to request->remark");
+	return verdict;
+}
+
+static void run_one(struct hook_trial *p, size_t sample)
+{
+	struct mosaic_request r = { .struct_size = sizeof(r),
+				    .operation = samples[sample].operation,
+				    .code = samples[sample].code,
+				    .name = samples[sample].name,
+				    .server = "broker-a",
+				    .address = "127.0.0.1:40000",
+				    .field = find_field };
+	struct call_data d;
+	attach_data(p, &r, &d);
+	if (r.operation == MOSAIC_OP_SEND) {
+		r.n_messages = 1 + mosaic_kit_draw(p->kit, 3);
+		r.bytes = r.body.len;
+	}
+	bool is_denied = p->has_odd_results && mosaic_kit_draw(p->kit, 4) == 0;
+	int32_t verdict = is_denied ? MOSAIC_REFUSE_FORBIDDEN : ask(p, &r, &d);
+	if (verdict != MOSAIC_PASS) {
+		report(p, &r, is_denied ? MOSAIC_DENIED : MOSAIC_REFUSED, verdict);
+	} else {
+		r.n_fields = 0;
+		r.body = slice(NULL, 0);
+		if (p->has_odd_results) /* the request outlives `d` */
+			r.user = r.topic = r.group = "name";
+		p->open[p->n_open++] = r;
+	}
+	while (p->n_open > (p->has_odd_results ? OPEN_MAX - 1 : 0))
+		end_one(p);
+	revoke_data(&d);
+}
+
+static void run_requests(struct hook_trial *p, uint32_t count)
+{
+	for (uint32_t i = 0; i < count; i++, p->n_requests++) {
+		size_t sample = mosaic_kit_draw(p->kit, ARRAY_LEN(samples));
+		if (p->ops->operations & samples[sample].operation)
+			run_one(p, sample);
+		if (i % 100 == 49)
+			trial_pass(p->kit, STEP_NS);
+		trial_step();
+	}
+}
+
+static bool begin(struct hook_trial *p, const struct trial *t, struct mosaic_kit *kit)
+{
+	p->ops = &t->plugin->ops.hook;
+	p->kit = kit;
+	p->error = (struct mosaic_error)ERR_INIT;
+	return p->ops->create(mosaic_kit_host(kit), t->options, &p->hook, &p->error) >= 0;
+}
+
+static void start(struct hook_trial *p, const struct trial *t)
+{
+	if (!begin(p, t, trial_kit(t)))
+		trial_broken("the plugin failed to start: %s", p->error.text);
+}
+
+static void close_hook(struct hook_trial *p)
+{
+	struct mosaic_req req;
+	uint32_t n_done;
+	while (p->n_open > 0)
+		end_one(p);
+	trial_expect(&req, &n_done);
+	if (p->ops->close)
+		trial_ended(p->kit, "close()", p->ops->close(p->hook, &req), &req, &n_done);
+}
+
+static void finish(struct hook_trial *p)
+{
+	close_hook(p);
+	p->ops->destroy(p->hook);
+	trial_end_under(p->kit, "HOOK-04");
+}
+
+static void run_trial(struct hook_trial p, const struct trial *t)
+{
+	start(&p, t);
+	run_requests(&p, REQUESTS);
+	finish(&p);
+}
+
+void life_of_hook(const struct trial *t, struct mosaic_kit *kit)
+{
+	struct hook_trial p = { 0 };
+	if (!begin(&p, t, kit))
+		return;
+	run_requests(&p, 20);
+	close_hook(&p);
+	p.ops->destroy(p.hook);
+}
+
+/* ---- the rules ---- */
+
+static void verdicts_are_valid(const struct trial *t)
+{
+	run_trial((struct hook_trial){ .checks_verdicts = true }, t);
+	run_trial((struct hook_trial){ .checks_verdicts = true, .has_odd_data = true }, t);
+}
+
+static void data_is_only_borrowed(const struct trial *t)
+{
+	run_trial((struct hook_trial){ .is_fenced = true }, t);
+}
+
+/* A hook that fails with ordinary data in protected pages has broken HOOK-03, not HOOK-02. */
+static void blame_borrowing(int signal_number)
+{
+	(void)signal_number;
+	trial_breaks("HOOK-03", "the hook accessed memory outside the data of the current call");
+}
+
+static void any_bytes_are_handled(const struct trial *t)
+{
+	signal(SIGSEGV, blame_borrowing);
+	data_is_only_borrowed(t);
+	signal(SIGSEGV, SIG_DFL);
+	run_trial((struct hook_trial){ .is_fenced = true, .has_odd_data = true }, t);
+}
+
+static void results_come_in_any_order(const struct trial *t)
+{
+	run_trial((struct hook_trial){ .has_odd_results = true }, t);
+}
+
+static int64_t memory_after_round(struct hook_trial *p)
+{
+	run_requests(p, ROUND_REQUESTS);
+	trial_pass(p->kit, UINT64_C(600) * 1000000000);
+	struct mallinfo2 heap = mallinfo2();
+	return (int64_t)(mosaic_kit_bytes(p->kit) + heap.uordblks + heap.hblkhd);
+}
+
+static void memory_is_bounded(const struct trial *t)
+{
+	struct hook_trial p = { 0 };
+	start(&p, t);
+	int64_t first = memory_after_round(&p), second = memory_after_round(&p);
+	finish(&p);
+	if (second - first > GROWTH_MAX)
+		trial_broken("the hook's memory kept growing with the number of different names; "
+			     "limit the number of entries, or let old entries expire");
+}
+
+static void close_ends_background_work(const struct trial *t)
+{
+	struct hook_trial p = { 0 };
+	if (!t->plugin->ops.hook.close)
+		trial_skip("not tested because the plugin has no close() function");
+	start(&p, t);
+	run_requests(&p, REQUESTS);
+	close_hook(&p);
+	if (!mosaic_kit_is_idle(p.kit))
+		trial_broken("close() completed while a timer or work item of the hook was still "
+			     "active");
+	p.ops->destroy(p.hook);
+	trial_end_under(p.kit, "HOOK-04");
+}
+
+const struct rule hook_rules[] = {
+	{ "HOOK-01", "a refusal has a valid code and a remark",
+	  "before() and message() return MOSAIC_PASS or a code that mosaic_is_refusal() accepts. "
+	  "Clients treat some other codes as success, and would lose the message. The remark is "
+	  "the only explanation that the client gets.",
+	  verdicts_are_valid },
+	{ "HOOK-02", "any bytes in a request are handled safely",
+	  "Names, fields, properties and bodies are untrusted client input. The kit passes empty, "
+	  "binary and long values. Each value ends directly before inaccessible memory, because "
+	  "slices are not NUL-terminated.",
+	  any_bytes_are_handled },
+	{ "HOOK-03", "the data of a request is neither modified nor kept",
+	  "The data is in the connection's receive buffer, which the broker stores from and then "
+	  "reuses. Copy whatever the hook needs after the call has returned.",
+	  data_is_only_borrowed },
+	{ "HOOK-04", "after() handles every outcome and frees the request's state",
+	  "If access control or an earlier hook refuses a request, after() runs without before(), "
+	  "and `state` is NULL. Requests end in any order, and some end without a response.",
+	  results_come_in_any_order },
+	{ "HOOK-05", "memory does not grow with the number of names",
+	  "Clients choose the topic and group names. The kit generates 20,000 requests with new "
+	  "names, waits for ten simulated minutes, and repeats both steps. The second round must "
+	  "not increase the hook's memory use.",
+	  memory_is_bounded },
+	{ "HOOK-06", "close() waits for background work",
+	  "The host calls destroy() as soon as close() has completed. A timer or work item that is "
+	  "still active would use freed memory.",
+	  close_ends_background_work },
+	{ NULL, NULL, NULL, NULL },
+};
