@@ -103,8 +103,11 @@ static void begin(struct mosaic_req *step)
 {
 	struct broker_life *life = OBJECT_OF(step->data, broker_life, BROKER_LIFE_MAGIC);
 	int rc = broker_service_create(&life->service, &life->config, &life->err);
-	if (rc == 0)
-		locks_swap(life->locks, life->service.broker->tables.locks);
+	if (rc == 0) {
+		const struct tables *t = &life->service.broker->tables;
+		locks_swap(life->locks, t->locks);
+		clients_inherit_groups(t->clients, t->filters, &life->groups);
+	}
 	locks_destroy(life->locks);
 	if (rc != 0) {
 		life->is_dead = true;
@@ -149,8 +152,15 @@ static void stopped(struct mosaic_req *step)
 	locks_swap(life->locks, life->service.broker->tables.locks);
 	life->config.restored_to = life->service.config.restored_to;
 	life->config.has_just_offered = life->service.config.has_just_offered;
+	life->config.relays_until_ns = life->service.config.relays_until_ns;
 	broker_service_kind.destroy(&life->service);
 	host_of(life)->post(host_of(life), then(life, begin));
+}
+
+static void stop_to_reopen(struct broker_life *life)
+{
+	clients_save_groups(life->service.broker->tables.clients, &life->groups);
+	broker_service_kind.stop(&life->service, then(life, stopped));
 }
 
 static void kept(struct mosaic_req *step)
@@ -164,7 +174,7 @@ static void kept(struct mosaic_req *step)
 		(void)stops(life);
 		return;
 	}
-	broker_service_kind.stop(&life->service, then(life, stopped));
+	stop_to_reopen(life);
 }
 
 static void unplugged(struct mosaic_req *step)
@@ -203,7 +213,7 @@ static void closing(struct mosaic_req *step)
 	struct broker_life *life = OBJECT_OF(step->data, broker_life, BROKER_LIFE_MAGIC);
 	if (!stops(life)) {
 		life->is_between = true;
-		broker_service_kind.stop(&life->service, then(life, stopped));
+		stop_to_reopen(life);
 	}
 }
 
@@ -257,6 +267,7 @@ static void life_stop(void *service, struct mosaic_req *req)
 static void life_destroy(void *service)
 {
 	struct broker_life *life = OBJECT_OF(service, broker_life, BROKER_LIFE_MAGIC);
+	clients_free_groups(&life->groups);
 	if (!life->is_dead)
 		broker_service_kind.destroy(&life->service);
 }

@@ -27,6 +27,7 @@ struct broker_life {
 	uint64_t upto, own; /* of a cut */
 	bool is_cut;
 	struct locks *locks; /* between two lives: consumers hold them all the same */
+	struct map groups;   /* likewise: the subscriptions of connected consumer groups */
 	struct kept_tail tail;
 	struct mosaic_req step;
 	struct mosaic_error err;

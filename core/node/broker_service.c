@@ -48,6 +48,8 @@ static void take_request(void *ctx, struct request *req, uint32_t place)
 	if (UNLIKELY(!n->is_open || !broker_takes(n->broker, req->header.code)))
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: the broker is starting or stopping");
+	else if (UNLIKELY(n->replication.part == PART_FOLLOWS) && relay_takes(n, req, place))
+		return;
 	else if (n->replication.part != PART_LEADS ||
 		 fence_passes(&n->replication.fence, req,
 			      dispatch_refuses(&n->dispatch, req->header.code, AT_SLAVE)))
@@ -70,6 +72,7 @@ static void on_burst_end(void *ctx, struct peer *peer)
 static void on_peer_closed(void *ctx, struct peer *peer)
 {
 	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
+	relay_link_client_closed(&n->relay, peer);
 	broker_peer_closed(n->broker, peer);
 }
 
@@ -160,6 +163,8 @@ static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int6
 	if (c->runtime_info)
 		c->runtime_info(c->runtime_info_ctx, put, to);
 	replication_info(n, put, to);
+	put(to, "mosaicRelayedConnections", map_count(&n->relay.links));
+	put(to, "mosaicRelayedRequests", (int64_t)n->relay.n_relayed);
 	dispatch_counts(&n->dispatch, put_requests, &(struct info_sink){ put, to });
 }
 
@@ -230,6 +235,7 @@ int broker_service_create(struct broker_service *n, const struct broker_service_
 	}
 	create_log(n);
 	create_broker(n);
+	relay_init(n);
 	const struct vip_config vip = { .endpoint = &n->endpoint,
 					.settings = n->broker->settings,
 					.broker = config->settings.self.name,
@@ -286,6 +292,7 @@ static void on_opened(struct mosaic_req *req)
 {
 	struct broker_service *n = req->data;
 	n->is_open = req->status == 0;
+	relay_start(n);
 	if (n->is_open && !n->endpoint.is_listening && !n->broker->is_restoring &&
 	    endpoint_listen(&n->endpoint, &n->handler, &n->opening.err) != 0)
 		claim_port(&n->endpoint.claim, n->config.endpoint.listen, on_claimed, n);
@@ -337,7 +344,10 @@ static void stop_transport(struct mosaic_req *step)
 	n->is_open = false;
 	n->stop_status = log_is_broken(n->log) ? step->status : 0; /* a full disk loses nothing */
 	n->step = (struct mosaic_req){ .done = on_transport_closed, .data = n };
-	endpoint_close(&n->endpoint, &n->step);
+	if (n->config.replication.plugin)
+		endpoint_drain_and_close(&n->endpoint, &n->step);
+	else
+		endpoint_close(&n->endpoint, &n->step);
 }
 
 #define SLOW_CLOSE_FIRST_S 10 /* a master may take some seconds to send its slaves the rest */
@@ -382,6 +392,7 @@ static void broker_service_stop(void *service, struct mosaic_req *req)
 	n->waiter = req;
 	n->step = (struct mosaic_req){ .done = stop_broker, .data = n };
 	endpoint_unlisten(&n->endpoint);
+	relay_links_stop(&n->relay);
 	if (n->is_open && !broker_is_copy(n->broker))
 		broker_end_requests(n->broker);
 	watch_replication_close(n);

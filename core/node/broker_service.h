@@ -9,6 +9,7 @@
 #include "dispatch/dispatch.h"
 #include "node/endpoint.h"
 #include "node/filter_set.h"
+#include "node/relay.h"
 #include "node/replication.h"
 #include "node/service.h"
 #include "node/vip.h"
@@ -32,6 +33,8 @@ struct broker_service_config {
 	void *life_ctx; /* of both */
 	uint64_t restored_to; /* so far an earlier life has copied the log back from a slave */
 	bool has_just_offered; /* the broker is reopening to offer its role to a successor */
+	bool always_relays;       /* as a slave, it relays client requests to its master */
+	uint64_t relays_until_ns; /* a former master relays until this time in any case */
 	/* What clients dial, and what records and message ids carry; port 0: the port that was
 	 * bound. */
 	struct mosaic_address address;
@@ -63,6 +66,7 @@ struct broker_service {
 	struct dispatch dispatch;
 	struct peer_handler handler;
 	struct vip vip;
+	struct relay relay;
 	char address[64];
 	bool is_open;
 	struct broker_open_req opening;

@@ -7,6 +7,9 @@
 #include <string.h>
 
 #define VIP_DISTANCE 2
+#define LINGER_NS (25 * MS_NS) /* a consumer pulls again as soon as its held pull has ended */
+#define DRAIN_POLL_NS MS_NS
+#define DRAIN_NS (200 * MS_NS) /* a client that does not read must not delay a role change */
 
 int endpoint_create(struct endpoint *e, const struct endpoint_config *config,
 		    const struct host_events *events, void *user, struct mosaic_error *err)
@@ -130,6 +133,39 @@ void endpoint_close(struct endpoint *e, struct mosaic_req *req)
 	e->transport_close = (struct mosaic_req){ .done = on_transport_closed, .data = e };
 	int rc = e->ops->close(e->transport, &e->transport_close);
 	ASSERT(rc >= 0); /* closing once is always accepted */
+}
+
+static void close_peers(const struct peer_listener *l)
+{
+	if (l->n_peers > 0)
+		LIST_FOR (it, &l->peers)
+			peer_close(LIST_ENTRY(it, struct peer, link), true, "the broker is stopping");
+}
+
+static bool has_peers(const struct endpoint *e)
+{
+	return e->listener.n_peers + e->vip.n_peers > 0;
+}
+
+static void drain(struct mosaic_timer *timer)
+{
+	struct endpoint *e = timer->data;
+	const struct mosaic_host *host = e->config.hosts->core;
+	close_peers(&e->listener);
+	close_peers(&e->vip);
+	if (has_peers(e) && host_now_ns(host) < e->drain_until_ns)
+		host->timer_start(host, timer, DRAIN_POLL_NS);
+	else
+		endpoint_close(e, e->drained);
+}
+
+void endpoint_drain_and_close(struct endpoint *e, struct mosaic_req *req)
+{
+	const struct mosaic_host *host = e->config.hosts->core;
+	e->drained = req;
+	e->drain_until_ns = host_now_ns(host) + DRAIN_NS;
+	e->drain = (struct mosaic_timer){ .fire = drain, .data = e };
+	host->timer_start(host, &e->drain, has_peers(e) ? LINGER_NS : 0);
 }
 
 void endpoint_destroy(struct endpoint *e)

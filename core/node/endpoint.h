@@ -39,6 +39,9 @@ struct endpoint {
 		struct hook_wrapper outer, inner;
 	} hooked[2]; /* for `listener` and `vip` */
 	struct mosaic_req transport_close, *closing;
+	struct mosaic_timer drain;
+	struct mosaic_req *drained;
+	uint64_t drain_until_ns;
 };
 
 /* 0, or what the transport said; endpoint_destroy() follows in either case. events may be NULL.
@@ -64,6 +67,9 @@ void endpoint_unlisten_vip(struct endpoint *e);
 void endpoint_unlisten(struct endpoint *e);
 /* Closes all connections and then the hooks, and then calls req->done. Call it only once. */
 void endpoint_close(struct endpoint *e, struct mosaic_req *req);
+/* Like endpoint_close(), but first lets requests that are under way arrive, and writes all
+ * responses. A Go client waits for its timeout, up to 30 s, if a response is missing. */
+void endpoint_drain_and_close(struct endpoint *e, struct mosaic_req *req);
 void endpoint_destroy(struct endpoint *e); /* [main] */
 
 #endif

@@ -9,7 +9,7 @@ PORT = 10911
 TOPIC, QUEUES = 'Orders', 2
 SEND, PULL, GET_CONFIG, GET_RUNTIME_INFO = 10, 11, 26, 28
 OK, NOT_FOUND = 0, 19
-UNKNOWN = None, 10, 11, 12 # no answer, and those that say that the disk or a slave is late
+UNKNOWN = None, 1, 10, 11, 12 # no response, a broken relay, or a late disk or slave
 MAY_HOLD, HAS_SUBSCRIPTION = 2, 4
 
 

@@ -179,8 +179,9 @@ static void a_former_master_grants_no_lock(void **state)
 	assert_false(locks(w, A, "ann"));
 	assert_false(locks(w, B, "ann"));
 	promote(w, B);
-	assert_false(locks(w, A, "ann"));
 	assert_true(locks(w, B, "bob"));
+	assert_false(locks(w, A, "ann"));
+	assert_true(locks(w, A, "bob")); /* relayed to the master */
 	world_destroy(w);
 }
 

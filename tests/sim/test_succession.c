@@ -54,11 +54,9 @@ static void a_master_that_stood_still_takes_nothing_that_waited_for_it(void **st
 	(void)state;
 	send_many(w, A, 5);
 	pass_ms(w, 1000);
-	sim_node_pause(w->members[A]->node, 60 * SECOND_NS);
-	promote(w, B);
+	sim_node_pause(w->members[A]->node, 9 * SECOND_NS);
+	promote(w, B); /* takes 8 s */
 	begin_asking(w, A, REQ_SEND_MESSAGE_V2, SEND_FIELDS(""), "late");
-	pass_ms(w, 500);
-	sim_node_resume(w->members[A]->node);
 	assert_int_equal(await_answer(w), RES_SERVICE_NOT_AVAILABLE);
 	both_have(w, B, A, 5);
 	assert_false(was_logged(w, "tail_kept"));

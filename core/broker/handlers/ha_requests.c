@@ -3,9 +3,12 @@
  * roll call), 1007 (`mqadmin getBrokerEpoch`), 906 and 908 (of enableSlaveActingMaster).
  */
 #include "base/err.h"
+#include "base/value.h"
 #include "handlers/control.h"
 #include "handlers/requests.h"
 #include "wire/codes.h"
+#include <arpa/inet.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 /* Rates are not measured: mosaicReplicaBytesSent and ...Received of 28 count the bytes. */
@@ -172,4 +175,35 @@ void ha_on_reset_flushed(void *control, struct request *req)
 		reply_remark(&req->ticket, RES_REQUEST_CODE_NOT_SUPPORTED,
 			     "a Mosaic slave does not store the master's flush offset: replicas "
 			     "use epochs to find where their commit logs match");
+}
+
+/* Returns false unless `text` is an IP address with a port. */
+static bool parse_client_address(struct mosaic_slice text, struct mosaic_address *a)
+{
+	char host[sizeof(a->text)];
+	if (text.len == 0 || text.len >= sizeof(a->text))
+		return false;
+	snprintf(a->text, sizeof(a->text), "%.*s", SLICE_ARG(text));
+	if (value_parse_address(a->text, host, sizeof(host), &a->port) != 0)
+		return false;
+	a->ip_len = strchr(host, ':') ? 16 : 4;
+	return inet_pton(a->ip_len == 4 ? AF_INET : AF_INET6, host, a->ip) == 1;
+}
+
+/* From now on, stored messages, log lines and access rules see the client's address. A fenced
+ * master does not get here, so the slave holds its requests until this master accepts sends. */
+void ha_on_relay(void *control, struct request *req)
+{
+	struct peer *peer = req->ticket.peer;
+	struct mosaic_address client = { 0 };
+	(void)control;
+	if (peer->is_relayed) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "this connection is already relayed");
+	} else if (!parse_client_address(header_str(&req->header, "clientAddress"), &client)) {
+		reply_missing(&req->ticket, "clientAddress");
+	} else {
+		peer->address = client;
+		peer->is_relayed = true;
+		reply_code(&req->ticket, RES_SUCCESS);
+	}
 }

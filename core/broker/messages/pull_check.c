@@ -92,7 +92,7 @@ static bool pull_check_group_sub(struct pull *p)
 {
 	const struct tables *t = &p->pulls->tables;
 	const struct ticket *to = &p->req->ticket;
-	const struct consumer_group *g = clients_consumers(t->clients, p->group);
+	const struct consumer_group *g = clients_subscribed(t->clients, p->group);
 	if (!g) {
 		reply_remark(to, RES_SUBSCRIPTION_NOT_EXIST,
 			     "the consumer's group info not exist" FAQ_SUFFIX);

@@ -109,6 +109,7 @@ void clients_destroy(struct clients *c)
 	remove_all(c, &c->consumers, true);
 	remove_all(c, &c->producers, false);
 	clients_stop(c);
+	clients_free_groups(&c->inherited);
 	map_free(&c->consumers);
 	map_free(&c->producers);
 	map_free(&c->producer_ids);

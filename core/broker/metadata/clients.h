@@ -75,6 +75,8 @@ struct clients {
 	struct map consumers; /* group -> struct consumer_group */
 	struct map producers; /* group -> struct producer_group */
 	struct map producer_ids; /* client id -> struct list of members, the last heard last */
+	struct map inherited;    /* group -> struct consumer_group without members */
+	uint64_t inherited_ns;
 	struct mosaic_timer scan;
 	struct list notify_list;    /* consumer_group.notify_link */
 	struct mosaic_timer notify; /* 0: the members are told when this turn of the loop is over */
@@ -94,6 +96,9 @@ void clients_destroy(struct clients *c);
 void clients_start(struct clients *c); /* the scan timer */
 void clients_stop(struct clients *c);
 struct consumer_group *clients_consumers(const struct clients *c, struct mosaic_slice group);
+/* Like clients_consumers(), but also finds a group that was connected before this broker reopened.
+ * Such a group has subscriptions and no members. */
+const struct consumer_group *clients_subscribed(const struct clients *c, struct mosaic_slice group);
 struct producer_group *clients_producers(const struct clients *c, struct mosaic_slice group);
 /* The open connection on which a producer with this client id was heard last, or NULL. */
 struct peer *clients_producer_peer(const struct clients *c, struct mosaic_slice client_id);
@@ -120,5 +125,15 @@ bool consumer_group_keep(struct consumer_group *g, const struct map *keep);
 void clients_remove_consumer(struct clients *c, struct peer *peer, struct mosaic_slice group);
 void clients_remove_producer(struct clients *c, struct peer *peer, struct mosaic_slice group);
 void clients_peer_closed(struct clients *c, struct peer *peer);
+
+/* ---- subscriptions across a reopening of the broker (inherited_groups.c) ---- */
+
+/* Adds copies of all groups and their subscriptions to the empty map `saved`. The copies do not
+ * refer to the broker or its plugins. */
+void clients_save_groups(const struct clients *c, struct map *saved);
+/* Moves the saved groups to a new broker. Their consumers can then pull before their next
+ * heartbeat. The groups expire after CLIENT_EXPIRY_MS. */
+void clients_inherit_groups(struct clients *c, struct filters *filters, struct map *saved);
+void clients_free_groups(struct map *saved);
 
 #endif

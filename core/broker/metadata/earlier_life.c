@@ -78,7 +78,7 @@ static bool is_recreated(const struct tables *t, const struct named_offset *c)
  * membership is not the only sign of a consumer. Tools read where they like. */
 static bool is_consumer(const struct tables *t, const struct named_offset *c)
 {
-	return c->source == FROM_LITE_PULL || clients_consumers(t->clients, c->group) ||
+	return c->source == FROM_LITE_PULL || clients_subscribed(t->clients, c->group) ||
 	       (c->source == FROM_PULL &&
 		offsets_get(t->offsets, queue_topic(c->queue), c->group, c->queue->queue_id) >= 0);
 }
@@ -91,7 +91,7 @@ static bool is_checked(const struct tables *t, const struct named_offset *c)
 	/* A slave's queue that was empty is normally just new. */
 	if (history == LOG_HISTORY_INTACT || (t->self->is_slave && c->life->opened_end == 0))
 		return false;
-	const struct consumer_group *g = clients_consumers(t->clients, c->group);
+	const struct consumer_group *g = clients_subscribed(t->clients, c->group);
 	return g && g->consume_type == CONSUME_PASSIVELY;
 }
 

@@ -160,6 +160,9 @@ enum request_code {
 	/* Operator -> NameServer: the state and the members of its coordinator. */
 	REQ_MOSAIC_GET_COORDINATOR = 700012,
 	REQ_MOSAIC_SET_COORDINATOR_MEMBERS = 700013,
+	/* Slave -> master: this connection relays the requests of the client at `clientAddress`
+	 * (node/relay.h). */
+	REQ_MOSAIC_RELAY = 700030,
 	/* Access control; core/protocol/access/README.md lists the fields and responses. */
 	REQ_MOSAIC_WHO_AM_I = 700040,
 	REQ_MOSAIC_EXPLAIN_ACCESS = 700041,

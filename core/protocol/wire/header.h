@@ -98,6 +98,9 @@ void header_put(struct header_writer *w, const char *key, struct mosaic_slice va
 void header_put_str(struct header_writer *w, const char *key, const char *value);
 void header_put_i64(struct header_writer *w, const char *key, int64_t value);
 void header_put_bool(struct header_writer *w, const char *key, bool value);
+/* Puts every field of a decoded header, including null values and repeated keys, so that the
+ * header's signature stays valid. Needs header_copy_room() bytes. */
+void header_put_all(struct header_writer *w, const struct header *h);
 /* Puts the fields of another header, but for the named ones (a list that ends with NULL, or NULL),
  * the sender's credentials and those with names that no field of the protocol could have. */
 void header_copy_fields(struct header_writer *w, const struct header *h, const char *const *but);

@@ -84,18 +84,12 @@ static void put_binary(struct header_writer *w, struct mosaic_slice key, struct 
 	w->at += 4 + value.len;
 }
 
-void header_put(struct header_writer *w, const char *name, struct mosaic_slice value)
+/* Writes `"key":`, with buffer space left for an empty or null value. */
+static inline bool put_json_key(struct header_writer *w, struct mosaic_slice key)
 {
-	struct mosaic_slice key = slice_str(name);
-	if (w->failed || !value.ptr)
-		return;
-	if (w->serialize == SERIALIZE_BINARY) {
-		put_binary(w, key, value);
-		return;
-	}
 	/* Beside the two texts: ,"extFields":{ and "":"" and the 8 bytes of put_escaped. */
 	if (!has_room_escaped(w, key, 32))
-		return;
+		return false;
 	if (w->has_fields)
 		*w->at++ = ',';
 	else
@@ -103,11 +97,41 @@ void header_put(struct header_writer *w, const char *name, struct mosaic_slice v
 	w->has_fields = true;
 	*w->at++ = '"';
 	w->at = escape_put(w->at, key);
-	PUT_TEXT(w, "\":\"");
+	PUT_TEXT(w, "\":");
+	return true;
+}
+
+static inline void put_field(struct header_writer *w, struct mosaic_slice key,
+			     struct mosaic_slice value)
+{
+	if (w->serialize == SERIALIZE_BINARY) {
+		put_binary(w, key, value);
+		return;
+	}
+	if (!put_json_key(w, key))
+		return;
+	*w->at++ = '"';
 	if (!has_room_escaped(w, value, 12))
 		return;
 	w->at = escape_put(w->at, value);
 	*w->at++ = '"';
+}
+
+void header_put(struct header_writer *w, const char *name, struct mosaic_slice value)
+{
+	if (!w->failed && value.ptr)
+		put_field(w, slice_str(name), value);
+}
+
+void header_put_all(struct header_writer *w, const struct header *h)
+{
+	for (const struct field *f = h->fields; f < h->fields + h->n_fields && !w->failed; f++) {
+		struct mosaic_slice key = f->key.ptr ? f->key : slice_str("");
+		if (f->value.ptr)
+			put_field(w, key, f->value);
+		else if (w->serialize == SERIALIZE_JSON && put_json_key(w, key))
+			PUT_TEXT(w, "null");
+	}
 }
 
 void header_put_str(struct header_writer *w, const char *key, const char *value)
