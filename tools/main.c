@@ -43,6 +43,11 @@ static void print_usage(FILE *to)
 		fprintf(to, "  %-9s %s\n", commands[i].name, commands[i].summary);
 	fprintf(to,
 		"\n"
+		"Commands that connect to a cluster take credentials from these variables:\n"
+		"  MOSAIC_ACCESS_KEY       name of the user\n"
+		"  MOSAIC_SECRET_KEY       secret of the user\n"
+		"  MOSAIC_CREDENTIALS      alternative: a file with accessKey and secretKey\n"
+		"\n"
 		"Commands that connect to a cluster use TLS if one of these variables is set:\n"
 		"  MOSAIC_TLS_TRUST        PEM file of the trusted authorities, or \"system\"\n"
 		"  MOSAIC_TLS_CERTIFICATE  PEM file of the client certificate\n"

@@ -66,7 +66,7 @@ struct broker_service {
 	struct dispatch dispatch;
 	struct peer_handler handler;
 	struct vip vip;
-	struct relay relay;
+	struct relay_links relay;
 	char address[64];
 	bool is_open;
 	struct broker_open_req opening;

@@ -139,7 +139,8 @@ static void close_peers(const struct peer_listener *l)
 {
 	if (l->n_peers > 0)
 		LIST_FOR (it, &l->peers)
-			peer_close(LIST_ENTRY(it, struct peer, link), true, "the broker is stopping");
+			peer_close(LIST_ENTRY(it, struct peer, link), true,
+				   "the broker is stopping");
 }
 
 static bool has_peers(const struct endpoint *e)

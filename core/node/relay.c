@@ -31,7 +31,7 @@ static void handle_locally(void *ctx, struct request *req, uint32_t place)
 
 void relay_init(struct broker_service *n)
 {
-	n->relay = (struct relay){ .host = host_of(n),
+	n->relay = (struct relay_links){ .host = host_of(n),
 				   .ops = n->endpoint.ops,
 				   .transport = n->endpoint.transport,
 				   .master_address = master_address,

@@ -21,7 +21,7 @@ enum link_state { LINK_NO_MASTER, LINK_CONNECTING, LINK_HANDSHAKE, LINK_OPEN, LI
 struct relay_link {
 	uint32_t magic;
 	enum link_state state;
-	struct relay *relay;
+	struct relay_links *relay;
 	struct peer *client; /* a reference */
 	struct peer *master; /* NULL once its connection has closed or failed */
 	char address[264];   /* of the master */
@@ -48,7 +48,7 @@ struct held_request {
 
 /* A request of the master to the client. It gets a new opaque, because the slave sends requests of
  * its own on the client's connection. */
-struct client_call {
+struct relay_call {
 	struct list link;
 	struct relay_link *relay_link;
 	struct call call;
@@ -79,7 +79,8 @@ static void check_in(struct relay_link *l, uint64_t delay_ns)
 static bool write_frame(struct peer *to, const struct header *h, int32_t opaque,
 			struct mosaic_slice body)
 {
-	size_t header_bytes = HEADER_ROOM + header_copy_room(h) + HEADER_FIELD_ROOM(6, h->remark.len);
+	size_t header_bytes =
+		HEADER_ROOM + header_copy_room(h) + HEADER_FIELD_ROOM(6, h->remark.len);
 	struct header_writer w;
 	if (!to || !peer_is_open(to) || header_bytes > FRAME_MAX)
 		return false;
@@ -138,7 +139,7 @@ static void forward_request(struct relay_link *l, const struct request *req)
 
 static bool hold_request(struct relay_link *l, const struct request *req, uint32_t place)
 {
-	struct relay *r = l->relay;
+	struct relay_links *r = l->relay;
 	struct kept_request *kept =
 		peer_share_admits(&r->held, l->client, held_limit) ? request_keep(req) : NULL;
 	if (!kept)
@@ -155,7 +156,7 @@ static bool hold_request(struct relay_link *l, const struct request *req, uint32
 /* Releases the held requests whose deadline is not after `until_ns`, in their order. */
 static void release_held(struct relay_link *l, uint64_t until_ns)
 {
-	struct relay *r = l->relay;
+	struct relay_links *r = l->relay;
 	LIST_FOR_SAFE(it, &l->held)
 	{
 		struct held_request *h = LIST_ENTRY(it, struct held_request, link);
@@ -176,7 +177,7 @@ static void release_held(struct relay_link *l, uint64_t until_ns)
 
 static void client_responded(struct call *call)
 {
-	struct client_call *c = call->data;
+	struct relay_call *c = call->data;
 	if (call->status == 0) /* otherwise the master's own timeout ends its request */
 		(void)write_frame(c->relay_link->master, call->response, c->opaque, call->body);
 	c->relay_link->n_client_calls--;
@@ -191,8 +192,8 @@ static void call_client(struct relay_link *l, const struct header *h, struct mos
 	    !call_begin(&cw, l->client, h->code, false, HEADER_ROOM + (uint32_t)header_copy_room(h),
 			(uint32_t)body.len))
 		return;
-	struct client_call *c = mem_alloc(sizeof(*c));
-	*c = (struct client_call){ .relay_link = l,
+	struct relay_call *c = mem_alloc(sizeof(*c));
+	*c = (struct relay_call){ .relay_link = l,
 				   .call = { .done = client_responded, .data = c },
 				   .opaque = h->opaque };
 	list_add_tail(&l->client_calls, &c->link);
@@ -232,9 +233,10 @@ static void fail_in_flight(struct relay_link *l)
 	for (uint32_t pos = 0; (e = map_next(&l->in_flight, &pos));) {
 		struct ticket to = { .peer = l->client };
 		memcpy(&to.opaque, e->key.ptr, sizeof(to.opaque));
-		reply_remark(&to, RES_SYSTEM_ERROR,
-			     "this slave relayed the request, and lost its connection to the master "
-			     "before the response: the request may or may not have taken effect");
+		reply_remark(
+			&to, RES_SYSTEM_ERROR,
+			"this slave relayed the request, and lost its connection to the master "
+			"before the response: the request may or may not have taken effect");
 	}
 	map_free(&l->in_flight);
 }
@@ -251,12 +253,12 @@ static void free_if_unused(struct relay_link *l)
 /* May free the link. */
 static void link_end(struct relay_link *l)
 {
-	struct relay *r = l->relay;
+	struct relay_links *r = l->relay;
 	l->state = LINK_ENDED;
 	map_remove(&r->links, key_of(&l->client));
 	r->host->timer_stop(r->host, &l->timer);
 	LIST_FOR_SAFE(it, &l->client_calls)
-		call_cancel(&LIST_ENTRY(it, struct client_call, link)->call);
+		call_cancel(&LIST_ENTRY(it, struct relay_call, link)->call);
 	fail_in_flight(l);
 	release_held(l, UINT64_MAX);
 	set_paused(l->client, &l->is_client_paused, false);
@@ -319,7 +321,7 @@ static void on_connected(struct mosaic_req *req)
 
 static void link_connect(struct relay_link *l)
 {
-	struct relay *r = l->relay;
+	struct relay_links *r = l->relay;
 	const char *address = r->master_address(r->ctx);
 	if (!address)
 		return;
@@ -378,7 +380,7 @@ static void refuse_request(void *ctx, struct request *req)
 	reply_unsupported(req);
 }
 
-static struct relay_link *link_create(struct relay *r, struct peer *client)
+static struct relay_link *link_create(struct relay_links *r, struct peer *client)
 {
 	struct relay_link *l = mem_alloc(sizeof(*l));
 	l->magic = RELAY_LINK_MAGIC;
@@ -399,7 +401,7 @@ static struct relay_link *link_create(struct relay *r, struct peer *client)
 
 /* ---- entry points ---- */
 
-bool relay_link_send(struct relay *r, struct request *req, uint32_t place)
+bool relay_link_send(struct relay_links *r, struct request *req, uint32_t place)
 {
 	struct relay_link *l = map_get(&r->links, key_of(&req->ticket.peer));
 	if (!l)
@@ -411,7 +413,7 @@ bool relay_link_send(struct relay *r, struct request *req, uint32_t place)
 	return true;
 }
 
-bool relay_link_send_if_open(struct relay *r, struct request *req)
+bool relay_link_send_if_open(struct relay_links *r, struct request *req)
 {
 	struct relay_link *l = map_get(&r->links, key_of(&req->ticket.peer));
 	if (!l || l->state != LINK_OPEN || is_idle(l))
@@ -420,14 +422,14 @@ bool relay_link_send_if_open(struct relay *r, struct request *req)
 	return true;
 }
 
-void relay_link_client_closed(struct relay *r, struct peer *client)
+void relay_link_client_closed(struct relay_links *r, struct peer *client)
 {
 	struct relay_link *l = map_get(&r->links, key_of(&client));
 	if (l)
 		link_end(l);
 }
 
-void relay_links_stop(struct relay *r)
+void relay_links_stop(struct relay_links *r)
 {
 	struct map_entry *e;
 	r->is_stopped = true;

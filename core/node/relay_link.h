@@ -23,7 +23,7 @@
 #define RELAY_HELD_BYTES_MAX (64u << 20)
 #define RELAY_IN_FLIGHT_MAX 65536        /* requests of one link without a response */
 
-struct relay {
+struct relay_links {
 	const struct mosaic_host *host;
 	const struct mosaic_transport_ops *ops;
 	struct mosaic_transport *transport;
@@ -40,13 +40,13 @@ struct relay {
 
 /* Sends a request that is meant for the master, or holds it until the link is open. Returns false
  * if a limit is reached; the caller then handles the request. */
-bool relay_link_send(struct relay *r, struct request *req, uint32_t place);
+bool relay_link_send(struct relay_links *r, struct request *req, uint32_t place);
 /* Sends any other client request. Returns false if the client's connection is not relayed. */
-bool relay_link_send_if_open(struct relay *r, struct request *req);
+bool relay_link_send_if_open(struct relay_links *r, struct request *req);
 /* Ends the link of a client whose connection has closed. */
-void relay_link_client_closed(struct relay *r, struct peer *client);
+void relay_link_client_closed(struct relay_links *r, struct peer *client);
 /* Responds to all waiting requests and ends all links. Their memory is freed when the transport
  * has closed their connections. */
-void relay_links_stop(struct relay *r);
+void relay_links_stop(struct relay_links *r);
 
 #endif

@@ -1,7 +1,7 @@
 # libmosaic: the C client. Floors 0-4, the TCP transport and the balance plugins are linked in, only
 # mosaic_* goes out. client_objects is the same for unit tests, which see everything.
 set(below module_plugin module_loop module_dispatch module_rpc module_wire module_base plugin_transport_tcp
-	plugin_lb_roundrobin plugin_lb_hash module_codec z lz4 zstd)
+	plugin_lb_roundrobin plugin_lb_hash module_codec z lz4 zstd nettle)
 
 # client_folder(NAME USES LOWER...)   a folder that sees its own headers and those of the folders it
 # uses, as the modules of core/ do.

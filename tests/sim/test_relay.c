@@ -206,7 +206,8 @@ static void the_master_reaches_a_relayed_client(void **state)
 	assert_int_equal(n_notices, 2); /* both brokers have the member */
 	struct clients *clients = service_of(w, B)->broker->tables.clients;
 	const struct consumer_group *g = clients_consumers(clients, slice_str("G"));
-	const struct peer *relayed = LIST_ENTRY(g->members.next, struct client_member, in_group)->peer;
+	const struct peer *relayed =
+		LIST_ENTRY(g->members.next, struct client_member, in_group)->peer;
 	assert_true(relayed->is_relayed);
 	assert_null(strstr(relayed->address.text, "10.0.0.1:"));
 	assert_int_equal(ask(w, B, REQ_GET_CONSUMER_RUNNING_INFO,
@@ -228,7 +229,8 @@ static void a_slow_master_stops_the_client_and_loses_nothing(void **state)
 	struct peer *peer = dialer_peek(&w->dialer, w->members[A]->address);
 	for (int i = 0; i < N; i++) {
 		struct call_writer cw;
-		assert_true(call_begin(&cw, peer, REQ_GET_MAX_OFFSET, true, CALL_ROOM, sizeof(body)));
+		assert_true(
+			call_begin(&cw, peer, REQ_GET_MAX_OFFSET, true, CALL_ROOM, sizeof(body)));
 		call_end_oneway(&cw, slice(body, sizeof(body)));
 	}
 	sim_leave(&w->cluster.sim, was);

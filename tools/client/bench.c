@@ -221,16 +221,31 @@ static int parse(int argc, char **argv, struct bench *b, bench_kind *kind)
 	return -1;
 }
 
+/* A benchmark only counts failures, so it would otherwise run to its end without a message. */
+static void print_denial(void *data, int32_t level, const char *line)
+{
+	(void)data;
+	(void)level;
+	if (strstr(line, "event=request_denied"))
+		output_error("mosaic bench", line);
+}
+
 static int bench_run(struct bench *b, bench_kind kind)
 {
 	struct mosaic_client_options client = { .struct_size = sizeof(client),
-						.namesrv = b->namesrv };
+						.namesrv = b->namesrv,
+						.log = print_denial,
+						.log_level = MOSAIC_CLIENT_LOG_WARN };
 	struct mosaic_error err = { .code = 0 };
 	if (getrandom(&b->run, sizeof(b->run), 0) != sizeof(b->run))
 		b->run = bench_now_ns();
 	int rc = mosaic_client_create(&client, &b->client, &err);
 	if (rc == 0)
 		rc = connect_start(b->client, &err);
+	uint32_t n_queues = 0;
+	if (rc == 0 && mosaic_client_queues(b->client, b->topic, true, NULL, &n_queues, &err) ==
+			       MOSAIC_E_DENIED)
+		rc = MOSAIC_E_DENIED;
 	if (rc != 0) {
 		snprintf(b->error, sizeof(b->error), "%s", err.text);
 		return rc;

@@ -53,6 +53,11 @@ int consume_look(struct consume *c)
 {
 	if (interrupt_came(&c->interrupt))
 		return 1;
+	if (atomic_load(&c->is_denied))
+		return err_set(
+			&c->err, MOSAIC_E_DENIED,
+			"the server denied access: check the credentials (MOSAIC_CREDENTIALS) "
+			"and the user's permissions for the topic and the group");
 	if (c->timeout_s > 0 &&
 	    progress_now_ns() - c->last_ns > (uint64_t)c->timeout_s * SECOND_NS)
 		return err_set(&c->err, MOSAIC_E_TIMEOUT,
@@ -83,8 +88,13 @@ static void on_log(void *data, int32_t level, const char *line)
 {
 	struct consume *c = data;
 	(void)level;
-	if (!strstr(line, "event=offset_moved") && !atomic_exchange(&c->is_told, true))
+	if (strstr(line, "event=request_denied")) {
+		fprintf(stderr, "mosaic consume: %s\n", line);
+		atomic_store(&c->is_denied, true);
+	} else if (!atomic_load(&c->is_denied) && !strstr(line, "event=offset_moved") &&
+		   !atomic_exchange(&c->is_told, true)) {
 		fprintf(stderr, "mosaic consume: %s; retrying\n", line);
+	}
 }
 
 /* ---- begin and end ---- */

@@ -32,6 +32,7 @@ struct consume {
 	int64_t seen;
 	uint64_t last_ns;       /* when a message came, or it began */
 	atomic_bool is_told;    /* of a broker that does not answer, since the last message */
+	atomic_bool is_denied; /* a server has refused a request for lack of permission */
 	struct mosaic_error err;
 };
 

@@ -1,24 +1,21 @@
 #include "common/connect.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "common/credentials.h"
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <strings.h>
-
-/* An empty variable counts as unset, as in most tools. */
-static const char *variable(const char *name)
-{
-	const char *value = getenv(name);
-	return value && value[0] != '\0' ? value : NULL;
-}
 
 static int use_tls_of_environment(struct mosaic_client *client, struct mosaic_error *err)
 {
-	struct mosaic_tls_options tls = { .struct_size = sizeof(tls),
-					  .trust = variable("MOSAIC_TLS_TRUST"),
-					  .certificate = variable("MOSAIC_TLS_CERTIFICATE"),
-					  .key = variable("MOSAIC_TLS_KEY"),
-					  .server_name = variable("MOSAIC_TLS_SERVER_NAME") };
+	struct mosaic_tls_options tls = {
+		.struct_size = sizeof(tls),
+		.trust = environment_value("MOSAIC_TLS_TRUST"),
+		.certificate = environment_value("MOSAIC_TLS_CERTIFICATE"),
+		.key = environment_value("MOSAIC_TLS_KEY"),
+		.server_name = environment_value("MOSAIC_TLS_SERVER_NAME"),
+	};
 	if (!tls.trust && !tls.certificate && !tls.key && !tls.server_name)
 		return 0;
 	if (tls.trust && strcasecmp(tls.trust, "system") == 0)
@@ -29,6 +26,8 @@ static int use_tls_of_environment(struct mosaic_client *client, struct mosaic_er
 int connect_start(struct mosaic_client *client, struct mosaic_error *err)
 {
 	int rc = use_tls_of_environment(client, err);
+	if (rc == 0)
+		rc = credentials_use(client, err);
 	return rc == 0 ? mosaic_client_start(client, err) : rc;
 }
 
@@ -49,6 +48,8 @@ int connect_hint(int rc, struct mosaic_error *err)
 {
 	char why[sizeof(err->text)];
 	if (rc != MOSAIC_E_CLOSED && rc != MOSAIC_E_TIMEOUT)
+		return rc;
+	if (strstr(err->text, "TLS ")) /* a server has responded, and the text names the problem */
 		return rc;
 	snprintf(why, sizeof(why), "%s", err->text);
 	return err_set(err, rc,

@@ -7,7 +7,7 @@
 
 #define CONNECT_TIMEOUT_MS 5000
 
-/* Starts a client, with TLS if one of the MOSAIC_TLS_* environment variables is set. */
+/* Starts a client with the TLS settings and credentials that the environment specifies. */
 NODISCARD int connect_start(struct mosaic_client *client, struct mosaic_error *err);
 /* Made and started; log and log_data as in mosaic_client_options. *out may be set when it fails. */
 NODISCARD int connect_client(const char *namesrv,

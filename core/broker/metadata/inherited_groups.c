@@ -52,7 +52,8 @@ static void compile_subscriptions(struct consumer_group *g, struct filters *filt
 	for (uint32_t pos = 0; (e = map_next(&g->subscriptions, &pos));) {
 		struct subscription texts = *(struct subscription *)e->value;
 		subscription_init(e->value, filters, slice_str(texts.topic),
-				  slice_str(texts.expression), slice_str(texts.type), texts.version);
+				  slice_str(texts.expression), slice_str(texts.type),
+				  texts.version);
 		subscription_fini(&texts);
 	}
 }

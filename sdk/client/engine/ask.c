@@ -15,6 +15,7 @@
 
 #define NEW_NS (35 * SECOND_NS)    /* until then every member has sent a heartbeat, Java's too */
 #define READS_AGAIN_NS (5 * MS_NS) /* between two looks at a connection that is full */
+#define DENIAL_LOG_NS (10 * SECOND_NS)
 
 static void end(struct ask *a, int status, const char *why)
 {
@@ -40,6 +41,22 @@ static uint64_t time_left(const struct ask *a)
 	return a->due_ns > now ? a->due_ns - now : 0;
 }
 
+/* Many requests, such as heartbeats, have no caller to report to. A send reports its own result,
+ * and a response with "forbiddenType" is about a setting of the group or topic. */
+static void log_denial(const struct ask *a, const struct header *response)
+{
+	struct engine *e = a->engine;
+	uint64_t now = host_now_ns(e->host);
+	char reason[400], quoted[512];
+	if (a->code == REQ_SEND_MESSAGE_V2 || a->code == REQ_SEND_BATCH_MESSAGE ||
+	    header_find(response, "forbiddenType") || now < e->next_denial_ns)
+		return;
+	e->next_denial_ns = now + DENIAL_LOG_NS;
+	text_copy(reason, sizeof(reason), response->remark);
+	LOG_WARN(e->host, "request_denied", "server=%s code=%d reason=%s", a->address, a->code,
+		 host_log_quote(quoted, sizeof(quoted), reason));
+}
+
 static void answered(struct call *call)
 {
 	struct ask *a = call->data;
@@ -55,6 +72,8 @@ static void answered(struct call *call)
 		end(a, call->status, why);
 		return;
 	}
+	if (call->status == 0 && call->response->code == RES_NO_PERMISSION)
+		log_denial(a, call->response);
 	a->response = call->response;
 	a->answer = call->body;
 	end(a, call->status, status_text(call->status));

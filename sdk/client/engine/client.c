@@ -262,6 +262,7 @@ void mosaic_client_destroy(struct mosaic_client **client)
 		pthread_cond_wait(&c->changed, &c->lock);
 	pthread_mutex_unlock(&c->lock);
 	engine_free(&c->engine);
+	client_free_credentials(c);
 	plugin_instance_free(&c->place); /* still set if the client was never started */
 	if (c->plugins)
 		plugins_destroy(&c->plugins);

@@ -124,6 +124,8 @@ void client_remove(struct mosaic_client *c, struct client_part *part);
 void client_cond_init(pthread_cond_t *cond);
 struct timespec client_due(uint32_t timeout_ms);
 
+void client_free_credentials(struct mosaic_client *client);
+
 /* Creates c->plugins from plugin_path if it does not exist yet. The caller holds plugins_lock, or
  * the client has not been started. */
 NODISCARD int client_open_plugins(struct mosaic_client *c, struct mosaic_error *error);

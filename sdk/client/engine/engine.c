@@ -53,6 +53,7 @@ void engine_dial_with(struct engine *e, const struct mosaic_transport_ops *ops,
 	e->handler = (struct peer_handler){ .ctx = e, .request = incoming, .closed = disconnected };
 	e->greet = heartbeat_greet;
 	dialer_init(&e->dialer, e->host, ops, transport, &e->handler);
+	e->dialer.signer = e->signer;
 	e->namesrv_at = (uint32_t)(e->host->random(e->host) % e->n_namesrv);
 	e->refresh = (struct mosaic_timer){ .fire = routes_refresh, .data = e };
 	e->beat = (struct mosaic_timer){ .fire = heartbeat_tick, .data = e };

@@ -53,6 +53,8 @@ struct engine {
 	const struct mosaic_host *host;
 	struct dialer dialer;
 	struct peer_handler handler;
+	const struct signer *signer; /* NULL: requests are not signed */
+	uint64_t next_denial_ns;     /* no denied request is logged before this time */
 	char client_id[ENGINE_INSTANCE_MAX + sizeof("255.255.255.255@")];
 	char *namesrv[ENGINE_NAMESRV_MAX];
 	uint32_t n_namesrv, namesrv_at; /* the one that answered last */
@@ -146,7 +148,7 @@ struct route {
 
 /* status 0: the route has queues of the kind that is wanted; lent during done(), which runs once
  * and may run inside route_get. Else MOSAIC_E_NOTFOUND, MOSAIC_E_CLOSED (no NameServer answers),
- * MOSAIC_E_CANCELED, and the route as it is or NULL. */
+ * MOSAIC_E_DENIED, MOSAIC_E_CANCELED, and the route as it is or NULL. */
 struct route_wait {
 	struct list link;
 	void (*done)(struct route_wait *wait, struct route *route, int status, const char *why);

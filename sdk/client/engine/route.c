@@ -397,6 +397,16 @@ static const char *why_unserved(const struct route *r)
 	return "no broker is currently serving the topic";
 }
 
+/* NameServers may have different rules while access control is being introduced. */
+static void denied(struct route *r, const struct ask *a)
+{
+	char why[sizeof(a->why)];
+	snprintf(why, sizeof(why), "the NameServer %s denied the route request: %.*s", a->address,
+		 SLICE_ARG(a->response->remark));
+	if (!ask_next(r))
+		end(r, MOSAIC_E_DENIED, why, false);
+}
+
 static void answered(struct ask *a)
 {
 	struct route *r = a->data;
@@ -414,6 +424,8 @@ static void answered(struct ask *a)
 			next_namesrv(r, "the NameServer's response cannot be parsed");
 	} else if (a->response->code == RES_TOPIC_NOT_EXIST) {
 		no_such_topic(r);
+	} else if (a->response->code == RES_NO_PERMISSION) {
+		denied(r, a);
 	} else {
 		next_namesrv(r, "the NameServer refused the route request");
 	}

@@ -94,6 +94,22 @@ MOSAIC_EXPORT int32_t mosaic_client_use_tls(struct mosaic_client *client,
 					    const struct mosaic_tls_options *options,
 					    struct mosaic_error *error);
 
+/* The credentials of a user, named as in RocketMQ's clients. */
+struct mosaic_credentials {
+	uint32_t struct_size;
+	uint32_t reserved0;
+	const char *access_key;     /* the user's name; at most 1024 bytes */
+	const char *secret_key;     /* the user's password, which is never sent */
+	const char *security_token; /* for services that issue temporary keys; may be NULL */
+};
+/* Makes the client sign every request of its producers and consumers, including message traces.
+ * Call it once, before mosaic_client_start(). The strings are not needed after the call. Returns
+ * MOSAIC_E_INVAL if a key is missing or empty. The servers check the credentials with each request,
+ * so this function does not detect a wrong secret. */
+MOSAIC_EXPORT int32_t mosaic_client_use_credentials(struct mosaic_client *client,
+						    const struct mosaic_credentials *credentials,
+						    struct mosaic_error *error);
+
 /* Starts the thread, once. Needs no server: routes are asked for when they are needed. After an
  * error only destroy is left. */
 MOSAIC_EXPORT int32_t mosaic_client_start(struct mosaic_client *client, struct mosaic_error *error);

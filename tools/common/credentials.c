@@ -1,0 +1,134 @@
+/*
+ * A credentials file has lines of the form "accessKey: NAME" or "accessKey=NAME", so the file
+ * conf/tools.yml of Apache RocketMQ works too. Errors never quote a line: it may hold a secret.
+ */
+#include "common/credentials.h"
+#include "base/err.h"
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#define FILE_BYTES_MAX 32768
+#define BLANKS " \t"
+#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
+
+const char *environment_value(const char *name)
+{
+	const char *value = getenv(name);
+	return value && value[0] != '\0' ? value : NULL;
+}
+
+static char *trim(char *text)
+{
+	text += strspn(text, BLANKS);
+	size_t len = strlen(text);
+	while (len > 0 && strchr(BLANKS, text[len - 1]))
+		text[--len] = '\0';
+	return text;
+}
+
+static char *unquote(char *text)
+{
+	size_t len = strlen(text);
+	if (len < 2 || !strchr("\"'", text[0]) || text[len - 1] != text[0])
+		return text;
+	text[len - 1] = '\0';
+	return text + 1;
+}
+
+static const char **member_named(struct mosaic_credentials *c, const char *key)
+{
+	if (strcasecmp(key, "accessKey") == 0)
+		return &c->access_key;
+	if (strcasecmp(key, "secretKey") == 0)
+		return &c->secret_key;
+	return strcasecmp(key, "securityToken") == 0 ? &c->security_token : NULL;
+}
+
+/* Returns false if the line is neither blank, a comment nor a key that is still unset. */
+static bool parse_line(char *line, struct mosaic_credentials *c)
+{
+	line[strcspn(line, "\r")] = '\0';
+	line = trim(line);
+	if (line[0] == '\0' || line[0] == '#' || strcmp(line, "---") == 0)
+		return true;
+	char *separator = strpbrk(line, ":=");
+	if (!separator)
+		return false;
+	*separator = '\0';
+	const char **member = member_named(c, trim(line));
+	if (!member || *member)
+		return false;
+	*member = unquote(trim(separator + 1));
+	return true;
+}
+
+/* The members of `c` point into `text` afterwards. */
+static int parse_file(const char *path, char *text, struct mosaic_credentials *c,
+		      struct mosaic_error *err)
+{
+	if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
+		text += strlen(BYTE_ORDER_MARK);
+	for (unsigned number = 1; text; number++)
+		if (!parse_line(strsep(&text, "\n"), c))
+			return err_set(
+				err, MOSAIC_E_INVAL,
+				"line %u of the credentials file %s is invalid: the file must "
+				"have one line \"accessKey: NAME\" and one line "
+				"\"secretKey: SECRET\"",
+				number, path);
+	if (!c->access_key || !c->secret_key)
+		return err_set(err, MOSAIC_E_INVAL, "the credentials file %s has no \"%s\" line",
+			       path, c->access_key ? "secretKey" : "accessKey");
+	return 0;
+}
+
+static int read_file(const char *path, char text[FILE_BYTES_MAX + 1], struct mosaic_error *err)
+{
+	FILE *file = fopen(path, "re");
+	size_t len = file ? fread(text, 1, FILE_BYTES_MAX + 1, file) : 0;
+	int os = !file || ferror(file) ? errno : 0;
+	if (file)
+		(void)fclose(file);
+	if (os != 0)
+		return err_set_os(err, MOSAIC_E_INVAL, os,
+				  "cannot read the credentials file %s (MOSAIC_CREDENTIALS)", path);
+	if (len > FILE_BYTES_MAX || memchr(text, '\0', len))
+		return err_set(err, MOSAIC_E_INVAL,
+			       "the credentials file %s must be UTF-8 text of at most 32 KiB",
+			       path);
+	text[len] = '\0';
+	return 0;
+}
+
+static int use_file(struct mosaic_client *client, const char *path, struct mosaic_error *err)
+{
+	struct mosaic_credentials c = { .struct_size = sizeof(c) };
+	char text[FILE_BYTES_MAX + 1] = "";
+	int rc = read_file(path, text, err);
+	if (rc == 0)
+		rc = parse_file(path, text, &c, err);
+	if (rc == 0)
+		rc = mosaic_client_use_credentials(client, &c, err);
+	explicit_bzero(text, sizeof(text));
+	return rc;
+}
+
+int credentials_use(struct mosaic_client *client, struct mosaic_error *err)
+{
+	const struct mosaic_credentials c = {
+		.struct_size = sizeof(c),
+		.access_key = environment_value("MOSAIC_ACCESS_KEY"),
+		.secret_key = environment_value("MOSAIC_SECRET_KEY"),
+		.security_token = environment_value("MOSAIC_SECURITY_TOKEN"),
+	};
+	const char *path = environment_value("MOSAIC_CREDENTIALS");
+	if (c.access_key && c.secret_key)
+		return mosaic_client_use_credentials(client, &c, err);
+	if (c.access_key || c.secret_key)
+		return err_set(err, MOSAIC_E_INVAL,
+			       "set both MOSAIC_ACCESS_KEY and MOSAIC_SECRET_KEY, or neither");
+	return path ? use_file(client, path, err) : 0;
+}
