@@ -31,6 +31,8 @@ mosaic_fuzz(message LIBS module_wire)
 mosaic_fuzz(props LIBS module_wire)
 mosaic_fuzz(json LIBS module_wire)
 mosaic_fuzz(sql92 LIBS test_support plugin_filter_sql92 cmocka)
+mosaic_fuzz(acl_users LIBS test_support plugin_auth_acl jansson cmocka)
+mosaic_fuzz(acl_plain LIBS test_support plugin_auth_acl cmocka)
 mosaic_fuzz(register LIBS module_namesrv test_support)
 mosaic_inside(fuzz_register PRIVATE namesrv)
 mosaic_fuzz(bodies LIBS module_broker test_support plugin_store_memory plugin_filter_tag

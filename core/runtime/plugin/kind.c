@@ -83,6 +83,10 @@ static const struct kind_cap transport_caps[] = {
 	{ MOSAIC_TRANSPORT_CAP_BYTES, "BYTES", "supports raw byte streams" },
 };
 
+static const struct kind_cap auth_caps[] = {
+	{ MOSAIC_AUTH_CAP_WAITS, "WAITS", "logins may wait for another service" },
+};
+
 /* Operations that are required anyway: plugins of 0.x may ask for these bits. */
 #define STORE_ALWAYS (MOSAIC_STORE_CAP_PIN | MOSAIC_STORE_CAP_TRUNCATE | MOSAIC_STORE_CAP_TRIM)
 
@@ -102,7 +106,7 @@ static const struct kind kinds[PLUGIN_KINDS] = {
 	[MOSAIC_TRANSPORT] = { ROW(transport, TRANSPORT, 0), .last_0 = 2 },
 	[MOSAIC_FILTER] = { ROW_WITHOUT_CAPS(filter, FILTER, 0) },
 	[MOSAIC_HOOK] = { ROW_WITHOUT_CAPS(hook, HOOK, 0) },
-	[MOSAIC_AUTH] = { ROW_WITHOUT_CAPS(auth, AUTH, 0) },
+	[MOSAIC_AUTH] = { ROW(auth, AUTH, 0) },
 };
 
 const struct kind *kind_of(uint32_t kind)

@@ -17,7 +17,8 @@
  *   AUTH-02 identify() accepts a signature from sign() for the same user and the same bytes,
  *           however the bytes are divided into pieces, and for no other user or bytes.
  *   AUTH-03 allows() denies unless a rule allows. It accepts any user name, including one that
- *           identify() has not seen. It denies everything to an unknown or disabled user.
+ *           identify() has not seen. It denies everything to an unknown or disabled user, and
+ *           allows everything to a super user.
  *   AUTH-04 allows() does not allocate. Within one generation it gives the same verdict for the
  *           same question, so the host may cache the verdict.
  *   AUTH-05 allows() writes at most reason_bytes bytes, and ends the reason with NUL.
@@ -44,6 +45,9 @@
 #define MOSAIC_KIND_AUTH                                                                           \
 	.kind = MOSAIC_AUTH, .kind_major = MOSAIC_AUTH_MAJOR, .kind_minor = MOSAIC_AUTH_MINOR,     \
 	.kind_minor_needed = MOSAIC_KIND_NEEDED(MOSAIC_AUTH_MINOR)
+
+/* identify() may return MOSAIC_PENDING. The host then copies each request before the call. */
+#define MOSAIC_AUTH_CAP_WAITS (1ull << 0)
 
 #define MOSAIC_USER_BYTES 128      /* buffer size for a user name, including the NUL */
 #define MOSAIC_SIGNATURE_BYTES 128 /* buffer size for a signature, including the NUL */
@@ -121,7 +125,7 @@ struct mosaic_permission {
 	uint32_t resource_type; /* enum mosaic_resource_type */
 	struct mosaic_slice user;
 	struct mosaic_slice resource; /* the name of the cluster, topic or group */
-	uint32_t actions; /* enum mosaic_action bits; permission for any one of them is enough */
+	uint32_t actions; /* enum mosaic_action bits; a rule applies if it names any of them */
 	uint32_t reason_bytes; /* size of `reason`; 0 if the host needs no reason */
 	/* out: a sentence for operators that names the deciding rule. May be truncated. */
 	char *reason;
@@ -198,8 +202,8 @@ struct mosaic_auth_ops {
 	/* [main] */
 	void (*destroy)(struct mosaic_auth *auth);
 	/* [core] Returns 0 if the credentials are valid, and E_DENIED with `verdict` if they are
-	 * not. Any other error means that they could not be checked. May return MOSAIC_PENDING, for
-	 * example to query a directory server; the result is then the status of login->req. */
+	 * not. Any other error means that they could not be checked. With MOSAIC_AUTH_CAP_WAITS it
+	 * may return MOSAIC_PENDING; the result is then the status of login->req. */
 	int32_t (*identify)(struct mosaic_auth *auth, struct mosaic_login *login);
 	/* [core] Returns an enum mosaic_verdict immediately. */
 	uint32_t (*allows)(struct mosaic_auth *auth, struct mosaic_permission *permission);
@@ -218,9 +222,8 @@ struct mosaic_auth_ops {
 	/* [core] Signs as `user`. Returns E_NOTFOUND if the plugin has no secret for that user. */
 	int32_t (*sign)(struct mosaic_auth *auth, struct mosaic_signing *signing);
 	/* [core] Reads or changes users and policies. May allocate. A change takes effect
-	 * immediately; if the host cannot save it, the host imports the previous document. The
-	 * caller is shown the error's text. Errors: E_INVAL, E_NOTFOUND, E_DENIED, E_LIMIT,
-	 * E_NOMEM, E_UNSUPPORTED. */
+	 * immediately. The caller is shown the error's text. Errors: E_INVAL, E_NOTFOUND, E_DENIED,
+	 * E_LIMIT, E_NOMEM, E_UNSUPPORTED. */
 	int32_t (*manage)(struct mosaic_auth *auth, struct mosaic_management *management,
 			  struct mosaic_error *error);
 };

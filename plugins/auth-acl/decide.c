@@ -1,0 +1,108 @@
+/*
+ * Finds the entry that decides a request. The Custom policy is searched before the Default policy.
+ * Within a policy the order is: the exact name, longer prefixes, shorter prefixes, "Type:*", "*".
+ * Each step is a binary search in the user's own entries.
+ */
+#include "print.h"
+#include <stdio.h>
+#include <string.h>
+
+static bool is_in_range(const struct acl_range *range, const struct mosaic_client_ip *ip)
+{
+	size_t whole = range->prefix_bits / 8, rest = range->prefix_bits % 8;
+	return memcmp(range->first.bytes, ip->bytes, whole) == 0 &&
+	       (rest == 0 || (range->first.bytes[whole] ^ ip->bytes[whole]) >> (8 - rest) == 0);
+}
+
+static bool has_action(const struct acl_entry *entry, const struct mosaic_permission *permission)
+{
+	return entry->actions & ACL_ACTION_ALL ? permission->actions != 0
+					       : (entry->actions & permission->actions) != 0;
+}
+
+static bool applies(const struct acl_entry *entry, const struct mosaic_permission *permission)
+{
+	if (!entry->is_exhaustive && !has_action(entry, permission))
+		return false;
+	for (uint32_t i = 0; i < entry->n_ranges; i++)
+		if (is_in_range(&entry->ranges[i], &permission->ip))
+			return true;
+	return entry->n_ranges == 0;
+}
+
+/* Returns the first applicable entry that has the policy and pattern of `key`. */
+static const struct acl_entry *find(const struct acl_user *user, const struct acl_entry *key,
+				    const struct mosaic_permission *permission)
+{
+	for (uint32_t i = acl_entry_search(user, key);
+	     i < user->n_entries && acl_entry_compare(&user->entries[i], key) == 0; i++)
+		if (applies(&user->entries[i], permission))
+			return &user->entries[i];
+	return NULL;
+}
+
+static const struct acl_entry *find_in_policy(const struct acl_user *user, uint8_t policy,
+					      const struct mosaic_permission *permission)
+{
+	struct mosaic_slice name = permission->resource;
+	struct acl_entry key = { .pattern = { (uint8_t)permission->resource_type, false, name },
+				 .policy = policy };
+	const struct acl_entry *entry = find(user, &key, permission);
+	size_t longest = name.len < user->longest_prefix ? name.len : user->longest_prefix;
+	key.pattern.is_prefix = true;
+	for (size_t len = longest + 1; !entry && len > 0; len--) {
+		key.pattern.name.len = len - 1;
+		entry = find(user, &key, permission);
+	}
+	key.pattern.type = ACL_TYPE_ANY;
+	return entry ? entry : find(user, &key, permission);
+}
+
+static uint32_t conclude(struct mosaic_permission *permission, uint32_t verdict, const char *reason)
+{
+	if (permission->reason_bytes > 0)
+		snprintf(permission->reason, permission->reason_bytes, "%s", reason);
+	return verdict;
+}
+
+static void explain(const struct acl_user *user, const struct acl_entry *entry,
+		    struct mosaic_permission *permission)
+{
+	char resource[ACL_PATTERN_BYTES], actions[64] = "", source[128] = "";
+	size_t len = 0;
+	for (uint32_t i = 0; i < 8; i++)
+		if (entry->actions & 1u << i) {
+			struct mosaic_slice word = acl_word(ACL_ACTIONS, i);
+			len += (size_t)snprintf(actions + len, sizeof(actions) - len, "%s%.*s",
+						len > 0 ? "," : "", (int)word.len, word.ptr);
+		}
+	if (user->file)
+		snprintf(source, sizeof(source), " (%.100s:%u)", user->file, entry->line);
+	acl_format_pattern(&entry->pattern, resource);
+	snprintf(permission->reason, permission->reason_bytes, "the %s entry for %s %s %s%s%s",
+		 entry->policy == ACL_CUSTOM ? "Custom" : "Default", resource,
+		 entry->denies ? "denies" : entry->is_exhaustive ? "allows only" : "allows",
+		 actions, entry->n_ranges > 0 ? " from this address" : "", source);
+}
+
+uint32_t acl_decide(const struct acl_user *user, struct mosaic_permission *permission)
+{
+	const struct acl_entry *entry = NULL;
+	uint32_t type = permission->resource_type;
+	if (!user)
+		return conclude(permission, MOSAIC_VERDICT_UNKNOWN_USER, "the user does not exist");
+	if (user->is_disabled)
+		return conclude(permission, MOSAIC_VERDICT_DISABLED_USER, "the user is disabled");
+	if (user->is_super)
+		return conclude(permission, MOSAIC_VERDICT_ALLOWED, "the user is a super user");
+	bool is_known = type >= MOSAIC_RESOURCE_CLUSTER && type <= MOSAIC_RESOURCE_GROUP;
+	for (uint8_t policy = 0; is_known && !entry && policy < ACL_N_POLICIES; policy++)
+		entry = find_in_policy(user, policy, permission);
+	if (!entry)
+		return conclude(permission, MOSAIC_VERDICT_NO_RULE,
+				"no entry of the user's policies matches");
+	if (permission->reason_bytes > 0)
+		explain(user, entry, permission);
+	return entry->denies || !has_action(entry, permission) ? MOSAIC_VERDICT_DENIED
+							       : MOSAIC_VERDICT_ALLOWED;
+}

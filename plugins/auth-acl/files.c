@@ -1,0 +1,146 @@
+/* Finds and reads the files that the options name. */
+#include "auth_acl.h"
+#include "read.h"
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define FILE_BYTES_MAX (16 << 20)
+
+/* Called for each file. Returns false to stop. */
+typedef bool acl_visitor(void *ctx, const char *path, bool is_yaml);
+
+static int is_yaml_name(const struct dirent *entry)
+{
+	const char *dot = strrchr(entry->d_name, '.');
+	return entry->d_name[0] != '.' && dot &&
+	       acl_word_index(".yml|.yaml", dot, strlen(dot)) >= 0;
+}
+
+/* Visits the YAML files in a directory. Visits any other path itself, so that the visitor reports
+ * why it cannot be read. */
+static bool visit_plain(const char *path, acl_visitor *visit, void *ctx)
+{
+	struct dirent **entries;
+	char file[PATH_MAX + NAME_MAX + 2];
+	bool is_ok = true;
+	int n = scandir(path, &entries, is_yaml_name, alphasort);
+	if (n < 0)
+		return visit(ctx, path, true);
+	for (int i = 0; i < n; i++) {
+		snprintf(file, sizeof(file), "%s/%s", path, entries[i]->d_name);
+		is_ok = is_ok && visit(ctx, file, true);
+		free(entries[i]);
+	}
+	free(entries);
+	return is_ok && (n > 0 || visit(ctx, path, true));
+}
+
+static bool visit_files(const struct acl_options *options, acl_visitor *visit, void *ctx)
+{
+	return (!options->users || visit(ctx, options->users, false)) &&
+	       (!options->plain_acl || visit_plain(options->plain_acl, visit, ctx));
+}
+
+static bool add_to_stamp(void *ctx, const char *path, bool is_yaml)
+{
+	uint64_t *stamp = ctx;
+	struct stat st;
+	if (stat(path, &st) != 0)
+		memset(&st, 0, sizeof(st));
+	const uint64_t facts[] = { is_yaml, st.st_dev, st.st_ino, (uint64_t)st.st_size,
+				   (uint64_t)st.st_mtim.tv_sec, (uint64_t)st.st_mtim.tv_nsec,
+				   (uint64_t)st.st_ctim.tv_sec, (uint64_t)st.st_ctim.tv_nsec };
+	for (size_t i = 0; i < ACL_COUNT(facts); i++) {
+		*stamp = (*stamp ^ facts[i]) * UINT64_C(0x9e3779b97f4a7c15);
+		*stamp ^= *stamp >> 32;
+	}
+	return true;
+}
+
+uint64_t acl_files_stamp(const struct acl_options *options)
+{
+	uint64_t stamp = 1;
+	visit_files(options, add_to_stamp, &stamp);
+	return stamp;
+}
+
+static bool cannot_read(struct acl_parser *p)
+{
+	char text[128];
+	p->error->os_errno = errno;
+	return acl_error(p->error, MOSAIC_E_IO, "cannot read %.300s: %s", p->file,
+			 strerror_r(errno, text, sizeof(text)));
+}
+
+static bool check_file(struct acl_parser *p, const struct stat *st, bool is_yaml)
+{
+	static const struct acl_position nowhere = { 0 };
+	if (is_yaml && S_ISDIR(st->st_mode))
+		return acl_fail(p, nowhere, "the directory contains no .yml or .yaml file");
+	if (!S_ISREG(st->st_mode))
+		return acl_fail(p, nowhere, "the path is not a regular file");
+	if (st->st_size > FILE_BYTES_MAX)
+		return acl_fail(p, nowhere, "the file is larger than %d MiB", FILE_BYTES_MAX >> 20);
+	if (st->st_mode & (S_IROTH | S_IWOTH))
+		acl_warn(p, 0, "the file contains secrets, but every user of this machine has "
+			       "access to it; run \"chmod o-rw\" on the file");
+	return true;
+}
+
+static bool read_bytes(struct acl_parser *p, int fd, bool is_yaml, struct mosaic_slice *text)
+{
+	struct stat st;
+	if (fstat(fd, &st) != 0)
+		return cannot_read(p);
+	uint8_t *bytes = check_file(p, &st, is_yaml) ? acl_parser_alloc(p, (size_t)st.st_size)
+						     : NULL;
+	if (!bytes)
+		return false;
+	*text = (struct mosaic_slice){ bytes, 0 };
+	while (text->len < (size_t)st.st_size) {
+		ssize_t n = read(fd, bytes + text->len, (size_t)st.st_size - text->len);
+		if (n == 0)
+			break;
+		if (n < 0 && errno != EINTR)
+			return cannot_read(p);
+		text->len += n > 0 ? (size_t)n : 0;
+	}
+	return true;
+}
+
+struct acl_reading {
+	const struct mosaic_host *host;
+	struct acl_table *table;
+	struct mosaic_error *error;
+};
+
+static bool read_file(void *ctx, const char *path, bool is_yaml)
+{
+	const struct acl_reading *r = ctx;
+	struct acl_parser p = { .host = r->host, .file = path, .error = r->error };
+	struct mosaic_slice text = { 0 };
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK); /* a FIFO must not block */
+	if (fd < 0)
+		return cannot_read(&p);
+	bool is_read = read_bytes(&p, fd, is_yaml, &text) &&
+		       (is_yaml ? acl_read_plain : acl_read_users)(&p, text, r->table);
+	close(fd);
+	acl_parser_free(&p);
+	return is_read;
+}
+
+bool acl_files_read(const struct mosaic_host *host, const struct acl_options *options,
+		    struct acl_table *table, struct mosaic_error *error)
+{
+	if (visit_files(options, read_file, &(struct acl_reading){ host, table, error }))
+		return true;
+	acl_table_clear(table, host);
+	return false;
+}
