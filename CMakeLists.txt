@@ -23,12 +23,17 @@ mosaic_module(runtime/config USES plugin base PUBLIC config.h describe.h)
 # RocketMQ's remoting protocol.
 mosaic_module(protocol/wire USES base
 	PUBLIC codes.h frame.h header.h json.h json_steps.h language.h light.h message.h
-	property_lines.h props.h recall_handle.h receipt.h remarks.h group_record.h
+	property_lines.h props.h recall_handle.h receipt.h remarks.h response_name.h group_record.h
 	record_requests.h signature.h)
 mosaic_module(protocol/codec USES base)
 mosaic_module(protocol/rpc USES wire base)
 mosaic_module(protocol/dispatch USES rpc wire base)
 mosaic_module(protocol/hooks USES dispatch rpc codec wire base PUBLIC chain.h handlers.h)
+
+# The HTTP listener. The program does not link `httpd`, which is built as a loadable module.
+mosaic_module(web/http USES base)
+mosaic_module(web/httpd USES http base)
+mosaic_module(web/metrics USES base)
 
 # Commit log, consume queues and key index.
 mosaic_module(storage/records USES wire base)
@@ -43,7 +48,7 @@ mosaic_module(broker/metadata USES log records rpc wire base
 	PUBLIC attributes.h clients.h data_version.h deleted.h documents.h earlier_life.h groups.h
 	identity.h limits.h locks.h modes.h names.h offsets.h stats.h subscription.h system_topics.h
 	tables.h topics.h filters.h mappings.h agreement.h changes.h change_apply.h change_body.h
-	foreign_entries.h queue_ends.h snapshot.h)
+	foreign_entries.h queue_ends.h snapshot.h store_time.h)
 mosaic_module(broker/messages USES metadata log records rpc wire base
 	PUBLIC burst.h gather.h hold.h limits.h pulls.h send_back.h sends.h)
 mosaic_module(broker/deferred USES messages metadata log records rpc wire base)
@@ -67,18 +72,18 @@ mosaic_module(broker/static_topic USES cluster messages metadata log records rpc
 mosaic_module(broker/handlers USES ha cluster transaction pop timer delay messages metadata log
 	index records rpc wire base
 	PUBLIC control.h requests.h settings.h sliced.h)
+mosaic_module(broker/measure USES handlers cluster transaction pop timer messages metadata log
+	records metrics wire base
+	PUBLIC measure.h)
 mosaic_module(broker USES handlers static_topic ha cluster transaction pop reply timer delay
 	deferred messages metadata log records dispatch rpc wire base
 	PUBLIC broker.h keep.h role.h unfinished.h)
 
-mosaic_module(namesrv USES dispatch rpc wire base PUBLIC namesrv.h)
-
-# The HTTP listener. The program links only `http`; `httpd` is built as a loadable module.
-mosaic_module(web/http USES base)
-mosaic_module(web/httpd USES http base)
+mosaic_module(namesrv USES metrics dispatch rpc wire base PUBLIC namesrv.h)
 
 # The composition root: configuration to plugins to running services.
-mosaic_module(node USES http broker handlers static_topic ha cluster transaction pop reply timer messages
+mosaic_module(node USES http metrics measure
+	broker handlers static_topic ha cluster transaction pop reply timer messages
 	metadata namesrv log index records config plugin loop hooks dispatch rpc wire base
 	PUBLIC kv_file.h node.h options.h requests_page.h)
 

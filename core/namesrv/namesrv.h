@@ -9,6 +9,7 @@
 #include "base/host.h"
 #include "base/value.h"
 #include "dispatch/row.h"
+#include "metrics/samples.h"
 #include <mosaic/coordinator.h>
 
 /* Where the KV config is kept: given by the node (a file) or the simulator (memory). */
@@ -58,6 +59,8 @@ void namesrv_start(struct namesrv *n); /* the expiry scan */
  * saved and answered. */
 void namesrv_stop(struct namesrv *n, struct mosaic_req *req);
 void namesrv_destroy(struct namesrv *n);
+/* Reports the numbers of registered brokers and topics. */
+void namesrv_measure(const struct namesrv *n, struct samples *out);
 /* From the node's peer handler: brokers registered over this connection are gone at once. */
 void namesrv_peer_closed(struct namesrv *n, struct peer *peer);
 

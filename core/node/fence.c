@@ -31,6 +31,7 @@ static bool hold(struct fence *f, const struct request *req)
 	if (!f->held)
 		f->held = mem_alloc(HELD_MOST * sizeof(*f->held));
 	f->held[f->n_held++] = kept;
+	kept->req.ticket.waits_for = WAITS_FOR_MASTER_CHECK;
 	f->held_bytes += kept->bytes;
 	return true;
 }

@@ -10,8 +10,8 @@
 #include "base/log_level.h"
 #include "base/mem.h"
 #include "node/manager.h"
+#include "node/monitor.h"
 #include "node/reload.h"
-#include "node/web.h"
 #include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -31,6 +31,7 @@ struct node {
 	struct manager manager; /* of the service */
 	struct reload reload;
 	struct web web;
+	struct monitor monitor;
 	uv_signal_t signals[5];
 	uint32_t n_signals, n_signals_open;
 	bool was_ready, is_stopping, wants_reload;
@@ -186,6 +187,7 @@ static void on_thread_stopped(struct core_thread *t, int status)
 static void node_stop(struct node *n)
 {
 	n->is_stopping = true;
+	atomic_store(&n->monitor.is_stopping, true);
 	if (n->n_starting > 0 || n->reload.is_running)
 		return; /* on_thread_started or on_reloaded comes back here */
 	tell_manager(n, "STOPPING=1", true);
@@ -243,14 +245,17 @@ static int start_web(struct node *n, struct mosaic_error *err)
 	const struct http_routes none = { 0 };
 	if (!n->config->has_http)
 		return 0;
-	return web_start(&n->web, &n->config->http, none, n->hooks ? n->hooks->routes : none, err);
+	struct http_routes own = monitor_init(&n->monitor, &n->roles, n->threads, &n->web);
+	return web_start(&n->web, &n->config->http, own, n->hooks ? n->hooks->routes : none, err);
 }
 
 static void node_free(struct node *n)
 {
+	monitor_close(&n->monitor);
 	web_stop(&n->web);
 	for (uint32_t i = n->n_threads; i-- > 0;)
 		thread_fini(&n->threads[i]);
+	monitor_fini(&n->monitor);
 	roles_fini(&n->roles);
 	free(n->broker_ports);
 	free(n->threads);
@@ -278,7 +283,7 @@ int node_run(struct config *config, struct logger *logger, const struct node_hoo
 		rc = start_web(&n, err);
 	if (rc == 0) {
 		n.reload = (struct reload){ .config = config, .hooks = hooks, .roles = &n.roles,
-					    .threads = n.threads,
+					    .threads = n.threads, .web = &n.web,
 					    .ended = { .done = on_reloaded, .data = &n } };
 		listen_to_signals(&n);
 		tell_manager(&n, NULL, true); /* a recovery may be long */

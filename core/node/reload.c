@@ -75,6 +75,7 @@ static void was_read(struct mosaic_req *req)
 static void read_again(struct mosaic_work *work)
 {
 	struct reload *r = work->req.data;
+	web_reload(r->web, host_of(r));
 	work->req.status = r->hooks->load(r->hooks->ctx, &r->fresh, &r->problems);
 }
 

@@ -8,6 +8,7 @@
 
 #include "node/node.h"
 #include "node/roles.h"
+#include "node/web.h"
 
 struct reload {
 	/* The owner's. */
@@ -15,6 +16,7 @@ struct reload {
 	const struct node_hooks *hooks;
 	struct roles *roles;
 	struct core_thread *threads;
+	const struct web *web;
 	struct mosaic_req ended; /* its done() runs after each reload */
 
 	bool is_running;

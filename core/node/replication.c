@@ -293,7 +293,7 @@ void replication_join_broker(struct broker_service *n)
 
 /* Of a master: what its slowest slave that is connected lacks. Of a slave: what it lacks itself, as
  * far as it has heard. */
-static int64_t lag_bytes(const struct broker_service *n, uint32_t *n_connected)
+int64_t replication_lag_bytes(const struct broker_service *n, uint32_t *n_connected)
 {
 	struct mosaic_replica other;
 	int64_t most = 0;
@@ -331,7 +331,7 @@ void replication_info(const struct broker_service *n,
 	const struct replication *r = &n->replication;
 	uint32_t n_connected = 0;
 	struct mosaic_replication_status status = log_replication(n->log);
-	put(to, "mosaicReplicaLagBytes", lag_bytes(n, &n_connected));
+	put(to, "mosaicReplicaLagBytes", replication_lag_bytes(n, &n_connected));
 	put(to, "mosaicReplicasConnected", n_connected);
 	put(to, "mosaicReplicasWanted", status.wanted);
 	put(to, "mosaicReplicasInSync", status.counted);

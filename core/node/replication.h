@@ -79,6 +79,8 @@ void replication_configure_log(struct broker_service *n, struct log_config *c);
 void replication_configure_broker(struct broker_service *n, struct broker_config *c);
 /* The broker is created, and not open yet. [main] */
 void replication_join_broker(struct broker_service *n);
+/* Returns the replication lag, and adds the number of connected replicas to *n_connected. */
+int64_t replication_lag_bytes(const struct broker_service *n, uint32_t *n_connected);
 /* Its rows of GET_BROKER_RUNTIME_INFO. */
 void replication_info(const struct broker_service *n,
 		      void (*put)(void *to, const char *name, int64_t value), void *to);

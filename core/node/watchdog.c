@@ -137,6 +137,8 @@ static void *watch_loop(void *watchdog)
 				: 0;
 		missed = now == last ? missed + 1 : 0;
 		last = now;
+		atomic_store_explicit(&w->is_blocked, missed >= FIRST_REPORT_S,
+				      memory_order_relaxed);
 		if (missed > 0 && w->loop)
 			host_loop_wake(w->loop); /* it may be idle */
 		if (missed % REPORT_EVERY_S == FIRST_REPORT_S)
@@ -150,7 +152,10 @@ void watchdog_start(struct watchdog *w, struct logger *logger, const struct host
 	struct sigaction action = { .sa_sigaction = on_sample_signal,
 				    .sa_flags = SA_SIGINFO | SA_RESTART };
 	sigset_t all, before;
-	*w = (struct watchdog){ .logger = logger, .loop = loop, .watched = pthread_self() };
+	/* Not a struct assignment: another thread may be reading is_blocked. */
+	w->logger = logger;
+	w->loop = loop;
+	w->watched = pthread_self();
 	/* The first call loads the unwinder, which a signal handler must not do. */
 	(void)backtrace(w->frames, 1);
 	sigemptyset(&action.sa_mask);

@@ -27,12 +27,18 @@ struct watchdog {
 	 * time the signal is sent until then. */
 	void *frames[WATCHDOG_FRAMES];
 	_Atomic int n_frames;
+	_Atomic bool is_blocked; /* relaxed */
 };
 
 /* Starts watching the calling thread, which is about to run `loop`. If `loop` is NULL, the thread
  * is expected to call watchdog_stop() within five seconds. If the watchdog cannot start, this
  * logs a warning. */
 void watchdog_start(struct watchdog *w, struct logger *logger, const struct host_loop *loop);
+/* Returns true if the loop has not run an iteration for five seconds. [any] */
+static inline bool watchdog_is_blocked(const struct watchdog *w)
+{
+	return atomic_load_explicit(&w->is_blocked, memory_order_relaxed);
+}
 /* Stops the watchdog and waits for its thread. Call it from the watched thread. */
 void watchdog_stop(struct watchdog *w);
 

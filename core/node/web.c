@@ -31,6 +31,20 @@ int web_start(struct web *web, const struct config_http *config, struct http_rou
 	return rc == 0 ? web->module->start(&settings, &web->server, &web->port, err) : rc;
 }
 
+void web_reload(const struct web *web, const struct mosaic_host *host)
+{
+	struct mosaic_error err = ERR_INIT;
+	if (web->server && web->module->reload(web->server, &err) != 0)
+		LOG_ERROR(host, "http_certificate_invalid",
+			  "reason=\"%s\" text=\"the HTTP listener keeps its current certificate\"",
+			  err.text);
+}
+
+int64_t web_certificate_expiry(const struct web *web)
+{
+	return web->module->certificate_expiry(web->server);
+}
+
 void web_stop(struct web *web)
 {
 	if (web->server)

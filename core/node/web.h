@@ -2,6 +2,7 @@
 #ifndef NODE_WEB_H
 #define NODE_WEB_H
 
+#include "base/host.h"
 #include "config/config.h"
 #include "http/module.h"
 
@@ -15,6 +16,10 @@ struct web {
 /* Loads the module and opens the port. `own` is searched before `extra`. Returns 0 or an error. */
 NODISCARD int web_start(struct web *web, const struct config_http *config, struct http_routes own,
 			struct http_routes extra, struct mosaic_error *err);
+/* Reads the HTTPS certificate again, and logs an error to `host` if that fails. [worker] */
+void web_reload(const struct web *web, const struct mosaic_host *host);
+/* Returns the certificate's expiry in seconds since 1970, or 0 without HTTPS. [any] */
+int64_t web_certificate_expiry(const struct web *web);
 /* Waits for the running handlers and closes the port. Does nothing if web_start() has not
  * succeeded. */
 void web_stop(struct web *web);

@@ -141,6 +141,7 @@ static int run(const char *file, struct plugins *plugins, const uint32_t *level)
 		return 1;
 	}
 	logger_init(&logger, STDERR_FILENO);
+	logger.is_json = config->log_is_json != 0;
 	logger_set_level(&logger, config->log_level);
 	if (level)
 		logger_set_level(&logger, *level);

@@ -264,6 +264,14 @@ struct peer *registrar_peer(const struct registrar *r)
 	return NULL;
 }
 
+uint32_t registrar_n_registered(const struct registrar *r)
+{
+	uint32_t n = 0;
+	for (uint32_t i = 0; i < r->n_servers; i++)
+		n += r->servers[i].is_up && r->servers[i].peer && peer_is_open(r->servers[i].peer);
+	return n;
+}
+
 const struct registrar_config *registrar_config_of(const struct registrar *r)
 {
 	return r->config;

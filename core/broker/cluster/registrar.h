@@ -59,6 +59,8 @@ void registrar_look_for_master(struct registrar *r);
 void registrar_on_contest(void *registrar, struct request *req);
 /* The connection to a NameServer that knows us, for a question; NULL: there is none now. */
 struct peer *registrar_peer(const struct registrar *r);
+/* Returns the number of NameServers with which the broker is registered. */
+uint32_t registrar_n_registered(const struct registrar *r);
 /* NameServers forget the id that the broker has now. With the next change of the topic table they
  * are told the one that it has then. */
 void registrar_leave(struct registrar *r);

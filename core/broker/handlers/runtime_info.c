@@ -219,15 +219,8 @@ static void put_delays(const struct control *c, struct json_writer *w)
 /* Empty while sends are taken. Not by put_text: the reason of a failed disk is long. */
 static void put_read_only(const struct control *c, struct json_writer *w)
 {
-	struct log *log = c->tables.log;
-	const char *why = "";
-	if (log_is_broken(log))
-		why = log_why(log, MOSAIC_E_FATAL);
-	else if (log_retention(log)->is_full)
-		why = "disk usage is above retention.diskStop";
-	else if (log_is_out_of_space(log))
-		why = "the last write failed because the disk is full";
-	jw_put_cstr(w, "mosaicReadOnly", why);
+	const char *why = sends_why_refused(c->sends);
+	jw_put_cstr(w, "mosaicReadOnly", why ? why : "");
 }
 
 static void put_life(const struct control *c, struct json_writer *w)

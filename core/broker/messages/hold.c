@@ -160,6 +160,7 @@ bool holds_add(struct holds *holds, const struct request *req, const struct hold
 	h->holds = holds;
 	h->bytes = bytes;
 	h->kept = kept;
+	kept->req.ticket.waits_for = WAITS_FOR_MESSAGES;
 	h->offset = hold->offset;
 	h->run = hold->run;
 	h->ctx = hold->ctx;

@@ -31,6 +31,7 @@ static void pull_wait_warm(const struct pull *p, struct pull_work *w)
 	w->began_ns = host_now_ns(p->pulls->tables.host);
 	w->kept = request_keep(p->req);
 	ASSERT(w->kept); /* a pull is small: a header and a topic name */
+	ticket_awaits_disk(&w->kept->req.ticket);
 }
 
 /* Nothing there, and the client wants to wait. */

@@ -3,6 +3,7 @@
 #include "base/err.h"
 #include "messages/pull_priv.h"
 #include "messages/remarks.h"
+#include "rpc/meter.h"
 #include "wire/codes.h"
 #include <stdarg.h>
 #include <stdio.h>
@@ -69,6 +70,7 @@ static bool PRINTF_LIKE(3, 4)
 	va_start(args, format);
 	vsnprintf(remark, sizeof(remark), format, args);
 	va_end(args);
+	meter_log_refusal(&p->req->ticket, RES_NO_PERMISSION, slice_str(remark));
 	if (reply_begin(&r, &p->req->ticket, RES_NO_PERMISSION, REPLY_ROOM + 6 * sizeof(remark),
 			0)) {
 		header_put_i64(&r.w, "forbiddenType", type);

@@ -8,6 +8,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "messages/send_priv.h"
+#include "rpc/meter.h"
 #include "wire/codes.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -25,6 +26,7 @@ static void put_region(struct reply *r)
 void send_refuse(const struct ticket *to, int32_t code, const char *remark)
 {
 	struct reply r;
+	meter_log_refusal(to, code, slice_str(remark));
 	if (!reply_begin(&r, to, code, REPLY_ROOM + (uint32_t)(6 * strlen(remark)), 0))
 		return;
 	put_region(&r);
@@ -192,12 +194,28 @@ int32_t sends_gate_code(enum gate_result result)
 	return codes[result];
 }
 
+/* If both watermarks are required, the lower one is the one that ended the wait. */
+static enum request_wait cause_of_wait(const struct gate *g, enum gate_result result)
+{
+	if (result == GATE_SLAVE_TIMEOUT || result == GATE_NO_SLAVE)
+		return WAITS_FOR_REPLICATION;
+	if (result != GATE_KEPT || !g->repl_gates)
+		return WAITS_FOR_FLUSH;
+	return g->flush_gates && g->durable < g->ackable ? WAITS_FOR_FLUSH : WAITS_FOR_REPLICATION;
+}
+
 static void send_acked(struct gate_wait *gate, enum gate_result result)
 {
 	struct send_wait *w = CONTAINER_OF(gate, struct send_wait, gate);
 	const struct gate *g = log_gate(w->sends->tables.log);
 	stats_put_waited(w->sends->tables.stats, gate->since_ns,
 			 result == GATE_KEPT ? g->durable + g->ackable : UINT64_MAX);
+	if (UNLIKELY(result != GATE_KEPT))
+		meter_log_refusal(&w->to, sends_gate_code(result),
+				  slice_str("the message is stored, but its sync or replication is "
+					    "not confirmed"));
+	meter_final_wait(&w->to, cause_of_wait(g, result), gate->since_ns,
+			 w->sends->tables.stats->kept_ns);
 	struct sent sent = { .queue_id = w->queue_id,
 			     .queue_offset = w->queue_offset,
 			     .phys_offset = w->phys_offset,

@@ -77,7 +77,7 @@ static int batch_store(struct sends *sends, const struct send *s, struct message
 	}
 	log_batch_end(&batch, end);
 	sent->text = buf_slice(&sends->ids);
-	stats_put(sends->tables.stats, s->to, n, s->req->body.len);
+	stats_put(sends->tables.stats, s->to, n, s->req->body.len, bytes);
 	return 0;
 }
 
@@ -112,7 +112,6 @@ bool send_append_batch(struct sends *sends, struct send *s, struct props_edit *e
 		return true;
 	}
 	if (rc != 0) {
-		stats_put_failed(sends->tables.stats);
 		send_failed(sends, to, rc);
 		return true;
 	}

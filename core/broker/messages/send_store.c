@@ -57,9 +57,8 @@ static inline int append(struct sends *sends, struct message *m, bool may_be_lig
 	int rc = may_be_light ? sends_append_light(sends, topic, queue, m, end)
 			      : log_append(sends->tables.log, queue, m, end);
 	if (rc == 0)
-		stats_put(sends->tables.stats, topic, 1, m->body.len);
-	else
-		stats_put_failed(sends->tables.stats);
+		stats_put(sends->tables.stats, topic, 1, m->body.len,
+			  *end - (uint64_t)m->phys_offset);
 	return rc;
 }
 

@@ -42,6 +42,7 @@ static struct parked *send_keep(struct sends *s, struct list *list, const struct
 	}
 	struct parked *p = mem_alloc(sizeof(*p));
 	p->kept = kept;
+	kept->req.ticket.waits_for = list == &s->early ? WAITS_FOR_TOPIC_SAVE : WAITS_FOR_LOG_SPACE;
 	list_add_tail(list, &p->link);
 	p->is_attributed = peer_share_add(&s->kept, req->ticket.peer, kept->bytes, limit);
 	return p;

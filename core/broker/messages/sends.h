@@ -25,6 +25,9 @@ void sends_destroy(struct sends *s);
 const struct message_limits *sends_limits(const struct sends *s);
 /* Requests that wait for room in the log, for the runtime info. */
 uint32_t sends_parked(const struct sends *s);
+/* Returns the reason why the broker currently refuses sends to all topics, or NULL. Being a slave
+ * does not count as a reason. */
+const char *sends_why_refused(const struct sends *s);
 
 void send_on_message(void *sends, struct request *req); /* 10, 310, 320 */
 /* The single message that such a request brings, checked and not stored; it borrows from the

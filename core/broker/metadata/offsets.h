@@ -5,15 +5,19 @@
 #ifndef METADATA_OFFSETS_H
 #define METADATA_OFFSETS_H
 
+#include "metadata/store_time.h"
 #include "metadata/topics.h"
 
 #define OFFSET_TABLES_MAX 2000000 /* topic@group pairs with offsets */
 #define OFFSET_QUEUES_MAX 65536   /* queue ids of one pair are below */
 
+enum offset_kind { OFFSET_COMMITTED, OFFSET_PULLED, OFFSET_KINDS };
+
 struct offset_table { /* one topic@group */
 	char *key;        /* "topic@group" */
 	uint32_t n;       /* length of offsets */
 	int64_t *offsets; /* by queue id; -1: none */
+	struct cached_store_time oldest[OFFSET_KINDS]; /* of the first message after the offsets */
 };
 
 /* Who knows more of a group's progress than its offsets. */

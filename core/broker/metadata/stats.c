@@ -7,6 +7,11 @@
 
 static const uint32_t step_seconds[STATS_SPANS] = { 10, 600, 14400 };
 
+/* The bounds of Apache RocketMQ's rocketmq_message_size. */
+const struct bucket_bounds stats_size_bounds = {
+	6, { 1 << 10, 4 << 10, 512 << 10, 1 << 20, 2 << 20, 4 << 20 }
+};
+
 static void take_samples(struct mosaic_timer *timer);
 static void forget_topic(struct topics_watch *w, struct mosaic_slice topic);
 
@@ -72,7 +77,8 @@ static void count_item(struct stats_item *item, uint32_t n, uint64_t bytes)
 	item->calls++;
 }
 
-void stats_put(struct broker_stats *s, struct topic *topic, uint32_t n, uint64_t bytes)
+void stats_put(struct broker_stats *s, struct topic *topic, uint32_t n, uint64_t bytes,
+	       uint64_t record_bytes)
 {
 	s->now.puts++;
 	s->now.put_messages += n;
@@ -80,6 +86,10 @@ void stats_put(struct broker_stats *s, struct topic *topic, uint32_t n, uint64_t
 	if (UNLIKELY(!topic->puts))
 		topic->puts = item_of(&s->puts, slice(topic->name, topic->name_len));
 	count_item(topic->puts, n, bytes);
+	if (topic->puts)
+		topic->puts->record_bytes += record_bytes;
+	/* Each message of a batch counts with the batch's average size. */
+	buckets_add(&s->sizes, &stats_size_bounds, n > 1 ? record_bytes / n : record_bytes, n);
 }
 
 static uint64_t ms_since(uint64_t began_ns, uint64_t now_ns)

@@ -7,6 +7,8 @@
 #ifndef METADATA_STATS_H
 #define METADATA_STATS_H
 
+#include "base/buckets.h"
+#include "metadata/store_time.h"
 #include "metadata/topics.h"
 
 #define STATS_SECONDS 601 /* samples of the totals: ten minutes */
@@ -30,6 +32,7 @@ struct stats_totals {
 /* Messages of one topic (put) or of one topic and group (got). */
 struct stats_item {
 	uint64_t messages, bytes, calls;
+	uint64_t record_bytes; /* of puts, whose `bytes` counts only the bodies */
 	uint64_t rings[STATS_SPANS][STATS_ITEM_SAMPLES][3]; /* of messages, bytes, calls */
 };
 
@@ -48,7 +51,13 @@ struct broker_stats {
 	uint32_t hour;                   /* of the day, to know when a new one begins */
 	struct stats_totals morning, yesterday; /* what there was at 0 o'clock */
 	struct mosaic_timer timer;
+	struct buckets sizes;            /* of the stored records */
+	uint64_t n_commits, n_rollbacks; /* of transactions */
+	struct cached_store_time first_record; /* of the commit log */
+	uint32_t n_age_searches;         /* that wait for the disk (measure/age.c) */
 };
+
+extern const struct bucket_bounds stats_size_bounds;
 
 struct broker_stats *stats_create(const struct mosaic_host *host, struct log *log,
 				  struct topics *topics);
@@ -57,7 +66,9 @@ void stats_start(struct broker_stats *s); /* the sampling timer */
 void stats_stop(struct broker_stats *s);
 
 /* n messages were stored in a topic; one call per request. */
-void stats_put(struct broker_stats *s, struct topic *topic, uint32_t n, uint64_t bytes);
+void stats_put(struct broker_stats *s, struct topic *topic, uint32_t n, uint64_t bytes,
+	       uint64_t record_bytes);
+/* A client's send was refused. */
 static inline void stats_put_failed(struct broker_stats *s) { s->now.put_failed++; }
 /* A send that began to wait for its promise at began_ns has ended. All that wait up to the same
  * watermark end at once: one look at the clock is enough for them. UINT64_MAX: look anyway. */

@@ -34,6 +34,8 @@ static int pop_wait_warm(struct pop *p)
 		return 0;
 	read->turn = (struct pop_turn){ p->has_passed ? 1 : p->turn.tries + 1, p->turn.chance };
 	read->kept = request_keep(p->req);
+	if (read->kept)
+		ticket_awaits_disk(&read->kept->req.ticket);
 	return read->kept ? MOSAIC_PENDING : MOSAIC_E_NOMEM;
 }
 

@@ -76,10 +76,13 @@ static struct send_result decide(struct transactions *t, const struct request *r
 		return refuse(req, ALREADY_ENDED);
 	if (rc == 0)
 		rc = is_commit ? publish(t, &half) : half_end(t, &half, NULL);
-	if (rc == 0)
+	if (rc == 0) {
 		late_note_decision(t, id, is_commit);
-	else if (rc != MOSAIC_E_AGAIN)
+		t->tables.stats->n_commits += is_commit;
+		t->tables.stats->n_rollbacks += !is_commit;
+	} else if (rc != MOSAIC_E_AGAIN) {
 		inbox_log_lost_commit(req, status_text(rc));
+	}
 	return send_status(rc);
 }
 

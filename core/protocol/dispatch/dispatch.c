@@ -78,6 +78,14 @@ void dispatch_request(struct dispatch *d, struct request *req, uint32_t place)
 	}
 }
 
+bool dispatch_describe(void *dispatch, int32_t code, struct request_names *names)
+{
+	const struct dispatch_entry *e = dispatch_find(dispatch, code);
+	if (e)
+		*names = (struct request_names){ e->row->name, e->row->topic, e->row->group };
+	return e != NULL;
+}
+
 void dispatch_tell(const struct dispatch *d, struct last_words *w)
 {
 	const struct request *req = d->at_work.req;

@@ -8,6 +8,7 @@
 
 #include "base/last_words.h"
 #include "dispatch/row.h"
+#include "rpc/meter.h"
 
 #define DISPATCH_DIRECT 1024 /* codes below are an index; the few above are searched */
 #define DISPATCH_FAR 64
@@ -37,6 +38,8 @@ void dispatch_request(struct dispatch *d, struct request *req, uint32_t place);
 const struct request_row *dispatch_row(struct dispatch *d, int32_t code);
 /* Whether a request of this code would be refused there. */
 bool dispatch_refuses(struct dispatch *d, int32_t code, uint32_t place);
+/* Implements request_meter.describe; `dispatch` is the struct dispatch. */
+bool dispatch_describe(void *dispatch, int32_t code, struct request_names *names);
 /* The request whose handler runs, for a failed assertion; nothing when there is none. */
 void dispatch_tell(const struct dispatch *d, struct last_words *w);
 /* Each code that was asked for, with its name and how often. */

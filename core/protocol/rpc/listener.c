@@ -8,6 +8,7 @@
  */
 #include "rpc/listener.h"
 #include "rpc/call.h"
+#include "rpc/meter.h"
 #include "rpc/request.h"
 #include "wire/frame.h"
 
@@ -32,8 +33,14 @@ static void on_frame(void *user, struct mosaic_conn *conn, uint8_t *frame, uint3
 	req.ticket = (struct ticket){ .peer = peer,
 				      .opaque = req.header.opaque,
 				      .version = req.header.version,
-				      .oneway = header_is_oneway(&req.header) };
+				      .oneway = header_is_oneway(&req.header),
+				      .code = req.header.code };
+	struct request_meter *meter = peer->listener ? peer->listener->meter : NULL;
+	if (meter)
+		meter_request_begins(meter, &req);
 	peer->handler->request(peer->handler->ctx, &req);
+	if (meter)
+		meter->current = NULL;
 }
 
 static void on_burst_end(void *user, struct mosaic_conn *conn)
@@ -42,6 +49,8 @@ static void on_burst_end(void *user, struct mosaic_conn *conn)
 	(void)conn;
 	if (peer->handler->burst_end)
 		peer->handler->burst_end(peer->handler->ctx, peer);
+	if (peer->listener && peer->listener->meter)
+		meter_burst_end(peer->listener->meter, peer);
 }
 
 static void on_writable(void *user, struct mosaic_conn *conn)
@@ -62,8 +71,7 @@ static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, cons
 		LIST_ENTRY(it, struct call, link)->body = slice_str(why ? why : "");
 	call_break_all(peer, MOSAIC_E_CLOSED);
 	/* A burst that the connection did not survive: what it began is owed to others. */
-	if (peer->handler->burst_end)
-		peer->handler->burst_end(peer->handler->ctx, peer);
+	on_burst_end(peer, conn);
 	if (peer->handler->closed)
 		peer->handler->closed(peer->handler->ctx, peer);
 	list_remove(&peer->link);

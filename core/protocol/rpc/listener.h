@@ -22,6 +22,7 @@ struct peer_listener {
 	struct list peers; /* struct peer.link of open connections */
 	uint32_t n_peers, max_peers; /* above max_peers a connection is refused with a log line */
 	struct peer_log log;
+	struct request_meter *meter; /* counts the responses (rpc/meter.h); may be NULL */
 };
 NODISCARD int peer_listen(struct peer_listener *pl, struct mosaic_transport *transport,
 			  struct mosaic_error *err);

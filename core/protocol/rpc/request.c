@@ -10,6 +10,8 @@
  */
 #include "rpc/request.h"
 #include "base/mem.h"
+#include "rpc/listener.h"
+#include "rpc/meter.h"
 #include "rpc/observer.h"
 #include "wire/codes.h"
 #include <stdarg.h>
@@ -96,6 +98,8 @@ bool reply_begin(struct reply *r, const struct ticket *to, int32_t code, uint32_
 		 uint32_t body_room)
 {
 	struct peer *peer = to->peer;
+	if (peer && peer->listener && peer->listener->meter)
+		meter_response(peer->listener->meter, to, code);
 	if (UNLIKELY(to->oneway || to->observation)) {
 		if (to->observation)
 			peer->observer->responded(peer->observer, to->observation, code);
@@ -211,6 +215,7 @@ void reply_end_spans(struct reply *r, struct mosaic_out_span *first, uint32_t bo
 void reply_code(const struct ticket *to, int32_t code)
 {
 	struct reply r;
+	meter_log_refusal(to, code, slice_str(""));
 	if (reply_begin(&r, to, code, HEADER_ROOM, 0))
 		reply_end(&r);
 }
@@ -235,6 +240,7 @@ void reply_remark(const struct ticket *to, int32_t code, const char *format, ...
 	size_t len = n < 0 ? 0 : (size_t)n;
 	if (len >= sizeof(text))
 		len = whole_characters(text, sizeof(text) - 1);
+	meter_log_refusal(to, code, slice(text, len));
 	if (!reply_begin(&r, to, code, (uint32_t)(HEADER_ROOM + HEADER_FIELD_ROOM(6, len)), 0))
 		return;
 	header_put_remark(&r.w, slice(text, len));
@@ -261,6 +267,7 @@ void reply_as(const struct ticket *to, const struct header *answer)
 {
 	size_t room = header_copy_room(answer) + HEADER_FIELD_ROOM(6, answer->remark.len);
 	struct reply r;
+	meter_log_refusal(to, answer->code, answer->remark);
 	if (!reply_begin(&r, to, answer->code, HEADER_ROOM + (uint32_t)room, 0))
 		return;
 	header_copy_fields(&r.w, answer, NULL);

@@ -2,7 +2,7 @@
  * A request that arrived, and the answer to it.
  *
  * The straight case: a handler gets a struct request on the stack, answers and returns. A handler
- * that must wait takes a ticket (enough to answer later: 24 bytes and a reference to the peer), or
+ * that must wait takes a ticket (enough to answer later: 32 bytes and a reference to the peer), or
  * keeps the whole request (a copy of its frame) when it will run the request again.
  */
 #ifndef RPC_REQUEST_H
@@ -10,6 +10,18 @@
 
 #include "rpc/peer.h"
 #include "wire/header.h"
+
+/* Why a request's response is delayed. The log event slow_request reports the cause. */
+enum request_wait {
+	WAITS_FOR_NOTHING,
+	WAITS_FOR_MESSAGES, /* long polling */
+	WAITS_FOR_LOG_SPACE,
+	WAITS_FOR_TOPIC_SAVE,
+	WAITS_FOR_MASTER_CHECK,
+	WAITS_FOR_DISK_READ,
+	WAITS_FOR_FLUSH,
+	WAITS_FOR_REPLICATION
+};
 
 /* What is needed to answer. Taking one out of a request makes a reference: see ticket_keep. */
 struct ticket {
@@ -20,6 +32,9 @@ struct ticket {
 	bool oneway : 1;
 	uint32_t observation : 31; /* see rpc/observer.h; 0 if the request is not observed */
 	uint16_t login; /* identifies the caller among the peer's logins; 0: no access check ran */
+	uint8_t waits_for;   /* enum request_wait */
+	int32_t code;        /* of the request */
+	uint32_t arrived_us; /* low bits of the host's clock; set only for a metered listener */
 };
 #define TICKET_OBSERVATION_MAX 0x7fffffffu
 
@@ -34,6 +49,13 @@ struct ticket ticket_keep(const struct ticket *ticket);
 void ticket_drop(struct ticket *ticket);
 /* Reports the messages that the response to a pull or pop contains, if the request is observed. */
 void ticket_delivers(const struct ticket *ticket, uint32_t n_messages, uint64_t bytes);
+
+/* Records a wait for the disk, unless the request has already waited for messages. */
+static inline void ticket_awaits_disk(struct ticket *ticket)
+{
+	if (ticket->waits_for != WAITS_FOR_MESSAGES)
+		ticket->waits_for = WAITS_FOR_DISK_READ;
+}
 
 /* A copy of a request on the heap, with its own frame and a reference to its peer. NULL when memory
  * is out. kept->bytes is what it weighs, for bounds. */

@@ -92,11 +92,22 @@ static int32_t on_core(const struct mosaic_host *api)
 	return host_loop_on_core(of(api)->loop);
 }
 
+static void set_collector(const struct mosaic_host *api, mosaic_collect_fn collect, void *data)
+{
+	of(api)->collect = collect;
+	of(api)->collect_data = data;
+}
+
+static const struct mosaic_ext_metrics metrics_extension = { sizeof(metrics_extension),
+							     set_collector };
+
 static const void *extension(const struct mosaic_host *api, const char *id)
 {
 	struct host *host = of(api);
 	if (strcmp(id, MOSAIC_EXT_LIBUV) == 0)
 		return &host->loop->libuv;
+	if (strcmp(id, MOSAIC_EXT_METRICS) == 0)
+		return &metrics_extension;
 	if (host->events && host->events->extension)
 		return host->events->extension(host->user, id);
 	return NULL;
@@ -219,4 +230,5 @@ void host_init(struct host *host, struct host_loop *loop, const char *name,
 void host_mute(struct host *host)
 {
 	host->events = NULL;
+	host->collect = NULL;
 }

@@ -10,6 +10,7 @@
 #include "base/object.h"
 #include "loop/host_loop.h"
 #include "loop/host_events.h"
+#include <mosaic/ext/metrics.h>
 
 #define HOST_MAGIC OBJECT_WORD('h', 'o', 's', 't')
 
@@ -20,6 +21,8 @@ struct host {
 	const struct host_events *events; /* may be NULL */
 	void *user;
 	char name[48]; /* `plugin=` of log lines; "" for the core */
+	mosaic_collect_fn collect; /* the plugin's metrics; may be NULL */
+	void *collect_data;
 
 	/*
 	 * Written by any thread, read by the core. A writer raises the value (release), then sets

@@ -1,6 +1,7 @@
 #include "loop/logger.h"
 #include "base/log_format.h"
 #include "base/log_level.h"
+#include "loop/log_json.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -14,6 +15,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#define TIME_BYTES 40
 #define PATIENCE_MS 10 /* for a reader that is only slow; once, until it reads again */
 
 static const int severities[] = { /* of RFC 5424 */
@@ -60,6 +62,7 @@ void logger_init(struct logger *logger, int fd)
 	logger->fd = fd;
 	open_out(logger);
 	logger->journal = is_journal(fd);
+	logger->is_json = false;
 	atomic_init(&logger->level, MOSAIC_LOG_INFO);
 	atomic_init(&logger->lost, 0);
 	atomic_init(&logger->untold, 0);
@@ -97,16 +100,25 @@ static size_t put(char *line, size_t len, const char *text)
 	return len;
 }
 
-static size_t put_prefix(const struct logger *logger, char *line, uint64_t wall_ms, uint32_t level)
+static const char *time_text(uint64_t wall_ms, char text[TIME_BYTES])
 {
-	if (logger->journal)
-		return (size_t)snprintf(line, LOGGER_LINE, "<%d>", severities[level]);
 	time_t seconds = (time_t)(wall_ms / 1000);
 	struct tm tm;
 	gmtime_r(&seconds, &tm);
-	size_t len = strftime(line, LOGGER_LINE, "ts=%Y-%m-%dT%H:%M:%S", &tm);
-	return len + (size_t)snprintf(line + len, LOGGER_LINE - len, ".%03uZ level=%s ",
-				      (unsigned)(wall_ms % 1000), log_level_name(level));
+	size_t len = strftime(text, TIME_BYTES, "%Y-%m-%dT%H:%M:%S", &tm);
+	snprintf(text + len, TIME_BYTES - len, ".%03uZ", (unsigned)(wall_ms % 1000));
+	return text;
+}
+
+static size_t put_prefix(const struct logger *logger, char *line, uint64_t wall_ms, uint32_t level)
+{
+	char time[TIME_BYTES];
+	if (logger->journal)
+		return (size_t)snprintf(line, LOGGER_LINE, "<%d>", severities[level]);
+	if (logger->is_json)
+		return 0;
+	return (size_t)snprintf(line, LOGGER_LINE, "ts=%s level=%s ", time_text(wall_ms, time),
+				log_level_name(level));
 }
 
 /* Whole, or not at all; EAGAIN: it would have to wait. */
@@ -143,6 +155,14 @@ static size_t make_line(const struct logger *logger, char *line, uint64_t wall_m
 			const char *plugin, const char *event, const char *text)
 {
 	size_t len = put_prefix(logger, line, wall_ms, level);
+	if (logger->is_json) {
+		char time[TIME_BYTES];
+		const struct log_json_line fields = { time_text(wall_ms, time),
+						      log_level_name(level), event, plugin, text };
+		len += log_json_write(&fields, line + len, LOGGER_LINE - 1 - len);
+		line[len++] = '\n';
+		return len;
+	}
 	len = put(line, len, "event=");
 	len = put(line, len, event);
 	if (plugin) {

@@ -20,6 +20,7 @@ struct logger {
 	int fd;
 	int out; /* fd, or the same file opened again so that writing to it never waits */
 	bool journal;
+	bool is_json; /* writes JSON objects; set it before the first line */
 	bool is_socket;
 	bool is_asked; /* it could not be opened again: poll() says whether it would wait */
 	/* All relaxed: nothing is published through them. */

@@ -13,6 +13,11 @@
  * into the processor's nearest cache, as a broker that syncs each message goes round in them. */
 #define SPARE_MIN 32
 
+const struct bucket_bounds guard_sync_bounds_ns = {
+	9, { MS_NS / 10, MS_NS / 2, MS_NS, 5 * MS_NS, 10 * MS_NS, 50 * MS_NS, 100 * MS_NS,
+	     SECOND_NS, 5 * SECOND_NS }
+};
+
 struct errand {
 	struct list link; /* guard.asked or guard.spare */
 	struct guard *guard;
@@ -149,8 +154,11 @@ static void finish(struct errand *e)
 		judge_save(e, (void *)theirs);
 	else
 		memcpy(theirs + 1, copy + 1, e->size - sizeof(*theirs));
-	if (e->is_sync)
+	if (e->is_sync) {
 		judge_sync(e->guard, (void *)theirs);
+		buckets_add(&e->guard->sync_times, &guard_sync_bounds_ns,
+			    host_now_ns(e->guard->host) - e->since_ns, 1);
+	}
 	put_away(e);
 	theirs->done(theirs);
 }
@@ -232,6 +240,7 @@ void *errand_begin_sync(struct guard *g, struct mosaic_sync *req)
 	struct errand *e = take_errand(g, "sync", &req->req, sizeof(*req));
 	e->who = g->store->plugin;
 	e->is_sync = true;
+	e->since_ns = host_now_ns(g->host);
 	return e->copy;
 }
 

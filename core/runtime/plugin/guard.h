@@ -17,6 +17,7 @@
 #define PLUGIN_GUARD_H
 
 #include "base/ask_store.h"
+#include "base/buckets.h"
 #include "base/list.h"
 #include "plugin/loaded.h"
 #include <stdatomic.h>
@@ -45,7 +46,10 @@ struct guard {
 	_Atomic uint64_t
 		synced; /* relaxed: only grows, and is compared with what follows from it */
 	_Atomic bool was_told;
+	struct buckets sync_times; /* of a flush plugin's syncs, in nanoseconds */
 };
+
+extern const struct bucket_bounds guard_sync_bounds_ns;
 
 struct transport_guard {
 	struct guard guard;

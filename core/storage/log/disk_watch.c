@@ -17,6 +17,7 @@ static uint32_t percent_of(const struct mosaic_space *space)
 void disk_watch_take(struct retention *r, const struct mosaic_space *space)
 {
 	r->disk_bytes = space->total;
+	r->used_bytes = space->used;
 	r->used_percent = percent_of(space);
 	bool is_full = r->config.stop_percent > 0 &&
 		       r->used_percent > (uint64_t)r->config.stop_percent;

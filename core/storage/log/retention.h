@@ -72,6 +72,7 @@ struct retention {
 	void *owner;
 	struct retention_stats stats;
 	uint64_t disk_bytes;   /* its size; 0: not known */
+	uint64_t used_bytes;   /* of the disk */
 	uint32_t used_percent; /* of the disk, rounded up; 0: not known */
 	bool is_full;          /* above stop_percent */
 	uint32_t manual;       /* rounds that do not wait for the hour */

@@ -94,6 +94,27 @@ int queue_bound(struct cursor *c, struct queue *q, uint64_t phys_offset, int64_t
 	return 0;
 }
 
+int record_store_time(struct cursor *c, struct commit_log *log, uint64_t phys_offset,
+		      int64_t *store_ms)
+{
+	const uint8_t *record;
+	uint32_t len;
+	if (damage_readable(log, phys_offset, RECORD_PEEK_BYTES) < RECORD_PEEK_BYTES)
+		return MOSAIC_E_LOST;
+	int rc = cursor_get(c, log->stream, phys_offset, RECORD_PEEK_BYTES, RECORD_PEEK_BYTES,
+			    &record, &len);
+	if (rc == MOSAIC_PENDING)
+		log->unproven = log->end;
+	if (rc == MOSAIC_E_LOST)
+		damage_lost(log, &c->read);
+	if (rc != 0)
+		return rc;
+	if (len < RECORD_PEEK_BYTES)
+		return MOSAIC_E_NOTFOUND;
+	*store_ms = record_peek_store_ms(record);
+	return 0;
+}
+
 /* Whether the record behind unit `index` is older than what is looked for. Units whose record is
  * gone count as old. 0, MOSAIC_PENDING, MOSAIC_E_LOST (the disk cannot tell) or an error. */
 static int check_older(struct queue_search *s, int64_t index, bool *is_older)
@@ -106,23 +127,13 @@ static int check_older(struct queue_search *s, int64_t index, bool *is_older)
 	int rc = queue_unit_at(&s->units, q, index, &unit);
 	if (rc != 0)
 		return rc;
-	const uint8_t *record;
-	uint32_t len;
 	if (unit.size == QUEUE_FILLER_SIZE)
 		return unit_is_below(q, &unit, q->log->begin) ? 0 : MOSAIC_E_LOST;
-	if (damage_readable(q->log, unit.phys_offset, RECORD_PEEK_BYTES) <
-	    RECORD_PEEK_BYTES)
-		return MOSAIC_E_LOST;
-	rc = cursor_get(&s->records, q->log->stream, unit.phys_offset, RECORD_PEEK_BYTES,
-			RECORD_PEEK_BYTES, &record, &len);
+	int64_t store_ms;
+	rc = record_store_time(&s->records, q->log, unit.phys_offset, &store_ms);
 	if (rc == MOSAIC_E_NOTFOUND)
 		return 0;
-	if (rc == MOSAIC_PENDING)
-		q->log->unproven = q->log->end;
-	if (rc == MOSAIC_E_LOST)
-		damage_lost(q->log, &s->records.read);
-	if (rc == 0 && len >= RECORD_PEEK_BYTES) {
-		int64_t store_ms = record_peek_store_ms(record);
+	if (rc == 0) {
 		store_ms = s->by_age ? clock_moment(q->queues->clock, unit.phys_offset, store_ms)
 				     : clock_order(q->queues->clock, unit.phys_offset, store_ms);
 		*is_older = store_ms < s->timestamp_ms || (s->upper && store_ms == s->timestamp_ms);

@@ -22,6 +22,11 @@ NODISCARD int queue_confirm(struct cursor *c, const struct queues *queues, const
 NODISCARD int queue_bound(struct cursor *c, struct queue *q, uint64_t phys_offset, int64_t *low,
 			  int64_t *high);
 
+/* Reads the store time of the record at `phys_offset`. Returns 0, MOSAIC_PENDING, MOSAIC_E_NOTFOUND
+ * if no record is there, MOSAIC_E_LOST if the disk cannot read it, or an error of the store. */
+NODISCARD int record_store_time(struct cursor *c, struct commit_log *log, uint64_t phys_offset,
+				int64_t *store_ms);
+
 /*
  * Offset by store time (SEARCH_OFFSET_BY_TIMESTAMP; semantics of 5.3.3): asynchronous, because the
  * records it looks at may be cold.

@@ -172,11 +172,12 @@ static int server_start(const struct http_settings *settings, struct http_server
 	server->settings = *settings;
 	list_init(&server->connections);
 	lanes_init(&server->lanes, wake_fd);
+	*out = server; /* before the thread starts, because a handler may use it */
 	int rc = server_open(server, port, err);
-	if (rc == 0)
-		*out = server;
-	else
+	if (rc != 0) {
 		server_free(server);
+		*out = NULL;
+	}
 	return rc;
 }
 

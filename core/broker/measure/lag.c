@@ -1,0 +1,57 @@
+/* Lag is computed from the committed offsets, so a group without members has lag too. */
+#include "measure/measure_priv.h"
+
+static const struct queue *existing_queue(const struct control *c, const struct topic *topic,
+					  int32_t queue_id)
+{
+	if ((uint32_t)queue_id < topic->n_queues && topic->queues[queue_id])
+		return topic->queues[queue_id];
+	return log_queue_find(c->tables.log, slice(topic->name, topic->name_len), queue_id);
+}
+
+/* Returns the table's offset for the queue, moved into the range from `lowest` to the queue's end.
+ * Messages that retention has deleted are therefore not counted as lag. */
+static int64_t offset_within(const struct offset_table *table, const struct queue *q,
+			     int64_t lowest)
+{
+	bool has_offset = table && (uint32_t)q->queue_id < table->n;
+	int64_t offset = has_offset ? table->offsets[q->queue_id] : 0;
+	offset = offset > lowest ? offset : lowest;
+	return offset < q->visible ? offset : q->visible;
+}
+
+/* Returns the number of messages from `offset` to the queue's end. */
+static double add_head(struct queue_heads *heads, const struct queue *q, int64_t offset)
+{
+	if (offset < q->visible && heads->count < AGE_QUEUES_MAX)
+		heads->heads[heads->count++] = (struct queue_head){ q->queue_id, offset };
+	return (double)(q->visible - offset);
+}
+
+void measure_lag(struct control *c, struct offset_table *table, const char *topic_name,
+		 const char *group, struct samples *out)
+{
+	const struct topic *topic = topics_find(c->tables.topics, slice_str(topic_name));
+	const struct offset_table *pulled =
+		map_get(&c->tables.offsets->pull_table, slice_str(table->key));
+	struct queue_heads uncommitted, unpulled;
+	double lag = 0, ready = 0;
+	if (!topic)
+		return;
+	uncommitted.count = unpulled.count = 0;
+	for (int32_t id = 0; id < topic->read_queues; id++) {
+		const struct queue *q = existing_queue(c, topic, id);
+		if (!q)
+			continue;
+		int64_t committed = offset_within(table, q, q->min_offset);
+		lag += add_head(&uncommitted, q, committed);
+		ready += add_head(&unpulled, q, offset_within(pulled, q, committed));
+	}
+	double lag_ms = age_of_heads(c, table, OFFSET_COMMITTED, &uncommitted);
+	double ready_ms = ready == lag ? lag_ms : age_of_heads(c, table, OFFSET_PULLED, &unpulled);
+	samples_add_row(out, METRIC_LAG,
+			(const double[]){ lag, ready, lag - ready, lag_ms, ready_ms }, 5,
+			LABELS(topic_name, group,
+			       label_of_bool(is_system_topic(topic) || is_system_group(group)),
+			       "false"));
+}

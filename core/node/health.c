@@ -1,0 +1,153 @@
+/* The checks /health/live, /health/ready and /health/writable. docs/monitoring.md defines them. */
+#include "node/monitor.h"
+#include "wire/json.h"
+#include <stdio.h>
+
+enum health_check { CHECK_LIVE, CHECK_READY, CHECK_WRITABLE, HEALTH_CHECKS };
+
+static const char *const check_paths[HEALTH_CHECKS] = { "/health/live", "/health/ready",
+							"/health/writable" };
+
+/* ---- on the core thread ---- */
+
+static const char *why_not_serving(const struct monitored *s)
+{
+	if (atomic_load(&s->monitor->is_stopping))
+		return "the process is stopping";
+	if (s->namesrv)
+		return s->namesrv->endpoint.is_listening ? NULL : "the NameServer is starting";
+	if (s->broker->is_open && s->broker->broker->is_restoring)
+		return "the broker is copying lost messages back from a slave";
+	if (!s->broker->is_open || !s->broker->endpoint.is_listening)
+		return "the broker is opening its store, either to start or to change its role";
+	return NULL;
+}
+
+/* Readiness does not depend on slaves: they may be started only after their master is ready. */
+static const char *why_not_ready(const struct monitored *s)
+{
+	const char *why = why_not_serving(s);
+	if (why || s->namesrv)
+		return why;
+	const struct broker *b = s->broker->broker;
+	if (b->role != ROLE_WAITING && registrar_config_of(b->registrar)->n_namesrv > 0 &&
+	    registrar_n_registered(b->registrar) == 0)
+		return "the broker is not registered with any NameServer";
+	return NULL;
+}
+
+static const char *why_not_writable(const struct monitored *s)
+{
+	const char *why = why_not_serving(s);
+	if (why || s->namesrv)
+		return why;
+	const struct broker *b = s->broker->broker;
+	if (b->config.self.broker_id != BROKER_MASTER_ID)
+		return "the broker is a slave";
+	return sends_why_refused(b->sends);
+}
+
+void health_examine(const struct monitored *service, struct service_health *out)
+{
+	const char *not_ready = why_not_ready(service), *not_writable = why_not_writable(service);
+	snprintf(out->not_ready, sizeof(out->not_ready), "%s", not_ready ? not_ready : "");
+	snprintf(out->not_writable, sizeof(out->not_writable), "%s",
+		 not_writable ? not_writable : "");
+}
+
+void health_update(void *service)
+{
+	struct monitored *s = service;
+	struct service_health health;
+	health_examine(s, &health);
+	pthread_mutex_lock(&s->monitor->lock);
+	s->health = health;
+	pthread_mutex_unlock(&s->monitor->lock);
+}
+
+/* ---- on a thread of the HTTP listener ---- */
+
+/* Writes the reason why the service fails the check, or an empty string. */
+static void run_check(struct monitored *s, enum health_check check,
+		      char reason[HEALTH_REASON_BYTES])
+{
+	reason[0] = '\0';
+	if (watchdog_is_blocked(&s->thread->watchdog)) {
+		snprintf(reason, HEALTH_REASON_BYTES,
+			 "the core thread is blocked; the log event core_thread_blocked names the "
+			 "cause");
+	} else if (check == CHECK_LIVE) {
+		return;
+	} else if (atomic_load(&s->monitor->is_stopping)) {
+		snprintf(reason, HEALTH_REASON_BYTES, "the process is stopping");
+	} else if (!core_call_run(&s->health_call, MONITOR_CALL_TIMEOUT_MS)) {
+		snprintf(reason, HEALTH_REASON_BYTES,
+			 "the core thread did not respond within %d ms", MONITOR_CALL_TIMEOUT_MS);
+	} else {
+		pthread_mutex_lock(&s->monitor->lock);
+		memcpy(reason, check == CHECK_READY ? s->health.not_ready : s->health.not_writable,
+		       HEALTH_REASON_BYTES);
+		pthread_mutex_unlock(&s->monitor->lock);
+	}
+}
+
+/* Writes one element of "services". Returns true if there is no reason for a failure. */
+static bool write_result(struct json_writer *w, const char *type, const char *name,
+			 const char *reason)
+{
+	jw_object(w);
+	jw_put_cstr(w, "type", type);
+	jw_put_cstr(w, "name", name);
+	jw_put_bool(w, "ok", reason[0] == '\0');
+	if (reason[0] != '\0')
+		jw_put_cstr(w, "reason", reason);
+	jw_object_end(w);
+	return reason[0] == '\0';
+}
+
+/* `only` is the name of the broker to check, or NULL for all services. */
+static bool write_results(struct monitor *m, enum health_check check, const char *only,
+			  struct json_writer *w)
+{
+	char reason[HEALTH_REASON_BYTES];
+	bool is_ok = true, has_any = false;
+	for (struct monitored *s = m->services; s < m->services + m->n_services; s++) {
+		if ((s->namesrv && (only || check == CHECK_WRITABLE)) ||
+		    (only && strcmp(only, s->name) != 0))
+			continue;
+		run_check(s, check, reason);
+		is_ok &= write_result(w, s->namesrv ? "namesrv" : "broker", s->name, reason);
+		has_any = true;
+	}
+	if (has_any)
+		return is_ok;
+	return write_result(w, "broker", only ? only : "",
+			    only ? "this process runs no broker with this name"
+				 : "this process runs no broker");
+}
+
+void health_respond(void *monitor, const struct http_request *request,
+		    struct http_response *response)
+{
+	struct json_writer w;
+	enum health_check check = CHECK_LIVE;
+	while (check < HEALTH_CHECKS && strcmp(request->path, check_paths[check]) != 0)
+		check++;
+	if (check == HEALTH_CHECKS) {
+		http_set_text(response, 404,
+			      "this health check does not exist: use /health/live, /health/ready "
+			      "or /health/writable");
+		return;
+	}
+	jw_init(&w, &response->body);
+	jw_object(&w);
+	jw_key(&w, "services");
+	jw_array(&w);
+	bool is_ok = write_results(monitor, check, http_parameter(request, "broker"), &w);
+	jw_array_end(&w);
+	jw_put_bool(&w, "ok", is_ok);
+	jw_object_end(&w);
+	buf_append_byte(&response->body, '\n');
+	response->content_type = "application/json";
+	response->status = is_ok ? 200 : 503;
+}

@@ -1,0 +1,84 @@
+/*
+ * The routes /metrics and /health/... of a process.
+ *
+ * Their handlers run on threads of the HTTP listener and never read a service's state themselves.
+ * They have the service's core thread copy what they need (core_call.h).
+ */
+#ifndef NODE_MONITOR_H
+#define NODE_MONITOR_H
+
+#include "measure/measure.h"
+#include "metrics/series_limit.h"
+#include "node/core_call.h"
+#include "node/roles.h"
+#include "node/web.h"
+
+#define MONITOR_CALL_TIMEOUT_MS 2000
+#define HEALTH_REASON_BYTES 512
+
+/* Why a service fails each check. An empty string means that the service passes the check. */
+struct service_health {
+	char not_ready[HEALTH_REASON_BYTES], not_writable[HEALTH_REASON_BYTES];
+};
+
+/* One broker, or the NameServer. */
+struct monitored {
+	struct monitor *monitor;
+	struct core_thread *thread;
+	struct broker_service *broker; /* exactly one of these two is not NULL */
+	struct namesrv_service *namesrv;
+	const char *name;
+	struct buf labels; /* that identify the service in each series */
+	bool reports_thread; /* the thread's own metrics have this service's labels */
+
+	struct core_call health_call;
+	struct service_health health; /* protected by monitor.lock */
+
+	/* These belong to the core thread while scrape_call is pending, and otherwise to the
+	 * metrics thread. */
+	struct core_call scrape_call;
+	struct samples batch;
+	uint32_t stage;
+	uint32_t position; /* within the stage */
+	struct measure_walk walk;
+	uint64_t longest_slice_ns;
+
+	struct series_limit limit; /* belongs to the metrics thread */
+};
+
+struct monitor {
+	struct monitored *services;
+	uint32_t n_services;
+	struct logger *logger;
+	const struct web *web;
+	uint64_t started_ms;
+	_Atomic bool is_stopping;
+	pthread_mutex_t lock;
+};
+
+/* Returns the routes. `threads` and `roles` must outlive monitor_close(). [main] */
+struct http_routes monitor_init(struct monitor *m, const struct roles *roles,
+				struct core_thread *threads, const struct web *web);
+/* Makes the handlers stop waiting for core threads. Call it before web_stop(). [main] */
+void monitor_close(struct monitor *m);
+/* Call this after the threads' loops have been closed. Both functions accept a zeroed struct. */
+void monitor_fini(struct monitor *m);
+
+/* ---- health.c ---- */
+
+/* Evaluates the service's checks. [core] */
+void health_examine(const struct monitored *service, struct service_health *out);
+/* The function of health_call; `service` is the struct monitored. [core] */
+void health_update(void *service);
+void health_respond(void *monitor, const struct http_request *request,
+		    struct http_response *response);
+
+/* ---- scrape.c and scrape_slice.c ---- */
+
+void scrape_respond(void *monitor, const struct http_request *request,
+		    struct http_response *response);
+/* The function of scrape_call: adds the next samples to the service's batch. [core] */
+void scrape_slice(void *service);
+bool scrape_has_ended(const struct monitored *service);
+
+#endif

@@ -1,0 +1,96 @@
+/*
+ * The handler of /metrics, which runs on the HTTP listener's metrics thread.
+ *
+ * For each service, the handler has the core thread fill one batch (scrape_slice.c), formats that
+ * batch, and repeats. The core thread serves its clients between two batches. If a core thread
+ * does not respond, the response contains the service's samples so far and
+ * mosaic_scrape_complete 0.
+ */
+#include "metrics/exposition.h"
+#include "node/monitor.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <time.h>
+#include <unistd.h>
+
+#define SCRAPE_TIMEOUT_NS (8 * SECOND_NS) /* Prometheus waits 10 s by default */
+
+/* Returns true if the core thread has provided all samples. */
+static bool collect(struct monitored *s, struct exposition *e, uint64_t deadline_ns)
+{
+	/* The slice of an earlier scrape that timed out still owns the batch. */
+	if (core_call_is_pending(&s->scrape_call) &&
+	    !core_call_run(&s->scrape_call, MONITOR_CALL_TIMEOUT_MS))
+		return false;
+	s->stage = s->position = 0;
+	s->walk = (struct measure_walk){ 0 };
+	s->longest_slice_ns = 0;
+	series_limit_begin(&s->limit);
+	while (!scrape_has_ended(s)) {
+		buf_clear(&s->batch.bytes);
+		if (host_loop_now_ns() > deadline_ns ||
+		    !core_call_run(&s->scrape_call, MONITOR_CALL_TIMEOUT_MS))
+			return false;
+		exposition_add(e, &s->batch, buf_slice(&s->labels), &s->limit);
+	}
+	return true;
+}
+
+static void scrape_service(struct monitored *s, struct exposition *e, uint64_t deadline_ns)
+{
+	struct samples summary = { BUF_INIT };
+	bool is_complete = collect(s, e, deadline_ns);
+	samples_add(&summary, METRIC_LIVE, !watchdog_is_blocked(&s->thread->watchdog), NULL);
+	samples_add(&summary, METRIC_SCRAPE_COMPLETE, is_complete, NULL);
+	if (is_complete && s->broker) {
+		series_limit_end(&s->limit, &summary);
+		samples_add(&summary, METRIC_SERIES_MERGED, s->limit.n_merged, NULL);
+		samples_add(&summary, METRIC_SLICE_MAX, (double)s->longest_slice_ns / 1e9, NULL);
+	}
+	exposition_add(e, &summary, buf_slice(&s->labels), NULL);
+	buf_free(&summary.bytes);
+}
+
+/* Returns 0 if /proc is not available. */
+static double resident_bytes(void)
+{
+	char text[128] = "", *rest;
+	FILE *file = fopen("/proc/self/statm", "re");
+	if (!file)
+		return 0;
+	(void)!fgets(text, sizeof(text), file);
+	fclose(file);
+	(void)strtoull(text, &rest, 10); /* the first number is the virtual size */
+	return (double)strtoull(rest, NULL, 10) * (double)sysconf(_SC_PAGESIZE);
+}
+
+static void scrape_process(const struct monitor *m, struct exposition *e)
+{
+	struct samples s = { BUF_INIT };
+	struct timespec cpu = { 0 };
+	int64_t expiry_s = web_certificate_expiry(m->web);
+	clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
+	samples_add(&s, METRIC_BUILD_INFO, 1, LABELS(MOSAIC_VERSION));
+	samples_add(&s, METRIC_START_TIME, (double)m->started_ms / 1000, NULL);
+	samples_add(&s, METRIC_CPU, (double)cpu.tv_sec + (double)cpu.tv_nsec / 1e9, NULL);
+	samples_add(&s, METRIC_RESIDENT, resident_bytes(), NULL);
+	samples_add(&s, METRIC_LOG_LINES_LOST, (double)atomic_load(&m->logger->lost), NULL);
+	if (expiry_s != 0)
+		samples_add(&s, METRIC_CERTIFICATE_EXPIRY, (double)expiry_s, NULL);
+	exposition_add(e, &s, slice_str(""), NULL);
+	buf_free(&s.bytes);
+}
+
+void scrape_respond(void *monitor, const struct http_request *request,
+		    struct http_response *response)
+{
+	struct monitor *m = monitor;
+	struct exposition e = { 0 };
+	uint64_t deadline_ns = host_loop_now_ns() + SCRAPE_TIMEOUT_NS;
+	(void)request;
+	for (uint32_t i = 0; i < m->n_services; i++)
+		scrape_service(&m->services[i], &e, deadline_ns);
+	scrape_process(m, &e);
+	exposition_finish(&e, &response->body);
+	response->content_type = EXPOSITION_CONTENT_TYPE;
+}

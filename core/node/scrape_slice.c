@@ -1,0 +1,177 @@
+/* The core thread's part of a scrape: a sequence of stages, each made of short steps. [core] */
+#include "node/monitor.h"
+#include "rpc/meter.h"
+#include "wire/response_name.h"
+#include <ctype.h>
+#include <stdio.h>
+#include <time.h>
+
+#define SLICE_NS 200000
+#define NAME_BYTES 64
+
+/* Returns the broker's state, or NULL if the service is no open broker. */
+static struct control *open_broker(const struct monitored *s)
+{
+	return s->broker && s->broker->is_open ? s->broker->broker->control : NULL;
+}
+
+static struct endpoint *endpoint_of(const struct monitored *s)
+{
+	return s->broker ? &s->broker->endpoint : &s->namesrv->endpoint;
+}
+
+/* ---- steps; each returns true if its stage has more steps ---- */
+
+static bool step_thread(struct monitored *s, struct samples *out)
+{
+	const struct loop_watch *watch = &s->thread->loop.watch;
+	if (!s->reports_thread)
+		return false;
+	samples_add(out, METRIC_LOOP_ITERATIONS, (double)watch->turns.count, NULL);
+	samples_add(out, METRIC_LOOP_BUSY, (double)watch->turns.sum / 1e9, NULL);
+	samples_add(out, METRIC_LOOP_STALLS, (double)watch->stalls, NULL);
+	samples_add(out, METRIC_LOOP_DISPLACED, (double)watch->displaced, NULL);
+	samples_add(out, METRIC_LOOP_MAX, (double)watch->turns.max / 1e9, NULL);
+	return false;
+}
+
+static bool step_service(struct monitored *s, struct samples *out)
+{
+	const struct endpoint *endpoint = endpoint_of(s);
+	struct service_health health;
+	health_examine(s, &health);
+	samples_add(out, METRIC_IS_READY, health.not_ready[0] == '\0', NULL);
+	samples_add(out, METRIC_CONNECTIONS, endpoint->listener.n_peers + endpoint->vip.n_peers,
+		    NULL);
+	if (s->namesrv)
+		namesrv_measure(s->namesrv->namesrv, out);
+	else
+		samples_add(out, METRIC_WRITABLE, health.not_writable[0] == '\0', NULL);
+	if (open_broker(s))
+		measure_totals(open_broker(s), out);
+	if (open_broker(s) && s->broker->flush)
+		samples_add_histogram(out, METRIC_SYNC_SECONDS, &s->broker->flush_guard.sync_times,
+				      &guard_sync_bounds_ns, 1e9, NULL);
+	return false;
+}
+
+static bool step_replication(struct monitored *s, struct samples *out)
+{
+	uint32_t n_connected = 0;
+	if (!open_broker(s) || !s->broker->replication.plugin)
+		return false;
+	struct mosaic_replication_status status = log_replication(s->broker->log);
+	bool is_master = open_broker(s)->tables.self->broker_id == BROKER_MASTER_ID;
+	samples_add(out, METRIC_REPLICA_LAG, (double)replication_lag_bytes(s->broker, &n_connected),
+		    NULL);
+	samples_add(out, METRIC_REPLICAS_CONNECTED, n_connected, NULL);
+	samples_add(out, METRIC_REPLICATION_SENT, (double)status.n_sent, NULL);
+	samples_add(out, METRIC_REPLICATION_RECEIVED, (double)status.n_received, NULL);
+	samples_add(out, METRIC_TERM, (double)s->broker->replication.roster.log_term, NULL);
+	if (!is_master)
+		return false;
+	samples_add(out, METRIC_REPLICAS_IN_SYNC, status.counted, NULL);
+	samples_add(out, METRIC_REPLICAS_REQUIRED, status.wanted, NULL);
+	samples_add(out, METRIC_ACKS_WITHOUT_COPY,
+		    status.is_alone || status.wanted + status.counted == 0, NULL);
+	return false;
+}
+
+static const char *lower_case(const char *name, char out[NAME_BYTES])
+{
+	size_t n = 0;
+	for (; name[n] && n + 1 < NAME_BYTES; n++)
+		out[n] = (char)tolower((unsigned char)name[n]);
+	out[n] = '\0';
+	return out;
+}
+
+static bool step_requests(struct monitored *s, struct samples *out)
+{
+	char request[NAME_BYTES], response[NAME_BYTES], number[RESPONSE_NAME_BYTES];
+	const struct request_meter *meter = endpoint_of(s)->listener.meter;
+	const struct map_entry *e = meter ? map_next(&meter->cells, &s->position) : NULL;
+	if (!e)
+		return false;
+	const struct meter_cell *cell = e->value;
+	lower_case(cell->names.request, request);
+	lower_case(response_name(cell->key.response, number), response);
+	samples_add_histogram(out, METRIC_RPC_LATENCY, &cell->durations, &meter_bounds_us, 1000,
+			      LABELS("remoting", request, response,
+				     label_of_bool(cell->key.is_long_polling), "success"));
+	if (cell->n_refused > 0)
+		samples_add(out, METRIC_REFUSED, (double)cell->n_refused,
+			    LABELS(request, response));
+	return true;
+}
+
+/* The NameServer shares its thread with the first broker. */
+static bool owns_host(const struct monitored *s, uint32_t index)
+{
+	const struct namesrv_service *namesrv = s->monitor->services[0].namesrv;
+	const struct host *host = &s->thread->hosts_of[index];
+	if (s->thread->is_free[index])
+		return false;
+	return namesrv && host->user == namesrv ? !s->broker : s->reports_thread;
+}
+
+static bool step_plugins(struct monitored *s, struct samples *out)
+{
+	char label[NAME_BYTES];
+	uint32_t index = s->position++, ordinal = 1;
+	if (index >= s->thread->n_hosts)
+		return false;
+	const struct host *host = &s->thread->hosts_of[index];
+	if (!owns_host(s, index))
+		return true;
+	for (uint32_t i = 0; i < index; i++)
+		ordinal += owns_host(s, i) && strcmp(s->thread->hosts_of[i].name, host->name) == 0;
+	if (ordinal == 1)
+		snprintf(label, sizeof(label), "%s", host->name);
+	else
+		snprintf(label, sizeof(label), "%s#%u", host->name, ordinal);
+	samples_add(out, METRIC_PLUGIN_INFO, atomic_load(&host->failed), LABELS(label));
+	if (host->collect)
+		samples_add_plugin(out, label, host->collect, host->collect_data);
+	return true;
+}
+
+static bool step_tables(struct monitored *s, struct samples *out)
+{
+	return open_broker(s) && measure_step(open_broker(s), &s->walk, out);
+}
+
+static bool (*const stages[])(struct monitored *s, struct samples *out) = {
+	step_thread, step_service, step_replication, step_requests, step_plugins, step_tables,
+};
+
+/* ---- slices ---- */
+
+bool scrape_has_ended(const struct monitored *service)
+{
+	return service->stage == ARRAY_LEN(stages);
+}
+
+static uint64_t thread_cpu_ns(void)
+{
+	struct timespec used = { 0 };
+	clock_gettime(CLOCK_THREAD_CPUTIME_ID, &used);
+	return (uint64_t)used.tv_sec * SECOND_NS + (uint64_t)used.tv_nsec;
+}
+
+void scrape_slice(void *service)
+{
+	struct monitored *s = service;
+	uint64_t cpu_ns = thread_cpu_ns(), until_ns = host_loop_now_ns() + SLICE_NS;
+	while (!scrape_has_ended(s)) {
+		if (!stages[s->stage](s, &s->batch)) {
+			s->stage++;
+			s->position = 0;
+		}
+		if (host_loop_now_ns() >= until_ns)
+			break;
+	}
+	cpu_ns = thread_cpu_ns() - cpu_ns;
+	if (cpu_ns > s->longest_slice_ns)
+		s->longest_slice_ns = cpu_ns;
+}

@@ -1,0 +1,234 @@
+#include "metrics/catalog.h"
+
+#define LABELS_IN "topic,message_type,is_system"
+#define LABELS_OUT "topic,consumer_group,is_system"
+#define LABELS_LAG LABELS_OUT ",is_retry"
+#define LABELS_STORE "storage_type,storage_medium"
+
+/* clang-format off */
+const struct metric_info metric_catalog[METRIC_COUNT] = {
+	[METRIC_MESSAGES_IN] = {
+		"rocketmq_messages_in_total", TYPE_COUNTER, LABELS_IN,
+		"Messages stored" },
+	[METRIC_THROUGHPUT_IN] = {
+		"rocketmq_throughput_in_total", TYPE_COUNTER, LABELS_IN,
+		"Bytes stored, counting whole commit log records" },
+	[METRIC_MESSAGE_SIZE] = {
+		"rocketmq_message_size", TYPE_HISTOGRAM, "",
+		"Size of the stored records in bytes" },
+	[METRIC_MESSAGES_OUT] = {
+		"rocketmq_messages_out_total", TYPE_COUNTER, LABELS_OUT,
+		"Messages delivered to consumers" },
+	[METRIC_THROUGHPUT_OUT] = {
+		"rocketmq_throughput_out_total", TYPE_COUNTER, LABELS_OUT,
+		"Bytes delivered to consumers" },
+	[METRIC_SEND_TO_DLQ] = {
+		"rocketmq_send_to_dlq_messages_total", TYPE_COUNTER, LABELS_OUT,
+		"Messages stored in a consumer group's dead-letter topic" },
+	[METRIC_LAG] = {
+		"rocketmq_consumer_lag_messages", TYPE_GAUGE, LABELS_LAG,
+		"Messages that the group has not committed" },
+	[METRIC_READY] = {
+		"rocketmq_consumer_ready_messages", TYPE_GAUGE, LABELS_LAG,
+		"Messages that the group has not pulled" },
+	[METRIC_INFLIGHT] = {
+		"rocketmq_consumer_inflight_messages", TYPE_GAUGE, LABELS_LAG,
+		"Messages that the group has pulled but not committed" },
+	[METRIC_LAG_LATENCY] = {
+		"rocketmq_consumer_lag_latency_milliseconds", TYPE_MAXIMUM, LABELS_LAG,
+		"Age of the oldest message that the group has not committed" },
+	[METRIC_QUEUEING_LATENCY] = {
+		"rocketmq_consumer_queueing_latency_milliseconds", TYPE_MAXIMUM, LABELS_LAG,
+		"Age of the oldest message that the group has not pulled" },
+	[METRIC_PRODUCER_CONNECTIONS] = {
+		"rocketmq_producer_connections", TYPE_GAUGE, "language,version,protocol_type",
+		"Connected producer clients" },
+	[METRIC_CONSUMER_CONNECTIONS] = {
+		"rocketmq_consumer_connections", TYPE_GAUGE,
+		"language,version,protocol_type,consumer_group,consume_mode,is_system",
+		"Connected members of a consumer group" },
+	[METRIC_CONNECTIONS] = {
+		"mosaic_connections", TYPE_GAUGE, "",
+		"Open incoming connections" },
+	[METRIC_RPC_LATENCY] = {
+		"rocketmq_rpc_latency_milliseconds", TYPE_HISTOGRAM,
+		"protocol_type,request_code,response_code,is_long_polling,result",
+		"Time from the arrival of a request to its response" },
+	[METRIC_REFUSED] = {
+		"mosaic_requests_refused_total", TYPE_COUNTER, "request_code,response_code",
+		"Requests that ended with an error response" },
+	[METRIC_PROCESSOR_WATERMARK] = {
+		"rocketmq_processor_watermark", TYPE_GAUGE, "processor",
+		"Sends that wait to be stored" },
+	[METRIC_WAITING_ACKS] = {
+		"mosaic_responses_waiting", TYPE_GAUGE, "",
+		"Responses that wait for a sync or for replication" },
+	[METRIC_HELD_PULLS] = {
+		"mosaic_long_polls_waiting", TYPE_GAUGE, "",
+		"Pull and pop requests that wait for messages" },
+	[METRIC_POP_UNACKED] = {
+		"mosaic_pop_unacknowledged_messages", TYPE_GAUGE, "",
+		"Popped messages that are not acknowledged yet" },
+	[METRIC_PERMISSION] = {
+		"rocketmq_broker_permission", TYPE_GAUGE, "",
+		"The broker's permission: 4 allows reading, 2 allows writing, 6 allows both" },
+	[METRIC_TOPIC_NUMBER] = {
+		"rocketmq_topic_number", TYPE_GAUGE, "",
+		"Topics on the broker" },
+	[METRIC_GROUP_NUMBER] = {
+		"rocketmq_consumer_group_number", TYPE_GAUGE, "",
+		"Consumer groups on the broker" },
+	[METRIC_HALF_MESSAGES] = {
+		"rocketmq_half_messages", TYPE_GAUGE, "",
+		"Open transactions" },
+	[METRIC_COMMITS] = {
+		"rocketmq_commit_messages_total", TYPE_COUNTER, "",
+		"Transactions committed" },
+	[METRIC_ROLLBACKS] = {
+		"rocketmq_rollback_messages_total", TYPE_COUNTER, "",
+		"Transactions rolled back" },
+	[METRIC_TIMING_MESSAGES] = {
+		"rocketmq_timing_messages", TYPE_GAUGE, LABELS_STORE,
+		"Timer messages that wait for delivery" },
+	[METRIC_TIMER_ENQUEUE] = {
+		"rocketmq_timer_enqueue_total", TYPE_COUNTER, LABELS_STORE,
+		"Timer messages accepted" },
+	[METRIC_TIMER_DEQUEUE] = {
+		"rocketmq_timer_dequeue_total", TYPE_COUNTER, LABELS_STORE,
+		"Timer messages delivered" },
+	[METRIC_TIMER_BEHIND] = {
+		"mosaic_timer_overdue_seconds", TYPE_GAUGE, "",
+		"Time by which the next timer message is overdue" },
+	[METRIC_STORAGE_SIZE] = {
+		"rocketmq_storage_size_bytes", TYPE_GAUGE, LABELS_STORE,
+		"Used space of the store's file system" },
+	[METRIC_FLUSH_BEHIND] = {
+		"rocketmq_storage_flush_behind_bytes", TYPE_GAUGE, LABELS_STORE,
+		"Commit log bytes that are not synced to disk" },
+	[METRIC_DISPATCH_BEHIND] = {
+		"rocketmq_storage_dispatch_behind_bytes", TYPE_GAUGE, LABELS_STORE,
+		"Commit log bytes that are not visible to consumers" },
+	[METRIC_RESERVE_TIME] = {
+		"rocketmq_storage_message_reserve_time_milliseconds", TYPE_GAUGE, LABELS_STORE,
+		"Age of the oldest record in the commit log" },
+	[METRIC_DISK_TOTAL] = {
+		"mosaic_disk_size_bytes", TYPE_GAUGE, "",
+		"Size of the store's file system" },
+	[METRIC_DISK_FREE] = {
+		"mosaic_disk_free_bytes", TYPE_GAUGE, "",
+		"Free space of the store's file system" },
+	[METRIC_DISK_STOP] = {
+		"mosaic_disk_stop_ratio", TYPE_GAUGE, "",
+		"Disk usage above which the broker refuses sends, or 0 for no limit" },
+	[METRIC_LOG_BYTES] = {
+		"mosaic_commit_log_size_bytes", TYPE_GAUGE, "",
+		"Size of the commit log" },
+	[METRIC_RETENTION_BYTES] = {
+		"mosaic_retention_deleted_bytes_total", TYPE_COUNTER, "",
+		"Commit log bytes that retention has deleted" },
+	[METRIC_SYNC_SECONDS] = {
+		"mosaic_sync_duration_seconds", TYPE_HISTOGRAM, "",
+		"Duration of the commit log's syncs to disk" },
+	[METRIC_DAMAGED] = {
+		"mosaic_damaged_messages", TYPE_GAUGE, "",
+		"Damaged records found in the commit log" },
+	[METRIC_MASTER] = {
+		"mosaic_broker_is_master", TYPE_GAUGE, "",
+		"1 on a master, 0 on a slave" },
+	[METRIC_REPLICA_LAG] = {
+		"mosaic_replication_lag_bytes", TYPE_GAUGE, "",
+		"Commit log bytes by which the slave is behind; on a master, the slowest "
+		"connected slave" },
+	[METRIC_REPLICAS_CONNECTED] = {
+		"mosaic_replicas_connected", TYPE_GAUGE, "",
+		"Replicas that have a replication connection with this broker" },
+	[METRIC_REPLICAS_IN_SYNC] = {
+		"mosaic_replicas_in_sync", TYPE_GAUGE, "",
+		"Slaves that are in sync with this master" },
+	[METRIC_REPLICAS_REQUIRED] = {
+		"mosaic_replicas_required", TYPE_GAUGE, "",
+		"Slaves that must confirm a message before the master acknowledges it" },
+	[METRIC_ACKS_WITHOUT_COPY] = {
+		"mosaic_replication_unprotected", TYPE_GAUGE, "",
+		"1 if the master acknowledges messages although no slave is in sync" },
+	[METRIC_REPLICATION_SENT] = {
+		"mosaic_replication_sent_bytes_total", TYPE_COUNTER, "",
+		"Commit log bytes sent to other replicas" },
+	[METRIC_REPLICATION_RECEIVED] = {
+		"mosaic_replication_received_bytes_total", TYPE_COUNTER, "",
+		"Commit log bytes received from another replica" },
+	[METRIC_TERM] = {
+		"mosaic_replication_term", TYPE_GAUGE, "",
+		"Number that increases with each promotion of a slave" },
+	[METRIC_NAMESRV_BROKERS] = {
+		"mosaic_namesrv_brokers", TYPE_GAUGE, "role",
+		"Registered brokers" },
+	[METRIC_NAMESRV_MASTERLESS] = {
+		"mosaic_namesrv_masterless_broker_names", TYPE_GAUGE, "",
+		"Broker names that have a registered slave but no master" },
+	[METRIC_NAMESRV_TOPICS] = {
+		"mosaic_namesrv_topics", TYPE_GAUGE, "",
+		"Topics that have a route" },
+	[METRIC_REGISTERED] = {
+		"mosaic_nameservers_registered", TYPE_GAUGE, "",
+		"NameServers with which the broker is registered" },
+	[METRIC_NAMESERVERS] = {
+		"mosaic_nameservers_configured", TYPE_GAUGE, "",
+		"NameServers in the broker's configuration" },
+	[METRIC_LIVE] = {
+		"mosaic_live", TYPE_GAUGE, "",
+		"1 if the core thread is running, 0 if it has been blocked for 5 seconds" },
+	[METRIC_IS_READY] = {
+		"mosaic_ready", TYPE_GAUGE, "",
+		"1 if the broker or NameServer passes the readiness check" },
+	[METRIC_WRITABLE] = {
+		"mosaic_writable", TYPE_GAUGE, "",
+		"1 if the broker accepts sends" },
+	[METRIC_SCRAPE_COMPLETE] = {
+		"mosaic_scrape_complete", TYPE_GAUGE, "",
+		"1 if the core thread provided all of its metrics in time" },
+	[METRIC_SERIES_MERGED] = {
+		"mosaic_series_merged", TYPE_GAUGE, "",
+		"Label sets that are added up under _other because of http.seriesLimit" },
+	[METRIC_LOOP_ITERATIONS] = {
+		"mosaic_event_loop_iterations_total", TYPE_COUNTER, "",
+		"Iterations of the core thread's event loop" },
+	[METRIC_LOOP_BUSY] = {
+		"mosaic_event_loop_busy_seconds_total", TYPE_COUNTER, "",
+		"Time in which the event loop was not waiting for events" },
+	[METRIC_LOOP_STALLS] = {
+		"mosaic_event_loop_stalls_total", TYPE_COUNTER, "",
+		"Iterations in which the core thread worked or slept for more than 1 ms" },
+	[METRIC_LOOP_DISPLACED] = {
+		"mosaic_event_loop_preemptions_total", TYPE_COUNTER, "",
+		"Iterations that took more than 1 ms because another thread had the processor" },
+	[METRIC_LOOP_MAX] = {
+		"mosaic_event_loop_longest_iteration_seconds", TYPE_GAUGE, "",
+		"Longest iteration since the process started" },
+	[METRIC_SLICE_MAX] = {
+		"mosaic_scrape_longest_slice_seconds", TYPE_GAUGE, "",
+		"Longest uninterrupted processor time that this scrape took from the core "
+		"thread" },
+	[METRIC_PLUGIN_INFO] = {
+		"mosaic_loaded_plugin_failed", TYPE_GAUGE, "plugin",
+		"1 if the plugin instance has reported a permanent failure" },
+	[METRIC_CERTIFICATE_EXPIRY] = {
+		"mosaic_http_certificate_expiry_timestamp_seconds", TYPE_GAUGE, "",
+		"Time at which the HTTPS certificate expires" },
+	[METRIC_LOG_LINES_LOST] = {
+		"mosaic_log_lines_lost_total", TYPE_COUNTER, "",
+		"Log lines that could not be written" },
+	[METRIC_BUILD_INFO] = {
+		"mosaic_build_info", TYPE_GAUGE, "version",
+		"Always 1; the label gives Mosaic's version" },
+	[METRIC_START_TIME] = {
+		"process_start_time_seconds", TYPE_GAUGE, "",
+		"Time at which the process started" },
+	[METRIC_CPU] = {
+		"process_cpu_seconds_total", TYPE_COUNTER, "",
+		"Processor time used by the process" },
+	[METRIC_RESIDENT] = {
+		"process_resident_memory_bytes", TYPE_GAUGE, "",
+		"Resident memory, including the mapped parts of the store" },
+};
+/* clang-format on */
