@@ -85,7 +85,7 @@ mosaic_module(namesrv USES metrics dispatch rpc wire base PUBLIC namesrv.h)
 mosaic_module(node USES http metrics measure
 	broker handlers static_topic ha cluster transaction pop reply timer messages
 	metadata namesrv log index records config plugin loop hooks dispatch rpc wire base
-	PUBLIC kv_file.h node.h options.h requests_page.h)
+	PUBLIC kv_file.h node.h options.h requests_page.h web.h)
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME broker) # beside it: client, plugin
 add_subdirectory(plugins)

@@ -1,15 +1,15 @@
 #include "node/web.h"
 #include <dlfcn.h>
 
-static int load_module(struct web *web, const char *file, struct mosaic_error *err)
+int web_load_module(const char *file, const struct http_module **out, struct mosaic_error *err)
 {
 	void *handle = dlopen(file, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE);
 	if (!handle)
 		return err_set(err, MOSAIC_E_INVAL,
 			       "cannot load the HTTP module, which needs libmicrohttpd and GnuTLS: "
 			       "%s", dlerror());
-	web->module = dlsym(handle, HTTP_MODULE_SYMBOL);
-	if (!web->module || strcmp(web->module->version, HTTP_MODULE_VERSION) != 0)
+	*out = dlsym(handle, HTTP_MODULE_SYMBOL);
+	if (!*out || strcmp((*out)->version, HTTP_MODULE_VERSION) != 0)
 		return err_set(err, MOSAIC_E_INVAL,
 			       "%s is not the HTTP module of Mosaic " MOSAIC_VERSION
 			       ": install the program and the module from the same build", file);
@@ -27,7 +27,7 @@ int web_start(struct web *web, const struct config_http *config, struct http_rou
 						.proxies = config->proxies,
 						.tables = web->tables,
 						.n_tables = ARRAY_LEN(web->tables) };
-	int rc = load_module(web, config->module_file, err);
+	int rc = web_load_module(config->module_file, &web->module, err);
 	return rc == 0 ? web->module->start(&settings, &web->server, &web->port, err) : rc;
 }
 

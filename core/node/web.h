@@ -13,6 +13,9 @@ struct web {
 	uint32_t port;
 };
 
+/* Loads the shared object, which is never unloaded. Returns 0 or an error. */
+NODISCARD int web_load_module(const char *file, const struct http_module **out,
+			      struct mosaic_error *err);
 /* Loads the module and opens the port. `own` is searched before `extra`. Returns 0 or an error. */
 NODISCARD int web_start(struct web *web, const struct config_http *config, struct http_routes own,
 			struct http_routes extra, struct mosaic_error *err);

@@ -277,7 +277,7 @@ int plugins_find_module(struct plugins *p, const char *name, char **file, struct
 	}
 	return err_set(err, MOSAIC_E_NOTFOUND,
 		       "no plugin directory contains the file modules/%s" SUFFIX
-		       ": install the file, or remove this section", name);
+		       ": install it from the same build as the program", name);
 }
 
 /* Adds NAME -> FILE of every *.so; a name that is known already (earlier folder) stays. */

@@ -21,6 +21,14 @@ struct http_settings {
 	uint32_t n_tables;
 };
 
+/* The server to which fetch() connects. */
+struct http_fetch {
+	const char *address; /* "host:port" */
+	bool uses_tls;
+	const char *trust;       /* PEM file of the trusted authorities; NULL: the system's */
+	const char *server_name; /* that the certificate must contain; NULL: the address's host */
+};
+
 struct http_server;
 
 struct http_module {
@@ -37,6 +45,10 @@ struct http_module {
 	int64_t (*certificate_expiry)(struct http_server *server);
 	/* Waits for the running handlers, closes the port and frees the server. */
 	void (*stop)(struct http_server *server);
+	/* Sends a GET request, waits for the response and appends its body to `body`. Returns
+	 * the HTTP status or a negative error. */
+	int (*fetch)(const struct http_fetch *server, const char *path, struct buf *body,
+		     struct mosaic_error *err);
 };
 
 #endif

@@ -109,6 +109,11 @@ enum MHD_Result exchange_continue(void *server, struct MHD_Connection *connectio
 void exchange_end(void *server, struct MHD_Connection *connection, void **context,
 		  enum MHD_RequestTerminationCode code);
 
+/* ---- fetch.c ---- */
+
+int httpd_fetch(const struct http_fetch *server, const char *path, struct buf *body,
+		struct mosaic_error *err);
+
 /* ---- tls.c ---- */
 
 /* Loads the certificate and key into server->tls. Returns 0 or an error. */

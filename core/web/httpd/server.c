@@ -196,4 +196,5 @@ const struct http_module mosaic_http_module = {
 	.reload = https_reload,
 	.certificate_expiry = https_certificate_expiry,
 	.stop = server_stop,
+	.fetch = httpd_fetch,
 };

@@ -1,0 +1,118 @@
+/* Runs the checks of `mosaic doctor`: the NameServers, then the brokers, then the groups. */
+#include "admin/doctor_priv.h"
+
+/* ---- NameServers ---- */
+
+/* `views` maps each NameServer's address to its table of brokers, or to an error text. */
+static bool read_namesrv(struct admin *a, const char *address, void *views)
+{
+	json_t *root = admin_ask_json(a, address, REQ_GET_BROKER_CLUSTER_INFO, NULL);
+	json_t *brokers = json_object_get(root, "brokerAddrTable");
+	json_object_set_new(views, address,
+			    root ? json_pack("{sO?}", "brokers", brokers)
+				 : json_pack("{so? si}", "error", json_string(a->err.text), "code",
+					     a->code));
+	json_decref(root);
+	return root != NULL;
+}
+
+static void report_namesrv(struct doctor *d, const char *address, const json_t *view, bool is_last)
+{
+	struct mosaic_slice error = json_get_str(view, "error");
+	if (json_get_i64(view, "code", 0) != 0) {
+		doctor_report(d, SEVERITY_CRITICAL, "not_allowed", address,
+			      "The NameServer refuses to list its brokers (%.*s). Use the "
+			      "credentials of a user who may read the cluster.", SLICE_ARG(error));
+		doctor_fix(d, WORDS("MOSAIC_CREDENTIALS=FILE", "mosaic", "doctor"));
+		return;
+	}
+	doctor_report(d, is_last ? SEVERITY_CRITICAL : SEVERITY_WARNING, "namesrv_down", address,
+		      "The NameServer does not respond (%.*s). %s", SLICE_ARG(error),
+		      is_last ? "Clients cannot find brokers. Start the NameServer, or select "
+				"another one with --namesrv."
+			      : "Clients use the other NameServers. Start this NameServer.");
+	doctor_fix_on(d, address, WORDS("systemctl", "start", "mosaic"));
+}
+
+static void check_registration(struct doctor *d, json_t *views, const struct admin_broker *b)
+{
+	const char *address;
+	json_t *view;
+	json_object_foreach(views, address, view) {
+		json_t *brokers = json_object_get(view, "brokers");
+		if (!brokers || json_object_get(brokers, b->name))
+			continue;
+		doctor_report(d, SEVERITY_WARNING, "not_registered", b->name,
+			      "The broker is not registered with the NameServer %s, so that "
+			      "NameServer's clients cannot find the broker. Add the NameServer to "
+			      "\"broker.namesrv\" in the broker's configuration, and restart the "
+			      "broker.", address);
+		doctor_fix_on(d, b->address, WORDS("systemctl", "restart", "mosaic"));
+	}
+}
+
+/* Returns false if there are no brokers to check. */
+static bool check_namesrvs(struct doctor *d)
+{
+	struct admin *a = d->admin;
+	const char *address;
+	json_t *views = json_object(), *view;
+	bool has_any = admin_each_namesrv(a, read_namesrv, views) > 0;
+	json_object_foreach(views, address, view)
+		if (json_object_get(view, "code"))
+			report_namesrv(d, address, view, !has_any);
+	bool has_brokers = has_any && admin_brokers(a) == 0;
+	if (has_any && !has_brokers) {
+		doctor_report(d, SEVERITY_CRITICAL, "no_brokers", a->namesrv,
+			      "No broker is registered. Start a broker whose \"broker.namesrv\" "
+			      "lists this NameServer.");
+		doctor_fix_on(d, "the broker", WORDS("systemctl", "start", "mosaic"));
+	}
+	if (has_brokers)
+		ADMIN_EACH_BROKER(a, b)
+			check_registration(d, views, b);
+	json_decref(views);
+	return has_brokers;
+}
+
+/* ---- brokers ---- */
+
+static void check_broker_name(struct doctor *d, const char *name)
+{
+	struct admin *a = d->admin;
+	const struct survey_io io = admin_survey_io(a);
+	struct mosaic_error err = ERR_INIT;
+	struct survey *s = survey_create(&io, a->namesrv, name, &err);
+	if (!s) {
+		doctor_report(d, SEVERITY_WARNING, "not_inspected", name,
+			      "The broker could not be inspected (%s). Run the checks again.",
+			      err.text);
+		doctor_fix(d, WORDS("mosaic", "doctor"));
+		return;
+	}
+	doctor_check_replicas(d, s);
+	/* The check of the groups need not wait for these brokers again. */
+	SURVEY_EACH(s, r)
+		for (uint32_t i = 0; i < a->n_brokers; i++)
+			if (!r->responds && strcmp(a->brokers[i].address, r->address) == 0)
+				a->brokers[i].is_silent = true;
+	survey_destroy(s);
+}
+
+json_t *doctor_findings(struct admin *a)
+{
+	struct doctor d = { a, { json_array(), json_array(), json_array() }, NULL };
+	json_t *warnings = a->warnings;
+	a->warnings = json_array(); /* they would repeat the findings */
+	if (check_namesrvs(&d)) {
+		ADMIN_EACH_BROKER(a, b)
+			check_broker_name(&d, b->name);
+	}
+	json_decref(a->warnings);
+	a->warnings = warnings;
+	for (int i = SEVERITY_CRITICAL + 1; i < SEVERITIES; i++) {
+		json_array_extend(d.findings[SEVERITY_CRITICAL], d.findings[i]);
+		json_decref(d.findings[i]);
+	}
+	return d.findings[SEVERITY_CRITICAL];
+}

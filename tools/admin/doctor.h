@@ -1,0 +1,19 @@
+/* The checks of `mosaic doctor`. The web console's overview shows the same findings. */
+#ifndef TOOLS_DOCTOR_H
+#define TOOLS_DOCTOR_H
+
+#include "admin/admin.h"
+
+/*
+ * Inspects the cluster with the admin's client, and changes nothing. Returns a new array, most
+ * serious finding first, which the caller owns. Each element has these string members:
+ *
+ *   check     a stable name, such as "no_master"
+ *   severity  "critical", "warning" or "notice"
+ *   subject   the NameServer, broker or consumer group that has the problem
+ *   text      the problem and its remedy, in sentences
+ *   fix       a shell command that fixes the problem or shows how to continue
+ */
+json_t *doctor_findings(struct admin *a);
+
+#endif

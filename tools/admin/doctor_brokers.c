@@ -1,0 +1,197 @@
+/* The checks of `mosaic doctor` for the replicas of one broker name. */
+#include "admin/doctor_priv.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define DISK_MARGIN_PERCENT 10 /* below the usage at which the broker refuses sends */
+#define LARGE_LAG_BYTES (64 << 20)
+#define LATE_TIMER_S 60
+
+static const char *text_in(const json_t *table, const char *name)
+{
+	const char *text = json_string_value(json_object_get(table, name));
+	return text ? text : "";
+}
+
+/* ---- one replica ---- */
+
+static void fix_by_retention(struct doctor *d, const struct survey *s,
+			     const struct surveyed_replica *r)
+{
+	char setting[64];
+	int64_t hours = json_get_i64(r->settings, "fileReservedTime", 72) / 2;
+	snprintf(setting, sizeof(setting), "fileReservedTime=%" PRId64, hours > 0 ? hours : 1);
+	doctor_fix(d, WORDS("mosaic", "admin", "set", s->name, setting));
+}
+
+/* Returns true if it has reported the disk. */
+static bool check_disk(struct doctor *d, const struct survey *s, const struct surveyed_replica *r)
+{
+	static const char remedy[] = "Enlarge the disk, or halve the retention time, which deletes "
+				     "older messages whether or not they were consumed.";
+	const char *why = text_in(r->metrics, "mosaicReadOnly");
+	double percent = 100 * strtod(text_in(r->metrics, "commitLogDiskRatio"), NULL);
+	int64_t limit = json_get_i64(r->settings, "diskSpaceWarningLevelRatio", 0);
+	if (limit <= 0)
+		limit = 100;
+	if (strstr(why, "retention.diskStop") || strstr(why, "the disk is full"))
+		doctor_report(d, SEVERITY_CRITICAL, "disk_full", s->name,
+			      "The disk of %s is %.0f%% full, and the broker stores no messages. "
+			      "%s",
+			      r->address, percent, remedy);
+	else if (why[0] == '\0' && percent >= (double)(limit - DISK_MARGIN_PERCENT))
+		doctor_report(d, SEVERITY_WARNING, "disk_nearly_full", s->name,
+			      "The disk of %s is %.0f%% full. Above %" PRId64 "%%, the broker "
+			      "refuses sends. %s", r->address, percent, limit, remedy);
+	else
+		return false;
+	fix_by_retention(d, s, r);
+	return true;
+}
+
+static void check_writable(struct doctor *d, const struct survey *s,
+			   const struct surveyed_replica *r)
+{
+	const char *why = text_in(r->metrics, "mosaicReadOnly");
+	if (check_disk(d, s, r) || why[0] == '\0')
+		return;
+	if (strcmp(text_in(r->metrics, "brokerActive"), "false") == 0) {
+		doctor_report(d, SEVERITY_CRITICAL, "store_failed", s->name,
+			      "The store of %s is read-only after a failure: %s. Repair the disk, "
+			      "then restart the broker.", r->address, why);
+		doctor_fix_on(d, r->address, WORDS("systemctl", "restart", "mosaic"));
+	} else if (strstr(why, "brokerPermission")) {
+		doctor_report(d, SEVERITY_CRITICAL, "writing_forbidden", s->name,
+			      "Producers cannot send to %s, because %s.", r->address, why);
+		doctor_fix(d, WORDS("mosaic", "admin", "set", s->name, "brokerPermission=6"));
+	} else {
+		doctor_report(d, SEVERITY_CRITICAL, "sends_refused", s->name,
+			      "The master %s refuses sends, because %s. Start the missing slaves.",
+			      r->address, why);
+		doctor_fix_on(d, "each missing slave", WORDS("systemctl", "start", "mosaic"));
+	}
+}
+
+static void check_replication(struct doctor *d, const struct survey *s,
+			      const struct surveyed_replica *r)
+{
+	int64_t lag = survey_metric(r, "mosaicReplicaLagBytes");
+	if (r->is_master && survey_metric(r, "mosaicAcksWithoutCopy") == 1) {
+		doctor_report(d, SEVERITY_WARNING, "no_copy", s->name,
+			      "The master %s acknowledges messages that no slave has copied. "
+			      "Losing its disk would lose those messages. Start a slave.",
+			      r->address);
+		doctor_fix_on(d, "the slave", WORDS("systemctl", "start", "mosaic"));
+	}
+	if (!r->is_master && survey_metric(r, "mosaicReplicasConnected") == 0) {
+		doctor_report(d, SEVERITY_WARNING, "slave_not_replicating", s->name,
+			      "The slave %s has no replication connection to a master. The slave's "
+			      "log gives the reason.", r->address);
+		doctor_fix_on(d, r->address, WORDS("journalctl", "-u", "mosaic", "-p", "warning"));
+	} else if (!r->is_master && lag >= LARGE_LAG_BYTES) {
+		doctor_report(d, SEVERITY_WARNING, "slave_behind", s->name,
+			      "The slave %s is %" PRId64 " MiB behind its master. If the lag does "
+			      "not shrink, check the slave's disk and network.",
+			      r->address, lag >> 20);
+		doctor_fix(d, WORDS("mosaic", "admin", "broker", r->address));
+	}
+	if (survey_metric(r, "mosaicCoordinatorReachable") == 0) {
+		doctor_report(d, SEVERITY_WARNING, "failover_unavailable", s->name,
+			      "The replica %s cannot reach the coordinator, so automatic failover "
+			      "is not possible. Start a majority of the NameServers.", r->address);
+		doctor_fix_on(d, "each NameServer", WORDS("systemctl", "start", "mosaic"));
+	}
+}
+
+static void check_counters(struct doctor *d, const struct survey *s,
+			   const struct surveyed_replica *r)
+{
+	int64_t n_damaged = survey_metric(r, "mosaicMessagesDamaged");
+	int64_t n_failed = survey_metric(r, "putMessageFailedTimes");
+	int64_t late_s = survey_metric(r, "timerReadBehind");
+	if (n_damaged > 0) {
+		doctor_report(d, SEVERITY_WARNING, "damaged_messages", s->name,
+			      "The broker %s has skipped damaged messages (%" PRId64 " so far). "
+			      "Check the disk. Then stop the broker and verify its store.",
+			      r->address, n_damaged);
+		doctor_fix_on(d, r->address, WORDS("mosaic", "store", "verify", "STORE_DIRECTORY"));
+	}
+	if (r->is_master && late_s >= LATE_TIMER_S) {
+		doctor_report(d, SEVERITY_WARNING, "timers_late", s->name,
+			      "The broker %s delivers timer messages %" PRId64 " seconds late. "
+			      "Check whether the broker is overloaded.", r->address, late_s);
+		doctor_fix(d, WORDS("mosaic", "admin", "broker", r->address));
+	}
+	if (n_failed > 0 && n_failed * 100 > survey_metric(r, "putMessageTimesTotal")) {
+		doctor_report(d, SEVERITY_NOTICE, "sends_failed", s->name,
+			      "The broker %s has refused more than 1%% of the sends since it "
+			      "started (%" PRId64 " so far). At the log level debug, the broker "
+			      "logs the client and the reason of each refusal.",
+			      r->address, n_failed);
+		doctor_fix(d, WORDS("mosaic", "admin", "set", r->address, "mosaicLogLevel=debug"));
+	}
+}
+
+/* ---- the replicas together ---- */
+
+/* Returns true if the replica is running, but has refused the doctor's requests. */
+static bool check_silent(struct doctor *d, const struct survey *s, const struct surveyed_replica *r)
+{
+	char refusal[40];
+	snprintf(refusal, sizeof(refusal), "responded with code %d:", RES_NO_PERMISSION);
+	if (strstr(r->problem, refusal)) {
+		doctor_report(d, SEVERITY_CRITICAL, "not_allowed", s->name,
+			      "The broker could not be inspected (%s). Use the credentials of a "
+			      "user who may read the cluster.", r->problem);
+		doctor_fix(d, WORDS("MOSAIC_CREDENTIALS=FILE", "mosaic", "doctor"));
+		return true;
+	}
+	doctor_report(d, SEVERITY_WARNING, "replica_down", s->name,
+		      "The replica %s does not respond (%s). Start the replica.", r->address,
+		      r->problem);
+	doctor_fix_on(d, r->address, WORDS("systemctl", "start", "mosaic"));
+	return false;
+}
+
+static void check_masters(struct doctor *d, const struct survey *s)
+{
+	const struct surveyed_replica *master = NULL;
+	SURVEY_EACH(s, r) {
+		if (r->is_master && master) {
+			bool is_older = r->log_term <= master->log_term;
+			doctor_report(d, SEVERITY_CRITICAL, "two_masters", s->name,
+				      "Both %s and %s act as master, so their messages diverge. "
+				      "Stop the one that was promoted earlier.",
+				      master->address, r->address);
+			doctor_fix_on(d, is_older ? r->address : master->address,
+				      WORDS("systemctl", "stop", "mosaic"));
+		} else if (r->is_master) {
+			master = r;
+		}
+	}
+	if (master)
+		return;
+	doctor_report(d, SEVERITY_CRITICAL, "no_master", s->name,
+		      "No master responds, so producers cannot send to this broker. Start the "
+		      "master. If the master is lost, promote a slave; messages that the slave has "
+		      "not copied are then lost.");
+	doctor_fix(d, WORDS("mosaic", "promote", s->name, "--force"));
+}
+
+void doctor_check_replicas(struct doctor *d, const struct survey *s)
+{
+	bool is_refused = false;
+	SURVEY_EACH(s, r)
+		if (!r->responds)
+			is_refused |= check_silent(d, s, r);
+	if (!is_refused)
+		check_masters(d, s);
+	SURVEY_EACH(s, r) {
+		if (!r->responds)
+			continue;
+		check_writable(d, s, r);
+		if (r->status)
+			check_replication(d, s, r);
+		check_counters(d, s, r);
+	}
+}

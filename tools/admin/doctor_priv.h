@@ -1,0 +1,29 @@
+/* What the files with the checks of `mosaic doctor` share. */
+#ifndef TOOLS_DOCTOR_PRIV_H
+#define TOOLS_DOCTOR_PRIV_H
+
+#include "admin/doctor.h"
+
+enum severity { SEVERITY_CRITICAL, SEVERITY_WARNING, SEVERITY_NOTICE, SEVERITIES };
+
+struct doctor {
+	struct admin *admin;
+	json_t *findings[SEVERITIES];
+	json_t *last; /* the finding that doctor_fix() completes */
+};
+
+/* Adds a finding. The caller then calls one of the two functions below. */
+void doctor_report(struct doctor *d, enum severity severity, const char *check, const char *subject,
+		   const char *format, ...) PRINTF_LIKE(5, 6);
+/* Sets the fix to a command that connects to the cluster. The words end with NULL. They are quoted
+ * for the shell, and --namesrv is added unless it is the default. */
+void doctor_fix(struct doctor *d, const char *const *words);
+/* Sets the fix to a command that must run on the machine with this address. */
+void doctor_fix_on(struct doctor *d, const char *address, const char *const *words);
+
+#define WORDS(...) ((const char *const[]){ __VA_ARGS__, NULL })
+
+/* Checks all replicas of one broker name (doctor_brokers.c). */
+void doctor_check_replicas(struct doctor *d, const struct survey *s);
+
+#endif
