@@ -90,6 +90,7 @@ static void configure(SSL_CTX *context)
 	SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
 	SSL_CTX_set_num_tickets(context, 0);
 	SSL_CTX_set_mode(context, SSL_MODE_RELEASE_BUFFERS);
+	tls_enable_alpn(context);
 }
 
 static int64_t expiry_s(const SSL_CTX *context)

@@ -6,6 +6,7 @@
 #include "tls.h"
 
 #include <openssl/err.h>
+#include <string.h>
 
 /* The workers also serve the store, which must not wait behind a burst of new connections. */
 #define MAX_PARALLEL_STEPS 2
@@ -145,6 +146,17 @@ static struct tls_session *begin(struct mosaic_conn *c, const char *server)
 	return s;
 }
 
+/* The session needs a copy: the listener may go away during a handshake step. */
+static void offer_protocols(struct mosaic_conn *c)
+{
+	struct tls_session *s = c->session;
+	const struct tcp_listener *l = c->listener ? c->listener->reserved : NULL;
+	if (!l)
+		return;
+	memcpy(s->alpn, l->options.alpn, sizeof(s->alpn));
+	s->alpn_len = l->options.alpn_len;
+}
+
 void tls_accept(struct mosaic_conn *c)
 {
 	struct tls *tls = c->transport->layer_state;
@@ -156,20 +168,23 @@ void tls_accept(struct mosaic_conn *c)
 		tcp_conn_end(c, MOSAIC_E_LIMIT, "too many TLS handshakes");
 	} else if (begin(c, NULL)) {
 		tls->n_handshakes++;
+		offer_protocols(c);
 	} else {
 		tcp_conn_end(c, MOSAIC_E_NOMEM, "out of memory for a TLS session");
 	}
 }
 
-void tls_dial(struct mosaic_conn *c, const char *address)
+void tls_dial(struct mosaic_conn *c, const char *address, const struct tcp_conn_options *options)
 {
 	const struct tls *tls = c->transport->layer_state;
 	char host[256] = "";
 	uint16_t port;
 	(void)tcp_address_split(address, host, sizeof(host), &port); /* connect() validated it */
-	const char *server_name = tls->options.server_name;
+	const char *server_name =
+		options->server_name[0] ? options->server_name : tls->options.server_name;
 	struct tls_session *s = begin(c, server_name ? server_name : host);
-	if (s)
+	if (s && (options->alpn_len == 0 ||
+		  SSL_set_alpn_protos(s->ssl, options->alpn, options->alpn_len) == 0))
 		queue_step(s);
 	else
 		tcp_dial_complete(c, MOSAIC_E_NOMEM, "cannot create a TLS session for the server's "

@@ -41,7 +41,7 @@ static void load_if_changed(struct mosaic_work *work)
 	struct tls_reload *r = &tls->reload;
 	uint64_t version = tls_credentials_version(&tls->options);
 	work->req.status = 0;
-	if (version == r->version)
+	if (version == r->version && !r->must_load)
 		return;
 	r->version = version;
 	r->error.struct_size = sizeof(r->error);
@@ -63,15 +63,21 @@ static void schedule(struct tls *tls)
 {
 	const struct mosaic_host *host = tls->transport->host;
 	warn_of_expiry(tls);
-	host->timer_start(host, &tls->reload.timer, tls->options.reload_interval_ns);
+	host->timer_start(host, &tls->reload.timer,
+			  tls->reload.is_requested ? 0 : tls->options.reload_interval_ns);
 }
 
 static void on_checked(struct mosaic_req *req)
 {
 	struct tls *tls = CONTAINER(req, struct tls, reload.work.req);
 	struct tls_reload *r = &tls->reload;
-	if (req->status != 0)
+	r->is_checking = false;
+	/* The cause may be temporary, such as a lack of file descriptors, so every check tries
+	 * again. The failure is logged once for each version of the files. */
+	r->must_load = req->status != 0;
+	if (req->status != 0 && r->failed_version != r->version)
 		report_failure(tls);
+	r->failed_version = req->status != 0 ? r->version : 0;
 	if (r->loaded.context) {
 		SSL_CTX_free(tls->credentials.context);
 		tls->credentials = r->loaded;
@@ -90,7 +96,13 @@ static void on_timer(struct mosaic_timer *timer)
 	struct tls *tls = timer->data;
 	const struct mosaic_host *host = tls->transport->host;
 	tls->reload.work = (struct mosaic_work){ { .done = on_checked }, load_if_changed };
-	if (host->work(host, &tls->reload.work) == 0)
+	if (tls->reload.is_requested) {
+		tls->reload.must_load = true;
+		tls->reload.failed_version = 0;
+		tls->reload.is_requested = false;
+	}
+	tls->reload.is_checking = host->work(host, &tls->reload.work) == 0;
+	if (tls->reload.is_checking)
 		tls->transport->n_handles++; /* close() waits for the worker */
 	else
 		schedule(tls);
@@ -107,4 +119,12 @@ void tls_reload_stop(struct mosaic_transport *t)
 {
 	struct tls *tls = t->layer_state;
 	t->host->timer_stop(t->host, &tls->reload.timer);
+}
+
+void tls_reload_now(struct mosaic_transport *t)
+{
+	struct tls *tls = t->layer_state;
+	tls->reload.is_requested = true;
+	if (t->is_started && !t->close_req && !tls->reload.is_checking)
+		schedule(tls);
 }

@@ -28,12 +28,16 @@ struct tls_credentials {
 	int64_t expires_s; /* of the certificate, in seconds since 1970; 0 if there is none */
 };
 
-/* Watches the files. During a check, a worker owns everything from `version` on. */
+/* Watches the files. During a check, a worker owns everything from `must_load` on. */
 struct tls_reload {
 	struct mosaic_timer timer;
 	struct mosaic_work work;
 	uint64_t next_expiry_warning_ms;
-	uint64_t version; /* of the files when they were last read */
+	bool is_checking;
+	bool is_requested;       /* by reload(): the next check loads even unchanged files */
+	uint64_t failed_version; /* of the files whose failure was logged last */
+	bool must_load;          /* reload() was called, or the last attempt failed */
+	uint64_t version;        /* of the files when they were last read */
 	struct tls_credentials loaded;
 	struct mosaic_error error;
 };
@@ -66,6 +70,8 @@ struct tls_session {
 	struct mosaic_slice input; /* ciphertext that OpenSSL has not read yet */
 	struct tls_buffer output;  /* ciphertext that the socket has not been given yet */
 	char why[TLS_WHY_BYTES];   /* the reason why the last step failed */
+	uint8_t alpn[64];         /* of an incoming connection: the listener's protocols */
+	uint32_t alpn_len;
 
 	bool is_outgoing, is_established, is_stepping;
 	struct tls_buffer step_input; /* the memory behind `input` during a step */
@@ -91,6 +97,7 @@ const char *tls_take_error(void);
 /* reload.c */
 void tls_reload_start(struct mosaic_transport *t);
 void tls_reload_stop(struct mosaic_transport *t);
+void tls_reload_now(struct mosaic_transport *t);
 
 /* session.c */
 BIO_METHOD *tls_bio_method_create(void);
@@ -104,6 +111,11 @@ void tls_session_explain(struct tls_session *s);
 bool tls_buffer_append(struct tls *tls, struct tls_buffer *b, const void *bytes, size_t len);
 void tls_buffer_free(struct tls *tls, struct tls_buffer *b);
 
+/* identity.c */
+/* Makes a server context choose among the protocols in each session's `alpn`. */
+void tls_enable_alpn(SSL_CTX *context);
+void tls_describe(const struct mosaic_conn *c, struct mosaic_conn_info *info);
+
 /* records.c */
 void tls_decrypt(struct tls_session *s, struct mosaic_slice ciphertext);
 void tls_flush(struct mosaic_conn *c);
@@ -112,7 +124,7 @@ void tls_send_final(struct tls_session *s);
 
 /* handshake.c: the functions of struct tcp_layer with the same names. */
 void tls_accept(struct mosaic_conn *c);
-void tls_dial(struct mosaic_conn *c, const char *address);
+void tls_dial(struct mosaic_conn *c, const char *address, const struct tcp_conn_options *options);
 void tls_input(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len);
 void tls_ended(struct mosaic_conn *c);
 void tls_closed(struct mosaic_conn *c);

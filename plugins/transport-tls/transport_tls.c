@@ -54,6 +54,7 @@ static const struct tcp_layer layer = {
 	.flush = tls_flush,
 	.ended = tls_ended,
 	.closed = tls_closed,
+	.describe = tls_describe,
 };
 
 /* Rejects combinations that look secure but would admit anyone. */
@@ -123,11 +124,16 @@ static int32_t create(const struct mosaic_host *host, const void *opts,
 	return rc;
 }
 
-static const struct mosaic_transport_ops ops = { TCP_OPS, .create = create, .destroy = destroy };
+static const struct mosaic_transport_ops ops = {
+	TCP_OPS,
+	.create = create,
+	.destroy = destroy,
+	.reload = tls_reload_now,
+};
 
 MOSAIC_PLUGIN(MOSAIC_KIND_TRANSPORT, MOSAIC_OPTIONS(struct tls_options, options),
 	      .name = "transport-tls", .version = MOSAIC_VERSION, .vendor = "Mosaic",
 	      .license = "Apache-2.0",
 	      .summary = "TCP transport with TLS 1.2 and 1.3, client certificates and certificate "
 			 "reload",
-	      .caps = TCP_CAPS, .ops = &ops);
+	      .caps = TCP_CAPS | MOSAIC_TRANSPORT_CAP_SECURE, .ops = &ops);

@@ -357,6 +357,76 @@ static void closing_leaves_nothing(const struct trial *t)
 	pair_finish(&p);
 }
 
+static struct mosaic_conn_info info_of(const struct side *s)
+{
+	struct mosaic_conn_info info = { .struct_size = sizeof(info) };
+	s->ops->conn_info(s->conn, &info);
+	if ((info.socket.ip_len != 4 && info.socket.ip_len != 16) ||
+	    (info.flags & MOSAIC_CONN_PROXIED))
+		trial_broken("conn_info() of a direct connection must report the socket's address, "
+			     "and must not set MOSAIC_CONN_PROXIED");
+	if ((info.identity[0] != '\0' && !(info.flags & MOSAIC_CONN_VERIFIED)) ||
+	    ((info.flags & MOSAIC_CONN_VERIFIED) && !(info.flags & MOSAIC_CONN_ENCRYPTED)))
+		trial_broken("conn_info() reported an identity without a verified certificate on "
+			     "an encrypted connection");
+	return info;
+}
+
+static void conn_info_is_accurate(const struct trial *t)
+{
+	bool is_secure = t->plugin->desc.caps & MOSAIC_TRANSPORT_CAP_SECURE;
+	struct pair p;
+	if (!t->plugin->ops.transport.conn_info && is_secure)
+		trial_broken("the plugin declares MOSAIC_TRANSPORT_CAP_SECURE but has no "
+			     "conn_info()");
+	if (!t->plugin->ops.transport.conn_info)
+		trial_skip("the plugin has no conn_info()");
+	pair_open(&p, t, FRAME_MOST);
+	if (p.server.ops->reload)
+		p.server.ops->reload(p.server.transport);
+	side_send(&p.client, 100);
+	pair_settle(&p);
+	uint32_t server = info_of(&p.server).flags, client = info_of(&p.client).flags;
+	if (((server ^ client) | (is_secure ? 0 : server)) & MOSAIC_CONN_ENCRYPTED)
+		trial_broken("MOSAIC_CONN_ENCRYPTED must be the same at both ends, and requires "
+			     "MOSAIC_TRANSPORT_CAP_SECURE");
+	pair_finish(&p);
+}
+
+static void options_are_honoured_or_refused(const struct trial *t)
+{
+	struct mosaic_conn_options options = { sizeof(options), 1u << 31, "h2,other", NULL };
+	const struct mosaic_transport_ops *ops = &t->plugin->ops.transport;
+	struct pair p;
+	if (!ops->listen_with || !ops->connect_with || !ops->conn_info)
+		trial_skip("the plugin lacks listen_with(), connect_with() or conn_info()");
+	pair_listen(&p, t, t->plugin->desc.caps & MOSAIC_TRANSPORT_CAP_BYTES ? 0 : FRAME_MOST);
+	p.server.ops->unlisten(p.server.transport, &p.listener);
+	p.listener.address = p.address;
+	if (ops->listen_with(p.server.transport, &p.listener, &options, &p.error) >= 0)
+		trial_broken("listen_with() accepted an unknown flag; it must return "
+			     "MOSAIC_E_UNSUPPORTED");
+	options.flags = MOSAIC_OPTION_CLIENT_SPEAKS_FIRST;
+	if (ops->listen_with(p.server.transport, &p.listener, &options, &p.error) != 0)
+		trial_broken("listen_with() failed: %s", p.error.text);
+	p.connect_options = &(struct mosaic_conn_options){ sizeof(options), 0, "unknown,h2", NULL };
+	if (pair_connect(&p) != 0)
+		trial_broken("connect_with() failed: %s", p.error.text);
+	pair_linger(&p);
+	bool is_encrypted = info_of(&p.client).flags & MOSAIC_CONN_ENCRYPTED;
+	if (!is_encrypted && p.listener.max_frame == 0 && p.server.n_accepted > 0)
+		trial_broken("accepted() was called before the client's first bytes, despite "
+			     "MOSAIC_OPTION_CLIENT_SPEAKS_FIRST");
+	side_send(&p.client, 100);
+	pair_settle(&p);
+	const char *expected = is_encrypted ? "h2" : "";
+	if (strcmp(info_of(&p.server).alpn, expected) != 0 ||
+	    strcmp(info_of(&p.client).alpn, expected) != 0)
+		trial_broken("conn_info() must report the application protocol \"%s\" at both ends",
+			     expected);
+	pair_finish(&p);
+}
+
 const struct rule transport_rules[] = {
 	{ "TRANS-01", "frames arrive complete and in order",
 	  "This holds in both directions, however the bytes were fragmented in transit. "
@@ -408,5 +478,14 @@ const struct rule transport_rules[] = {
 	  "after every closed() call and every connect(), because the host then frees the state "
 	  "that they use.",
 	  closing_leaves_nothing },
+	{ "TRANS-11", "conn_info() reports only what the transport has verified",
+	  "The host grants rights based on the socket's address and the certificate's name. A "
+	  "plugin with MOSAIC_TRANSPORT_CAP_SECURE must implement conn_info(). reload() leaves "
+	  "open connections intact.",
+	  conn_info_is_accurate },
+	{ "TRANS-12", "the options of listen_with() and connect_with() are honoured or refused",
+	  "An unknown flag is an error, because it could request a protection. On an encrypted "
+	  "connection, both ends report the listener's first ALPN name that the client offers.",
+	  options_are_honoured_or_refused },
 	{ NULL, NULL, NULL, NULL },
 };

@@ -315,7 +315,10 @@ int32_t pair_dial(struct pair *p)
 					      .events = &events,
 					      .user = &p->client,
 					      .error = &p->error };
-	int32_t rc = p->client.ops->connect(p->client.transport, &p->connect);
+	const struct side *s = &p->client;
+	int32_t rc = p->connect_options
+			     ? s->ops->connect_with(s->transport, &p->connect, p->connect_options)
+			     : s->ops->connect(s->transport, &p->connect);
 	p->n_connected = rc != MOSAIC_PENDING;
 	if (rc == 0)
 		p->client.conn = p->connect.conn;

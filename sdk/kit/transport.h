@@ -34,6 +34,7 @@ struct pair {
 	struct side server, client;
 	struct mosaic_listen listener;
 	struct mosaic_connect connect;
+	const struct mosaic_conn_options *connect_options; /* NULL: connect() is used */
 	struct mosaic_error error;
 	uint32_t n_connected;
 	char any_port[32], address[32]; /* to listen at; to dial */

@@ -1,5 +1,6 @@
 #include "plugin/guard_conn.h"
 #include "base/mem.h"
+#include <string.h>
 
 #define ENDED_MIN 64 /* so many later connections end before the memory of one is used again */
 
@@ -186,6 +187,27 @@ static void conn_pause(struct mosaic_conn *conn, int32_t on)
 	leave(c);
 }
 
+/* Access control depends on the result, so an inconsistent one is reduced to "unverified". */
+static void conn_info(const struct mosaic_conn *conn, struct mosaic_conn_info *info)
+{
+	const struct guard_conn *c = (const void *)conn;
+	struct guard *g = &c->owner->guard;
+	if (c->real)
+		c->ops->conn_info(c->real, info);
+	info->socket.text[sizeof(info->socket.text) - 1] = '\0';
+	info->alpn[sizeof(info->alpn) - 1] = '\0';
+	if (!(info->flags & MOSAIC_CONN_ENCRYPTED))
+		info->flags &= MOSAIC_CONN_PROXIED;
+	if (!(info->flags & MOSAIC_CONN_VERIFIED) ||
+	    !memchr(info->identity, 0, sizeof(info->identity)))
+		info->identity[0] = '\0';
+	if (info->socket.ip_len == 4 || info->socket.ip_len == 16)
+		return;
+	if (c->real)
+		guard_tell(g, g->plugin, false, "returned no valid socket address in conn_info()");
+	info->socket = (struct mosaic_address){ .ip_len = 4, .text = "unknown" };
+}
+
 void guard_conn_ops(struct mosaic_transport_ops *ops)
 {
 	ops->reserve = reserve;
@@ -194,4 +216,5 @@ void guard_conn_ops(struct mosaic_transport_ops *ops)
 	ops->pending = pending;
 	ops->conn_close = conn_close;
 	ops->pause = ops->pause ? conn_pause : NULL;
+	ops->conn_info = ops->conn_info ? conn_info : NULL;
 }

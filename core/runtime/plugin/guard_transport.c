@@ -72,8 +72,8 @@ static struct guard_listener *listener_for(struct transport_guard *g, struct mos
 	return l;
 }
 
-static int32_t listen_at(struct mosaic_transport *transport, struct mosaic_listen *cores,
-			 struct mosaic_error *error)
+static int32_t listen_with(struct mosaic_transport *transport, struct mosaic_listen *cores,
+			   const struct mosaic_conn_options *options, struct mosaic_error *error)
 {
 	struct transport_guard *g = of_transport(transport);
 	struct guard_listener *l = listener_for(g, cores);
@@ -81,9 +81,17 @@ static int32_t listen_at(struct mosaic_transport *transport, struct mosaic_liste
 	l->copy = *cores;
 	l->copy.user = l;
 	l->copy.accepted = accepted;
-	int32_t rc = REAL(g)->listen(g->guard.instance, &l->copy, error ? error : &unread);
+	error = error ? error : &unread;
+	int32_t rc = options ? REAL(g)->listen_with(g->guard.instance, &l->copy, options, error)
+			     : REAL(g)->listen(g->guard.instance, &l->copy, error);
 	cores->port = l->copy.port;
 	return rc;
+}
+
+static int32_t listen_at(struct mosaic_transport *transport, struct mosaic_listen *cores,
+			 struct mosaic_error *error)
+{
+	return listen_with(transport, cores, NULL, error);
 }
 
 static void unlisten(struct mosaic_transport *transport, struct mosaic_listen *cores)
@@ -112,7 +120,8 @@ static void dialed(struct mosaic_req *req)
 	cores->req.done(&cores->req);
 }
 
-static int32_t dial(struct mosaic_transport *transport, struct mosaic_connect *cores)
+static int32_t dial_with(struct mosaic_transport *transport, struct mosaic_connect *cores,
+			 const struct mosaic_conn_options *options)
 {
 	struct transport_guard *g = of_transport(transport);
 	struct guard_dial *d = mem_alloc(sizeof(*d));
@@ -128,13 +137,27 @@ static int32_t dial(struct mosaic_transport *transport, struct mosaic_connect *c
 	bool may_wait = cores->timeout_ns >= GUARD_SILENT_NS;
 	struct mosaic_connect *given =
 		errand_begin_stream(&g->guard, "connect", may_wait, &d->copy.req, sizeof(d->copy));
-	int32_t rc = errand_asked(given, REAL(g)->connect(g->guard.instance, given));
+	int32_t rc = options ? REAL(g)->connect_with(g->guard.instance, given, options)
+			     : REAL(g)->connect(g->guard.instance, given);
+	rc = errand_asked(given, rc);
 	if (rc < 0) {
 		guard_conn_end(d->conn);
 		list_remove(&d->link);
 		free(d);
 	}
 	return rc;
+}
+
+static int32_t dial(struct mosaic_transport *transport, struct mosaic_connect *cores)
+{
+	return dial_with(transport, cores, NULL);
+}
+
+static void reload(struct mosaic_transport *transport)
+{
+	struct transport_guard *g = of_transport(transport);
+	if (!g->cores_close)
+		REAL(g)->reload(g->guard.instance);
 }
 
 /* The core counts on having no connection after this. */
@@ -207,6 +230,9 @@ int guard_transport(struct transport_guard *g, const struct plugin_instance *pla
 	g->ops.listen = listen_at;
 	g->ops.unlisten = unlisten;
 	g->ops.connect = dial;
+	g->ops.listen_with = g->ops.listen_with ? listen_with : NULL;
+	g->ops.connect_with = g->ops.connect_with ? dial_with : NULL;
+	g->ops.reload = g->ops.reload ? reload : NULL;
 	g->ops.close = close_all;
 	g->ops.destroy = destroy;
 	guard_conn_ops(&g->ops);

@@ -81,6 +81,7 @@ static const struct kind_cap balance_caps[] = {
 static const struct kind_cap transport_caps[] = {
 	{ MOSAIC_TRANSPORT_CAP_REMOTE, "REMOTE", "connects to other machines" },
 	{ MOSAIC_TRANSPORT_CAP_BYTES, "BYTES", "supports raw byte streams" },
+	{ MOSAIC_TRANSPORT_CAP_SECURE, "SECURE", "can encrypt connections" },
 };
 
 static const struct kind_cap auth_caps[] = {

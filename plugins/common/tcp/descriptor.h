@@ -11,7 +11,9 @@
 	.struct_size = sizeof(struct mosaic_transport_ops), .listen = tcp_listen, \
 	.unlisten = tcp_unlisten, .connect = tcp_connect, .close = tcp_close, \
 	.reserve = tcp_reserve, .commit = tcp_commit, .send_span = tcp_send_span, \
-	.pending = tcp_pending, .conn_close = tcp_conn_close, .pause = tcp_pause
+	.pending = tcp_pending, .conn_close = tcp_conn_close, .pause = tcp_pause, \
+	.conn_info = tcp_conn_info, .listen_with = tcp_listen_with, \
+	.connect_with = tcp_connect_with
 
 #define TCP_AT(member) offsetof(struct tcp_options, member)
 

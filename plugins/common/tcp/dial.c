@@ -15,6 +15,7 @@ struct tcp_dial {
 	struct sockaddr_storage addresses[ADDRESSES_MAX];
 	uint32_t n_addresses, next;
 	uint16_t port;
+	struct tcp_conn_options options;
 	struct mosaic_timer timer;
 };
 
@@ -84,8 +85,9 @@ static void on_connected(uv_connect_t *req, int status)
 	if (status == 0)
 		status = tcp_conn_begin(d->conn);
 	if (status == 0) {
-		if (d->transport->dials_with_layer)
-			d->transport->layer->dial(d->conn, d->api->address);
+		if (d->transport->dials_with_layer ||
+		    (d->options.flags & MOSAIC_OPTION_REQUIRE_ENCRYPTION))
+			d->transport->layer->dial(d->conn, d->api->address, &d->options);
 		else
 			succeed(d);
 		return;
@@ -166,10 +168,15 @@ static void start(struct tcp_dial *d, const char *host)
 	}
 }
 
-int32_t tcp_connect(struct mosaic_transport *t, struct mosaic_connect *api)
+int32_t tcp_connect_with(struct mosaic_transport *t, struct mosaic_connect *api,
+			 const struct mosaic_conn_options *options)
 {
+	struct tcp_conn_options copy;
 	char host[256];
 	uint16_t port;
+	int32_t rc = tcp_conn_options_copy(t, options, &copy, api->error);
+	if (rc != 0)
+		return rc;
 	if (t->close_req)
 		return tcp_error(api->error, MOSAIC_E_CLOSED, 0, "the transport is closing");
 	tcp_start(t);
@@ -184,6 +191,7 @@ int32_t tcp_connect(struct mosaic_transport *t, struct mosaic_connect *api)
 		return tcp_error(api->error, MOSAIC_E_NOMEM, 0, "out of memory for a connection");
 	d->transport = t;
 	d->api = api;
+	d->options = copy;
 	d->timer = (struct mosaic_timer){ .fire = on_timeout, .data = d };
 	api->conn = NULL;
 	d->port = port;
@@ -196,6 +204,11 @@ int32_t tcp_connect(struct mosaic_transport *t, struct mosaic_connect *api)
 		t->host->timer_start(t->host, &d->timer, api->timeout_ns);
 	start(d, host);
 	return MOSAIC_PENDING;
+}
+
+int32_t tcp_connect(struct mosaic_transport *t, struct mosaic_connect *api)
+{
+	return tcp_connect_with(t, api, NULL);
 }
 
 void tcp_cancel_dials(struct mosaic_transport *t)

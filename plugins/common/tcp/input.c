@@ -119,7 +119,7 @@ static bool select_protocol(struct mosaic_conn *c, uint8_t first)
 				"the plugin transport-tls\"",
 				c->peer.text);
 		tcp_conn_end(c, MOSAIC_E_UNSUPPORTED, "TLS is not configured");
-	} else if (t->requires_layer) {
+	} else if (c->requires_layer) {
 		tcp_log_limited(t, MOSAIC_LOG_WARN, "tls_required",
 				"peer=%s text=\"connection closed: the peer does not use TLS\"",
 				c->peer.text);

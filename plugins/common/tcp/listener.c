@@ -62,7 +62,10 @@ static void admit(struct tcp_listener *l, int fd, const struct sockaddr *from)
 		return;
 	}
 	c->peer = peer;
+	memcpy(&c->socket, from, sizeof(c->socket));
 	c->listener = l->api;
+	c->requires_layer =
+		t->requires_layer || (l->options.flags & MOSAIC_OPTION_REQUIRE_ENCRYPTION);
 	c->frames.max_frame = l->api->max_frame;
 	int rc = uv_tcp_open(&c->tcp, fd);
 	if (rc != 0)
@@ -71,7 +74,8 @@ static void admit(struct tcp_listener *l, int fd, const struct sockaddr *from)
 		rc = tcp_conn_begin(c);
 	if (rc != 0)
 		tcp_conn_end(c, MOSAIC_E_IO, uv_strerror(rc)); /* the core never knew it */
-	else if (c->frames.max_frame == 0 && !t->requires_layer) /* the peer may wait for us */
+	else if (c->frames.max_frame == 0 && !c->requires_layer && /* the peer may wait for us */
+		 !(l->options.flags & MOSAIC_OPTION_CLIENT_SPEAKS_FIRST))
 		c->is_undecided = tcp_input_introduce(c) && t->layer;
 }
 
@@ -214,6 +218,18 @@ int32_t tcp_listen(struct mosaic_transport *t, struct mosaic_listen *api,
 	return 0;
 }
 
+int32_t tcp_listen_with(struct mosaic_transport *t, struct mosaic_listen *api,
+			const struct mosaic_conn_options *options, struct mosaic_error *error)
+{
+	struct tcp_conn_options copy;
+	int32_t rc = tcp_conn_options_copy(t, options, &copy, error);
+	if (rc == 0)
+		rc = tcp_listen(t, api, error);
+	if (rc == 0)
+		((struct tcp_listener *)api->reserved)->options = copy;
+	return rc;
+}
+
 static void on_poll_closed(uv_handle_t *handle)
 {
 	struct tcp_listener *l = CONTAINER(handle, struct tcp_listener, poll);
@@ -229,7 +245,10 @@ static void end_probing(struct mosaic_transport *t, const struct mosaic_listen *
 		for (struct link *l = t->idle[i].next, *next; l != &t->idle[i]; l = next) {
 			struct mosaic_conn *c = CONTAINER(l, struct mosaic_conn, link);
 			next = l->next;
-			if (c->state == TCP_PROBING && c->listener == api)
+			if (c->listener != api)
+				continue;
+			c->listener = NULL;
+			if (c->state == TCP_PROBING)
 				tcp_conn_end(c, MOSAIC_E_CANCELED, "unlisten");
 		}
 	}

@@ -24,6 +24,14 @@ struct tcp_options {
 	uint64_t high_pending, max_pending, max_frame_memory, idle_ns;
 };
 
+/* A checked copy of struct mosaic_conn_options. */
+struct tcp_conn_options {
+	uint32_t flags;
+	uint32_t alpn_len;
+	uint8_t alpn[64];      /* in TLS's format: each name follows its one-byte length */
+	char server_name[256]; /* empty: as configured */
+};
+
 /* Log lines that strangers can cause: a burst, then a count once a second. */
 struct tcp_limiter {
 	uint64_t window_ms;
@@ -43,7 +51,8 @@ struct tcp_layer {
 	void (*accept)(struct mosaic_conn *c);
 	/* Creates the session of an outgoing connection, or ends the connection. The layer then
 	 * calls tcp_dial_complete(). */
-	void (*dial)(struct mosaic_conn *c, const char *address);
+	void (*dial)(struct mosaic_conn *c, const char *address,
+		     const struct tcp_conn_options *options);
 	/* Consumes bytes from the socket and passes their plain text to tcp_input_plain(). */
 	void (*input)(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len);
 	/* Writes as much output (tcp_output_take()) as the socket accepts. */
@@ -52,6 +61,8 @@ struct tcp_layer {
 	void (*ended)(struct mosaic_conn *c);
 	/* The connection is about to be freed. */
 	void (*closed)(struct mosaic_conn *c);
+	/* Adds the properties of the connection's session. */
+	void (*describe)(const struct mosaic_conn *c, struct mosaic_conn_info *info);
 };
 
 struct mosaic_transport {
@@ -93,6 +104,7 @@ struct tcp_listener {
 	uv_poll_t poll;
 	struct mosaic_transport *transport;
 	struct mosaic_listen *api;
+	struct tcp_conn_options options;
 	struct link link;
 	int fd;
 	struct mosaic_timer pause; /* accept() failed for lack of memory: try again later */
@@ -143,6 +155,7 @@ struct mosaic_conn {
 	/* A raw-byte connection that the core knows but that has carried no byte yet. It can still
 	 * begin with a TLS handshake. */
 	bool is_undecided;
+	bool requires_layer; /* of an accepted connection: plain text is rejected */
 
 	struct frames frames; /* input */
 
@@ -158,6 +171,7 @@ struct mosaic_conn {
 	int32_t status; /* for closed() */
 	char why[96];
 	struct mosaic_address peer;
+	struct sockaddr_in6 socket; /* if `proxied`: the proxy's address, IPv4 or IPv6 */
 	uv_tcp_t tcp;
 	union {
 		uv_connect_t connect; /* while TCP_CONNECTING */
@@ -185,13 +199,24 @@ int32_t tcp_error(struct mosaic_error *error, int32_t code, int os_errno, const 
 /* listener.c */
 int32_t tcp_listen(struct mosaic_transport *t, struct mosaic_listen *api,
 		   struct mosaic_error *error);
+int32_t tcp_listen_with(struct mosaic_transport *t, struct mosaic_listen *api,
+			const struct mosaic_conn_options *options, struct mosaic_error *error);
 void tcp_unlisten(struct mosaic_transport *t, struct mosaic_listen *api);
 
 /* dial.c */
 int32_t tcp_connect(struct mosaic_transport *t, struct mosaic_connect *req);
+int32_t tcp_connect_with(struct mosaic_transport *t, struct mosaic_connect *req,
+			 const struct mosaic_conn_options *options);
 /* Completes the connect request of a connection in TCP_CONNECTING, if it still has one. */
 void tcp_dial_complete(struct mosaic_conn *c, int32_t status, const char *why);
 void tcp_cancel_dials(struct mosaic_transport *t);
+
+/* security.c */
+/* Checks and copies the options, which may be NULL. Returns 0, E_INVAL or E_UNSUPPORTED. */
+int32_t tcp_conn_options_copy(const struct mosaic_transport *t,
+			      const struct mosaic_conn_options *options,
+			      struct tcp_conn_options *out, struct mosaic_error *error);
+void tcp_conn_info(const struct mosaic_conn *c, struct mosaic_conn_info *info);
 
 /* resolve.c */
 struct tcp_wait {

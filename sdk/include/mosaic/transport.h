@@ -21,6 +21,7 @@
  * `mosaic-plugin-kit --rules` numbers what the functions below promise beside these.
  *
  * Kind change log, newest first:
+ *   1.1  conn_info(), listen_with(), connect_with(), reload(); MOSAIC_TRANSPORT_CAP_SECURE
  *   1.0  struct mosaic_listen, which was called mosaic_listener as the function of mosaic/consumer.h
  *        is
  *   0.2  plain bytes: max_frame 0, events.bytes, pause(); MOSAIC_TRANSPORT_CAP_BYTES
@@ -33,7 +34,7 @@
 #include <mosaic/plugin.h>
 
 #define MOSAIC_TRANSPORT_MAJOR 1
-#define MOSAIC_TRANSPORT_MINOR 0
+#define MOSAIC_TRANSPORT_MINOR 1
 #define MOSAIC_KIND_TRANSPORT                                                                      \
 	.kind = MOSAIC_TRANSPORT, .kind_major = MOSAIC_TRANSPORT_MAJOR,                            \
 	.kind_minor = MOSAIC_TRANSPORT_MINOR,                                                      \
@@ -41,6 +42,8 @@
 
 #define MOSAIC_TRANSPORT_CAP_REMOTE (1ull << 0) /* reaches other machines */
 #define MOSAIC_TRANSPORT_CAP_BYTES (1ull << 1)  /* since 0.2: plain bytes, and pause() */
+/* Since 1.1: can encrypt connections. Requires conn_info(). */
+#define MOSAIC_TRANSPORT_CAP_SECURE (1ull << 2)
 
 #ifdef __cplusplus
 extern "C" {
@@ -117,6 +120,49 @@ struct mosaic_connect {
 	void *reserved1; /* the transport's */
 };
 
+enum mosaic_conn_flags {
+	MOSAIC_CONN_ENCRYPTED = 1u << 0,
+	/* The peer has presented a certificate that a trusted authority has signed. */
+	MOSAIC_CONN_VERIFIED = 1u << 1,
+	/* The connection began with a PROXY protocol header, so the address that accepted()
+	 * reported is only the peer's claim. */
+	MOSAIC_CONN_PROXIED = 1u << 2,
+	/* The transport accepts no unencrypted connections on any listener. */
+	MOSAIC_CONN_ENCRYPTION_REQUIRED = 1u << 3
+};
+
+/* Since 1.1: what the transport knows about a connection. The caller zeroes the struct and sets
+ * struct_size. Later versions may add members at the end; write only those that fit. */
+struct mosaic_conn_info {
+	uint32_t struct_size;
+	uint32_t flags;               /* enum mosaic_conn_flags */
+	struct mosaic_address socket; /* the peer's address as the operating system reports it */
+	/* With MOSAIC_CONN_VERIFIED: the certificate's common name. Empty if the certificate has no
+	 * common name, several, or one that does not fit. */
+	char identity[128];
+	char alpn[32]; /* the negotiated application protocol, such as "h2"; may be empty */
+};
+
+enum mosaic_conn_option_flags {
+	/* For a listener without frames: call accepted() only when the client's first bytes have
+	 * arrived and a TLS handshake is complete. conn_info() is then final in accepted(). */
+	MOSAIC_OPTION_CLIENT_SPEAKS_FIRST = 1u << 0,
+	/* Use encryption even if the transport's configuration permits plain text. */
+	MOSAIC_OPTION_REQUIRE_ENCRYPTION = 1u << 1
+};
+
+/* Since 1.1: options of listen_with() and connect_with(). The transport copies them. It returns
+ * E_UNSUPPORTED for a flag that it does not know or cannot honour. */
+struct mosaic_conn_options {
+	uint32_t struct_size;
+	uint32_t flags; /* enum mosaic_conn_option_flags */
+	/* ALPN names in order of preference, separated by commas: "h2,http/1.1". At most 63 bytes,
+	 * and 31 per name. May be NULL. Has no effect on an unencrypted connection. */
+	const char *alpn;
+	/* connect_with(): the name that the server's certificate must contain; may be NULL. */
+	const char *server_name;
+};
+
 struct mosaic_transport_ops {
 	uint32_t struct_size;
 	uint32_t reserved0;
@@ -150,6 +196,22 @@ struct mosaic_transport_ops {
 	/* [core] since 0.2, may be NULL: 1: nothing more is given of this connection, and the peer
 	 * soon feels it; 0: it goes on in a later turn. */
 	void (*pause)(struct mosaic_conn *conn, int32_t on);
+
+	/* Since 1.1. Each of these may be NULL. */
+
+	/* [core] Describes a connection. May be called in accepted() and until closed(). Without
+	 * this operation the host assumes plain text, and does not treat any client as local. */
+	void (*conn_info)(const struct mosaic_conn *conn, struct mosaic_conn_info *info);
+	/* [core] listen() and connect() with options. */
+	int32_t (*listen_with)(struct mosaic_transport *transport, struct mosaic_listen *listener,
+			       const struct mosaic_conn_options *options,
+			       struct mosaic_error *error);
+	int32_t (*connect_with)(struct mosaic_transport *transport, struct mosaic_connect *req,
+				const struct mosaic_conn_options *options);
+	/* [core] Starts reading certificates and similar files again; the host calls it at SIGHUP.
+	 * Open connections are not affected. If the new files are unusable, the old ones stay in
+	 * use. */
+	void (*reload)(struct mosaic_transport *transport);
 };
 
 #ifdef __cplusplus
