@@ -17,7 +17,8 @@ mosaic_module(runtime/base)
 mosaic_module(runtime/loop USES base
 	PUBLIC host.h host_events.h host_loop.h logger.h loop_watch.h replace_file.h)
 mosaic_module(runtime/plugin USES base
-	PUBLIC compose.h guard.h guard_coordinator.h kind.h loaded.h plugins.h probe.h problems.h)
+	PUBLIC compose.h guard.h guard_auth.h guard_coordinator.h kind.h loaded.h
+	plugins.h probe.h problems.h)
 mosaic_module(runtime/config USES plugin base PUBLIC config.h describe.h)
 
 # RocketMQ's remoting protocol.
@@ -29,6 +30,7 @@ mosaic_module(protocol/codec USES base)
 mosaic_module(protocol/rpc USES wire base)
 mosaic_module(protocol/dispatch USES rpc wire base)
 mosaic_module(protocol/hooks USES dispatch rpc codec wire base PUBLIC chain.h handlers.h)
+mosaic_module(protocol/access USES dispatch rpc wire base PUBLIC access.h)
 
 # The HTTP listener. The program does not link `httpd`, which is built as a loadable module.
 mosaic_module(web/http USES base)
@@ -48,7 +50,7 @@ mosaic_module(broker/metadata USES log records rpc wire base
 	PUBLIC attributes.h clients.h data_version.h deleted.h documents.h earlier_life.h groups.h
 	identity.h limits.h locks.h modes.h names.h offsets.h stats.h subscription.h system_topics.h
 	tables.h topics.h filters.h mappings.h agreement.h changes.h change_apply.h change_body.h
-	foreign_entries.h queue_ends.h snapshot.h store_time.h)
+	foreign_entries.h queue_ends.h snapshot.h store_time.h users.h)
 mosaic_module(broker/messages USES metadata log records rpc wire base
 	PUBLIC burst.h gather.h hold.h limits.h pulls.h send_back.h sends.h)
 mosaic_module(broker/deferred USES messages metadata log records rpc wire base)
@@ -70,8 +72,8 @@ mosaic_module(broker/reply USES cluster messages metadata log records rpc wire b
 mosaic_module(broker/static_topic USES cluster messages metadata log records rpc wire base
 	PUBLIC moved.h)
 mosaic_module(broker/handlers USES ha cluster transaction pop timer delay messages metadata log
-	index records rpc wire base
-	PUBLIC control.h requests.h settings.h sliced.h)
+	index records access dispatch rpc wire base
+	PUBLIC access_requests.h control.h requests.h settings.h sliced.h)
 mosaic_module(broker/measure USES handlers cluster transaction pop timer messages metadata log
 	records metrics wire base
 	PUBLIC measure.h)
@@ -84,7 +86,7 @@ mosaic_module(namesrv USES metrics dispatch rpc wire base PUBLIC namesrv.h)
 # The composition root: configuration to plugins to running services.
 mosaic_module(node USES http metrics measure
 	broker handlers static_topic ha cluster transaction pop reply timer messages
-	metadata namesrv log index records config plugin loop hooks dispatch rpc wire base
+	metadata namesrv log index records config plugin loop hooks access dispatch rpc wire base
 	PUBLIC kv_file.h node.h options.h requests_page.h web.h)
 
 set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME broker) # beside it: client, plugin

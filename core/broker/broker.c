@@ -1,12 +1,14 @@
 #include "broker/broker.h"
 #include "base/mem.h"
 #include "broker/opening.h"
+#include "handlers/access_requests.h"
 #include "handlers/control.h"
 #include "delay/levels.h"
 #include "messages/burst.h"
 #include "metadata/change_apply.h"
 #include "messages/pulls.h"
 #include "deferred/states.h"
+#include "metadata/users.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 
@@ -74,6 +76,7 @@ static struct control *create_control(const struct broker *b)
 			       .registrar = b->registrar,
 			       .transactions = b->transactions,
 			       .settings = b->settings,
+			       .access = b->config.access,
 			       .boot_ms = (int64_t)host_wall_ms(b->config.host),
 			       .runtime_info = b->config.runtime_info,
 			       .runtime_info_ctx = b->config.runtime_info_ctx };
@@ -100,6 +103,7 @@ struct broker *broker_create(const struct broker_config *config)
 	b->tables = (struct tables){
 		.host = c->host, .log = c->log, .self = &c->self, .limits = &c->tables
 	};
+	b->tables.stores_users = c->registrar.checks_access = c->access != NULL;
 	tables_create(&b->tables, c->filters);
 	b->tables.changes->is_replicated = c->replicate != NULL;
 	b->tables.changes->max_pending_bytes = &c->messages.max_parked_bytes;
@@ -121,6 +125,8 @@ struct broker *broker_create(const struct broker_config *config)
 							c->registrar.peer_handler });
 	b->settings = create_settings(b);
 	b->control = create_control(b);
+	b->tables.users->replaced = c->access ? auth_import_users : NULL;
+	b->tables.users->ctx = b->control;
 	return b;
 }
 

@@ -35,6 +35,8 @@
 #include "transaction/transactions.h"
 #include "timer/timers.h"
 
+struct access;
+
 /* Strings are borrowed and must outlive the broker. */
 struct broker_config {
 	const struct mosaic_host *host;
@@ -49,6 +51,7 @@ struct broker_config {
 	struct transaction_options transactions;
 	struct chooser balance;
 	struct filter_list filters;
+	struct access *access; /* NULL: access control is off */
 	/* Of a broker with a replication plugin, else NULL: the log is open and nothing was
 	 * appended; the broker serves when req is done with 0. With an id above 0 its log is a
 	 * copy. */

@@ -7,6 +7,7 @@
  * answered but pulls, as by Apache's broker: a pull that is held there would keep others waiting.
  */
 #include "broker/broker.h"
+#include "handlers/access_requests.h"
 #include "handlers/requests.h"
 #include "messages/pulls.h"
 #include "messages/send_back.h"
@@ -167,6 +168,23 @@ const struct request_row broker_rows[] = {
 	    ON_CLUSTER(MAY_UPDATE)),
 	ROW(DELETE_EXPIRED_COMMITLOG, admin_on_delete_expired, ADMINISTRATES, ANY, NULL, NULL,
 	    ON_CLUSTER(MAY_UPDATE)),
+
+	ROW(AUTH_CREATE_USER, auth_on_manage, ADMINISTRATES, AT_SLAVE | LEFT_TO_MASTER, NULL, NULL,
+	    ON_CLUSTER(MAY_UPDATE)),
+	ROW(AUTH_UPDATE_USER, auth_on_manage, ADMINISTRATES, AT_SLAVE | LEFT_TO_MASTER, NULL, NULL,
+	    ON_CLUSTER(MAY_UPDATE)),
+	ROW(AUTH_DELETE_USER, auth_on_manage, ADMINISTRATES, AT_SLAVE | LEFT_TO_MASTER, NULL, NULL,
+	    ON_CLUSTER(MAY_UPDATE)),
+	ROW(AUTH_GET_USER, auth_on_manage, ADMINISTRATES, ANY, NULL, NULL, ON_CLUSTER(MAY_GET)),
+	ROW(AUTH_LIST_USER, auth_on_manage, ADMINISTRATES, ANY, NULL, NULL, ON_CLUSTER(MAY_GET)),
+	ROW(AUTH_CREATE_ACL, auth_on_manage, ADMINISTRATES, AT_SLAVE | LEFT_TO_MASTER, NULL, NULL,
+	    ON_CLUSTER(MAY_UPDATE)),
+	ROW(AUTH_UPDATE_ACL, auth_on_manage, ADMINISTRATES, AT_SLAVE | LEFT_TO_MASTER, NULL, NULL,
+	    ON_CLUSTER(MAY_UPDATE)),
+	ROW(AUTH_DELETE_ACL, auth_on_manage, ADMINISTRATES, AT_SLAVE | LEFT_TO_MASTER, NULL, NULL,
+	    ON_CLUSTER(MAY_UPDATE)),
+	ROW(AUTH_GET_ACL, auth_on_manage, ADMINISTRATES, ANY, NULL, NULL, ON_CLUSTER(MAY_GET)),
+	ROW(AUTH_LIST_ACL, auth_on_manage, ADMINISTRATES, ANY, NULL, NULL, ON_CLUSTER(MAY_GET)),
 
 	OF(registrar, MOSAIC_CONTEST, registrar_on_contest, OF_NODES, ANY, NULL, NULL, NODE_USER),
 	ROW(MOSAIC_GET_TABLE_COPY, ha_on_table_copy, OF_NODES, ANY, NULL, NULL, NODE_USER),

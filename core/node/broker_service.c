@@ -8,7 +8,9 @@
  * the log read-only (log_fail) and leaves everything else up.
  */
 #include "node/broker_service.h"
+#include "access/access.h"
 #include "broker/keep.h"
+#include "handlers/access_requests.h"
 #include "wire/codes.h"
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -76,12 +78,25 @@ static void on_peer_closed(void *ctx, struct peer *peer)
 	broker_peer_closed(n->broker, peer);
 }
 
+static void on_rules_changed(void *ctx)
+{
+	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
+	if (n->is_open)
+		auth_enforce_rules(n->broker->control);
+}
+
 /* ---- create ---- */
 
 static int create_instances(struct broker_service *n, struct mosaic_error *err)
 {
 	const struct node_hosts *hosts = n->config.endpoint.hosts;
-	int rc = endpoint_create(&n->endpoint, &n->config.endpoint, &plugin_events, n, err);
+	struct endpoint_config endpoint = n->config.endpoint;
+	endpoint.dispatch = &n->dispatch;
+	endpoint.cluster = n->config.settings.self.cluster;
+	endpoint.has_replication_port = true;
+	endpoint.rules_changed = on_rules_changed;
+	endpoint.rules_ctx = n;
+	int rc = endpoint_create(&n->endpoint, &endpoint, &plugin_events, n, err);
 	if (rc != 0)
 		return rc;
 	n->store_host =
@@ -162,6 +177,8 @@ static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int6
 	const struct broker_config *c = &n->config.settings;
 	if (c->runtime_info)
 		c->runtime_info(c->runtime_info_ctx, put, to);
+	if (n->endpoint.access)
+		access_counts(n->endpoint.access, put, to);
 	replication_info(n, put, to);
 	put(to, "mosaicRelayedConnections", map_count(&n->relay.links));
 	put(to, "mosaicRelayedRequests", (int64_t)n->relay.n_relayed);
@@ -175,6 +192,7 @@ static void create_broker(struct broker_service *n)
 	c.runtime_info_ctx = n;
 	c.host = n->config.endpoint.hosts->core;
 	c.log = n->log;
+	c.access = n->endpoint.access;
 	c.registrar.transport_ops = n->endpoint.ops;
 	c.registrar.transport = n->endpoint.transport;
 	c.registrar.peer_handler = &n->handler;
@@ -189,6 +207,7 @@ static void create_broker(struct broker_service *n)
 	n->broker = broker_create(&c);
 	replication_join_broker(n);
 	dispatch_add(&n->dispatch, broker_rows, broker_n_rows, n->broker);
+	dispatch_add(&n->dispatch, access_rows, access_n_rows, NULL);
 }
 
 static void mute(struct broker_service *n, const struct mosaic_host *host)

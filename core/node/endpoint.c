@@ -2,6 +2,7 @@
 #include "base/err.h"
 #include "base/own_address.h"
 #include "base/value.h"
+#include "node/endpoint_access.h"
 #include "wire/frame.h"
 #include <stdio.h>
 #include <string.h>
@@ -19,6 +20,8 @@ int endpoint_create(struct endpoint *e, const struct endpoint_config *config,
 	e->host = hosts->make(hosts->ctx, config->transport.plugin->desc.name, events, user);
 	int rc = guard_transport(&e->guard, &config->transport, e->host, &e->ops, &e->transport,
 				 err);
+	if (rc == 0 && config->access.auth.plugin)
+		rc = endpoint_access_create(e, err);
 	claim_init(&e->claim, hosts->core, e->ops, e->transport);
 	return rc;
 }
@@ -41,7 +44,8 @@ static const struct peer_handler *wrap_handler(struct endpoint *e, const struct 
 	size_t index = l == &e->vip;
 	if (chain)
 		handler = hook_wrap_inner(&e->hooked[index].inner, chain, handler);
-	/* Access control belongs between the two wrappers. */
+	if (e->access) /* so that hooks see the user, and the refusals */
+		handler = endpoint_access_front(e, l, handler);
 	if (chain)
 		handler = hook_wrap_outer(&e->hooked[index].outer, chain, e->dispatch, handler);
 	return handler;
@@ -80,6 +84,14 @@ int endpoint_listen(struct endpoint *e, const struct peer_handler *handler,
 	e->is_listening = true;
 	e->port = e->listener.listener.port;
 	return 0;
+}
+
+void endpoint_reload(struct endpoint *e, const struct config_access *access)
+{
+	if (e->transport && e->ops->reload)
+		e->ops->reload(e->transport);
+	if (e->access)
+		endpoint_access_reload(e, access);
 }
 
 uint32_t endpoint_vip_port(const struct endpoint *e)
@@ -129,7 +141,7 @@ static void on_transport_closed(struct mosaic_req *req)
 
 void endpoint_close(struct endpoint *e, struct mosaic_req *req)
 {
-	e->closing = req;
+	e->closing = e->access ? endpoint_access_close_after(e, req) : req;
 	e->transport_close = (struct mosaic_req){ .done = on_transport_closed, .data = e };
 	int rc = e->ops->close(e->transport, &e->transport_close);
 	ASSERT(rc >= 0); /* closing once is always accepted */
@@ -175,6 +187,7 @@ void endpoint_destroy(struct endpoint *e)
 	claim_free(&e->claim);
 	if (e->transport)
 		e->ops->destroy(e->transport);
+	endpoint_access_destroy(e);
 	if (e->host)
 		hosts->mute(hosts->ctx, e->host);
 	hook_set_fini(&e->hooks);

@@ -3,6 +3,8 @@
 #ifndef NODE_ENDPOINT_H
 #define NODE_ENDPOINT_H
 
+#include "config/config.h"
+#include "dispatch/dispatch.h"
 #include "hooks/handlers.h"
 #include "node/claim.h"
 #include "node/hook_set.h"
@@ -17,6 +19,13 @@ struct endpoint_config {
 	uint32_t max_connections;
 	const struct plugin_instance *hooks; /* outlive the endpoint */
 	uint32_t n_hooks;
+	struct config_access access; /* without a plugin, every request is allowed */
+	/* The service sets the remaining members, which only access control uses. */
+	struct dispatch *dispatch;
+	const char *cluster; /* NULL at a NameServer */
+	bool has_replication_port;
+	void (*rules_changed)(void *ctx); /* may be NULL */
+	void *rules_ctx;
 };
 
 struct endpoint {
@@ -25,6 +34,8 @@ struct endpoint {
 	const struct mosaic_transport_ops *ops;
 	const struct mosaic_host *host; /* the transport's */
 	struct mosaic_transport *transport;
+	struct access *access; /* NULL: access control is off */
+	struct endpoint_access *access_parts;
 	struct peer_listener listener;
 	char everywhere[16]; /* "[::]:10911", see endpoint_listen() */
 	uint32_t port;       /* bound */
@@ -59,6 +70,9 @@ NODISCARD int endpoint_listen(struct endpoint *e, const struct peer_handler *han
  * send to that port what is no pull (the "VIP channel"). 0, or why it is not possible. */
 NODISCARD int endpoint_listen_vip(struct endpoint *e, const struct peer_handler *handler,
 				  struct mosaic_error *err);
+/* Applies the access options, and makes the plugins read their rules and certificates again. Does
+ * nothing on a destroyed endpoint. */
+void endpoint_reload(struct endpoint *e, const struct config_access *access);
 /* The port less 2; 0: there is none. */
 uint32_t endpoint_vip_port(const struct endpoint *e);
 /* No new peers there; the port is free when this returns. */

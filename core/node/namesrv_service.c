@@ -1,4 +1,5 @@
 #include "node/namesrv_service.h"
+#include "access/access.h"
 #include "base/err.h"
 #include "base/own_address.h"
 #include <arpa/inet.h>
@@ -49,6 +50,7 @@ static int create_services(struct namesrv_service *n, struct mosaic_error *err)
 			       n->config.kv_path, why.text);
 	}
 	dispatch_add(&n->dispatch, namesrv_rows, namesrv_n_rows, n->namesrv);
+	dispatch_add(&n->dispatch, access_rows, access_n_rows, NULL);
 	return 0;
 }
 
@@ -73,7 +75,8 @@ int namesrv_service_create(struct namesrv_service *n, const struct namesrv_servi
 	n->config = *config;
 	n->handler =
 		(struct peer_handler){ .ctx = n, .request = on_request, .closed = on_peer_closed };
-	int rc = endpoint_create(&n->endpoint, &config->endpoint, NULL, n, err);
+	n->config.endpoint.dispatch = &n->dispatch;
+	int rc = endpoint_create(&n->endpoint, &n->config.endpoint, NULL, n, err);
 	if (rc == 0)
 		rc = create_coordinator(n, err);
 	if (rc == 0)

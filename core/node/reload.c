@@ -68,6 +68,8 @@ static void was_read(struct mosaic_req *req)
 	config_reload(r->config, r->fresh, &r->changes);
 	if (r->config->log_level != level)
 		logger_set_level(r->threads[0].loop.logger, r->config->log_level);
+	if (r->roles->namesrv) /* it runs on this thread */
+		endpoint_reload(&r->roles->namesrv->endpoint, &r->config->access);
 	r->n_told = 0;
 	tell_next(r);
 }

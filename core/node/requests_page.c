@@ -1,4 +1,5 @@
 #include "node/requests_page.h"
+#include "access/access.h"
 #include "base/mem.h"
 #include "broker/broker.h"
 #include "namesrv/namesrv.h"
@@ -122,4 +123,5 @@ void requests_page(struct buf *out)
 	print_table("Broker, VIP port only (the listening port minus 2)",
 		    vip_rows, vip_n_rows, out);
 	print_table("NameServer", namesrv_rows, namesrv_n_rows, out);
+	print_table("Broker and NameServer", access_rows, access_n_rows, out);
 }

@@ -56,6 +56,7 @@ int roles_add_namesrv(struct roles *r, struct core_thread *t, struct mosaic_erro
 	nc.endpoint.hooks = c->hooks.items;
 	nc.endpoint.n_hooks = c->hooks.count;
 	nc.settings.listen_port = port;
+	nc.endpoint.access = r->config->access;
 	struct namesrv_service *service = mem_alloc(sizeof(*service));
 	int rc = namesrv_service_create(service, &nc, err);
 	if (rc != 0) {
@@ -90,6 +91,7 @@ int roles_add_broker(struct roles *r, struct core_thread *t, uint32_t index,
 	struct broker_config *settings = &bc.settings;
 	bc.endpoint.hooks = c->hooks.items;
 	bc.endpoint.n_hooks = c->hooks.count;
+	bc.endpoint.access = r->config->access;
 	settings->self.cluster = c->cluster;
 	settings->self.name = c->name;
 	settings->self.broker_id = c->id;
@@ -127,6 +129,8 @@ void roles_reload_broker(struct roles *r, uint32_t index)
 	settings->messages.memory_bytes = memory_of_machine();
 	settings->log_level = r->config->log_level;
 	life->config.retention = parts->retention;
+	life->config.endpoint.access = r->config->access;
+	endpoint_reload(&life->service.endpoint, &r->config->access);
 	broker_life_reload(life);
 }
 

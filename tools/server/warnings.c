@@ -1,4 +1,5 @@
 #include "server/warnings.h"
+#include "base/ip_range.h"
 #include "node/options.h"
 #include "server/trial_store.h"
 #include "wire/json.h"
@@ -163,11 +164,46 @@ static void check_broker(const struct warner *w, const struct config_broker *b)
 			"means bytes; write a size such as \"500GiB\"", size);
 }
 
+/* ---- open ports ---- */
+
+static bool is_open_to_network(const struct plugin_instance *transport, const char *listen)
+{
+	char host[256];
+	uint32_t port;
+	struct ip_range range;
+	if (!(transport->plugin->desc.caps & MOSAIC_TRANSPORT_CAP_REMOTE) ||
+	    value_parse_address(listen, host, sizeof(host), &port) != 0 ||
+	    strcmp(host, "localhost") == 0)
+		return false;
+	return !ip_range_parse(slice_str(host), &range) || !ip_is_loopback(range.ip);
+}
+
+static void check_access(const struct warner *w, const struct config *c)
+{
+	const char *open = NULL;
+	if (c->has_namesrv && is_open_to_network(&c->namesrv.transport, c->namesrv.listen))
+		open = c->namesrv.listen;
+	for (uint32_t i = 0; i < c->n_brokers; i++)
+		if (is_open_to_network(&c->brokers[i].transport, c->brokers[i].listen))
+			open = c->brokers[i].listen;
+	if (open && !c->access.auth.plugin)
+		warn_of(w, "access",
+			"there is no access control, so anyone who can reach %s can read and "
+			"delete everything; add an \"access\" section, or listen on 127.0.0.1",
+			open);
+	if (c->access.auth.plugin && c->n_brokers > 0 && !c->access.node_user &&
+	    c->access.anonymous != CONFIG_ANONYMOUS_LOCAL)
+		warn_of(w, "access.nodeUser",
+			"is not set, so a NameServer or broker with access control will refuse "
+			"this broker's requests; set it to a super user");
+}
+
 void warnings_find(const struct config *config, warning_fn warn, void *ctx)
 {
 	json_t *root = json_loadb((const char *)config->text.data, config->text.len, 0, NULL);
 	find_placeholders(&(struct warner){ warn, ctx, "" }, root, "");
 	json_decref(root);
+	check_access(&(struct warner){ warn, ctx, "" }, config);
 	for (uint32_t i = 0; i < config->n_brokers; i++)
 		check_broker(&(struct warner){ warn, ctx, config->brokers[i].path },
 			     &config->brokers[i]);

@@ -34,7 +34,10 @@ static void nameserver_asks(void *ctx, struct request *req)
 {
 	const struct registrar *r = OBJECT_OF(ctx, registrar, REGISTRAR_MAGIC);
 	const struct peer_handler *h = r->config->peer_handler;
-	if (h)
+	/* These requests do not pass the access check, so only a NameServer's own are served. */
+	bool is_expected = req->header.code == REQ_MOSAIC_CONTEST ||
+			   req->header.code == REQ_NOTIFY_MIN_BROKER_ID_CHANGE;
+	if (h && (is_expected || !r->config->checks_access))
 		h->request(h->ctx, req);
 	else
 		reply_unsupported(req);

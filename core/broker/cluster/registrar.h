@@ -21,6 +21,7 @@ struct registrar_config {
 	const struct peer_handler *peer_handler; /* requests that come back on these connections */
 	const char *const *namesrv;              /* "host:port"; they need not be up */
 	uint32_t n_namesrv;
+	bool checks_access; /* the broker has access control */
 	bool take_over; /* registers although another living broker has this name and id */
 	const char *zone; /* NULL: none */
 	uint32_t ha_port; /* where slaves copy it from; 0: the port behind that of clients */

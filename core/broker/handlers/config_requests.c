@@ -44,6 +44,21 @@ static bool has_forbidden(struct mosaic_slice text)
 	return false;
 }
 
+/* Apache RocketMQ's access control settings would read back as if they were in effect, and two of
+ * them contain passwords. Returns the name of the first one in the text, or NULL. */
+static const char *find_access_setting(struct mosaic_slice text)
+{
+	static const char *const names[] = { "aclEnable", "authenticationEnabled",
+					     "authorizationEnabled", "initAuthenticationUser",
+					     "innerClientAuthenticationCredentials" };
+	struct mosaic_slice name, value;
+	while (property_lines_next(&text, &name, &value))
+		for (size_t i = 0; i < ARRAY_LEN(names); i++)
+			if (slice_is_nocase(name, names[i]))
+				return names[i];
+	return NULL;
+}
+
 /* Waits until the change is on disk. */
 struct config_answer {
 	struct control *control;
@@ -100,6 +115,14 @@ void admin_on_update_config(void *control, struct request *req)
 	if (has_forbidden(text)) {
 		reply_remark(&req->ticket, RES_NO_PERMISSION,
 			     "Can not update config in black list.");
+		return;
+	}
+	const char *access_setting = find_access_setting(text);
+	if (access_setting) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "nothing was changed: Mosaic has no setting %s; configure access "
+			     "control in the \"access\" section of the configuration file",
+			     access_setting);
 		return;
 	}
 	settings_begin(c->settings, &change);

@@ -18,6 +18,8 @@
 
 #define CONTROL_MAGIC OBJECT_WORD('c', 't', 'r', 'l')
 
+struct access;
+
 struct control {
 	uint32_t magic;
 	struct tables tables;
@@ -36,6 +38,7 @@ struct control {
 	/* Starts or continues a handover; NULL if the broker has no replication. */
 	int (*hand_over)(void *ctx, struct mosaic_slice successor, struct mosaic_error *err);
 	void *hand_over_ctx;
+	struct access *access; /* NULL: access control is off */
 	int64_t boot_ms;
 	bool is_closing;
 	/* Rows of "name" and value for GET_BROKER_RUNTIME_INFO that only the node knows (loop

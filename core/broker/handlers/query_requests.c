@@ -14,6 +14,7 @@
 #include "handlers/control.h"
 #include "handlers/requests.h"
 #include "records/record_read.h"
+#include "rpc/caller.h"
 #include "wire/codes.h"
 #include "wire/frame.h"
 #include "wire/remarks.h"
@@ -184,7 +185,8 @@ static void by_offset_read(struct record_read *record)
 {
 	struct by_offset *o = record->data;
 	if (record->status == 0) {
-		reply_body(&o->ticket, RES_SUCCESS, slice(record->read.ptr, record->len));
+		if (request_allows_record(&o->ticket, REQ_VIEW_MESSAGE_BY_ID, &record->m))
+			reply_body(&o->ticket, RES_SUCCESS, slice(record->read.ptr, record->len));
 		record_unpin(record);
 	} else if (record->status == MOSAIC_E_NOTFOUND || record->status == MOSAIC_E_CORRUPT) {
 		reply_remark(&o->ticket, RES_SYSTEM_ERROR,

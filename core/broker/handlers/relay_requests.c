@@ -7,7 +7,9 @@
 #include "handlers/control.h"
 #include "handlers/requests.h"
 #include "records/record_read.h"
+#include "rpc/caller.h"
 #include "wire/codes.h"
+#include "wire/signature.h"
 #include <stdlib.h>
 
 #define RELAY_TIMEOUT_NS (10 * SECOND_NS)
@@ -82,6 +84,7 @@ static bool pass_on(const struct control *c, const struct request *req, struct m
 		const struct field *field = &req->header.fields[i];
 		char key[64];
 		if (!field->value.ptr || field->key.len >= sizeof(key) ||
+		    is_credential_field(field->key) ||
 		    (body.len > 0 && slice_is(field->key, "brokerName")))
 			continue;
 		memcpy(key, field->key.ptr, field->key.len);
@@ -146,7 +149,8 @@ static void direct_read(struct record_read *record)
 	struct direct *d = record->data;
 	const struct request *req = &d->kept->req;
 	if (record->status == 0) {
-		relay_to_client(d->control, req, slice(record->read.ptr, record->len));
+		if (request_allows_record(&req->ticket, req->header.code, &record->m))
+			relay_to_client(d->control, req, slice(record->read.ptr, record->len));
 		record_unpin(record);
 	} else if (record->status == MOSAIC_E_NOTFOUND || record->status == MOSAIC_E_CORRUPT) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "there is no message with the id %.*s",

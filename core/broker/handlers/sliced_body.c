@@ -1,5 +1,6 @@
 #include "handlers/sliced_body.h"
 #include "base/err.h"
+#include "rpc/caller.h"
 #include "wire/codes.h"
 #include "wire/json_steps.h"
 
@@ -18,6 +19,8 @@ enum sliced_result sliced_body_parse(struct sliced *s)
 		return SLICED_ANSWERED;
 	}
 	s->cost_ns += PARSE_BYTE_NS * (uint64_t)n_bytes;
+	if (body->root && !request_allows_body(s->req, body->root))
+		return SLICED_ANSWERED;
 	return body->root ? SLICED_NEXT : SLICED_AGAIN;
 }
 

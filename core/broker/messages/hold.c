@@ -18,6 +18,7 @@
 #include "messages/hold.h"
 #include "base/fair_share.h"
 #include "base/mem.h"
+#include "rpc/caller.h"
 #include <stdlib.h>
 #include <string.h>
 
@@ -228,6 +229,16 @@ void holds_resubscribed(struct holds *holds, struct peer *peer, struct mosaic_sl
 void holds_left(struct holds *holds, struct peer *peer, struct mosaic_slice group)
 {
 	send_away(holds, peer, group, true);
+}
+
+void holds_refuse_disallowed(struct holds *holds)
+{
+	for (struct list *it = holds->all.next, *next; it != &holds->all; it = next) {
+		struct held *h = LIST_ENTRY(it, struct held, link);
+		next = it->next;
+		if (!request_is_still_allowed(&h->kept->req))
+			held_drop(h);
+	}
 }
 
 void holds_peer_closed(struct holds *holds, struct peer *peer)

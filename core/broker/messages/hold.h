@@ -60,6 +60,8 @@ void holds_resubscribed(struct holds *h, struct peer *peer, struct mosaic_slice 
 /* It has left the group: the same for what stands in a line, and would take messages from
  * others. */
 void holds_left(struct holds *h, struct peer *peer, struct mosaic_slice group);
+/* Responds with NO_PERMISSION to each held request whose user has lost the right to it. */
+void holds_refuse_disallowed(struct holds *h);
 void holds_peer_closed(struct holds *h, struct peer *peer);
 
 #endif

@@ -20,6 +20,7 @@
 #include "messages/send_priv.h"
 #include "records/record_read.h"
 #include "metadata/names.h"
+#include "rpc/caller.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 
@@ -191,11 +192,12 @@ static bool is_for_consumers(const struct message *m)
 
 static void back_end(struct back *back, int status)
 {
-	if (status == 0 && is_for_consumers(&back->record.m))
+	const struct request *req = back->req;
+	if (status != 0 || !is_for_consumers(&back->record.m))
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "look message by offset failed, %lld",
+			     (long long)back->offset);
+	else if (request_allows_record(&req->ticket, req->header.code, &back->record.m))
 		back_run(back);
-	else
-		reply_remark(&back->req->ticket, RES_SYSTEM_ERROR,
-			     "look message by offset failed, %lld", (long long)back->offset);
 	if (status == 0)
 		record_unpin(&back->record);
 	if (back->kept)

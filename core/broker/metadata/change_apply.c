@@ -3,6 +3,7 @@
 #include "base/num.h"
 #include "metadata/groups_priv.h"
 #include "metadata/topics_priv.h"
+#include "metadata/users.h"
 #include "records/queue_search.h"
 #include <inttypes.h>
 
@@ -46,6 +47,8 @@ void change_apply_entry(struct tables *t, const struct change_body *b)
 				(uint32_t)(json_integer_value(b->value) & INT32_MAX));
 	else if (b->kind == CHANGE_MODE)
 		modes_take(t->modes, b->topic, b->group, b->value);
+	else if (b->kind == CHANGE_USERS)
+		(void)users_take(t->users, b->value); /* if invalid, the checksums will differ */
 }
 
 static void apply_offsets(struct offsets *o, const struct change_body *b)
@@ -79,7 +82,8 @@ static bool changes_offsets(const struct change_body *b)
 
 static bool apply_body(struct tables *t, const struct change_body *b, uint32_t lacking)
 {
-	enum table_id table = b->kind == CHANGE_MODE ? TABLE_MODES : TABLE_GROUPS;
+	enum table_id table =
+		b->kind == CHANGE_MODE || b->kind == CHANGE_USERS ? TABLE_MODES : TABLE_GROUPS;
 	if (b->kind == CHANGE_TOPIC && b->value)
 		return apply_topic(t, b, lacking);
 	if (b->kind == CHANGE_TOPIC)

@@ -2,6 +2,7 @@
 #include "base/num.h"
 #include "metadata/groups_priv.h"
 #include "metadata/names.h"
+#include "metadata/users.h"
 #include <stdlib.h>
 
 static const struct {
@@ -13,6 +14,7 @@ static const struct {
 	[CHANGE_GROUP] = { "group", false, true },
 	[CHANGE_READ_BAN] = { "readBan", true, true },
 	[CHANGE_MODE] = { "mode", true, true },
+	[CHANGE_USERS] = { "users", false, false },
 	[CHANGE_RESET] = { "reset", true, true },
 	[CHANGE_RESET_DELIVERED] = { "resetDelivered", true, true },
 	[CHANGE_CLONE] = { "clone", true, true },
@@ -62,6 +64,12 @@ static void put_read_ban(const struct tables *t, const struct table_change *c,
 	jw_put_i64(w, "value", (int64_t)(uintptr_t)map_get(&t->groups->forbidden, key));
 }
 
+static void put_users(const struct tables *t, struct json_writer *w)
+{
+	jw_key(w, "value");
+	users_write(t->users, w);
+}
+
 static void put_offsets(const struct tables *t, const struct table_change *c, struct json_writer *w)
 {
 	const struct topic *topic = topics_find(t->topics, c->topic);
@@ -98,6 +106,8 @@ void change_body_write(const struct tables *t, const struct table_change *change
 		put_read_ban(t, change, &w);
 	else if (change->kind == CHANGE_MODE)
 		put_sorted(&w, "value", modes_find(t->modes, change->topic, change->group));
+	else if (change->kind == CHANGE_USERS)
+		put_users(t, &w);
 	else if (change->kind == CHANGE_RESET || change->kind == CHANGE_CLONE)
 		put_offsets(t, change, &w);
 	else if (change->kind == CHANGE_RESET_DELIVERED)

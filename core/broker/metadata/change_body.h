@@ -5,6 +5,7 @@
  *   {"type":"topic","topic":T,"begin":N,"waitingFrom":N,"value":{...},"mapping":{...}}
  *   {"type":"group","group":G,"value":{...}}
  *   {"type":"readBan"|"mode","topic":T,"group":G,"value":...}
+ *   {"type":"users","value":{"document":BASE64}}
  *   {"type":"reset"|"clone","topic":T,"group":G,"value":{"QUEUE":OFFSET,...}}
  *   {"type":"resetDelivered","topic":T,"group":G,"value":QUEUE}
  *   {"type":"offsetsDeleted","group":G}

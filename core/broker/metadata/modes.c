@@ -113,7 +113,8 @@ const struct document_row modes_document = {
 	.save = modes_save,
 };
 
-struct modes *modes_create(struct topics *topics, struct documents *documents)
+struct modes *modes_create(struct topics *topics, struct documents *documents,
+			   struct document *saved_before)
 {
 	struct modes *m = mem_alloc(sizeof(*m));
 	m->topics = json_object();
@@ -121,7 +122,7 @@ struct modes *modes_create(struct topics *topics, struct documents *documents)
 	m->changes = topics->changes;
 	m->watch.deleted = topic_deleted;
 	topics_watch(topics, &m->watch);
-	m->document = documents_add(documents, &modes_document, m, NULL);
+	m->document = documents_add(documents, &modes_document, m, saved_before);
 	return m;
 }
 

@@ -22,7 +22,8 @@ struct modes {
 	struct document *document;
 };
 
-struct modes *modes_create(struct topics *topics, struct documents *documents);
+struct modes *modes_create(struct topics *topics, struct documents *documents,
+			   struct document *saved_before);
 void modes_destroy(struct modes *m);
 struct mode modes_get(const struct modes *m, struct mosaic_slice topic, struct mosaic_slice group,
 		      bool pops_by_default);

@@ -3,6 +3,7 @@
 #include "metadata/change_apply.h"
 #include "metadata/groups_priv.h"
 #include "metadata/topics_priv.h"
+#include "metadata/users.h"
 #include <stdlib.h>
 
 /* Either sums the entries that it visits, or writes them. */
@@ -67,6 +68,8 @@ static void walk_modes(struct table_walk *w)
 {
 	const char *topic, *group;
 	json_t *groups, *mode;
+	if (w->tables->users->exported.len > 0)
+		visit(w, (struct table_change){ .kind = CHANGE_USERS }, NULL);
 	json_object_foreach(w->tables->modes->topics, topic, groups) {
 		struct table_change change = { CHANGE_MODE, .topic = slice_str(topic) };
 		json_object_foreach(groups, group, mode) {
@@ -138,6 +141,7 @@ struct snapshot_taking {
 	struct tables *tables;
 	uint64_t master_begin;
 	struct map topics, groups; /* the names that the snapshot has */
+	bool has_users;
 };
 
 static bool take_topic(struct snapshot_taking *s, const struct change_body *b, uint32_t crc)
@@ -174,6 +178,7 @@ static bool take_line(struct snapshot_taking *s, struct mosaic_slice line)
 		is_valid = take_topic(s, &body, hash_crc32(line.ptr, line.len));
 	else
 		change_apply_entry(s->tables, &body);
+	s->has_users |= body.kind == CHANGE_USERS;
 	if (body.kind == CHANGE_GROUP)
 		map_put(&s->groups, body.group, s);
 	json_decref(body.root);
@@ -212,6 +217,8 @@ uint32_t snapshot_take(struct tables *t, uint32_t tables, struct mosaic_slice te
 		remove_other_groups(&s);
 	if (!(tables & TABLE_BIT(TABLE_MODES)))
 		modes_replace(t->modes, modes);
+	else if (!s.has_users)
+		(void)users_take(t->users, NULL);
 	json_decref(modes);
 	map_free(&s.topics);
 	map_free(&s.groups);

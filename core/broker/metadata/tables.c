@@ -1,6 +1,9 @@
 #include "metadata/tables.h"
+#include "base/mem.h"
 #include "metadata/change_body.h"
 #include "metadata/names.h"
+#include "metadata/users.h"
+#include <stdlib.h>
 
 static void describe_change(void *tables, const struct table_change *change, struct buf *body)
 {
@@ -40,7 +43,10 @@ void tables_create(struct tables *t, struct filter_list filters)
 							   t->offsets, t->offsets->document);
 	t->topics->mappings_document =
 		documents_add(t->documents, &mappings_document, t->topics, t->topics->document);
-	t->modes = modes_create(t->topics, t->documents);
+	t->users = mem_alloc(sizeof(*t->users));
+	if (t->stores_users)
+		t->users->document = documents_add(t->documents, &users_document, t->users, NULL);
+	t->modes = t->users->modes = modes_create(t->topics, t->documents, t->users->document);
 	t->queue_ends = queue_ends_create(t->topics, t->documents);
 	t->changes->documents[TABLE_TOPICS] = t->topics->document;
 	t->changes->documents[TABLE_MAPPINGS] = t->topics->mappings_document;
@@ -56,6 +62,8 @@ void tables_destroy(struct tables *t)
 	clients_destroy(t->clients);
 	queue_ends_destroy(t->queue_ends);
 	modes_destroy(t->modes);
+	buf_free(&t->users->exported);
+	free(t->users);
 	filters_destroy(t->filters);
 	offsets_destroy(t->offsets);
 	topics_destroy(t->topics);

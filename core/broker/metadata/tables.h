@@ -30,6 +30,8 @@ struct tables {
 	struct topics *topics;
 	struct offsets *offsets;
 	struct modes *modes;
+	struct users *users;
+	bool stores_users; /* in a file; set before tables_create() */
 	struct queue_ends *queue_ends;
 	struct filters *filters;
 	struct clients *clients;

@@ -4,6 +4,7 @@
  * carried away from retention. Each half has its own times, and none holds up another.
  */
 #include "rpc/call.h"
+#include "rpc/caller.h"
 #include "transaction/transactions_priv.h"
 #include <inttypes.h>
 
@@ -35,7 +36,15 @@ static struct peer *pick_producer(struct transactions *t, const struct message *
 	struct list *it = group->members.next;
 	for (int64_t n = (half->queue_offset + n_checks) % group->n_members; n > 0; n--)
 		it = it->next;
-	return LIST_ENTRY(it, struct client_member, in_group)->peer;
+	/* Any user may join a producer group, and a check-back contains the message. */
+	struct mosaic_slice topic = props_find(half->props, PROP_REAL_TOPIC);
+	for (uint32_t n = group->n_members; n > 0; n--) {
+		struct peer *peer = LIST_ENTRY(it, struct client_member, in_group)->peer;
+		if (peer_has_right(peer, RIGHT_TO_PUBLISH_TO_TOPIC, topic))
+			return peer;
+		it = it->next == &group->members ? it->next->next : it->next;
+	}
+	return NULL;
 }
 
 /* False: the producer does not read, and nothing was sent. */

@@ -7,6 +7,7 @@
  */
 #include "base/mem.h"
 #include "messages/burst.h"
+#include "rpc/caller.h"
 #include "transaction/transactions_priv.h"
 #include <stdlib.h>
 
@@ -52,6 +53,17 @@ static void answer(struct transactions *t, const struct request *req, struct sen
 		sends_answer_kept(t->sends, req);
 }
 
+/* The right is needed on the topic that the half message is for. Returns false after responding. */
+static bool is_allowed(const struct request *req, const struct message *record)
+{
+	if (req->ticket.login == 0)
+		return true;
+	struct message m = *record;
+	if (slice_is(m.topic, TOPIC_HALVES) || slice_is(m.topic, TOPIC_GIVEN_UP))
+		m.topic = props_find(m.props, PROP_REAL_TOPIC);
+	return request_allows_record(&req->ticket, req->header.code, &m);
+}
+
 /* The read of its record has ended. False: it waits for room. */
 static bool job_finish(struct transactions *t, const struct inbox_job *job,
 		       const struct request *req, int read_status)
@@ -61,6 +73,10 @@ static bool job_finish(struct transactions *t, const struct inbox_job *job,
 		inbox_log_lost_commit(req, "no half message can be read at this offset");
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "Find prepared transaction message failed");
+		return true;
+	}
+	if (!is_allowed(req, &in->record.m)) {
+		record_unpin(&in->record);
 		return true;
 	}
 	struct send_result result = job->run(t, req, &in->record.m);

@@ -13,11 +13,19 @@
 #include "rpc/request.h"
 
 struct json_t;
+struct message;
+
+enum peer_right { RIGHT_TO_CONSUME_AS_GROUP, RIGHT_TO_PUBLISH_TO_TOPIC };
 
 /* Implemented by core/protocol/access. */
 struct caller_ops {
 	const char *(*user)(const struct ticket *ticket);
 	bool (*allows_body)(const struct request *req, const struct json_t *body);
+	bool (*allows_record)(const struct ticket *ticket, int32_t code, const struct message *m);
+	bool (*allows_publish)(const struct request *req, struct mosaic_slice topic);
+	bool (*is_still_allowed)(const struct request *req);
+	bool (*has_right)(const struct peer *peer, enum peer_right right, struct mosaic_slice name);
+	void (*destroy)(struct peer *peer);
 };
 
 /* The first member of the state that core/protocol/access keeps for a connection. */
@@ -36,6 +44,32 @@ static inline const char *ticket_user(const struct ticket *ticket)
 static inline bool request_allows_body(const struct request *req, const struct json_t *body)
 {
 	return req->ticket.login == 0 || req->ticket.peer->access->ops->allows_body(req, body);
+}
+
+/* Checks the ON_RECORD need of the row for the request code. */
+static inline bool request_allows_record(const struct ticket *ticket, int32_t code,
+					 const struct message *m)
+{
+	return ticket->login == 0 || ticket->peer->access->ops->allows_record(ticket, code, m);
+}
+
+/* Checks the right to publish to a topic that the request names outside its header. */
+static inline bool request_allows_publish(const struct request *req, struct mosaic_slice topic)
+{
+	return req->ticket.login == 0 || req->ticket.peer->access->ops->allows_publish(req, topic);
+}
+
+/* Checks a kept request's header against the current rules. */
+static inline bool request_is_still_allowed(const struct request *req)
+{
+	return req->ticket.login == 0 || req->ticket.peer->access->ops->is_still_allowed(req);
+}
+
+/* Returns true if any user who has logged in on the connection has the right. Sends nothing. */
+static inline bool peer_has_right(const struct peer *peer, enum peer_right right,
+				  struct mosaic_slice name)
+{
+	return !peer->access || peer->access->ops->has_right(peer, right, name);
 }
 
 #endif

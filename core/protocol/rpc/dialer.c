@@ -15,6 +15,7 @@
 #include "base/mem.h"
 #include "rpc/call.h"
 #include "rpc/listener.h"
+#include "rpc/node_transport.h"
 #include "rpc/request.h"
 #include "wire/frame.h"
 #include <stdlib.h>
@@ -44,7 +45,8 @@ void dialer_init(struct dialer *d, const struct mosaic_host *host,
 		 const struct peer_handler *handler)
 {
 	*d = (struct dialer){
-		.host = host, .ops = ops, .transport = transport, .handler = handler
+		.host = host, .ops = ops, .transport = transport, .handler = handler,
+		.signer = transport_signer(ops)
 	};
 }
 

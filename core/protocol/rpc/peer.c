@@ -2,6 +2,7 @@
 #include "rpc/peer.h"
 #include "base/log_format.h"
 #include "base/mem.h"
+#include "rpc/caller.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,7 +79,8 @@ void peer_unref(struct peer *peer)
 	ASSERT(!peer->conn);
 	ASSERT(list_empty(&peer->calls));
 	peer->magic = 0;
-	free(peer->access);
+	if (peer->access)
+		peer->access->ops->destroy(peer);
 	free(peer);
 }
 

@@ -1,5 +1,6 @@
 #include "rpc/request_json.h"
 #include "base/err.h"
+#include "rpc/caller.h"
 #include "wire/codes.h"
 
 bool request_body_fits(const struct request *req, uint32_t most)
@@ -22,5 +23,9 @@ json_t *request_json(const struct request *req, uint32_t most)
 	if (!body)
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "cannot parse the request body: %s",
 			     err.text);
+	if (body && !request_allows_body(req, body)) {
+		json_decref(body);
+		return NULL;
+	}
 	return body;
 }

@@ -10,8 +10,8 @@
 
 /* Returns false, after responding, if the body is longer than `most` bytes. */
 bool request_body_fits(const struct request *req, uint32_t most);
-/* NULL: it is longer than `most` bytes or cannot be read, and that was answered. Else the caller
- * gives it back with json_decref. */
+/* Parses the body; the caller releases it with json_decref(). Returns NULL, after responding, if
+ * the body is longer than `most` bytes, is invalid, or names what the user may not access. */
 json_t *request_json(const struct request *req, uint32_t most);
 
 #endif

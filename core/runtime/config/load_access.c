@@ -1,5 +1,6 @@
 /* The "access" section: the core's options for access control, the auth plugin and its options. */
 #include "config/load.h"
+#include "base/ip_range.h"
 #include "plugin/compose.h"
 
 #define ACCESS(m) offsetof(struct config_access, m)
@@ -18,7 +19,7 @@ static const struct mosaic_option options[] = {
 	  "With `users`, it requires valid credentials" },
 	{ "verify", MOSAIC_T_CHOICE, 0, ACCESS(verify), "request", NULL, NULL, "request|connection",
 	  "With `request`, the signature of every request is verified. With `connection`, a user's "
-	  "signature is verified once per TLS connection" },
+	  "signature is verified once per connection, if the transport requires TLS" },
 	{ "proxies", VALUE_LIST, 0, ACCESS(proxies), NULL, NULL, NULL, NULL,
 	  "IP addresses or CIDR ranges of trusted proxies. Access rules use the client address in "
 	  "a PROXY protocol header only if the header comes from one of these proxies" },
@@ -41,6 +42,16 @@ static json_t *copy_core_keys(json_t *section)
 	return core;
 }
 
+static void check_proxies(struct load *l, const struct value_list *proxies)
+{
+	struct ip_range range;
+	for (uint32_t i = 0; i < proxies->count; i++)
+		if (!ip_range_parse(slice_str(proxies->items[i]), &range))
+			problems_add(l->problems, "access.proxies",
+				     "\"%s\" is not a valid IP address or CIDR range",
+				     proxies->items[i]);
+}
+
 void load_access(struct load *l, json_t *section)
 {
 	struct config_access *access = &l->config->access;
@@ -53,6 +64,7 @@ void load_access(struct load *l, json_t *section)
 	json_t *core = copy_core_keys(section);
 	load_table(l, &config_access_table, access, core, "access");
 	json_decref(core);
+	check_proxies(l, &access->proxies);
 	load_slot(l, &access->auth, MOSAIC_AUTH, true, section, core_keys, "access");
 	if (access->auth.plugin)
 		compose_check_alone(&access->auth, "access", l->problems);

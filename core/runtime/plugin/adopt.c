@@ -138,6 +138,8 @@ static int copy_ops(struct loaded_plugin *out, const char *file, struct mosaic_e
 			return lacks(file, kind, &kind->members[i], err);
 	bytes = (uint32_t)kind->ops_bytes; /* the host's table is of the host's size */
 	memcpy(ours, &bytes, sizeof(bytes));
+	if (out->desc.kind == MOSAIC_TRANSPORT)
+		out->ops.transport.reserved0 = 0; /* the core marks its own tables there */
 	return check_pairs(out, kind, file, err);
 }
 

@@ -11,6 +11,7 @@
 #include "io.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -112,6 +113,19 @@ static int save_backup(int dir_fd, const char *name)
 	return renameat(dir_fd, fresh, dir_fd, backup) == 0 ? 0 : errno;
 }
 
+/* A metadata file whose name ends in ".secret" is readable only by its owner. Its mode is set
+ * before the content is written. Returns 0 or an errno. */
+static int restrict_if_secret(int dir_fd, const char *name, const char *fresh)
+{
+	const char *suffix = strrchr(name, '.');
+	if (!suffix || strcmp(suffix, ".secret") != 0)
+		return 0;
+	if (unlinkat(dir_fd, fresh, 0) != 0 && errno != ENOENT)
+		return errno;
+	int fd = openat(dir_fd, fresh, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	return fd < 0 || close(fd) != 0 ? errno : 0;
+}
+
 static void save_run(struct job *job)
 {
 	struct mosaic_doc *doc = ((struct doc_job *)job)->doc;
@@ -124,6 +138,8 @@ static void save_run(struct job *job)
 	}
 	snprintf(fresh, sizeof(fresh), "%s.tmp", name);
 	rc = io_make_folders(dir_fd, name, true);
+	if (rc == 0)
+		rc = restrict_if_secret(dir_fd, doc->name, fresh);
 	if (rc == 0)
 		rc = io_write_file(dir_fd, fresh, doc->content, doc->len, true);
 	if (rc == 0 && (doc->flags & MOSAIC_DOC_BACKUP))

@@ -340,6 +340,7 @@ static void accept_one(struct mosaic_watch *watch, uint32_t events)
 	if (!c)
 		return;
 	struct mosaic_address peer = address_of(&from);
+	c->peer = from;
 	if (l->accepted(l->user, c, &peer, &c->events, &c->user) < 0) {
 		c->events = NULL;
 		end(c, MOSAIC_E_DENIED, "refused");
@@ -516,6 +517,12 @@ static void destroy(struct mosaic_transport *t)
 	t->host->free(t->host, t);
 }
 
+/* Without this operation, access control treats no client as local. */
+static void conn_info(const struct mosaic_conn *c, struct mosaic_conn_info *info)
+{
+	info->socket = address_of(&c->peer);
+}
+
 static const struct mosaic_transport_ops ops = {
 	.struct_size = sizeof(ops),
 	.create = create,
@@ -530,6 +537,7 @@ static const struct mosaic_transport_ops ops = {
 	.pending = pending,
 	.conn_close = conn_close,
 	.pause = conn_pause,
+	.conn_info = conn_info,
 };
 
 static const struct mosaic_option options[] = {

@@ -1,0 +1,131 @@
+#include "handlers/access_requests.h"
+#include "access/access.h"
+#include "base/err.h"
+#include "handlers/answer_when_saved.h"
+#include "metadata/users.h"
+#include "rpc/caller.h"
+#include "rpc/request_json.h"
+#include "wire/codes.h"
+
+#define BODY_BYTES_MAX (256 * 1024)
+
+static struct mosaic_management call_of(const struct request *req)
+{
+	static const char *const name_fields[] = {
+		[MOSAIC_MANAGE_CREATE_USER] = "username", [MOSAIC_MANAGE_UPDATE_USER] = "username",
+		[MOSAIC_MANAGE_DELETE_USER] = "username", [MOSAIC_MANAGE_GET_USER] = "username",
+		[MOSAIC_MANAGE_LIST_USERS] = "filter",    [MOSAIC_MANAGE_CREATE_ACL] = "subject",
+		[MOSAIC_MANAGE_UPDATE_ACL] = "subject",   [MOSAIC_MANAGE_DELETE_ACL] = "subject",
+		[MOSAIC_MANAGE_GET_ACL] = "subject",
+		[MOSAIC_MANAGE_LIST_ACLS] = "subjectFilter",
+	};
+	const struct header *h = &req->header;
+	uint32_t operation = (uint32_t)(h->code - REQ_AUTH_CREATE_USER) + MOSAIC_MANAGE_CREATE_USER;
+	bool is_list = operation == MOSAIC_MANAGE_LIST_ACLS;
+	return (struct mosaic_management){
+		.operation = operation,
+		.name = header_str(h, name_fields[operation]),
+		.policy_type = header_str(h, "policyType"),
+		.resource = header_str(h, is_list ? "resourceFilter" : "resource"),
+		.body = req->body,
+	};
+}
+
+static bool is_query(int32_t code)
+{
+	return code == REQ_AUTH_GET_USER || code == REQ_AUTH_LIST_USER ||
+	       code == REQ_AUTH_GET_ACL || code == REQ_AUTH_LIST_ACL;
+}
+
+static void save_users(struct control *c, const struct request *req)
+{
+	struct mosaic_management call = { .operation = MOSAIC_MANAGE_EXPORT };
+	struct mosaic_error err = ERR_INIT;
+	struct buf exported = BUF_INIT;
+	if (access_manage(c->access, NULL, &call, &exported, &err) == 0) {
+		users_set(c->tables.users, buf_slice(&exported));
+		answer_when_saved(c, req, c->tables.modes->document);
+	} else {
+		auth_import_users(c, buf_slice(&c->tables.users->exported));
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "nothing was changed: the auth plugin cannot export its users: %s",
+			     err.text);
+	}
+	buf_free(&exported);
+}
+
+void auth_on_manage(void *control, struct request *req)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	int32_t code = req->header.code;
+	if (!c->access) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "access control is off: add an \"access\" section to the broker's "
+			     "configuration file");
+		return;
+	}
+	bool is_deletion = code == REQ_AUTH_DELETE_USER || code == REQ_AUTH_DELETE_ACL;
+	if (!request_body_fits(req, BODY_BYTES_MAX) ||
+	    (!is_query(code) && !is_deletion && answer_if_changes_full(c, req)))
+		return;
+	struct mosaic_management call = call_of(req);
+	struct mosaic_error err = ERR_INIT;
+	struct buf result = BUF_INIT;
+	int rc = access_manage(c->access, &req->ticket, &call, &result, &err);
+	if (rc != 0) /* Apache RocketMQ uses this code for every failure of these requests */
+		reply_remark(&req->ticket, RES_NO_PERMISSION, "%s",
+			     err.text[0] ? err.text : status_text(rc));
+	else if (call.changed)
+		save_users(c, req);
+	else if (!is_query(code)) /* it may repeat a change that is not saved yet */
+		answer_when_saved(c, req, c->tables.modes->document);
+	else
+		reply_body(&req->ticket, RES_SUCCESS, buf_slice(&result));
+	buf_free(&result);
+}
+
+static int import(struct control *c, struct mosaic_slice exported, struct mosaic_error *err)
+{
+	struct mosaic_management call = { .operation = MOSAIC_MANAGE_IMPORT, .body = exported };
+	struct buf unused = BUF_INIT;
+	int rc = access_manage(c->access, NULL, &call, &unused, err);
+	buf_free(&unused);
+	return rc;
+}
+
+void auth_import_users(void *control, struct mosaic_slice exported)
+{
+	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	struct mosaic_error err = ERR_INIT;
+	char reason[sizeof(err.text)];
+	if (import(c, exported, &err) == 0)
+		return;
+	LOG_ERROR(c->tables.host, "users_not_imported",
+		  "reason=%s text=\"the auth plugin rejected the stored users, so these users "
+		  "cannot log in at this broker\"",
+		  host_log_quote(reason, sizeof(reason), err.text));
+	/* The previous users must not stay: the rejected document may have withdrawn a right. */
+	(void)import(c, slice(NULL, 0), &err);
+}
+
+/* Removing the last member frees the group, so the members are counted first. */
+static void remove_members_without_right(struct clients *clients, struct consumer_group *g)
+{
+	struct list *next = g->members.next;
+	for (uint32_t n = g->n_members; n > 0; n--) {
+		struct peer *peer = LIST_ENTRY(next, struct client_member, in_group)->peer;
+		struct mosaic_slice name = slice(g->name, g->name_len);
+		next = next->next;
+		if (!peer_has_right(peer, RIGHT_TO_CONSUME_AS_GROUP, name))
+			clients_remove_consumer(clients, peer, name);
+	}
+}
+
+void auth_enforce_rules(struct control *c)
+{
+	struct clients *clients = c->tables.clients;
+	struct map_entry *e;
+	holds_refuse_disallowed(c->holds);
+	for (uint32_t pos = 0; (e = map_next(&clients->consumers, &pos));)
+		remove_members_without_right(clients, e->value);
+}

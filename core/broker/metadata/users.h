@@ -1,0 +1,33 @@
+/*
+ * The users and policies that were created with admin requests. The auth plugin exports them as one
+ * document, which the broker stores and replicates without interpreting it.
+ *
+ * The document has no stamp or checksum of its own, but counts as an entry of TABLE_MODES. Its file
+ * is saved before that table's file, so the table's stamp covers it. Stores of earlier versions
+ * therefore lack no table. All [core].
+ */
+#ifndef METADATA_USERS_H
+#define METADATA_USERS_H
+
+#include "metadata/modes.h"
+
+struct users {
+	struct buf exported; /* contains secrets; empty if there are no such users */
+	struct modes *modes;
+	struct document *document; /* NULL without access control: the users are kept in memory */
+	/* Called when `exported` was replaced from a file or by another replica. May be NULL. */
+	void (*replaced)(void *ctx, struct mosaic_slice exported);
+	void *ctx;
+};
+
+extern const struct document_row users_document;
+
+/* Stores the plugin's document after a change on this broker. */
+void users_set(struct users *u, struct mosaic_slice exported);
+/* Applies the value of a change record. NULL removes all users. Returns false for an invalid value,
+ * which changes nothing. */
+bool users_take(struct users *u, const json_t *value);
+/* Writes the value for a change record or the file. */
+void users_write(const struct users *u, struct json_writer *w);
+
+#endif

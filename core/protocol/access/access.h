@@ -1,0 +1,88 @@
+/*
+ * Access control for one broker or NameServer. README.md describes the design. All [core].
+ *
+ * Normal path: a request arrives at an access_front, the auth plugin identifies its user (login.c),
+ * the needs of the request's row are checked (needs.c), and the service's handler gets the request.
+ *
+ * Failure modes: a refusal is answered with NO_PERMISSION, logged, counted and remembered
+ * (refusals.c). In report mode the request is then served anyway. Every error of the plugin is a
+ * refusal.
+ */
+#ifndef ACCESS_ACCESS_H
+#define ACCESS_ACCESS_H
+
+#include "base/buf.h"
+#include "base/ip_range.h"
+#include "dispatch/dispatch.h"
+#include "wire/signature.h"
+#include <mosaic/auth.h>
+
+/* The options that can change at run time. */
+struct access_policy {
+	bool only_reports;     /* a request that would be refused is logged and served */
+	bool admits_local;     /* a loopback client without credentials may do everything */
+	bool routes_need_user; /* rows with the need ANYONE require valid credentials */
+};
+
+/* Pointers are borrowed and must outlive the struct access. */
+struct access_config {
+	const struct mosaic_host *host;
+	const struct mosaic_auth_ops *ops; /* results are trusted: see plugin/guard_auth.h */
+	struct mosaic_auth *auth;
+	bool auth_may_wait;        /* identify() may return MOSAIC_PENDING */
+	bool verifies_once;        /* per connection and user, if the transport requires TLS */
+	struct dispatch *dispatch; /* has the rows */
+	const char *cluster;       /* "" at a NameServer */
+	const char *secret_topic;  /* only super users may read its records; may be NULL */
+	const char *node_user;     /* may be NULL */
+	const struct ip_range *proxies;
+	uint32_t n_proxies;
+	struct access_policy policy;
+	/* Called when a right may have been withdrawn. May be NULL. */
+	void (*rules_changed)(void *ctx);
+	void *ctx;
+};
+
+struct access;
+
+struct access *access_create(const struct access_config *config);
+/* Call it after the transport and the auth plugin have closed. */
+void access_destroy(struct access *a);
+/* Opens the auth plugin, unless it is already open. */
+void access_open(struct access *a);
+/* Applies the options, and tells the plugin to read its rules again. */
+void access_reload(struct access *a, struct access_policy policy);
+
+/* Stands in front of a service's handler. A listener is given `handler`. */
+struct access_front {
+	struct peer_handler handler;
+	struct access *access;
+	const struct peer_handler *next; /* receives the requests that pass the check */
+};
+void access_front_init(struct access_front *front, struct access *a,
+		       const struct peer_handler *next);
+
+/* Treats the connection as a new client at peer->address, which is never local and has no
+ * certificate. Call it when another broker starts to relay a client on this connection. */
+void access_peer_relayed(struct peer *peer);
+
+/* Returns the credentials for requests to other nodes, or NULL if there is no node user. */
+const struct signer *access_node_signer(const struct access *a);
+/* Returns true if a new connection to the replication port may proceed. Logs a refusal. */
+bool access_admits_replica(struct access *a, const struct mosaic_transport_ops *ops,
+			   const struct mosaic_conn *conn, const struct mosaic_address *reported);
+
+/* Runs the plugin's manage() on behalf of the ticket's caller and appends its result to `out`.
+ * With a NULL ticket the broker itself is the caller. Returns 0 or the plugin's error. */
+int access_manage(struct access *a, const struct ticket *caller, struct mosaic_management *call,
+		  struct buf *out, struct mosaic_error *err);
+
+/* Reports the number of refused requests, and of those that report mode has served. */
+void access_counts(const struct access *a, void (*put)(void *to, const char *name, int64_t value),
+		   void *to);
+
+/* The requests that brokers and NameServers serve alike. Their handlers need no service. */
+extern const struct request_row access_rows[];
+extern const uint32_t access_n_rows;
+
+#endif

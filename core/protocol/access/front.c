@@ -1,0 +1,264 @@
+/*
+ * The path of a request through the check. A connection *stalls* while the plugin verifies a login
+ * in the background, or while a refusal is delayed. Its later requests wait in order of arrival.
+ */
+#include "access/access_priv.h"
+#include "base/mem.h"
+#include "wire/codes.h"
+#include <stdlib.h>
+
+/* These matter only if the transport cannot pause a connection. */
+#define WAITING_MAX 1024
+#define WAITING_BYTES_MAX (32u << 20)
+
+struct waiting {
+	struct list link;
+	struct kept_request *kept;
+};
+
+struct stall {
+	const struct access_front *front;
+	struct peer *peer;   /* a reference */
+	struct list waiting; /* struct waiting; the first one is being checked */
+	uint32_t n_waiting;
+	size_t bytes;
+	bool is_verifying, is_paused;
+	struct attempt attempt;
+	struct mosaic_timer delay;
+	char remark[REASON_BYTES]; /* of the delayed refusal */
+};
+
+static const struct request_row *row_of(const struct access *a, const struct request *req)
+{
+	return dispatch_row(a->config.dispatch, req->header.code);
+}
+
+/* Serves or refuses the request. Returns 0, or the time after which the caller must respond with
+ * `remark`. */
+static uint64_t conclude(const struct access_front *front, struct request *req,
+			 const struct attempt *attempt, int32_t status, char *remark)
+{
+	const struct request_row *row = row_of(front->access, req);
+	uint64_t delay_ns = 0;
+	if (login_finish(req, row, attempt, status, remark, &delay_ns)) {
+		if (needs_check(req, row))
+			front->next->request(front->next->ctx, req);
+	} else if (delay_ns == 0) {
+		reply_remark(&req->ticket, RES_NO_PERMISSION, "%s", remark);
+	}
+	return delay_ns;
+}
+
+/* ---- a stalled connection ---- */
+
+static struct request *first_request(const struct stall *s)
+{
+	return &LIST_ENTRY(s->waiting.next, struct waiting, link)->kept->req;
+}
+
+static void drop_first(struct stall *s)
+{
+	struct waiting *w = LIST_ENTRY(s->waiting.next, struct waiting, link);
+	s->n_waiting--;
+	s->bytes -= w->kept->bytes;
+	list_remove(&w->link);
+	kept_request_free(w->kept);
+	free(w);
+}
+
+static void set_paused(struct stall *s, bool is_paused)
+{
+	if (s->is_paused != is_paused && peer_is_open(s->peer) && s->peer->ops->pause)
+		s->peer->ops->pause(s->peer->conn, is_paused);
+	s->is_paused = is_paused;
+}
+
+static void stall_end(struct stall *s)
+{
+	s->peer->host->timer_stop(s->peer->host, &s->delay);
+	while (s->n_waiting > 0)
+		drop_first(s);
+	set_paused(s, false);
+	client_of(s->peer)->stall = NULL;
+	peer_unref(s->peer);
+	free(s);
+}
+
+static void delay_refusal(struct stall *s, uint64_t delay_ns)
+{
+	set_paused(s, true);
+	s->peer->host->timer_start(s->peer->host, &s->delay, delay_ns);
+}
+
+/* Returns false if the first request's refusal is delayed. */
+static bool conclude_first(struct stall *s, int32_t status)
+{
+	uint64_t delay_ns = conclude(s->front, first_request(s), &s->attempt, status, s->remark);
+	if (delay_ns > 0)
+		delay_refusal(s, delay_ns);
+	else
+		drop_first(s);
+	return delay_ns == 0;
+}
+
+static void on_verified(struct mosaic_req *req);
+
+/* Checks the waiting requests, until one has to wait again. */
+static void stall_run(struct stall *s)
+{
+	const struct access *a = s->front->access;
+	while (s->n_waiting > 0 && peer_is_open(s->peer)) {
+		struct request *req = first_request(s);
+		int32_t status = 0;
+		if (login_begin(req, row_of(a, req), &s->attempt)) {
+			s->attempt.login.req.done = on_verified;
+			s->attempt.login.req.data = s;
+			status = a->config.ops->identify(a->config.auth, &s->attempt.login);
+		}
+		s->is_verifying = status == MOSAIC_PENDING;
+		if (s->is_verifying)
+			set_paused(s, true);
+		if (s->is_verifying || !conclude_first(s, status))
+			return;
+	}
+	stall_end(s);
+}
+
+/* The transport reports no end of a burst for requests that are served outside its read. */
+static void resume(struct stall *s, bool may_continue)
+{
+	const struct peer_handler *next = s->front->next;
+	struct peer *peer = peer_ref(s->peer);
+	if (may_continue)
+		stall_run(s);
+	if (next->burst_end)
+		next->burst_end(next->ctx, peer);
+	peer_unref(peer);
+}
+
+static void on_verified(struct mosaic_req *req)
+{
+	struct stall *s = req->data;
+	s->is_verifying = false;
+	if (peer_is_open(s->peer))
+		resume(s, conclude_first(s, req->status));
+	else
+		stall_end(s);
+}
+
+static void on_delay_over(struct mosaic_timer *timer)
+{
+	struct stall *s = timer->data;
+	reply_remark(&first_request(s)->ticket, RES_NO_PERMISSION, "%s", s->remark);
+	drop_first(s);
+	resume(s, true);
+}
+
+/* Returns the connection's stall, or NULL after closing the connection. */
+static struct stall *stall_add(const struct access_front *front, const struct request *req)
+{
+	struct peer *peer = req->ticket.peer;
+	struct stall *s = client_of(peer)->stall;
+	bool is_full = s && (s->n_waiting == WAITING_MAX || s->bytes > WAITING_BYTES_MAX);
+	struct kept_request *kept = is_full ? NULL : request_keep(req);
+	if (!kept) {
+		peer_close(peer, true, "too many requests wait for the access check");
+		return NULL;
+	}
+	if (!s) {
+		s = client_of(peer)->stall = mem_alloc(sizeof(*s));
+		s->front = front;
+		s->peer = peer_ref(peer);
+		s->delay = (struct mosaic_timer){ .fire = on_delay_over, .data = s };
+		list_init(&s->waiting);
+	}
+	struct waiting *w = mem_alloc(sizeof(*w));
+	w->kept = kept;
+	list_add_tail(&s->waiting, &w->link);
+	s->n_waiting++;
+	s->bytes += kept->bytes;
+	return s;
+}
+
+/* ---- the handler ---- */
+
+static void add_client(struct access *a, struct peer *peer)
+{
+	struct client *c = mem_alloc(sizeof(*c));
+	c->base.ops = &needs_caller_ops;
+	c->access = a;
+	origin_read(a, peer->ops, peer->conn, &peer->address, &c->origin);
+	peer->address = c->origin.address; /* drops the claim of an untrusted PROXY header */
+	peer->access = &c->base;
+}
+
+void access_peer_relayed(struct peer *peer)
+{
+	struct client *c = client_of(peer);
+	if (!c)
+		return;
+	c->origin = (struct origin){ .address = peer->address, .ip = client_ip_of(&peer->address) };
+	memset(c->grants, 0, sizeof(c->grants));
+	/* Tickets may still refer to the relaying broker's logins. */
+	for (uint16_t i = 0; i < c->n_logins; i++)
+		c->logins[i] = (struct login){ .kind = LOGIN_ANONYMOUS };
+}
+
+/* The usual path, which does not copy the request. */
+static void check_now(const struct access_front *front, struct request *req)
+{
+	const struct access *a = front->access;
+	struct attempt attempt;
+	char remark[REASON_BYTES];
+	int32_t status = login_begin(req, row_of(a, req), &attempt)
+				 ? a->config.ops->identify(a->config.auth, &attempt.login)
+				 : 0;
+	uint64_t delay_ns = conclude(front, req, &attempt, status, remark);
+	struct stall *s = delay_ns > 0 ? stall_add(front, req) : NULL;
+	if (s) {
+		memcpy(s->remark, remark, sizeof(remark));
+		delay_refusal(s, delay_ns);
+	}
+}
+
+static void on_request(void *ctx, struct request *req)
+{
+	const struct access_front *front = ctx;
+	struct peer *peer = req->ticket.peer;
+	if (!peer->access)
+		add_client(front->access, peer);
+	bool is_stalled = client_of(peer)->stall != NULL;
+	if (!is_stalled && !front->access->config.auth_may_wait) {
+		check_now(front, req);
+		return;
+	}
+	struct stall *s = stall_add(front, req);
+	if (s && !is_stalled)
+		stall_run(s);
+}
+
+static void on_burst_end(void *ctx, struct peer *peer)
+{
+	const struct peer_handler *next = ((const struct access_front *)ctx)->next;
+	if (next->burst_end)
+		next->burst_end(next->ctx, peer);
+}
+
+static void on_closed(void *ctx, struct peer *peer)
+{
+	const struct peer_handler *next = ((const struct access_front *)ctx)->next;
+	struct stall *s = peer->access ? client_of(peer)->stall : NULL;
+	if (s && !s->is_verifying)
+		stall_end(s);
+	if (next->closed)
+		next->closed(next->ctx, peer);
+}
+
+void access_front_init(struct access_front *front, struct access *a,
+		       const struct peer_handler *next)
+{
+	*front = (struct access_front){ .access = a, .next = next };
+	front->handler = (struct peer_handler){
+		.ctx = front, .request = on_request, .burst_end = on_burst_end, .closed = on_closed
+	};
+}

@@ -1,0 +1,163 @@
+/*
+ * Finds out who sent a request. The first of these that applies decides: the signature, if the
+ * request has an AccessKey; the connection's certificate, if it names a user; a local connection.
+ */
+#include "access/access_priv.h"
+#include "base/mem.h"
+#include <stdio.h>
+
+#define FREE_FAILURES 10 /* per address, before responses are delayed */
+#define FAILURES_FORGOTTEN_NS (60 * SECOND_NS)
+#define DELAY_STEP_NS (50 * MS_NS)
+#define DELAY_MAX_NS SECOND_NS /* below the clients' timeouts, so that they see the refusal */
+
+/* Returns the login's number, or 0 if the connection has too many users. */
+static uint16_t add_login(struct client *c, enum login_kind kind, const char *user)
+{
+	for (uint16_t i = 0; i < c->n_logins; i++)
+		if (c->logins[i].kind == kind && strcmp(c->logins[i].user, user) == 0)
+			return i + 1;
+	if (kind == LOGIN_USER && c->n_logins >= LOGINS_MAX)
+		return 0;
+	c->logins = mem_resize(c->logins, (c->n_logins + 1u) * sizeof(*c->logins));
+	struct login *login = &c->logins[c->n_logins++];
+	*login = (struct login){ .kind = (uint8_t)kind, .is_super = kind == LOGIN_LOCAL };
+	snprintf(login->user, sizeof(login->user), "%s", user);
+	return c->n_logins;
+}
+
+/* Returns the number of a login whose proof need not be verified again, or 0. */
+static uint16_t find_verified(const struct client *c, const struct mosaic_login *claim)
+{
+	bool is_certificate = claim->method == MOSAIC_LOGIN_CERTIFICATE;
+	if (!is_certificate && !(c->access->config.verifies_once &&
+				 (c->origin.flags & MOSAIC_CONN_ENCRYPTION_REQUIRED)))
+		return 0;
+	uint64_t generation = access_generation(c->access);
+	for (uint16_t i = 0; i < c->n_logins; i++) {
+		const struct login *login = &c->logins[i];
+		if (login->kind == LOGIN_USER && login->generation == generation &&
+		    login->is_by_certificate == is_certificate &&
+		    (is_certificate || slice_is(claim->name, login->user)))
+			return i + 1;
+	}
+	return 0;
+}
+
+/* Clients sign route requests too, as users that only the brokers may know. So the credentials of
+ * an open request are ignored. */
+static bool is_open(const struct access *a, const struct request_row *row)
+{
+	return row && row->needs[0].resource == NEED_ANYONE && !a->config.policy.routes_need_user;
+}
+
+bool login_begin(struct request *req, const struct request_row *row, struct attempt *attempt)
+{
+	const struct client *c = client_of(req->ticket.peer);
+	const struct header *h = &req->header;
+	struct mosaic_login *login = &attempt->login;
+	*login = (struct mosaic_login){ .struct_size = sizeof(*login),
+					.name = header_str(h, FIELD_ACCESS_KEY),
+					.ip = c->origin.ip };
+	login->is_encrypted = (c->origin.flags & MOSAIC_CONN_ENCRYPTED) != 0;
+	bool has_unique_keys = signature_bytes(h, req->body, &attempt->bytes);
+	attempt->fault = has_unique_keys ? NULL : "the request has two header fields with one key.";
+	req->ticket.login = 0;
+	if (attempt->fault || is_open(c->access, row))
+		return false;
+	if (login->name.len > 0) {
+		login->method = MOSAIC_LOGIN_SIGNATURE;
+		login->proof = header_str(h, FIELD_SIGNATURE);
+		login->token = header_str(h, FIELD_SECURITY_TOKEN);
+		login->pieces = attempt->bytes.pieces;
+		login->n_pieces = attempt->bytes.n_pieces;
+	} else if (c->origin.identity[0] != '\0') {
+		login->method = MOSAIC_LOGIN_CERTIFICATE;
+		login->name = slice_str(c->origin.identity);
+	} else {
+		return false;
+	}
+	req->ticket.login = find_verified(c, login);
+	return req->ticket.login == 0;
+}
+
+/* A valid login is never delayed, so nobody can lock a user out. */
+static uint64_t count_failure(struct access *a, const struct mosaic_client_ip *ip)
+{
+	struct failure_count *f = &a->failures[hash_bytes(ip, sizeof(*ip)) % FAILURE_SLOTS];
+	uint64_t now_ns = host_now_ns(a->config.host);
+	if (memcmp(&f->ip, ip, sizeof(*ip)) != 0 || now_ns - f->last_ns > FAILURES_FORGOTTEN_NS)
+		*f = (struct failure_count){ .ip = *ip };
+	f->last_ns = now_ns;
+	f->count += f->count < UINT32_MAX;
+	if (f->count <= FREE_FAILURES)
+		return 0;
+	uint64_t delay_ns = (f->count - FREE_FAILURES) * DELAY_STEP_NS;
+	return delay_ns < DELAY_MAX_NS ? delay_ns : DELAY_MAX_NS;
+}
+
+/* The first four remarks are Apache RocketMQ's. */
+static void explain_failure(const struct mosaic_login *login, int32_t status, char *remark)
+{
+	char name[MOSAIC_USER_BYTES];
+	printable(name, sizeof(name), login->name);
+	if (login->method == 0)
+		snprintf(remark, REASON_BYTES, "username cannot be null.");
+	else if (status == MOSAIC_E_DENIED && login->verdict == MOSAIC_VERDICT_UNKNOWN_USER)
+		snprintf(remark, REASON_BYTES, "User:%s is not found.", name);
+	else if (status == MOSAIC_E_DENIED && login->verdict == MOSAIC_VERDICT_DISABLED_USER)
+		snprintf(remark, REASON_BYTES, "User:%s is disabled.", name);
+	else if (status == MOSAIC_E_DENIED)
+		snprintf(remark, REASON_BYTES, "check signature failed.");
+	else if (status == 0)
+		snprintf(remark, REASON_BYTES,
+			 "at most %d users can share a connection: open another one.", LOGINS_MAX);
+	else
+		snprintf(remark, REASON_BYTES,
+			 "the auth plugin could not check the credentials of User:%s.", name);
+}
+
+static bool accept_user(struct request *req, const struct mosaic_login *result)
+{
+	struct client *c = client_of(req->ticket.peer);
+	req->ticket.login = add_login(c, LOGIN_USER, result->user);
+	if (req->ticket.login == 0)
+		return false;
+	struct login *login = login_of(&req->ticket);
+	login->is_super = result->is_super != 0;
+	login->is_by_certificate |= result->method == MOSAIC_LOGIN_CERTIFICATE;
+	login->generation = access_generation(c->access);
+	return true;
+}
+
+bool login_finish(struct request *req, const struct request_row *row, const struct attempt *attempt,
+		  int32_t status, char *remark, uint64_t *delay_ns)
+{
+	struct client *c = client_of(req->ticket.peer);
+	struct access *a = c->access;
+	const struct mosaic_login *login = &attempt->login;
+	if (req->ticket.login != 0) /* verified earlier */
+		return true;
+	if (login->method != 0 && status == 0 && accept_user(req, login))
+		return true;
+	/* A certificate that names no user is only a means of connecting. */
+	bool is_anonymous = !attempt->fault &&
+			    (login->method == 0 || (login->method == MOSAIC_LOGIN_CERTIFICATE &&
+						    login->verdict == MOSAIC_VERDICT_UNKNOWN_USER));
+	bool is_ignored = is_anonymous && is_open(a, row);
+	bool is_local =
+		is_anonymous && !is_ignored && c->origin.is_local && a->config.policy.admits_local;
+	req->ticket.login = add_login(c, is_local ? LOGIN_LOCAL : LOGIN_ANONYMOUS, "");
+	if (is_local || is_ignored)
+		return true;
+	if (attempt->fault)
+		snprintf(remark, REASON_BYTES, "%s", attempt->fault);
+	else
+		explain_failure(login, status, remark);
+	if (!refusals_note(a, &(struct denial){ req->header.code, login->name,
+						c->origin.address.text, "", remark }))
+		return true;
+	bool is_guess = login->method == MOSAIC_LOGIN_SIGNATURE && status == MOSAIC_E_DENIED;
+	*delay_ns = is_guess ? count_failure(a, &c->origin.ip) : 0;
+	return false;
+}

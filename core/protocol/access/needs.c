@@ -1,0 +1,334 @@
+/* Checks the needs of a request's row (dispatch/need.h) against the caller's rights. */
+#include "access/access_priv.h"
+#include "wire/codes.h"
+#include "wire/json.h"
+#include "wire/light.h"
+#include <stdio.h>
+#include <stdlib.h>
+
+#define RETRY_TOPIC_PREFIX "%RETRY%"
+#define TRACE_TOPIC "RMQ_SYS_TRACE_TOPIC"
+#define FIRST_MOSAIC_CODE 700000
+#define CHANGING_ACTIONS (MAY_CREATE | MAY_UPDATE | MAY_DELETE)
+
+#define SAME_BIT(action) ((int)MAY_##action == (int)MOSAIC_ACTION_##action)
+_Static_assert(SAME_BIT(PUB) && SAME_BIT(SUB) && SAME_BIT(CREATE) && SAME_BIT(UPDATE) &&
+		       SAME_BIT(DELETE) && SAME_BIT(GET) && SAME_BIT(LIST),
+	       "a row's actions are passed to the plugin unchanged");
+
+/* ---- one permission ---- */
+
+uint32_t needs_ask(const struct access *a, struct mosaic_permission *p)
+{
+	const size_t prefix_len = sizeof(RETRY_TOPIC_PREFIX) - 1;
+	if (p->resource_type == MOSAIC_RESOURCE_TOPIC) {
+		const char *reason = NULL;
+		bool is_trace = (p->actions & MAY_PUB) && slice_is(p->resource, TRACE_TOPIC);
+		if (is_trace)
+			reason = "every user may publish traces";
+		else if (a->config.secret_topic && slice_is(p->resource, a->config.secret_topic))
+			reason = "only a super user may access this internal topic";
+		if (reason && p->reason_bytes > 0)
+			snprintf(p->reason, p->reason_bytes, "%s", reason);
+		if (reason)
+			return is_trace ? MOSAIC_VERDICT_ALLOWED : MOSAIC_VERDICT_DENIED;
+		if (slice_has_prefix(p->resource, RETRY_TOPIC_PREFIX)) {
+			p->resource_type = MOSAIC_RESOURCE_GROUP;
+			p->resource.ptr += prefix_len;
+			p->resource.len -= prefix_len;
+			if (p->actions & MAY_PUB)
+				p->actions = (p->actions & ~(uint32_t)MAY_PUB) | MAY_SUB;
+		}
+	}
+	return a->config.ops->allows(a->config.auth, p);
+}
+
+static struct mosaic_permission permission_of(const struct need *need, struct mosaic_slice name)
+{
+	return (struct mosaic_permission){
+		.struct_size = sizeof(struct mosaic_permission),
+		.resource_type = need->resource == NEED_TOPIC	? MOSAIC_RESOURCE_TOPIC
+				 : need->resource == NEED_GROUP ? MOSAIC_RESOURCE_GROUP
+								: MOSAIC_RESOURCE_CLUSTER,
+		.resource = name,
+		.actions = need->actions,
+	};
+}
+
+static uint32_t verdict_of(struct client *c, uint16_t number, struct mosaic_permission *p)
+{
+	const struct login *login = &c->logins[number - 1];
+	if (login->kind != LOGIN_USER)
+		return login->kind == LOGIN_LOCAL && c->access->config.policy.admits_local
+			       ? MOSAIC_VERDICT_ALLOWED
+			       : MOSAIC_VERDICT_UNKNOWN_USER;
+	uint64_t generation = access_generation(c->access);
+	if (login->is_super && login->generation == generation)
+		return MOSAIC_VERDICT_ALLOWED;
+	struct mosaic_slice name = p->resource;
+	uint8_t actions = (uint8_t)p->actions;
+	struct access_grant *g = p->resource_type == MOSAIC_RESOURCE_CLUSTER
+				  ? NULL
+				  : &c->grants[p->resource_type == MOSAIC_RESOURCE_GROUP];
+	if (g && g->login == number && g->generation == generation && g->actions == actions &&
+	    slice_eq(name, slice(g->name, g->name_len)))
+		return MOSAIC_VERDICT_ALLOWED;
+	p->user = slice_str(login->user);
+	p->ip = c->origin.ip;
+	uint32_t verdict = needs_ask(c->access, p);
+	if (g && verdict == MOSAIC_VERDICT_ALLOWED && name.len > 0 && name.len <= sizeof(g->name)) {
+		*g = (struct access_grant){ generation, number, actions, (uint8_t)name.len, "" };
+		memcpy(g->name, name.ptr, name.len);
+	}
+	return verdict;
+}
+
+/* ---- one request ---- */
+
+enum outcome { PASSED, REPORTED, REFUSED };
+
+/* The remark has the form of Apache RocketMQ's. */
+static enum outcome refuse(const struct ticket *ticket, int32_t code, const char *resource,
+			   const char *cause)
+{
+	const struct client *c = client_of(ticket->peer);
+	const char *user = login_of(ticket)->user;
+	char ip[IP_TEXT_BYTES];
+	/* An anonymous caller gets here only in report mode, and has already been reported. */
+	if (login_of(ticket)->kind == LOGIN_ANONYMOUS && c->access->config.policy.only_reports)
+		return REPORTED;
+	if (!refusals_note(c->access, &(struct denial){ code, slice_str(user),
+							c->origin.address.text, resource, cause }))
+		return REPORTED;
+	reply_remark(ticket, RES_NO_PERMISSION,
+		     "User:%s has no permission to access %s from %s, %s", user, resource,
+		     ip_format(c->origin.ip.bytes, ip), cause);
+	return REFUSED;
+}
+
+static enum outcome require(const struct ticket *ticket, int32_t code, const struct need *need,
+			    struct mosaic_slice name)
+{
+	static const char *const types[] = { [MOSAIC_RESOURCE_CLUSTER] = "Cluster",
+					     [MOSAIC_RESOURCE_TOPIC] = "Topic",
+					     [MOSAIC_RESOURCE_GROUP] = "Group" };
+	struct mosaic_permission p = permission_of(need, name);
+	uint32_t verdict = verdict_of(client_of(ticket->peer), ticket->login, &p);
+	if (verdict == MOSAIC_VERDICT_ALLOWED)
+		return PASSED;
+	char resource[RESOURCE_BYTES], text[256];
+	snprintf(resource, sizeof(resource), "%s:%s", types[p.resource_type],
+		 p.resource.len > 0 ? printable(text, sizeof(text), p.resource) : "*");
+	return refuse(ticket, code, resource,
+		      verdict == MOSAIC_VERDICT_DENIED ? "the decision is deny."
+						       : "no matched policies.");
+}
+
+static enum outcome require_node(const struct request *req)
+{
+	const struct login *login = login_of(&req->ticket);
+	const char *node_user = client_of(req->ticket.peer)->access->config.node_user;
+	if (login->is_super || (node_user && strcmp(login->user, node_user) == 0))
+		return PASSED;
+	return refuse(&req->ticket, req->header.code, "Cluster:*",
+		      "only the node user or a super user may send this request.");
+}
+
+static enum outcome require_each(const struct request *req, const struct need *need,
+				 struct mosaic_slice list)
+{
+	enum outcome outcome = PASSED;
+	while (list.len > 0 && outcome == PASSED) {
+		const uint8_t *end = memchr(list.ptr, ';', list.len);
+		size_t len = end ? (size_t)(end - list.ptr) : list.len;
+		if (len > 0)
+			outcome = require(&req->ticket, req->header.code, need,
+					  slice(list.ptr, len));
+		list = end ? slice(end + 1, list.len - len - 1) : slice(NULL, 0);
+	}
+	return outcome;
+}
+
+static enum outcome check_need(const struct request *req, const struct request_row *row,
+			       const struct need *need)
+{
+	const struct header *h = &req->header;
+	if (need->resource == NEED_NODE)
+		return require_node(req);
+	if (need->resource < NEED_TOPIC || need->source >= NAMES_IN_BODY)
+		return PASSED;
+	if (need->resource == NEED_CLUSTER) {
+		const char *cluster = client_of(req->ticket.peer)->access->config.cluster;
+		return need->where && !header_find(h, need->where)
+			       ? PASSED
+			       : require(&req->ticket, h->code, need, slice_str(cluster));
+	}
+	if (need->source == NAMES_IN_FIELD)
+		return require_each(req, need, header_str(h, need->where));
+	struct mosaic_slice name =
+		header_str(h, need->resource == NEED_TOPIC ? row->topic : row->group);
+	if (name.len == 0 && need->source == NAME_IN_OPTIONAL_ROW_FIELD)
+		return PASSED;
+	return require(&req->ticket, h->code, need, name);
+}
+
+static bool is_change(const struct request_row *row, const struct need *need)
+{
+	return row->kind == REQUEST_ADMINISTRATES && (need->actions & CHANGING_ACTIONS) != 0;
+}
+
+static void log_change(const struct request *req, const struct request_row *row,
+		       struct mosaic_slice name)
+{
+	const struct client *c = client_of(req->ticket.peer);
+	char user[2 * MOSAIC_USER_BYTES], text[256], quoted[300];
+	LOG_INFO(c->access->config.host, "change_requested", "request=%s user=%s peer=%s name=%s",
+		 row->name, host_log_quote(user, sizeof(user), login_of(&req->ticket)->user),
+		 c->origin.address.text,
+		 host_log_quote(quoted, sizeof(quoted), printable(text, sizeof(text), name)));
+}
+
+/* Returns the name of the group, topic or user that the request changes; it may be empty. */
+static struct mosaic_slice changed_name(const struct request *req, const struct request_row *row)
+{
+	const char *const fields[] = { row->group, row->topic, "username", "subject" };
+	for (size_t i = 0; i < ARRAY_LEN(fields); i++)
+		if (fields[i] && header_find(&req->header, fields[i]))
+			return header_str(&req->header, fields[i]);
+	return slice(NULL, 0);
+}
+
+bool needs_check(const struct request *req, const struct request_row *row)
+{
+	struct client *c = client_of(req->ticket.peer);
+	const char *node_user = c->access->config.node_user;
+	if (node_user && strcmp(login_of(&req->ticket)->user, node_user) == 0)
+		replicas_note_node(c);
+	/* Mosaic's own requests can be served before dispatch, without a row in its table. */
+	if (!row)
+		return req->header.code < FIRST_MOSAIC_CODE || require_node(req) != REFUSED;
+	enum outcome outcome = PASSED;
+	for (uint32_t i = 0; i < ROW_NEEDS_MAX && row->needs[i].resource != NEED_END &&
+			     outcome == PASSED;
+	     i++)
+		outcome = check_need(req, row, &row->needs[i]);
+	if (outcome == REFUSED)
+		return false;
+	if (is_change(row, &row->needs[0]) && row->needs[0].source != NAMES_IN_BODY)
+		log_change(req, row, changed_name(req, row));
+	return true;
+}
+
+/* ---- checks that handlers ask for (rpc/caller.h) ---- */
+
+struct body_walk {
+	const struct request *req;
+	const struct need *need;
+	struct mosaic_slice first; /* the first name that was found */
+};
+
+/* Checks every name at `path` below `object`. A name is read as the handlers read it. */
+static enum outcome walk(struct body_walk *w, const json_t *object, const char *path)
+{
+	const char *array_end = strstr(path, "[].");
+	if (!array_end) {
+		struct mosaic_slice name = json_get_str(object, path);
+		w->first = w->first.ptr ? w->first : name;
+		return name.ptr ? require(&w->req->ticket, w->req->header.code, w->need, name)
+				: PASSED;
+	}
+	const json_t *array = json_object_getn(object, path, (size_t)(array_end - path));
+	enum outcome outcome = PASSED;
+	for (size_t i = 0; i < json_array_size(array) && outcome == PASSED; i++)
+		outcome = walk(w, json_array_get(array, i), array_end + strlen("[]."));
+	return outcome;
+}
+
+static const struct request_row *row_of(const struct ticket *ticket, int32_t code)
+{
+	return dispatch_row(client_of(ticket->peer)->access->config.dispatch, code);
+}
+
+static bool allows_body(const struct request *req, const json_t *body)
+{
+	const struct request_row *row = row_of(&req->ticket, req->header.code);
+	struct body_walk w = { .req = req };
+	enum outcome outcome = PASSED;
+	for (uint32_t i = 0; row && i < ROW_NEEDS_MAX && outcome == PASSED; i++) {
+		w.need = &row->needs[i];
+		if (w.need->source == NAMES_IN_BODY)
+			outcome = walk(&w, body, w.need->where);
+	}
+	if (row && outcome != REFUSED && is_change(row, &row->needs[0]) &&
+	    row->needs[0].source == NAMES_IN_BODY)
+		log_change(req, row, w.first);
+	return outcome != REFUSED;
+}
+
+static bool may(struct client *c, uint16_t login, const struct need *need, struct mosaic_slice name)
+{
+	struct mosaic_permission p = permission_of(need, name);
+	return verdict_of(c, login, &p) == MOSAIC_VERDICT_ALLOWED;
+}
+
+static bool allows_record(const struct ticket *ticket, int32_t code, const struct message *m)
+{
+	const struct request_row *row = row_of(ticket, code);
+	const struct need *need = row->needs;
+	while (need->source != NAME_IN_RECORD)
+		ASSERT(++need < row->needs + ROW_NEEDS_MAX);
+	/* A consumer of a light queue gets the record without any right on the record's topic. */
+	struct light_places places;
+	light_places_init(&places, m);
+	while ((need->actions & MAY_SUB) && light_places_next(&places))
+		if (may(client_of(ticket->peer), ticket->login, need, places.m.topic))
+			return true;
+	return require(ticket, code, need, m->topic) != REFUSED;
+}
+
+static bool allows_publish(const struct request *req, struct mosaic_slice topic)
+{
+	const struct need need = ON_TOPIC(MAY_PUB);
+	return require(&req->ticket, req->header.code, &need, topic) != REFUSED;
+}
+
+static bool is_still_allowed(const struct request *req)
+{
+	const struct request_row *row = row_of(&req->ticket, req->header.code);
+	for (uint32_t i = 0; row && i < ROW_NEEDS_MAX && row->needs[i].resource != NEED_END; i++)
+		if (check_need(req, row, &row->needs[i]) == REFUSED)
+			return false;
+	return true;
+}
+
+static bool has_right(const struct peer *peer, enum peer_right right, struct mosaic_slice name)
+{
+	const struct need needs[] = { [RIGHT_TO_CONSUME_AS_GROUP] = ON_GROUP(MAY_SUB),
+				      [RIGHT_TO_PUBLISH_TO_TOPIC] = ON_TOPIC(MAY_PUB) };
+	struct client *c = client_of(peer);
+	bool is_allowed = c->access->config.policy.only_reports;
+	for (uint16_t login = 1; login <= c->n_logins && !is_allowed; login++)
+		is_allowed = may(c, login, &needs[right], name);
+	return is_allowed;
+}
+
+static const char *user_of(const struct ticket *ticket)
+{
+	return login_of(ticket)->user;
+}
+
+static void destroy(struct peer *peer)
+{
+	free(client_of(peer)->logins);
+	free(client_of(peer));
+}
+
+const struct caller_ops needs_caller_ops = {
+	.user = user_of,
+	.allows_body = allows_body,
+	.allows_record = allows_record,
+	.allows_publish = allows_publish,
+	.is_still_allowed = is_still_allowed,
+	.has_right = has_right,
+	.destroy = destroy,
+};

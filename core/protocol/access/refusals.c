@@ -1,0 +1,56 @@
+/* Logs, counts and remembers refusals. */
+#include "access/access_priv.h"
+#include "base/mem.h"
+#include "base/utf8.h"
+#include "wire/codes.h"
+
+const char *printable(char *out, size_t size, struct mosaic_slice text)
+{
+	size_t len = 0;
+	for (size_t i = 0; i < text.len;) {
+		const uint8_t *at = text.ptr + i;
+		uint8_t bytes[4];
+		uint32_t point = utf8_next(&at, text.ptr + text.len);
+		uint32_t n = utf8_put(bytes, utf8_is_control(point) ? UTF8_REPLACEMENT : point);
+		if (len + n >= size)
+			break;
+		memcpy(out + len, bytes, n);
+		len += n;
+		i = (size_t)(at - text.ptr);
+	}
+	out[len] = '\0';
+	return out;
+}
+
+static void log_refusal(struct access *a, const struct refusal *r)
+{
+	char user[2 * MOSAIC_USER_BYTES], resource[RESOURCE_BYTES], reason[REASON_BYTES];
+	const struct mosaic_host *host = a->config.host;
+	if (!peer_log_takes(&a->log, host))
+		return;
+	LOG_WARN(host, r->is_enforced ? "access_refused" : "access_reported",
+		 "user=%s peer=%s code=%d resource=%s reason=%s",
+		 host_log_quote(user, sizeof(user), r->user), r->address, r->code,
+		 host_log_quote(resource, sizeof(resource), r->resource),
+		 host_log_quote(reason, sizeof(reason), r->reason));
+}
+
+bool refusals_note(struct access *a, const struct denial *d)
+{
+	if (!a->refusals)
+		a->refusals = mem_alloc(REFUSALS_KEPT * sizeof(*a->refusals));
+	struct refusal *r = &a->refusals[(a->n_refused + a->n_reported) % REFUSALS_KEPT];
+	r->time_ms = host_wall_ms(a->config.host);
+	r->code = d->code;
+	/* No existing client depends on managing users, and a user that a stranger created in
+	 * report mode would remain afterwards. */
+	r->is_enforced = !a->config.policy.only_reports ||
+			 (d->code >= REQ_AUTH_CREATE_USER && d->code <= REQ_AUTH_LIST_ACL);
+	printable(r->user, sizeof(r->user), d->user);
+	printable(r->address, sizeof(r->address), slice_str(d->address));
+	printable(r->resource, sizeof(r->resource), slice_str(d->resource));
+	printable(r->reason, sizeof(r->reason), slice_str(d->reason));
+	++*(r->is_enforced ? &a->n_refused : &a->n_reported);
+	log_refusal(a, r);
+	return r->is_enforced;
+}
