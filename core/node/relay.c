@@ -1,5 +1,6 @@
 /* Decides which requests a slave relays. */
 #include "node/relay.h"
+#include "access/access.h"
 #include "ha/lock_sync.h"
 #include "messages/pulls.h"
 #include "node/broker_service.h"
@@ -88,6 +89,12 @@ static bool is_relayable(const struct request_row *row, const struct request *re
 	       header_can_be_copied(&req->header);
 }
 
+/* The master sees neither the client's certificate nor that the client is local. */
+static bool can_master_identify(const struct broker_service *n, const struct header *h)
+{
+	return !access_enforces(n->endpoint.access) || header_str(h, FIELD_ACCESS_KEY).len > 0;
+}
+
 /* The slave needs the client's subscriptions too: it serves the client if the master fails. */
 static void copy_membership(struct broker_service *n, struct request *req, uint32_t place)
 {
@@ -100,7 +107,8 @@ static void copy_membership(struct broker_service *n, struct request *req, uint3
 bool relay_takes(struct broker_service *n, struct request *req, uint32_t place)
 {
 	const struct request_row *row = dispatch_row(&n->dispatch, req->header.code);
-	if (n->relay.is_stopped || !is_relayable(row, req, place))
+	if (n->relay.is_stopped || !is_relayable(row, req, place) ||
+	    !can_master_identify(n, &req->header))
 		return false;
 	if (is_meant_for_master(n, row, &req->header))
 		return relay_link_send(&n->relay, req, place);

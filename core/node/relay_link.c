@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "rpc/call.h"
 #include "rpc/listener.h"
+#include "rpc/node_transport.h"
 #include "wire/codes.h"
 #include "wire/frame.h"
 #include <stdio.h>
@@ -327,6 +328,7 @@ static void link_connect(struct relay_link *l)
 		return;
 	snprintf(l->address, sizeof(l->address), "%s", address);
 	l->master = peer_create(r->host, r->ops, NULL, NULL, &l->handler);
+	l->master->signer = transport_signer(r->ops); /* write_frame() does not sign */
 	l->connect = (struct mosaic_connect){ .req = { .done = on_connected, .data = l },
 					      .address = l->address,
 					      .max_frame = FRAME_MAX,

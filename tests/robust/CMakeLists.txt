@@ -30,6 +30,8 @@ foreach(mode sync-sync async-async)
 		COMMAND tests/robust/modes $<TARGET_FILE:mosaic> two-pairs-${mode} promote)
 endforeach()
 
+mosaic_run(robust_relay robust COMMAND tests/robust/relay $<TARGET_FILE:mosaic>)
+
 # Every set of plugins that `mosaic check` takes.
 mosaic_run(robust_matrix matrix COMMAND tests/robust/matrix $<TARGET_FILE:mosaic> ${CMAKE_BINARY_DIR}/matrix.xml)
 mosaic_label(matrix mosaic_program)

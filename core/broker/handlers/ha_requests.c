@@ -2,6 +2,7 @@
  * How a broker stands among its replicas, in RocketMQ's forms: 907 (`mqadmin haStatus`, and the
  * roll call), 1007 (`mqadmin getBrokerEpoch`), 906 and 908 (of enableSlaveActingMaster).
  */
+#include "access/access.h"
 #include "base/err.h"
 #include "base/value.h"
 #include "handlers/control.h"
@@ -205,5 +206,6 @@ void ha_on_relay(void *control, struct request *req)
 		peer->address = client;
 		peer->is_relayed = true;
 		reply_code(&req->ticket, RES_SUCCESS);
+		access_peer_relayed(peer);
 	}
 }

@@ -85,6 +85,11 @@ void access_reload(struct access *a, struct access_policy policy)
 	note_change(a);
 }
 
+bool access_enforces(const struct access *a)
+{
+	return a && !a->config.policy.only_reports;
+}
+
 const struct signer *access_node_signer(const struct access *a)
 {
 	return a->config.node_user ? &a->signer : NULL;

@@ -66,6 +66,9 @@ void access_front_init(struct access_front *front, struct access *a,
  * certificate. Call it when another broker starts to relay a client on this connection. */
 void access_peer_relayed(struct peer *peer);
 
+/* Returns true if `a` is not NULL and refuses requests, rather than only reporting them. */
+bool access_enforces(const struct access *a);
+
 /* Returns the credentials for requests to other nodes, or NULL if there is no node user. */
 const struct signer *access_node_signer(const struct access *a);
 /* Returns true if a new connection to the replication port may proceed. Logs a refusal. */
