@@ -92,7 +92,8 @@ static void print_policies(struct mosaic_management *out, const struct acl_user 
 {
 	const struct acl_entry *previous = NULL;
 	acl_print(out, ",\"policies\":[");
-	for (const struct acl_entry *e = user->entries; e < user->entries + user->n_entries; e++) {
+	for (uint32_t i = 0; i < user->n_entries; i++) {
+		const struct acl_entry *e = &user->entries[i];
 		if (!entry_matches(e, filter))
 			continue;
 		bool is_first = !previous || previous->policy != e->policy;
