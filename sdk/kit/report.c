@@ -21,7 +21,8 @@ void report_begin(struct kit_report *r, uint32_t n_rules)
 		xml(desc->name);
 		printf("\" tests=\"%u\">\n", n_rules);
 	} else {
-		printf("%s %s, a %s plugin\n", desc->name, desc->version,
+		printf("%s %s, %s %s plugin\n", desc->name, desc->version,
+		       desc->kind == MOSAIC_AUTH ? "an" : "a",
 		       plugin_kind_name(desc->kind));
 	}
 }

@@ -31,6 +31,7 @@ struct matrix {
 	const char *set[ARRAY_LEN(places)]; /* a name for each place; NULL: empty */
 	const struct loaded_plugin *filter; /* NULL: the default filters */
 	const struct loaded_plugin *hook;   /* NULL: no hook */
+	const struct loaded_plugin *auth;   /* NULL: no access control */
 	const struct matrix_request *request;
 	bool as_json;
 	struct buf out;
@@ -127,10 +128,23 @@ static void write_broker(const struct matrix *m, struct buf *out)
 	json_decref(broker);
 }
 
+/* Appends a comma and the member "access", if the set has an auth plugin. */
+static void write_access(const struct matrix *m, struct buf *out)
+{
+	if (!m->auth)
+		return;
+	json_t *access = plugin_section(m, m->auth->desc.name);
+	char *text = json_dumps(access, JSON_COMPACT);
+	buf_printf(out, ",\"access\":%s", text);
+	free(text);
+	json_decref(access);
+}
+
 static void write_config(const struct matrix *m, struct buf *out)
 {
 	buf_append_str(out, "{\"roles\":[\"broker\"],\"broker\":");
 	write_broker(m, out);
+	write_access(m, out);
 	buf_append_byte(out, '}');
 }
 
@@ -142,7 +156,9 @@ static void write_run_members(const struct matrix *m, struct buf *out)
 		buf_printf(&text, "%s:%s", m->filter->ops.filter.type,
 			   m->filter->ops.filter.example);
 	json_t *hex = output_hex(buf_slice(&text));
-	buf_printf(out, ",\"subscription_hex\":\"%s\",\"broker\":", json_string_value(hex));
+	buf_printf(out, ",\"subscription_hex\":\"%s\"", json_string_value(hex));
+	write_access(m, out);
+	buf_append_str(out, ",\"broker\":");
 	write_broker(m, out);
 	json_decref(hex);
 	buf_free(&text);
@@ -160,6 +176,8 @@ static void write_set(const struct matrix *m, const char *verdict, const char *t
 			buf_printf(out, "%-16s ", m->filter->desc.name);
 		if (m->hook)
 			buf_printf(out, "%-16s ", m->hook->desc.name);
+		if (m->auth)
+			buf_printf(out, "%-16s ", m->auth->desc.name);
 		buf_printf(out, "%s: %s\n", verdict, text);
 		return;
 	}
@@ -173,6 +191,8 @@ static void write_set(const struct matrix *m, const char *verdict, const char *t
 		jw_put_cstr(&w, "filter", m->filter->desc.name);
 	if (m->hook)
 		jw_put_cstr(&w, "hook", m->hook->desc.name);
+	if (m->auth)
+		jw_put_cstr(&w, "auth", m->auth->desc.name);
 	jw_put_cstr(&w, verdict, text);
 	if (m->request->with_config && strcmp(verdict, "survives") == 0)
 		write_run_members(m, out);
@@ -293,21 +313,23 @@ static void try_filters(struct matrix *m)
 	}
 }
 
-/* A hook does not depend on the other plugins either. Each hook is combined with the defaults and
- * each replication plugin, because a role change closes the hook and creates it again. */
-static void try_hooks(struct matrix *m)
+/* Hooks and auth plugins do not depend on the other plugins either. Each one is combined with the
+ * defaults and each replication plugin, because a role change closes it and creates it again.
+ * `slot` is the member of `m` for plugins of this kind. */
+static void try_with_replication(struct matrix *m, uint32_t kind,
+				 const struct loaded_plugin **slot)
 {
 	m->filter = NULL;
 	for (uint32_t i = 0; i < m->n_all; i++) {
-		m->hook = m->all[i];
-		for (uint32_t k = 0; k < m->n_all && m->hook->desc.kind == MOSAIC_HOOK; k++) {
+		*slot = m->all[i];
+		for (uint32_t k = 0; k < m->n_all && (*slot)->desc.kind == kind; k++) {
 			if (m->all[k]->desc.kind != MOSAIC_REPLICATION)
 				continue;
 			use_defaults(m, m->all[k]->desc.name);
 			try_set(m);
 		}
 	}
-	m->hook = NULL;
+	*slot = NULL;
 }
 
 static bool option_exists(const struct matrix *m, const char *given)
@@ -334,7 +356,8 @@ int plugins_matrix(struct plugins *plugins, const struct matrix_request *request
 		m.n_bad += !option_exists(&m, request->options[i]);
 	fill_from(&m, 0);
 	try_filters(&m);
-	try_hooks(&m);
+	try_with_replication(&m, MOSAIC_HOOK, &m.hook);
+	try_with_replication(&m, MOSAIC_AUTH, &m.auth);
 	if (as_json && m.out.len > 0)
 		m.out.len -= 2; /* the last comma */
 	printf(as_json ? "[\n%s\n]\n" : "%s", buf_cstr(&m.out));

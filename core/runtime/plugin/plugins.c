@@ -256,8 +256,10 @@ int plugins_find(struct plugins *p, const char *name, uint32_t kind,
 		return rc;
 	if (kind != 0 && (*out)->desc.kind != kind)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s is a %s plugin, but a %s plugin is required here",
-			       name, plugin_kind_name((*out)->desc.kind), plugin_kind_name(kind));
+			       "%s is %s %s plugin, but %s %s plugin is required here", name,
+			       (*out)->desc.kind == MOSAIC_AUTH ? "an" : "a",
+			       plugin_kind_name((*out)->desc.kind),
+			       kind == MOSAIC_AUTH ? "an" : "a", plugin_kind_name(kind));
 	return 0;
 }
 
