@@ -73,7 +73,7 @@ mosaic_module(broker/static_topic USES cluster messages metadata log records rpc
 	PUBLIC moved.h)
 mosaic_module(broker/handlers USES ha cluster transaction pop timer delay messages metadata log
 	index records access dispatch rpc wire base
-	PUBLIC access_requests.h control.h requests.h settings.h sliced.h)
+	PUBLIC access_requests.h control.h requests.h settings.h sliced.h trend.h)
 mosaic_module(broker/measure USES handlers cluster transaction pop timer messages metadata log
 	records metrics wire base
 	PUBLIC measure.h)

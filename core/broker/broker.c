@@ -81,6 +81,7 @@ static struct control *create_control(const struct broker *b)
 			       .runtime_info = b->config.runtime_info,
 			       .runtime_info_ctx = b->config.runtime_info_ctx };
 	c->slicer = slicer_create(b->config.host, c);
+	c->trend = trend_create(&c->tables);
 	return c;
 }
 
@@ -136,6 +137,7 @@ void broker_destroy(struct broker *b)
 		return;
 	b->magic = b->control->magic = 0;
 	slicer_destroy(b->control->slicer);
+	trend_destroy(b->control->trend);
 	free(b->control);
 	settings_destroy(b->settings);
 	moved_destroy(b->moved);

@@ -135,6 +135,8 @@ const struct request_row broker_rows[] = {
 	    ON_GROUP(MAY_GET), IF_NAMED(TOPIC, MAY_GET), IN_FIELD(TOPIC, MAY_GET, "topicList")),
 	ROW(GET_BROKER_CONSUME_STATS, admin_on_all_consume_stats, ADMINISTRATES, ANY, NULL, NULL,
 	    ON_CLUSTER(MAY_GET)),
+	ROW(MOSAIC_GET_SUMMARY, admin_on_summary, ADMINISTRATES, ANY, NULL, NULL,
+	    ON_CLUSTER(MAY_GET)),
 	ROW(QUERY_CONSUME_TIME_SPAN, admin_on_time_spans, ADMINISTRATES, ANY, "topic", "group",
 	    ON_BOTH(MAY_GET)),
 	ROW(INVOKE_BROKER_TO_GET_CONSUMER_STATUS, admin_on_consumer_status, ADMINISTRATES, ANY,

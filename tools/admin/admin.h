@@ -44,6 +44,8 @@ struct admin {
 	json_t *shown;              /* admin_show(), for programs */
 	json_t *warnings;           /* if not NULL, admin_warn() appends to this array */
 	bool dials_listed_only;     /* refuse addresses that are not in `namesrv` or `brokers` */
+	uint32_t search_limit;      /* admin_search() stops after this many messages; 0: no limit */
+	struct mosaic_error refusal; /* the first NO_PERMISSION response; code 0: there was none */
 };
 
 /* An answer: its body, and a header field that the request asked for. */
@@ -109,6 +111,8 @@ const char *admin_topic_kind(const struct admin_broker *b, const char *topic);
 /* admin_topics.c: whether the broker had the topic; it has told what became of it. */
 bool admin_drop_topic(struct admin *a, struct admin_broker *b, const char *topic);
 void admin_forget_routes(struct admin *a, const char *topic);
+/* Moves the first address of a list like a->namesrv to `address`. Returns false at the end. */
+bool admin_next_namesrv(const char **list, char address[ADMIN_ADDRESS_BYTES]);
 /* How many times fn was true. */
 int admin_each_namesrv(struct admin *a, bool (*fn)(struct admin *a, const char *address, void *ctx),
 		       void *ctx);
@@ -120,8 +124,10 @@ typedef void (*admin_found_fn)(void *ctx, const struct message *m);
  * Returns false if the broker has no key index; a->err then explains that. */
 bool admin_search(struct admin *a, struct admin_broker *b, const char *topic, const char *key,
 		  admin_found_fn found, void *ctx);
-/* Calls `found` with the message that has this broker-assigned ID. */
-NODISCARD int admin_view(struct admin *a, const char *offset_id, admin_found_fn found, void *ctx);
+/* Calls `found` with the message that has this broker-assigned ID. If `b` is NULL, the request goes
+ * to the address in the ID. */
+NODISCARD int admin_view(struct admin *a, const struct admin_broker *b, const char *offset_id,
+			 admin_found_fn found, void *ctx);
 bool admin_has_key(const struct message *m, const char *key); /* or this id of its producer */
 bool admin_keys_have(struct mosaic_slice keys, const char *key);
 /* Appends the body as consumers get it. False: it cannot be decompressed. */

@@ -29,8 +29,7 @@ static int take_answer(void *data, const struct header *response, struct mosaic_
 	return 0;
 }
 
-/* An address is cut off the list; false: there is none left. */
-static bool next_server(const char **list, char address[ADMIN_ADDRESS_BYTES])
+bool admin_next_namesrv(const char **list, char address[ADMIN_ADDRESS_BYTES])
 {
 	size_t len = strcspn(*list, ";");
 	if (len == 0)
@@ -43,12 +42,12 @@ static bool next_server(const char **list, char address[ADMIN_ADDRESS_BYTES])
 static bool is_listed(const struct admin *a, const char *address)
 {
 	char server[ADMIN_ADDRESS_BYTES];
-	for (const char *list = a->namesrv; next_server(&list, server);)
+	for (const char *list = a->namesrv; admin_next_namesrv(&list, server);)
 		if (strcmp(server, address) == 0)
 			return true;
 	for (uint32_t i = 0; i < a->n_brokers; i++)
 		if (strcmp(a->brokers[i].address, address) == 0)
-			return true;
+			return !a->brokers[i].is_silent;
 	return false;
 }
 
@@ -62,8 +61,12 @@ int admin_ask(struct admin *a, const char *address, int32_t code, const char *co
 	a->code = 0;
 	if (a->dials_listed_only && !is_listed(a, address))
 		return err_set(&a->err, MOSAIC_E_NOTFOUND,
-			       "no broker is registered at the address %s", address);
-	return mosaic_tool_request(a->client, address, &request, &a->err);
+			       "%s is not the address of a registered broker that responds",
+			       address);
+	int rc = mosaic_tool_request(a->client, address, &request, &a->err);
+	if (a->code == RES_NO_PERMISSION && a->refusal.code == 0)
+		a->refusal = a->err;
+	return rc;
 }
 
 int admin_tell(struct admin *a, const char *address, int32_t code, const char *const *fields)
@@ -167,7 +170,7 @@ int admin_each_namesrv(struct admin *a, bool (*fn)(struct admin *a, const char *
 {
 	char address[ADMIN_ADDRESS_BYTES];
 	int n = 0;
-	for (const char *list = a->namesrv; next_server(&list, address);)
+	for (const char *list = a->namesrv; admin_next_namesrv(&list, address);)
 		n += fn(a, address, ctx);
 	return n;
 }

@@ -130,7 +130,8 @@ int admin_resume(struct admin *a, char **args)
 	return rc;
 }
 
-int admin_view(struct admin *a, const char *offset_id, admin_found_fn found, void *ctx)
+int admin_view(struct admin *a, const struct admin_broker *b, const char *offset_id,
+	       admin_found_fn found, void *ctx)
 {
 	struct admin_answer answer = { .body = BUF_INIT };
 	char address[ADMIN_ADDRESS_BYTES], offset[24];
@@ -140,7 +141,8 @@ int admin_view(struct admin *a, const char *offset_id, admin_found_fn found, voi
 		return rc;
 	snprintf(offset, sizeof(offset), "%" PRId64, phys);
 	const char *const fields[] = { "offset", offset, NULL };
-	rc = admin_ask(a, address, REQ_VIEW_MESSAGE_BY_ID, fields, slice(NULL, 0), &answer);
+	rc = admin_ask(a, b ? b->address : address, REQ_VIEW_MESSAGE_BY_ID, fields, slice(NULL, 0),
+		       &answer);
 	if (rc == 0)
 		rc = each_record(a, buf_slice(&answer.body), found, ctx);
 	buf_free(&answer.body);
@@ -151,7 +153,7 @@ int admin_message(struct admin *a, char **args)
 {
 	struct table t;
 	table_init(&t, columns);
-	int rc = admin_view(a, args[0], add_message, &t);
+	int rc = admin_view(a, NULL, args[0], add_message, &t);
 	if (rc == 0)
 		admin_show(a, &t);
 	else
@@ -196,6 +198,7 @@ bool admin_search(struct admin *a, struct admin_broker *b, const char *topic, co
 		  admin_found_fn found, void *ctx)
 {
 	struct search s = { topic, key, found, ctx, .oldest_ms = INT64_MAX };
+	bool is_at_limit = false;
 	int rc;
 	if (b->is_silent)
 		return true;
@@ -209,11 +212,12 @@ bool admin_search(struct admin *a, struct admin_broker *b, const char *topic, co
 		rc = admin_ask(a, b->address, REQ_QUERY_MESSAGE, fields, slice(NULL, 0), &answer);
 		take_records(&s, buf_slice(&answer.body));
 		buf_free(&answer.body);
-	} while (s.n_new > 0);
+		is_at_limit = a->search_limit > 0 && map_count(&s.seen) >= a->search_limit;
+	} while (s.n_new > 0 && !is_at_limit);
 	b->is_silent = rc != 0 && a->code == 0;
 	if (rc != 0 && a->code != RES_QUERY_NOT_FOUND && a->code != RES_TOPIC_NOT_EXIST)
 		admin_miss(a, b->name, "this broker's messages may be missing from the output");
-	else if (s.n >= strtoul(FIND_MOST, NULL, 10)) {
+	else if (!is_at_limit && s.n >= strtoul(FIND_MOST, NULL, 10)) {
 		(void)err_set(&a->err, MOSAIC_E_LIMIT,
 			      "the broker returns at most "
 			      FIND_MOST " messages per query, and at least that many matching "

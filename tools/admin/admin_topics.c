@@ -290,7 +290,7 @@ bool admin_drop_topic(struct admin *a, struct admin_broker *b, const char *topic
 
 void admin_forget_routes(struct admin *a, const char *topic)
 {
-	if (!a->broker || a->n_missing == 0)
+	if (a->refusal.code == 0 && (!a->broker || a->n_missing == 0))
 		admin_each_namesrv(a, forget_route, (void *)(uintptr_t)topic);
 }
 

@@ -9,6 +9,7 @@
 #include "cluster/registrar.h"
 #include "ha/roll_call.h"
 #include "ha/table_server.h"
+#include "handlers/trend.h"
 #include "handlers/settings.h"
 #include "handlers/sliced.h"
 #include "delay/levels.h"
@@ -32,6 +33,7 @@ struct control {
 	struct registrar *registrar;
 	struct transactions *transactions;
 	struct slicer *slicer;
+	struct trend *trend;
 	struct settings *settings;
 	struct roll_call *roll_call; /* NULL: the broker has no replication */
 	struct table_server *table_server; /* likewise */

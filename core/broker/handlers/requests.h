@@ -82,6 +82,9 @@ void admin_on_reset_offset(void *control, struct request *req);      /* 222 */
 void admin_on_time_spans(void *control, struct request *req);        /* 303 */
 void admin_on_all_consume_stats(void *control, struct request *req); /* 317 */
 
+/* summary_requests.c */
+void admin_on_summary(void *control, struct request *req); /* 700020 */
+
 /* consumer_status.c */
 void admin_on_consumer_status(void *control, struct request *req); /* 223 */
 

@@ -229,6 +229,8 @@ static void take_samples(struct mosaic_timer *timer)
 		sample_item(s, &s->all_gets, (enum stats_span)span);
 		s->n_samples[span]++;
 	}
+	if (s->on_second)
+		s->on_second(s->on_second_ctx);
 	stats_start(s);
 }
 

@@ -55,6 +55,8 @@ struct broker_stats {
 	uint64_t n_commits, n_rollbacks; /* of transactions */
 	struct cached_store_time first_record; /* of the commit log */
 	uint32_t n_age_searches;         /* that wait for the disk (measure/age.c) */
+	void (*on_second)(void *ctx); /* called after each sample of the totals; may be NULL */
+	void *on_second_ctx;
 };
 
 extern const struct bucket_bounds stats_size_bounds;

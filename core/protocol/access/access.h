@@ -87,5 +87,7 @@ void access_counts(const struct access *a, void (*put)(void *to, const char *nam
 /* The requests that brokers and NameServers serve alike. Their handlers need no service. */
 extern const struct request_row access_rows[];
 extern const uint32_t access_n_rows;
+/* Returns the user who has most recently begun to use the connection, or NULL if there is none. */
+const char *access_peer_user(const struct peer *peer);
 
 #endif

@@ -192,6 +192,15 @@ static void add_client(struct access *a, struct peer *peer)
 	peer->access = &c->base;
 }
 
+const char *access_peer_user(const struct peer *peer)
+{
+	const struct client *c = client_of(peer);
+	for (uint16_t n = c ? c->n_logins : 0; n > 0; n--)
+		if (c->logins[n - 1].kind == LOGIN_USER)
+			return c->logins[n - 1].user;
+	return NULL;
+}
+
 void access_peer_relayed(struct peer *peer)
 {
 	struct client *c = client_of(peer);

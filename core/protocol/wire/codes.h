@@ -160,6 +160,8 @@ enum request_code {
 	/* Operator -> NameServer: the state and the members of its coordinator. */
 	REQ_MOSAIC_GET_COORDINATOR = 700012,
 	REQ_MOSAIC_SET_COORDINATOR_MEMBERS = 700013,
+	/* Operator -> broker: lists for the console (core/broker/handlers/README.md). */
+	REQ_MOSAIC_GET_SUMMARY = 700020,
 	/* Slave -> master: this connection relays the requests of the client at `clientAddress`
 	 * (node/relay.h). */
 	REQ_MOSAIC_RELAY = 700030,

@@ -143,6 +143,80 @@ static void members_tell_their_status_and_no_bad_one_spoils_it(void **state)
 	rig_close(&r);
 }
 
+/* Returns the rows of a summary as compact JSON, which the caller frees. With `name`, returns only
+ * the rows whose first member has this value. */
+static char *summary(struct rig *r, struct mosaic_conn *c, const char *of, const char *name)
+{
+	fake_conn_request(c, REQ_MOSAIC_GET_SUMMARY, NO_BODY, "of", of, NULL);
+	struct fake_frame f = rig_wait(r, c);
+	json_t *body = rig_json(&f), *rows = json_array(), *row;
+	size_t i;
+	json_array_foreach(json_object_get(body, "rows"), i, row) {
+		json_t *first = json_object_iter_value(json_object_iter(row));
+		json_object_del(row, "rate");
+		json_object_del(row, "diskPercent");
+		if (!name || strcmp(json_string_value(first), name) == 0)
+			json_array_append(rows, row);
+	}
+	char *text = json_dumps(rows, JSON_COMPACT);
+	json_decref(rows);
+	json_decref(body);
+	return text;
+}
+
+static void assert_summary(struct rig *r, struct mosaic_conn *c, const char *of, const char *name,
+			   const char *expected)
+{
+	char *text = summary(r, c, of, name);
+	assert_string_equal(text, expected);
+	free(text);
+}
+
+static void the_summary_has_lag_and_age_for_groups_without_members(void **state)
+{
+	struct rig r;
+	(void)state;
+	struct mosaic_conn *c = start(&r);
+	commit(&r, "G", 1);
+	commit(&r, "H", 4);
+	assert_summary(&r, c, "lag", NULL,
+		       "[{\"group\":\"G\",\"topic\":\"T\",\"lag\":3,\"ageMs\":3000},"
+		       "{\"group\":\"H\",\"topic\":\"T\",\"lag\":0}]");
+	assert_summary(&r, c, "topics", "T",
+		       "[{\"topic\":\"T\",\"queues\":2,\"perm\":6,\"messages\":4}]");
+	assert_summary(&r, c, "groups", "G", "[{\"group\":\"G\",\"members\":0,\"deadLetters\":0}]");
+	rig_heartbeat(&r, rig_dial(&r), "a", "G", "Other", "*", 1);
+	assert_summary(&r, c, "lag", "G", "[]");
+	rig_heartbeat(&r, rig_dial(&r), "b", "G", "Other", "red", 1);
+	assert_summary(&r, c, "groups", "G",
+		       "[{\"group\":\"G\",\"members\":2,\"model\":\"CLUSTERING\","
+		       "\"subscriptionsDiffer\":true,\"deadLetters\":0}]");
+	fake_conn_request(c, REQ_MOSAIC_GET_SUMMARY, NO_BODY, "of", "queues", NULL);
+	assert_int_equal(rig_wait(&r, c).header.code, RES_SYSTEM_ERROR);
+	rig_close(&r);
+}
+
+static void samples_are_kept_for_one_hour(void **state)
+{
+	struct rig r;
+	(void)state;
+	struct mosaic_conn *c = start(&r);
+	commit(&r, "G", 1);
+	for (int second = 4; second < 21; second++)
+		fake_host_advance_ms(&r.host, 1000);
+	assert_summary(&r, c, "samples", NULL,
+		       "[{\"stored\":3,\"delivered\":0,\"lag\":3},"
+		       "{\"stored\":0,\"delivered\":0,\"lag\":3}]");
+	for (int second = 0; second < 3600; second++)
+		fake_host_advance_ms(&r.host, 1000);
+	char *text = summary(&r, rig_dial(&r), "samples", NULL);
+	assert_int_equal(strlen(text),
+			 360 * strlen("{\"stored\":0,\"delivered\":0,\"lag\":3},") + 1);
+	assert_null(strstr(text, "\"stored\":3"));
+	free(text);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -150,6 +224,8 @@ int main(void)
 		cmocka_unit_test(the_lag_of_all_groups_is_added_up),
 		cmocka_unit_test(more_queues_than_an_answer_holds_are_refused),
 		cmocka_unit_test(members_tell_their_status_and_no_bad_one_spoils_it),
+		cmocka_unit_test(the_summary_has_lag_and_age_for_groups_without_members),
+		cmocka_unit_test(samples_are_kept_for_one_hour),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

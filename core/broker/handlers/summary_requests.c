@@ -1,0 +1,266 @@
+/*
+ * MOSAIC_GET_SUMMARY returns one row for each topic, consumer group or client, or the samples of
+ * the last hour. Apache RocketMQ's requests need a round trip per topic or group for the same
+ * numbers, or return a row per queue. README.md describes the responses.
+ */
+#include "access/access.h"
+#include "handlers/control.h"
+#include "handlers/message_times.h"
+#include "handlers/requests.h"
+#include "handlers/trend.h"
+#include "metadata/agreement.h"
+#include "metadata/names.h"
+#include "wire/codes.h"
+#include "wire/language.h"
+#include <stdio.h>
+
+#define QUEUE_LOOKUP_NS 100
+/* After this time, a response omits the age of the lag, because each age may need a disk read. */
+#define AGES_TIMEOUT_MS 400
+
+static void put_rate(struct json_writer *w, const char *name, double per_second)
+{
+	char text[64];
+	snprintf(text, sizeof(text), "%.2f", per_second);
+	jw_key(w, name);
+	jw_raw(w, slice_str(text));
+}
+
+static enum sliced_result begin_rows(struct sliced *s)
+{
+	jw_object(&s->w);
+	jw_key(&s->w, "rows");
+	jw_array(&s->w);
+	return SLICED_NEXT;
+}
+
+static enum sliced_result end_rows(struct sliced *s)
+{
+	jw_array_end(&s->w);
+	jw_object_end(&s->w);
+	return SLICED_NEXT;
+}
+
+/* ---- topics ---- */
+
+static int64_t count_messages(struct sliced *s, const struct topic *topic)
+{
+	int64_t messages = 0;
+	for (int32_t id = 0; topic && id < topic_queue_count(topic); id++) {
+		const struct queue *q = log_queue_find(s->control->tables.log,
+						       slice(topic->name, topic->name_len), id);
+		messages += q && q->visible > q->min_offset ? q->visible - q->min_offset : 0;
+		s->cost_ns += QUEUE_LOOKUP_NS;
+	}
+	return messages;
+}
+
+static enum sliced_result write_topic(struct sliced *s)
+{
+	const struct tables *t = &s->control->tables;
+	const struct map_entry *e = sliced_next(s, &t->topics->table);
+	if (!e)
+		return SLICED_NEXT;
+	const struct topic *topic = e->value;
+	jw_object(&s->w);
+	jw_put_str(&s->w, "topic", e->key);
+	jw_put_i64(&s->w, "queues", topic_queue_count(topic));
+	jw_put_i64(&s->w, "perm", topic->perm);
+	jw_put_i64(&s->w, "messages", count_messages(s, topic));
+	put_rate(&s->w, "rate", stats_item_tps(t->stats, stats_topic_puts(t->stats, e->key)));
+	jw_object_end(&s->w);
+	return SLICED_AGAIN;
+}
+
+/* ---- groups ---- */
+
+static enum sliced_result write_group(struct sliced *s)
+{
+	const struct tables *t = &s->control->tables;
+	const struct map_entry *e = sliced_next(s, &t->groups->table);
+	char dead_letters[sizeof(DLQ_PREFIX) + TOPIC_NAME_LOADED_MAX];
+	if (!e)
+		return SLICED_NEXT;
+	const struct consumer_group *online = clients_consumers(t->clients, e->key);
+	snprintf(dead_letters, sizeof(dead_letters), "%s%.*s", DLQ_PREFIX, SLICE_ARG(e->key));
+	jw_object(&s->w);
+	jw_put_str(&s->w, "group", e->key);
+	jw_put_i64(&s->w, "members", online ? online->n_members : 0);
+	if (online) {
+		jw_put_cstr(&s->w, "model", consume_models[online->model]);
+		jw_put_bool(&s->w, "subscriptionsDiffer", !agreement_holds(online));
+	}
+	jw_put_i64(&s->w, "deadLetters",
+		   count_messages(s, topics_find(t->topics, slice_str(dead_letters))));
+	jw_object_end(&s->w);
+	return SLICED_AGAIN;
+}
+
+/* ---- lag ---- */
+
+struct lag_summary {
+	int64_t began_ms;
+	struct message_times times; /* of the open row: each queue's oldest unconsumed message */
+};
+
+static void release_lag_summary(void *state)
+{
+	message_times_free(&((struct lag_summary *)state)->times);
+}
+
+static void resume_lag_row(struct message_times *times)
+{
+	sliced_resume(times->data);
+}
+
+static void end_lag_row(struct sliced *s, int64_t now_ms)
+{
+	struct message_times *times = &((struct lag_summary *)s->state)->times;
+	int64_t oldest_ms = INT64_MAX;
+	for (uint32_t i = 0; i < times->n; i++) {
+		if (times->items[i].ms >= 0 && times->items[i].ms < oldest_ms)
+			oldest_ms = times->items[i].ms;
+		s->cost_ns += SLICED_READ_NS(times->items[i].bytes);
+	}
+	if (oldest_ms != INT64_MAX)
+		jw_put_i64(&s->w, "ageMs", now_ms > oldest_ms ? now_ms - oldest_ms : 0);
+	jw_object_end(&s->w);
+	message_times_free(times);
+}
+
+static void begin_lag_row(struct sliced *s, const struct topic_reader *reader, bool wants_age)
+{
+	const struct tables *t = &s->control->tables;
+	struct lag_summary *state = s->state;
+	struct mosaic_slice topic = slice(reader->topic->name, reader->topic->name_len);
+	int64_t lag = 0, next;
+	for (int32_t id = 0; id < reader->topic->read_queues; id++) {
+		int64_t of_queue = topic_reader_lag(t, reader, id, &next);
+		if (of_queue > 0 && wants_age)
+			message_times_add(&state->times, topic, id, next);
+		lag += of_queue;
+		s->cost_ns += QUEUE_LOOKUP_NS;
+	}
+	jw_object(&s->w);
+	jw_put_str(&s->w, "group", reader->group);
+	jw_put_str(&s->w, "topic", topic);
+	jw_put_i64(&s->w, "lag", lag);
+	put_rate(&s->w, "rate",
+		 stats_item_tps(t->stats, stats_group_gets(t->stats, topic, reader->group)));
+}
+
+static enum sliced_result write_lag(struct sliced *s)
+{
+	const struct tables *t = &s->control->tables;
+	struct lag_summary *state = s->state;
+	struct mosaic_slice only_topic = header_str(&s->req->header, "topic");
+	int64_t now_ms = (int64_t)host_wall_ms(t->host);
+	struct topic_reader reader;
+	if (state->began_ms == 0)
+		state->began_ms = now_ms;
+	if (state->times.n > 0) {
+		end_lag_row(s, now_ms);
+		return SLICED_AGAIN;
+	}
+	const struct map_entry *e = sliced_next(s, &t->offsets->table);
+	if (!e)
+		return SLICED_NEXT;
+	if (!topic_reader_of(t, e, &reader) ||
+	    (only_topic.len > 0 && !slice_is(only_topic, reader.topic->name)))
+		return SLICED_AGAIN;
+	begin_lag_row(s, &reader, now_ms - state->began_ms < AGES_TIMEOUT_MS);
+	if (state->times.n == 0) {
+		end_lag_row(s, now_ms);
+		return SLICED_AGAIN;
+	}
+	state->times.done = resume_lag_row;
+	state->times.data = s;
+	message_times_read(&state->times, t->log);
+	return SLICED_WAIT;
+}
+
+/* ---- clients ---- */
+
+static bool is_encrypted(const struct peer *peer)
+{
+	struct mosaic_conn_info info = { .struct_size = sizeof(info) };
+	if (peer->conn && peer->ops->conn_info)
+		peer->ops->conn_info(peer->conn, &info);
+	return (info.flags & MOSAIC_CONN_ENCRYPTED) != 0;
+}
+
+static void write_members(struct sliced *s, struct mosaic_slice group, const struct list *members)
+{
+	LIST_FOR(it, members) {
+		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
+		jw_object(&s->w);
+		jw_put_cstr(&s->w, "client", m->client_id);
+		jw_put_cstr(&s->w, "role", m->consumer ? "consumer" : "producer");
+		jw_put_str(&s->w, "group", group);
+		jw_put_cstr(&s->w, "address", m->peer->address.text);
+		jw_put_cstr(&s->w, "user", access_peer_user(m->peer));
+		jw_put_bool(&s->w, "tls", is_encrypted(m->peer));
+		jw_put_cstr(&s->w, "language", language_name(m->language));
+		jw_put_i64(&s->w, "version", m->version);
+		jw_object_end(&s->w);
+	}
+}
+
+static enum sliced_result write_consumers(struct sliced *s)
+{
+	const struct map_entry *e = sliced_next(s, &s->control->tables.clients->consumers);
+	if (e)
+		write_members(s, e->key, &((struct consumer_group *)e->value)->members);
+	return e ? SLICED_AGAIN : SLICED_NEXT;
+}
+
+static enum sliced_result write_producers(struct sliced *s)
+{
+	const struct map_entry *e = sliced_next(s, &s->control->tables.clients->producers);
+	if (e)
+		write_members(s, e->key, &((struct producer_group *)e->value)->members);
+	return e ? SLICED_AGAIN : SLICED_NEXT;
+}
+
+/* ---- samples ---- */
+
+static enum sliced_result write_samples(struct sliced *s)
+{
+	const struct trend *all = s->control->trend;
+	uint64_t first = all->count > TREND_SAMPLES ? all->count - TREND_SAMPLES : 0;
+	for (uint64_t i = first + 1; i < all->count; i++) {
+		const struct trend_sample *now = &all->ring[i % TREND_SAMPLES];
+		const struct trend_sample *before = &all->ring[(i - 1) % TREND_SAMPLES];
+		jw_object(&s->w);
+		jw_put_i64(&s->w, "stored", (int64_t)(now->stored - before->stored));
+		jw_put_i64(&s->w, "delivered", (int64_t)(now->delivered - before->delivered));
+		jw_put_i64(&s->w, "lag", now->lag);
+		jw_put_i64(&s->w, "diskPercent", now->disk_percent);
+		jw_object_end(&s->w);
+	}
+	return SLICED_NEXT;
+}
+
+void admin_on_summary(void *control, struct request *req)
+{
+	static const struct {
+		const char *name;
+		struct sliced_ops ops;
+	} kinds[] = {
+		{ "topics", { .phases = { begin_rows, write_topic, end_rows } } },
+		{ "groups", { .phases = { begin_rows, write_group, end_rows } } },
+		{ "lag", { .phases = { begin_rows, write_lag, end_rows },
+			   .state_bytes = sizeof(struct lag_summary),
+			   .release = release_lag_summary } },
+		{ "clients",
+		  { .phases = { begin_rows, write_consumers, write_producers, end_rows } } },
+		{ "samples", { .phases = { begin_rows, write_samples, end_rows } } },
+	};
+	for (size_t i = 0; i < ARRAY_LEN(kinds); i++)
+		if (slice_is(header_str(&req->header, "of"), kinds[i].name)) {
+			control_run_sliced(control, req, &kinds[i].ops);
+			return;
+		}
+	reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+		     "the field \"of\" must be topics, groups, lag, clients or samples");
+}

@@ -1,0 +1,91 @@
+#include "handlers/trend.h"
+#include "base/mem.h"
+#include "log/retention.h"
+#include <stdlib.h>
+
+/* Limits the lag scan to about 0.3 ms per second. With more queues, a scan takes several seconds,
+ * and the sampled lag is that much older. */
+#define SCAN_QUEUES_PER_SECOND 2048
+
+bool topic_reader_of(const struct tables *t, const struct map_entry *e, struct topic_reader *out)
+{
+	struct mosaic_slice topic;
+	if (!offset_key_split(e->key, &topic, &out->group))
+		return false;
+	const struct consumer_group *online = clients_consumers(t->clients, out->group);
+	if (online && map_count(&online->subscriptions) > 0 &&
+	    !consumer_group_subscription(online, topic))
+		return false;
+	out->topic = topics_find(t->topics, topic);
+	out->offsets = e->value;
+	return out->topic && groups_find(t->groups, out->group);
+}
+
+int64_t topic_reader_lag(const struct tables *t, const struct topic_reader *r, int32_t queue_id,
+			 int64_t *next)
+{
+	const struct queue *q =
+		log_queue_find(t->log, slice(r->topic->name, r->topic->name_len), queue_id);
+	*next = (uint32_t)queue_id < r->offsets->n ? r->offsets->offsets[queue_id] : -1;
+	if (!q)
+		return 0;
+	if (*next < q->min_offset)
+		*next = q->min_offset;
+	return q->visible > *next ? q->visible - *next : 0;
+}
+
+static void continue_scan(struct trend *s)
+{
+	const struct tables *t = s->tables;
+	for (int32_t budget = SCAN_QUEUES_PER_SECOND; budget > 0; budget--) {
+		const struct map_entry *e = map_next(&t->offsets->table, &s->scan_position);
+		struct topic_reader reader;
+		int64_t next;
+		if (!e) {
+			s->lag = s->scan_lag;
+			s->is_scanning = false;
+			return;
+		}
+		if (!topic_reader_of(t, e, &reader))
+			continue;
+		for (int32_t id = 0; id < reader.topic->read_queues; id++, budget--)
+			s->scan_lag += topic_reader_lag(t, &reader, id, &next);
+	}
+}
+
+static void on_second(void *trend)
+{
+	struct trend *s = trend;
+	const struct broker_stats *stats = s->tables->stats;
+	bool is_due = stats->n_seconds % TREND_STEP_SECONDS == 1;
+	if (is_due && !s->is_scanning) {
+		s->is_scanning = true;
+		s->scan_position = 0;
+		s->scan_lag = 0;
+	}
+	if (s->is_scanning)
+		continue_scan(s);
+	if (!is_due)
+		return;
+	s->ring[s->count++ % TREND_SAMPLES] = (struct trend_sample){
+		.stored = stats->now.put_messages,
+		.delivered = stats->now.got_messages,
+		.lag = s->lag,
+		.disk_percent = log_retention(s->tables->log)->used_percent,
+	};
+}
+
+struct trend *trend_create(const struct tables *tables)
+{
+	struct trend *s = mem_alloc(sizeof(*s));
+	s->tables = tables;
+	tables->stats->on_second = on_second;
+	tables->stats->on_second_ctx = s;
+	return s;
+}
+
+void trend_destroy(struct trend *s)
+{
+	s->tables->stats->on_second = NULL;
+	free(s);
+}

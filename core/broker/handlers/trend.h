@@ -1,0 +1,51 @@
+/*
+ * One hour of a broker's message rates, consumer lag and disk usage, for the console's charts.
+ *
+ * The broker keeps the samples, so access control applies to them like to any other request, and
+ * a console needs no credentials of its own to collect them. Sampling runs on the one-second timer
+ * of the statistics. All [core].
+ */
+#ifndef HANDLERS_TREND_H
+#define HANDLERS_TREND_H
+
+#include "metadata/tables.h"
+
+#define TREND_STEP_SECONDS 10
+#define TREND_SAMPLES 361 /* rates are differences, so one hour needs one more sample */
+
+struct trend_sample {
+	uint64_t stored, delivered; /* messages since the broker opened */
+	int64_t lag;                /* the sum over all groups */
+	uint32_t disk_percent;      /* 0: unknown */
+};
+
+struct trend {
+	const struct tables *tables;
+	struct trend_sample ring[TREND_SAMPLES];
+	uint64_t count; /* the next sample goes to ring[count % TREND_SAMPLES] */
+	int64_t lag;    /* the result of the last complete scan of the offset table */
+	bool is_scanning;
+	uint32_t scan_position;
+	int64_t scan_lag;
+};
+
+/* The progress of one consumer group in one topic. */
+struct topic_reader {
+	const struct topic *topic;
+	struct mosaic_slice group;
+	const struct offset_table *offsets;
+};
+
+/* `tables` must outlive the result. */
+struct trend *trend_create(const struct tables *tables);
+void trend_destroy(struct trend *s);
+
+/* Describes an entry of the offset table. Returns false if the topic or the group was deleted, or
+ * if the group's connected members no longer subscribe to the topic. */
+bool topic_reader_of(const struct tables *t, const struct map_entry *e, struct topic_reader *out);
+/* Returns the number of stored messages that the group has not consumed in a queue, and sets *next
+ * to the offset of the first of them. */
+int64_t topic_reader_lag(const struct tables *t, const struct topic_reader *r, int32_t queue_id,
+			 int64_t *next);
+
+#endif

@@ -1,0 +1,129 @@
+#include "admin/admin_summary.h"
+
+static json_t *request_rows(struct admin *a, struct admin_broker *b, const char *const *fields)
+{
+	json_t *root = admin_hear(a, b, REQ_MOSAIC_GET_SUMMARY, fields, 0);
+	json_t *rows = json_incref(json_object_get(root, "rows"));
+	json_decref(root);
+	return rows;
+}
+
+json_t *admin_summary(struct admin *a, struct admin_broker *b, const char *of)
+{
+	return request_rows(a, b, (const char *const[]){ "of", of, NULL });
+}
+
+static void add_count(json_t *total, const char *name, int64_t count)
+{
+	uint64_t sum = (uint64_t)json_get_i64(total, name, 0) + (uint64_t)count;
+	json_object_set_new(total, name, json_integer((int64_t)sum));
+}
+
+static void raise_to(json_t *total, const char *name, int64_t value)
+{
+	if (value > json_get_i64(total, name, -1))
+		json_object_set_new(total, name, json_integer(value));
+}
+
+static void add_rate(json_t *total, const json_t *row)
+{
+	json_object_set_new(total, "rate",
+			    json_real(json_number_value(json_object_get(total, "rate")) +
+				      json_number_value(json_object_get(row, "rate"))));
+}
+
+/* Returns the entry of `totals` for the name in row[key], and creates the entry if necessary. */
+static json_t *total_of(json_t *totals, const json_t *row, const char *key)
+{
+	json_t *name = json_object_get(row, key);
+	json_t *total = json_object_get(totals, json_string_value(name));
+	if (!total && json_is_string(name))
+		json_object_set_new(totals, json_string_value(name),
+				    total = json_pack("{sO}", key, name));
+	return total;
+}
+
+/* ---- topics ---- */
+
+json_t *admin_summarize_topics(struct admin *a)
+{
+	json_t *totals = json_object(), *result = json_array(), *row;
+	size_t i;
+	ADMIN_EACH_BROKER(a, b) {
+		json_t *rows = admin_summary(a, b, "topics");
+		json_array_foreach(rows, i, row) {
+			json_t *total = total_of(totals, row, "topic");
+			if (!total)
+				continue;
+			if (!json_object_get(total, "kind")) {
+				const char *name = json_string_value(json_object_get(row, "topic"));
+				json_object_set_new(total, "kind",
+						    json_string(admin_topic_kind(b, name)));
+				json_array_append(result, total);
+			}
+			add_count(total, "brokers", 1);
+			add_count(total, "queues", json_get_i64(row, "queues", 0));
+			raise_to(total, "perm", json_get_i64(row, "perm", 0));
+			add_count(total, "messages", json_get_i64(row, "messages", 0));
+			add_rate(total, row);
+		}
+		json_decref(rows);
+	}
+	json_decref(totals);
+	return result;
+}
+
+/* ---- groups ---- */
+
+static void add_group(json_t *total, const json_t *row)
+{
+	/* A member connects to every broker, so the counts of the brokers are not added up. */
+	raise_to(total, "members", json_get_i64(row, "members", 0));
+	if (json_object_get(row, "model"))
+		json_object_set(total, "model", json_object_get(row, "model"));
+	if (json_get_bool(row, "subscriptionsDiffer", false))
+		json_object_set_new(total, "subscriptions_differ", json_true());
+	add_count(total, "dead_letters", json_get_i64(row, "deadLetters", 0));
+	add_count(total, "lag", 0);
+}
+
+static void add_lag(struct admin_broker *b, json_t *total, const json_t *row)
+{
+	const char *topic = json_string_value(json_object_get(row, "topic"));
+	if (!total || !topic)
+		return;
+	if (!json_object_get(total, "topics"))
+		json_object_set_new(total, "topics", json_object());
+	if (strcmp(admin_topic_kind(b, topic), "retry") != 0)
+		json_object_set_new(json_object_get(total, "topics"), topic, json_true());
+	add_count(total, "lag", json_get_i64(row, "lag", 0));
+	raise_to(total, "age_ms", json_get_i64(row, "ageMs", -1));
+	add_rate(total, row);
+}
+
+json_t *admin_summarize_groups(struct admin *a, const char *topic)
+{
+	const char *const of_lag[] = { "of", "lag", "topic", topic ? topic : "", NULL };
+	json_t *totals = json_object(), *result = json_array(), *row;
+	const char *name;
+	size_t i;
+	ADMIN_EACH_BROKER(a, b) {
+		json_t *groups = admin_summary(a, b, "groups");
+		json_t *lags = groups ? request_rows(a, b, of_lag) : NULL;
+		json_array_foreach(groups, i, row)
+			add_group(total_of(totals, row, "group"), row);
+		json_array_foreach(lags, i, row)
+			add_lag(b, total_of(totals, row, "group"), row);
+		json_decref(groups);
+		json_decref(lags);
+	}
+	json_object_foreach(totals, name, row) {
+		json_t *topics = json_object_get(row, "topics");
+		if (topic ? !topics : admin_is_system_group(name))
+			continue;
+		json_object_set_new(row, "topics", json_integer((int64_t)json_object_size(topics)));
+		json_array_append(result, row);
+	}
+	json_decref(totals);
+	return result;
+}

@@ -1,0 +1,17 @@
+/* Lists that brokers build with MOSAIC_GET_SUMMARY, added up over the cluster. The caller owns each
+ * result. A broker that does not respond is reported with admin_miss(). */
+#ifndef TOOLS_ADMIN_SUMMARY_H
+#define TOOLS_ADMIN_SUMMARY_H
+
+#include "admin/admin.h"
+
+/* Returns the rows of one broker's list `of`, or NULL. */
+json_t *admin_summary(struct admin *a, struct admin_broker *b, const char *of);
+/* Returns an array of {topic, kind, brokers, queues, perm, messages, rate}. */
+json_t *admin_summarize_topics(struct admin *a);
+/* Returns an array of {group, members, model, subscriptions_differ, dead_letters, topics, lag,
+ * age_ms, rate}. `age_ms` is absent if the age is unknown. If `topic` is not NULL, the result
+ * covers only the groups that read this topic, and their lag in this topic. */
+json_t *admin_summarize_groups(struct admin *a, const char *topic);
+
+#endif
