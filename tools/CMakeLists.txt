@@ -1,6 +1,10 @@
 # The mosaic program: main.c and one directory per group of commands.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.c)
-add_executable(mosaic ${sources})
+set(web ${CMAKE_CURRENT_SOURCE_DIR}/console/web)
+file(GLOB_RECURSE web_files CONFIGURE_DEPENDS ${web}/*)
+add_custom_command(OUTPUT console_files.c DEPENDS ${web_files} ${mosaic_SOURCE_DIR}/cmake/embed.cmake
+	COMMAND ${CMAKE_COMMAND} -DFROM=${web} -DTO=console_files.c -P ${mosaic_SOURCE_DIR}/cmake/embed.cmake)
+add_executable(mosaic ${sources} ${CMAKE_CURRENT_BINARY_DIR}/console_files.c)
 set_target_properties(mosaic PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${mosaic_BINARY_DIR})
 target_link_libraries(mosaic PRIVATE module_node plugin_templates ${mosaic_BINARY_DIR}/sdk/client/libmosaic.a ltdl
 	uv deflate jansson module_codec pthread)

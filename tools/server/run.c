@@ -12,6 +12,7 @@
 #include "node/node.h"
 #include "plugin/compose.h"
 #include "common/output.h"
+#include "console/server/console.h"
 #include <getopt.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -34,6 +35,7 @@ struct run_source {
 	struct plugins *plugins;
 	const struct config *config;
 	struct logger *logger;
+	struct console *console; /* NULL without an "http" section */
 };
 
 static void log_warning(void *logger, const char *option, const char *text)
@@ -90,7 +92,10 @@ static void print_survival(const struct config_broker *b)
 /* Prints the listening addresses, the data directories, the durability guarantee and the URL. */
 static void on_ready(void *ctx, const struct node_ports *ports)
 {
-	const struct config *c = ((const struct run_source *)ctx)->config;
+	const struct run_source *source = ctx;
+	const struct config *c = source->config;
+	if (source->console)
+		console_start(source->console, c, ports->namesrv);
 	printf("listening: ");
 	if (ports->namesrv != 0) {
 		printf("NameServer ");
@@ -147,9 +152,13 @@ static int run(const char *file, struct plugins *plugins, const uint32_t *level)
 		logger_set_level(&logger, *level);
 	warnings_find(config, log_warning, &logger);
 	bus_error_tell();
-	struct run_source source = { file, plugins, config, &logger };
+	struct run_source source = { file, plugins, config, &logger,
+				     config->has_http ? console_create(config) : NULL };
 	struct node_hooks hooks = { .ctx = &source, .ready = on_ready, .load = load_again };
+	if (source.console)
+		hooks.routes = console_routes(source.console);
 	rc = node_run(config, &logger, &hooks, &err);
+	console_destroy(source.console);
 	if (rc != 0)
 		output_error("mosaic run", err.text);
 	logger_fini(&logger);

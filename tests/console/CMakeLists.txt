@@ -1,0 +1,13 @@
+# The web console (tools/console).
+set(here ${CMAKE_CURRENT_SOURCE_DIR})
+mosaic_test(console_test_sessions "test_sessions.c;${CMAKE_SOURCE_DIR}/tools/console/server/sessions.c" unit
+	LIBS module_base pthread)
+target_include_directories(console_test_sessions PRIVATE ${CMAKE_SOURCE_DIR}/tools)
+
+mosaic_run(console_texts unit COMMAND ${here}/texts)
+mosaic_run(console_api robust COMMAND ${here}/api ENV PYTHONDONTWRITEBYTECODE=1)
+mosaic_label(robust mosaic_program)
+mosaic_run(console_browser system COMMAND ${here}/browser ENV PYTHONDONTWRITEBYTECODE=1)
+mosaic_run(console_benchmark_runs system COMMAND ${CMAKE_SOURCE_DIR}/tests/bench/console --topics 20 --groups 4 --rounds 1
+	ENV PYTHONDONTWRITEBYTECODE=1)
+mosaic_label(system mosaic_program)

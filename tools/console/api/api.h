@@ -1,0 +1,46 @@
+/* The API's endpoints. Each returns a JSON object that the caller owns, or NULL after a failure
+ * (see api_end()). ../README.md lists their inputs. */
+#ifndef TOOLS_CONSOLE_API_H
+#define TOOLS_CONSOLE_API_H
+
+#include "console/api/call.h"
+
+/* overview.c */
+json_t *api_problems(struct api_call *c);
+json_t *api_samples(struct api_call *c);
+
+/* brokers.c */
+json_t *api_brokers(struct api_call *c);
+json_t *api_broker(struct api_call *c);
+json_t *api_clients(struct api_call *c);
+
+/* topics.c */
+json_t *api_topics(struct api_call *c);
+json_t *api_topic(struct api_call *c);
+json_t *api_save_topic(struct api_call *c);
+json_t *api_delete_topic(struct api_call *c);
+json_t *api_send_message(struct api_call *c);
+
+/* groups.c */
+json_t *api_groups(struct api_call *c);
+json_t *api_group(struct api_call *c);
+json_t *api_preview_reset(struct api_call *c);
+json_t *api_reset_offsets(struct api_call *c);
+json_t *api_delete_group(struct api_call *c);
+
+/* messages.c */
+json_t *api_messages(struct api_call *c);
+json_t *api_message(struct api_call *c);
+json_t *api_trace(struct api_call *c);
+
+/* dead_letters.c */
+json_t *api_dead_letters(struct api_call *c);
+json_t *api_export_dead_letters(struct api_call *c);
+json_t *api_resend_dead_letters(struct api_call *c);
+
+/* users.c */
+json_t *api_users(struct api_call *c);
+json_t *api_refusals(struct api_call *c);
+json_t *api_explain(struct api_call *c);
+
+#endif

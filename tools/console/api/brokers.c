@@ -1,0 +1,126 @@
+/* Brokers with their replicas, and the clients that are connected to them. */
+#include "admin/admin_summary.h"
+#include "console/api/api.h"
+#include "console/api/list.h"
+#include <stdlib.h>
+
+/* Metrics are strings; a rate is a list of averages, and the first covers the last 10 s. */
+static json_t *real_metric(const struct surveyed_replica *r, const char *name)
+{
+	const char *text = json_string_value(json_object_get(r->metrics, name));
+	double value = text ? strtod(text, NULL) : -1;
+	return value >= 0 ? json_real(value) : NULL;
+}
+
+static json_t *integer_metric(const struct surveyed_replica *r, const char *name)
+{
+	int64_t value = survey_metric(r, name);
+	return value >= 0 ? json_integer(value) : NULL;
+}
+
+static const char *state_of(const struct surveyed_replica *r)
+{
+	if (!r->responds)
+		return "down";
+	if (json_get_str(r->metrics, "mosaicReadOnly").len > 0)
+		return "read_only";
+	if (!r->is_master)
+		return survey_metric(r, "mosaicCaughtUp") == 0 ? "behind" : "in_sync";
+	bool lacks_slaves =
+		survey_metric(r, "mosaicReplicasInSync") < survey_metric(r, "mosaicReplicasWanted");
+	return lacks_slaves ? "lacks_slaves" : "ok";
+}
+
+static json_t *describe_replica(const struct survey *s, const struct surveyed_replica *r)
+{
+	json_t *row = json_pack(
+		"{so sI so ss ss sO? so? so? so? so? so?}", "broker",
+		api_printable(slice_str(s->name)), "id", (json_int_t)r->id,
+		"address", api_printable(slice_str(r->address)),
+		"role", (r->responds ? r->is_master : r->id == 0) ? "master" : "slave",
+		"state", state_of(r), "version", json_object_get(r->metrics, "mosaicVersion"),
+		"stored_rate", real_metric(r, "putTps"),
+		"delivered_rate", real_metric(r, "getTransferredTps"),
+		"disk_ratio", real_metric(r, "commitLogDiskRatio"),
+		"started_ms", integer_metric(r, "bootTimestamp"),
+		"oldest_ms", integer_metric(r, "earliestMessageTimeStamp"));
+	if (!r->responds)
+		return row;
+	int64_t begin = survey_metric(r, "commitLogMinOffset");
+	int64_t end = survey_metric(r, "commitLogMaxOffset");
+	if (begin >= 0 && end >= begin)
+		json_object_set_new(row, "log_bytes", json_integer(end - begin));
+	if (!r->is_master)
+		json_object_set_new(row, "behind_bytes",
+				    integer_metric(r, "mosaicReplicaLagBytes"));
+	if (r->status)
+		json_object_set_new(row, "term", json_integer(json_get_i64(r->status, "term", 0)));
+	return row;
+}
+
+json_t *api_brokers(struct api_call *c)
+{
+	const struct survey_io io = admin_survey_io(&c->admin);
+	json_t *rows = json_array();
+	ADMIN_EACH_BROKER(&c->admin, b) {
+		struct mosaic_error err = ERR_INIT;
+		struct survey *s = survey_create(&io, c->admin.namesrv, b->name, &err);
+		if (!s) {
+			admin_warn(&c->admin, err.text);
+			continue;
+		}
+		size_t first = json_array_size(rows);
+		SURVEY_EACH(s, r)
+			json_array_insert_new(rows, r->id == 0 ? first : json_array_size(rows),
+					      describe_replica(s, r));
+		survey_destroy(s);
+	}
+	return list_page(c, rows, "broker");
+}
+
+static json_t *name_value_rows(json_t *table)
+{
+	json_t *rows = json_array(), *value;
+	const char *name;
+	json_object_foreach(table, name, value)
+		json_array_append_new(rows, json_pack("{ss sO}", "name", name, "value", value));
+	return rows;
+}
+
+json_t *api_broker(struct api_call *c)
+{
+	const struct survey_io io = admin_survey_io(&c->admin);
+	const char *name = api_required(c, "broker"), *address = api_required(c, "address");
+	bool wants_settings = slice_is(json_get_str(c->input, "tab"), "settings");
+	struct mosaic_error err = ERR_INIT;
+	json_t *result = NULL;
+	if (!name || !address)
+		return NULL;
+	struct survey *s = survey_create(&io, c->admin.namesrv, name, &err);
+	if (!s)
+		return api_fail(c, API_NOT_FOUND, "%s", err.text);
+	SURVEY_EACH(s, r) {
+		if (result || strcmp(r->address, address) != 0)
+			continue;
+		result = list_page(c, name_value_rows(wants_settings ? r->settings : r->metrics),
+				   "name");
+		json_object_set_new(result, "replica", describe_replica(s, r));
+	}
+	survey_destroy(s);
+	return result ? result
+		      : api_fail(c, API_NOT_FOUND, "%s has no replica at %s", name, address);
+}
+
+json_t *api_clients(struct api_call *c)
+{
+	json_t *rows = json_array(), *row;
+	size_t i;
+	ADMIN_EACH_BROKER(&c->admin, b) {
+		json_t *of_broker = admin_summary(&c->admin, b, "clients");
+		json_array_foreach(of_broker, i, row)
+			json_object_set_new(row, "broker", api_printable(slice_str(b->name)));
+		json_array_extend(rows, of_broker);
+		json_decref(of_broker);
+	}
+	return list_page(c, rows, "client");
+}

@@ -1,0 +1,203 @@
+#include "console/api/browse.h"
+#include "admin/admin_queue.h"
+#include "base/mem.h"
+#include <inttypes.h>
+#include <stdlib.h>
+
+#define WINDOW_MIN 2        /* offsets that one step reads from a queue */
+#define WINDOW_FILTERED 256 /* larger, because few of the messages may match */
+
+struct queue_stream {
+	struct admin_queue unread; /* the offsets that have not been requested yet */
+	int64_t max_offset;
+	json_t *buffered; /* rows that have been read but are not on the page, oldest first */
+	char key[160];    /* in the cursor */
+};
+
+struct browsing {
+	struct api_call *call;
+	const struct browse_request *request;
+	bool is_backward;
+	struct queue_stream *streams, *reading;
+	size_t n_streams;
+};
+
+/* ---- the queues ---- */
+
+static int add_stream(struct browsing *s, struct admin_broker *b, int64_t id, const json_t *range)
+{
+	const struct browse_request *r = s->request;
+	s->streams = mem_resize(s->streams, (s->n_streams + 1) * sizeof(*s->streams));
+	struct queue_stream *stream = &s->streams[s->n_streams++];
+	struct admin_queue *q = &stream->unread;
+	*q = (struct admin_queue){ .broker = b, .topic = r->topic, .id = id,
+				   .begin = json_get_i64(range, "minOffset", 0),
+				   .end = json_get_i64(range, "maxOffset", 0),
+				   .expression = r->expression, .is_sql = r->is_sql };
+	stream->max_offset = q->end;
+	stream->buffered = json_array();
+	snprintf(stream->key, sizeof(stream->key), "%s/%" PRId64, b->name, id);
+	int64_t at = json_get_i64(json_object_get(s->call->input, "cursor"), stream->key, -1);
+	if (at < 0 && r->from_ms > 0 && q->begin < q->end &&
+	    admin_offset_at(&s->call->admin, q, r->from_ms, &at) != 0)
+		return s->call->admin.err.code;
+	if (at < 0)
+		return 0;
+	at = at < q->begin ? q->begin : at > q->end ? q->end : at;
+	*(r->order == BROWSE_NEWEST ? &q->end : &q->begin) = at;
+	return 0;
+}
+
+/* Returns false if no broker has the topic or a request fails. */
+static bool find_streams(struct browsing *s)
+{
+	const char *const fields[] = { "topic", s->request->topic, NULL }, *key;
+	bool exists = false, is_ok = true;
+	json_t *range;
+	ADMIN_EACH_BROKER(&s->call->admin, b) {
+		json_t *root = admin_hear(&s->call->admin, b, REQ_GET_TOPIC_STATS_INFO, fields,
+					  RES_TOPIC_NOT_EXIST);
+		exists |= root != NULL;
+		json_object_foreach(json_object_get(root, "offsetTable"), key, range) {
+			json_t *queue = json_read(slice_str(key), NULL);
+			is_ok = is_ok &&
+				add_stream(s, b, json_get_i64(queue, "queueId", 0), range) == 0;
+			json_decref(queue);
+		}
+		json_decref(root);
+	}
+	return exists && is_ok;
+}
+
+/* ---- reading ---- */
+
+static void buffer_message(void *browsing, const struct message *m)
+{
+	struct browsing *s = browsing;
+	json_t *row = s->request->describe(s->call, s->reading->unread.broker, m);
+	if (row)
+		json_array_append_new(s->reading->buffered, row);
+}
+
+static bool needs_reading(const struct queue_stream *stream)
+{
+	return json_array_size(stream->buffered) == 0 && stream->unread.begin < stream->unread.end;
+}
+
+/* A pull only goes forward, so a backward step pulls all of a window at the end of the range. */
+static bool read_step(struct browsing *s, struct queue_stream *stream)
+{
+	struct admin_queue *unread = &stream->unread, window = *unread;
+	int64_t size = s->request->expression
+			       ? WINDOW_FILTERED
+			       : (int64_t)(s->request->limit / s->n_streams) + WINDOW_MIN;
+	s->reading = stream;
+	if (!s->is_backward) {
+		if (!s->request->expression && window.end - window.begin > size)
+			window.end = window.begin + size;
+		bool is_read = admin_pull(&s->call->admin, &window, buffer_message, s) == 0;
+		unread->begin = window.begin;
+		return is_read;
+	}
+	if (window.end - window.begin > size)
+		window.begin = window.end - size;
+	unread->end = window.begin;
+	while (window.begin < window.end)
+		if (admin_pull(&s->call->admin, &window, buffer_message, s) != 0)
+			return false;
+	return true;
+}
+
+/* Reads until each queue has a buffered row or is exhausted, or until the call is overdue. Each
+ * call reads at least once, so repeated calls reach the end even on a slow cluster. */
+static bool fill_buffers(struct browsing *s)
+{
+	for (bool has_read = true; has_read;) {
+		has_read = false;
+		for (size_t i = 0; i < s->n_streams; i++) {
+			if (!needs_reading(&s->streams[i]))
+				continue;
+			if (s->reading && api_is_overdue(s->call))
+				return true;
+			if (!read_step(s, &s->streams[i]))
+				return false;
+			has_read = true;
+		}
+	}
+	return true;
+}
+
+/* ---- merging ---- */
+
+static size_t head_index(const struct browsing *s, const struct queue_stream *stream)
+{
+	return s->is_backward ? json_array_size(stream->buffered) - 1 : 0;
+}
+
+static json_t *head_of(const struct browsing *s, const struct queue_stream *stream)
+{
+	return json_array_get(stream->buffered, head_index(s, stream));
+}
+
+/* Moves the next row to the page. Returns false if no row is buffered. */
+static bool move_next_row(const struct browsing *s, json_t *page)
+{
+	const struct queue_stream *next = NULL;
+	int64_t next_ms = 0;
+	for (size_t i = 0; i < s->n_streams; i++) {
+		const json_t *row = head_of(s, &s->streams[i]);
+		int64_t ms = json_get_i64(row, "stored_ms", 0);
+		if (row && (!next || (s->is_backward ? ms >= next_ms : ms < next_ms))) {
+			next = &s->streams[i];
+			next_ms = ms;
+		}
+	}
+	if (!next)
+		return false;
+	json_array_append(page, head_of(s, next));
+	json_array_remove(next->buffered, head_index(s, next));
+	return true;
+}
+
+static int64_t next_offset(const struct browsing *s, const struct queue_stream *stream)
+{
+	const json_t *head = head_of(s, stream);
+	if (s->request->order == BROWSE_TAIL)
+		return stream->max_offset;
+	if (s->is_backward)
+		return head ? json_get_i64(head, "offset", 0) + 1 : stream->unread.end;
+	return head ? json_get_i64(head, "offset", 0) : stream->unread.begin;
+}
+
+static json_t *describe_page(const struct browsing *s, json_t *page)
+{
+	json_t *cursor = json_object();
+	bool has_more = false;
+	/* Keeps the position of the queues whose broker has not responded this time. */
+	json_object_update(cursor, json_object_get(s->call->input, "cursor"));
+	for (size_t i = 0; i < s->n_streams; i++) {
+		const struct queue_stream *stream = &s->streams[i];
+		json_object_set_new(cursor, stream->key, json_integer(next_offset(s, stream)));
+		has_more |= head_of(s, stream) || stream->unread.begin < stream->unread.end;
+	}
+	return json_pack("{sO so sb}", "rows", page, "cursor", cursor, "has_more", has_more);
+}
+
+json_t *browse(struct api_call *c, const struct browse_request *request)
+{
+	struct browsing s = { .call = c, .request = request,
+			      .is_backward = request->order != BROWSE_OLDEST };
+	json_t *page = json_array();
+	bool is_ok = c->failure == API_NO_FAILURE && find_streams(&s);
+	while (is_ok && json_array_size(page) < request->limit) {
+		is_ok = fill_buffers(&s);
+		if (!move_next_row(&s, page))
+			break;
+	}
+	json_t *result = is_ok ? describe_page(&s, page) : NULL;
+	json_decref(page);
+	for (size_t i = 0; i < s.n_streams; i++)
+		json_decref(s.streams[i].buffered);
+	free(s.streams);
+	return result;
+}

@@ -1,0 +1,198 @@
+/* A group's dead letters: the list, the export, and resending. */
+#include "admin/admin_dlq.h"
+#include "common/output.h"
+#include "console/api/api.h"
+#include "console/api/browse.h"
+#include "console/api/message_json.h"
+#include <stdlib.h>
+
+#define PAGE_LETTERS 50
+#define EXPORT_PAGE_LETTERS 16 /* whole bodies, so a page can be large */
+#define RESEND_LETTERS_MAX 50
+#define DLQ_TOPIC_BYTES (sizeof(DLQ_PREFIX) + TOPIC_NAME_LOADED_MAX)
+
+static json_t *browse_letters(struct api_call *c, struct browse_request request)
+{
+	const char *group = api_name(c, "group");
+	char topic[DLQ_TOPIC_BYTES];
+	if (!group)
+		return NULL;
+	snprintf(topic, sizeof(topic), "%s%s", DLQ_PREFIX, group);
+	request.topic = topic;
+	json_t *page = browse(c, &request);
+	if (!page && c->admin.code == RES_TOPIC_NOT_EXIST)
+		return json_pack("{s[] sb}", "rows", "has_more", false);
+	return page;
+}
+
+/* A user may have the right to read dead letters, but not to search the original topic. */
+static json_t *resend_state(struct admin *a, const struct dead_letter *d)
+{
+	struct admin quiet = *a;
+	quiet.warnings = json_array();
+	bool was_resent = dead_letter_was_resent(&quiet, d);
+	json_decref(quiet.warnings);
+	bool is_known = quiet.n_missing == a->n_missing;
+	return json_string(was_resent ? "resent" : is_known ? "dead" : "unknown");
+}
+
+static json_t *letter_row(struct api_call *c, struct admin_broker *b, const struct message *m)
+{
+	json_t *row = message_row(c, b, m);
+	struct dead_letter d;
+	dead_letter_init(&d, api_text(c, "group"), b, m);
+	json_object_set_new(row, "origin", api_printable(slice_str(d.origin)));
+	json_object_set_new(row, "state", resend_state(&c->admin, &d));
+	dead_letter_fini(&d);
+	return row;
+}
+
+json_t *api_dead_letters(struct api_call *c)
+{
+	return browse_letters(c, (struct browse_request){ .order = BROWSE_NEWEST,
+							  .limit = PAGE_LETTERS,
+							  .describe = letter_row });
+}
+
+/* ---- export ---- */
+
+static json_t *exported_letter(struct api_call *c, struct admin_broker *b, const struct message *m)
+{
+	struct dead_letter d;
+	dead_letter_init(&d, api_text(c, "group"), b, m);
+	json_t *letter = dead_letter_json(&c->admin, &d);
+	dead_letter_fini(&d);
+	return letter;
+}
+
+static const char *const csv_columns[] = { "id",   "offset_id", "topic", "broker", "stored_ms",
+					   "tag",  "keys",	"body",	 "body_hex" };
+
+/* A spreadsheet would run a cell that begins with = + - or @ as a formula, even after white space.
+ * An apostrophe in front makes the cell text. */
+static void append_csv_text(struct buf *out, struct mosaic_slice text)
+{
+	size_t first = 0;
+	while (first < text.len && text.ptr[first] <= ' ')
+		first++;
+	bool looks_like_formula = first < text.len && strchr("=+-@", text.ptr[first]);
+	buf_append_str(out, first > 0 || looks_like_formula ? "\"'" : "\"");
+	for (size_t i = 0; i < text.len; i++) {
+		if (text.ptr[i] == '"')
+			buf_append_byte(out, '"');
+		buf_append_byte(out, text.ptr[i]);
+	}
+	buf_append_byte(out, '"');
+}
+
+/* With `letter` NULL, appends the header line. */
+static void append_csv_line(struct buf *out, const json_t *letter)
+{
+	for (size_t i = 0; i < ARRAY_LEN(csv_columns); i++) {
+		const json_t *value = json_object_get(letter, csv_columns[i]);
+		if (!letter)
+			buf_append_str(out, csv_columns[i]);
+		else if (json_is_integer(value))
+			buf_append_i64(out, json_integer_value(value));
+		else if (json_is_string(value))
+			append_csv_text(out, json_get_str(letter, csv_columns[i]));
+		buf_append_str(out, i + 1 < ARRAY_LEN(csv_columns) ? "," : "\r\n");
+	}
+}
+
+static void append_json_line(struct buf *out, const json_t *letter)
+{
+	char *line = json_dumps(letter, JSON_COMPACT | JSON_ENSURE_ASCII);
+	buf_printf(out, "%s\n", line);
+	free(line);
+}
+
+/* Returns finished text, because a JavaScript round trip would round large numbers. */
+json_t *api_export_dead_letters(struct api_call *c)
+{
+	bool is_csv = slice_is(json_get_str(c->input, "format"), "csv");
+	struct buf text = BUF_INIT;
+	json_t *letter;
+	size_t i;
+	if (!is_csv && !slice_is(json_get_str(c->input, "format"), "jsonl"))
+		return api_fail(c, API_INVALID, "\"format\" must be \"jsonl\" or \"csv\"");
+	json_t *page = browse_letters(c, (struct browse_request){ .order = BROWSE_OLDEST,
+								  .limit = EXPORT_PAGE_LETTERS,
+								  .describe = exported_letter });
+	if (!page)
+		return NULL;
+	if (is_csv && !json_object_get(c->input, "cursor"))
+		append_csv_line(&text, NULL);
+	json_t *letters = json_object_get(page, "rows");
+	json_array_foreach(letters, i, letter)
+		(is_csv ? append_csv_line : append_json_line)(&text, letter);
+	json_object_set_new(page, "count", json_integer((json_int_t)json_array_size(letters)));
+	json_object_set_new(page, "text", json_stringn(buf_cstr(&text), text.len));
+	json_object_del(page, "rows");
+	buf_free(&text);
+	return page;
+}
+
+/* ---- resend ---- */
+
+struct resending {
+	struct admin *admin;
+	const char *group;
+	struct admin_broker *broker;
+	const char *outcome; /* "failed" leaves the reason in admin->err */
+};
+
+static void resend_letter(void *resending, const struct message *m)
+{
+	struct resending *r = resending;
+	uint32_t n_missing = r->admin->n_missing;
+	char topic[DLQ_TOPIC_BYTES];
+	struct dead_letter d;
+	snprintf(topic, sizeof(topic), "%s%s", DLQ_PREFIX, r->group);
+	if (!slice_is(m->topic, topic)) {
+		(void)err_set(&r->admin->err, MOSAIC_E_INVAL,
+			      "the message is not a dead letter of group %s", r->group);
+		return;
+	}
+	dead_letter_init(&d, r->group, r->broker, m);
+	if (dead_letter_was_resent(r->admin, &d))
+		r->outcome = "resent_earlier";
+	else if (r->admin->n_missing == n_missing && dead_letter_resend(r->admin, &d) == 0)
+		r->outcome = "resent";
+	dead_letter_fini(&d);
+}
+
+static json_t *resend_one(struct api_call *c, const char *group, const json_t *letter)
+{
+	const char *id = json_string_value(json_object_get(letter, "offset_id"));
+	const char *broker = json_string_value(json_object_get(letter, "broker"));
+	struct resending r = { &c->admin, group, api_find_broker(c, broker), "failed" };
+	if (!id || !r.broker)
+		(void)err_set(&c->admin.err, MOSAIC_E_INVAL,
+			      "each letter needs \"offset_id\" and a registered \"broker\"");
+	else if (admin_view(&c->admin, r.broker, id, resend_letter, &r) != 0)
+		r.outcome = "failed";
+	bool has_failed = strcmp(r.outcome, "failed") == 0;
+	return json_pack("{ss? ss so?}", "offset_id", id, "outcome", r.outcome, "reason",
+			 has_failed ? api_printable(slice_str(c->admin.err.text)) : NULL);
+}
+
+json_t *api_resend_dead_letters(struct api_call *c)
+{
+	const char *group = api_name(c, "group"), *to = api_required(c, "to");
+	json_t *letters = json_object_get(c->input, "letters"), *letter;
+	size_t i;
+	if (!group || !to)
+		return NULL;
+	if (strcmp(to, "group") != 0 && strcmp(to, "topic") != 0)
+		return api_fail(c, API_INVALID, "\"to\" must be \"group\" or \"topic\"");
+	if (json_array_size(letters) == 0 || json_array_size(letters) > RESEND_LETTERS_MAX)
+		return api_fail(c, API_INVALID, "\"letters\" must list 1 to %d dead letters",
+				RESEND_LETTERS_MAX);
+	json_t *outcomes = json_array();
+	c->admin.resend = to;
+	json_array_foreach(letters, i, letter)
+		json_array_append_new(outcomes, resend_one(c, group, letter));
+	c->admin.refusal.code = 0; /* each outcome has its own reason */
+	return json_pack("{so}", "rows", outcomes);
+}

@@ -1,0 +1,198 @@
+/* Consumer groups: the list, one group's members and queues, and changes. */
+#include "admin/admin_summary.h"
+#include "common/moment.h"
+#include "console/api/api.h"
+#include "console/api/list.h"
+
+json_t *api_groups(struct api_call *c)
+{
+	json_t *all = admin_summarize_groups(&c->admin, api_text(c, "topic"));
+	json_t *rows = json_array(), *row;
+	bool only_dead_letters = api_text(c, "dead") != NULL;
+	size_t i;
+	json_array_foreach(all, i, row)
+		if (!only_dead_letters || json_get_i64(row, "dead_letters", 0) > 0)
+			json_array_append(rows, row);
+	json_decref(all);
+	return list_page(c, rows, only_dead_letters ? "-dead_letters" : "-lag");
+}
+
+/* ---- one group ---- */
+
+/* Sets `member` of the rows for the queue that the JSON object `queue` names. */
+static void annotate_queue(json_t *rows, const json_t *queue, const char *member, json_t *value)
+{
+	json_t *row;
+	size_t i;
+	json_array_foreach(rows, i, row)
+		if (json_equal(json_object_get(row, "topic"), json_object_get(queue, "topic")) &&
+		    json_equal(json_object_get(row, "broker"),
+			       json_object_get(queue, "brokerName")) &&
+		    json_equal(json_object_get(row, "queue"), json_object_get(queue, "queueId")))
+			json_object_set(row, member, value);
+}
+
+static void annotate_ages(struct admin *a, const char *address, const char *const *fields,
+			  json_t *rows)
+{
+	json_t *root = admin_ask_json(a, address, REQ_QUERY_CONSUME_TIME_SPAN, fields), *span;
+	size_t i;
+	json_array_foreach(json_object_get(root, "consumeTimeSpanSet"), i, span)
+		annotate_queue(rows, json_object_get(span, "messageQueue"), "age_ms",
+			       json_object_get(span, "delayTime"));
+	json_decref(root);
+}
+
+/* Only the members know which queues they have taken, so the broker has to ask them. */
+static void annotate_owners(struct admin *a, const char *address, const char *const *fields,
+			    json_t *rows)
+{
+	json_t *root = admin_ask_json(a, address, REQ_INVOKE_BROKER_TO_GET_CONSUMER_STATUS, fields);
+	const char *client, *key;
+	json_t *queues, *offset;
+	json_object_foreach(json_object_get(root, "consumerTable"), client, queues) {
+		json_t *owner = json_string(client);
+		json_object_foreach(queues, key, offset) {
+			json_t *queue = json_read(slice_str(key), NULL);
+			annotate_queue(rows, queue, "owner", owner);
+			json_decref(queue);
+		}
+		json_decref(owner);
+	}
+	json_decref(root);
+}
+
+/* Sends one request per broker and topic of the page. A failure leaves the column empty. */
+static void annotate_page(struct api_call *c, const char *group, json_t *rows)
+{
+	struct admin *a = &c->admin;
+	struct mosaic_error refusal = a->refusal;
+	bool wants_owners = api_text(c, "owners") != NULL;
+	json_t *seen = json_object(), *row;
+	size_t i;
+	json_array_foreach(rows, i, row) {
+		const char *topic = json_string_value(json_object_get(row, "topic"));
+		const struct admin_broker *b =
+			api_find_broker(c, json_string_value(json_object_get(row, "broker")));
+		const char *const fields[] = { "topic", topic, "group", group, NULL };
+		char key[512];
+		if (!b || !topic)
+			continue;
+		snprintf(key, sizeof(key), "%s %s", b->name, topic);
+		if (json_object_get(seen, key))
+			continue;
+		json_object_set_new(seen, key, json_true());
+		annotate_ages(a, b->address, fields, rows);
+		if (wants_owners && !json_object_get(row, "owner") && !api_is_overdue(c))
+			annotate_owners(a, b->address, fields, rows);
+	}
+	json_decref(seen);
+	a->refusal = refusal;
+}
+
+/* Adds the members and subscriptions that the first broker with a member knows. */
+static void add_members(struct admin *a, const char *group, json_t *result)
+{
+	const char *const fields[] = { "consumerGroup", group, NULL };
+	json_t *root = NULL, *subscriptions = json_array(), *subscription;
+	const char *topic;
+	ADMIN_EACH_BROKER(a, b)
+		if (!root)
+			root = admin_ask_json(a, b->address, REQ_GET_CONSUMER_CONNECTION_LIST,
+					      fields);
+	json_t *members = json_incref(json_object_get(root, "connectionSet"));
+	json_object_foreach(json_object_get(root, "subscriptionTable"), topic, subscription)
+		if (strcmp(admin_topic_kind(a->brokers, topic), "retry") != 0)
+			json_array_append_new(
+				subscriptions,
+				json_pack("{ss sO?}", "topic", topic, "expression",
+					  json_object_get(subscription, "subString")));
+	json_object_set_new(result, "members", members ? members : json_array());
+	json_object_set_new(result, "subscriptions", subscriptions);
+	json_object_set(result, "model", json_object_get(root, "messageModel"));
+	json_decref(root);
+}
+
+static json_t *summarize_queues(const json_t *queues)
+{
+	json_t *topics = json_object(), *names = json_array(), *queue;
+	uint64_t lag = 0;
+	size_t i;
+	json_array_foreach(queues, i, queue) {
+		json_t *topic = json_object_get(queue, "topic");
+		int64_t of_queue = json_get_i64(queue, "lag", 0);
+		lag += of_queue > 0 ? (uint64_t)of_queue : 0;
+		if (!json_is_string(topic) || json_object_get(topics, json_string_value(topic)))
+			continue;
+		json_object_set(topics, json_string_value(topic), topic);
+		json_array_append(names, topic);
+	}
+	json_decref(topics);
+	return json_pack("{sI so}", "lag", (json_int_t)lag, "topics", names);
+}
+
+static bool group_exists(struct admin *a, const char *group)
+{
+	ADMIN_EACH_BROKER(a, b)
+		if (admin_has_group(a, b, group))
+			return true;
+	(void)err_set(&a->err, MOSAIC_E_NOTFOUND, "group %s does not exist on any broker", group);
+	return false;
+}
+
+json_t *api_group(struct api_call *c)
+{
+	const char *group = api_name(c, "group");
+	json_t *shown = api_run(c, admin_group, group, NULL);
+	if (!group || (!shown && !group_exists(&c->admin, group)))
+		return NULL;
+	json_t *queues = shown ? json_incref(json_object_get(shown, "progress")) : json_array();
+	json_t *totals = summarize_queues(queues);
+	json_t *result = list_page(c, queues, "-lag");
+	json_object_update_new(result, totals);
+	add_members(&c->admin, group, result);
+	annotate_page(c, group, json_object_get(result, "rows"));
+	json_decref(shown);
+	return result;
+}
+
+/* ---- changes ---- */
+
+static void read_reset_target(struct api_call *c)
+{
+	struct admin *a = &c->admin;
+	a->to = api_required(c, "to");
+	if (a->to && moment_parse("\"to\"", a->to, &a->to_ms, &a->err) != 0)
+		api_fail(c, API_INVALID, "%s", a->err.text);
+}
+
+json_t *api_preview_reset(struct api_call *c)
+{
+	uint64_t skipped = 0, again = 0;
+	json_t *move;
+	size_t i;
+	read_reset_target(c);
+	c->admin.is_dry = true;
+	json_t *moves = api_run(c, admin_reset_offsets, api_name(c, "group"), api_name(c, "topic"));
+	if (!moves)
+		return NULL;
+	json_array_foreach(moves, i, move) {
+		skipped += (uint64_t)json_get_i64(move, "skipped", 0);
+		again += (uint64_t)json_get_i64(move, "again", 0);
+	}
+	json_t *result = list_page(c, moves, "broker");
+	json_object_set_new(result, "skipped", json_integer((json_int_t)skipped));
+	json_object_set_new(result, "again", json_integer((json_int_t)again));
+	return result;
+}
+
+json_t *api_reset_offsets(struct api_call *c)
+{
+	read_reset_target(c);
+	return api_change(c, admin_reset_offsets, api_name(c, "group"), api_name(c, "topic"));
+}
+
+json_t *api_delete_group(struct api_call *c)
+{
+	return api_change(c, admin_delete_group, api_name(c, "group"), NULL);
+}

@@ -1,0 +1,138 @@
+/* Topics: the list, one topic's queues, changes, and a test message. */
+#include "admin/admin_summary.h"
+#include "console/api/api.h"
+#include "console/api/list.h"
+#include "metadata/topics.h"
+#include "wire/props.h"
+#include <inttypes.h>
+#include <sys/random.h>
+#include <time.h>
+
+json_t *api_topics(struct api_call *c)
+{
+	json_t *all = admin_summarize_topics(&c->admin), *rows = json_array(), *row;
+	size_t i;
+	json_array_foreach(all, i, row) {
+		bool is_normal = slice_is(json_get_str(row, "kind"), "normal");
+		if (is_normal) /* the filter "norm" must not match every topic */
+			json_object_del(row, "kind");
+		if (is_normal || api_text(c, "all"))
+			json_array_append(rows, row);
+	}
+	json_decref(all);
+	return list_page(c, rows, "topic");
+}
+
+static json_t *topic_settings(struct admin *a, const char *topic)
+{
+	const char *const fields[] = { "topic", topic, NULL };
+	ADMIN_EACH_BROKER(a, b) {
+		json_t *config = admin_ask_json(a, b->address, REQ_GET_TOPIC_CONFIG, fields);
+		if (config)
+			return config;
+	}
+	return NULL;
+}
+
+json_t *api_topic(struct api_call *c)
+{
+	const char *topic = api_name(c, "topic");
+	json_t *queues = api_run(c, admin_topic, topic, NULL), *queue;
+	uint64_t messages = 0;
+	size_t i;
+	if (!queues)
+		return NULL;
+	json_array_foreach(queues, i, queue)
+		messages += (uint64_t)json_get_i64(queue, "messages", 0);
+	json_t *settings = topic_settings(&c->admin, topic);
+	json_t *facts = json_pack("{sI sI sI sI}", "messages", (json_int_t)messages,
+				  "queues", (json_int_t)json_array_size(queues),
+				  "write_queues",
+				  (json_int_t)json_get_i64(settings, "writeQueueNums", 0),
+				  "perm", (json_int_t)json_get_i64(settings, "perm", 0));
+	json_t *result = list_page(c, queues, "broker");
+	json_object_update_new(result, facts);
+	json_decref(settings);
+	return result;
+}
+
+json_t *api_save_topic(struct api_call *c)
+{
+	const char *perm = api_text(c, "perm");
+	if (perm && strcmp(perm, "r") != 0 && strcmp(perm, "w") != 0 && strcmp(perm, "rw") != 0)
+		return api_fail(c, API_INVALID, "\"perm\" must be \"r\", \"w\" or \"rw\"");
+	c->admin.perm = perm;
+	c->admin.queues = api_number(c, "queues", 1, TOPIC_QUEUES_MAX, 0);
+	return api_change(c, admin_create_topic, api_name(c, "topic"), NULL);
+}
+
+json_t *api_delete_topic(struct api_call *c)
+{
+	/* Without a broker to refuse the deletion, a NameServer would still drop the route. */
+	json_t *queues = api_run(c, admin_topic, api_name(c, "topic"), NULL);
+	if (!queues)
+		return NULL;
+	json_decref(queues);
+	return api_change(c, admin_delete_topic, api_name(c, "topic"), NULL);
+}
+
+/* ---- a test message ---- */
+
+static void add_property(struct api_call *c, struct buf *props, const char *name, const char *input)
+{
+	const char *value = api_text(c, input);
+	if (value && strpbrk(value, "\1\2"))
+		api_fail(c, API_INVALID, "\"%s\" must not contain the bytes 1 and 2", input);
+	else if (value)
+		buf_printf(props, "%s\1%s\2", name, value);
+}
+
+/* Returns a master that has the topic. A send to any other broker might create the topic there. */
+static struct admin_broker *master_with_topic(struct admin *a, const char *topic)
+{
+	const char *const fields[] = { "topic", topic, NULL };
+	json_t *route = NULL, *data;
+	struct admin_broker *found = NULL;
+	char namesrv[ADMIN_ADDRESS_BYTES];
+	size_t i;
+	for (const char *list = a->namesrv; !route && admin_next_namesrv(&list, namesrv);)
+		route = admin_ask_json(a, namesrv, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
+	json_array_foreach(json_object_get(route, "queueDatas"), i, data)
+		ADMIN_EACH_BROKER(a, b)
+			if (b->id == 0 && !b->is_silent &&
+			    slice_is(json_get_str(data, "brokerName"), b->name) &&
+			    (json_get_i64(data, "perm", 0) & PERM_WRITE) != 0)
+				found = b;
+	if (route && !found)
+		(void)err_set(&a->err, MOSAIC_E_NOTFOUND,
+			      "no master accepts messages for topic %s", topic);
+	json_decref(route);
+	return found;
+}
+
+json_t *api_send_message(struct api_call *c)
+{
+	struct admin_answer answer = { .body = BUF_INIT, .field = "msgId" };
+	const char *topic = api_name(c, "topic"), *body = api_required(c, "body");
+	struct buf props = BUF_INIT;
+	uint64_t id[2];
+	char born[24];
+	if (getrandom(id, sizeof(id), 0) != (ssize_t)sizeof(id))
+		return api_fail(c, API_UNAVAILABLE, "the system provides no random numbers");
+	buf_printf(&props, PROP_UNIQ_KEY "\1%016" PRIX64 "%016" PRIX64 "\2", id[0], id[1]);
+	add_property(c, &props, PROP_TAGS, "tag");
+	add_property(c, &props, PROP_KEYS, "keys");
+	snprintf(born, sizeof(born), "%" PRId64, (int64_t)time(NULL) * 1000);
+	const char *const fields[] = { "producerGroup", "mosaic-console", "topic", topic,
+				       "defaultTopic", topic, "defaultTopicQueueNums", "1",
+				       "queueId", "-1", "sysFlag", "0", "flag", "0",
+				       "bornTimestamp", born, "properties", buf_cstr(&props),
+				       NULL };
+	struct admin_broker *b =
+		c->failure == API_NO_FAILURE ? master_with_topic(&c->admin, topic) : NULL;
+	bool is_sent = b && admin_ask(&c->admin, b->address, REQ_SEND_MESSAGE, fields,
+				      slice_str(body), &answer) == 0;
+	buf_free(&answer.body);
+	buf_free(&props);
+	return is_sent ? json_pack("{ss ss}", "broker", b->name, "offset_id", answer.value) : NULL;
+}

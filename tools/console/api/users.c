@@ -1,0 +1,84 @@
+/* Access control: users with their rules, recent refusals, and the rule that decides a request. */
+#include "console/api/api.h"
+#include "console/api/list.h"
+
+/* Copies only the members that the page shows, because the response may contain the secret. */
+static void add_user(json_t *users, json_t *rows, const json_t *user)
+{
+	const char *name = json_string_value(json_object_get(user, "username"));
+	if (!name || json_object_get(users, name))
+		return;
+	json_t *row = json_pack("{ss sO? sO?}", "user", name, "type",
+				json_object_get(user, "userType"), "status",
+				json_object_get(user, "userStatus"));
+	json_object_set(users, name, row);
+	json_array_append_new(rows, row);
+}
+
+static void add_rules(json_t *users, const json_t *acl)
+{
+	const char *subject = json_string_value(json_object_get(acl, "subject"));
+	json_t *policy;
+	size_t i;
+	if (!subject || strncmp(subject, "User:", strlen("User:")) != 0)
+		return;
+	json_t *row = json_object_get(users, subject + strlen("User:"));
+	if (!row || json_object_get(row, "rules"))
+		return;
+	json_t *rules = json_array();
+	json_array_foreach(json_object_get(acl, "policies"), i, policy)
+		json_array_extend(rules, json_object_get(policy, "entries"));
+	json_object_set_new(row, "rules", rules);
+}
+
+json_t *api_users(struct api_call *c)
+{
+	json_t *users = json_object(), *rows = json_array(), *item;
+	size_t i;
+	ADMIN_EACH_BROKER(&c->admin, b) {
+		json_t *listed = admin_hear(&c->admin, b, REQ_AUTH_LIST_USER, NULL, 0);
+		json_t *acls = listed ? admin_hear(&c->admin, b, REQ_AUTH_LIST_ACL, NULL, 0) : NULL;
+		json_array_foreach(listed, i, item)
+			add_user(users, rows, item);
+		json_array_foreach(acls, i, item)
+			add_rules(users, item);
+		json_decref(listed);
+		json_decref(acls);
+	}
+	json_decref(users);
+	return list_page(c, rows, "user");
+}
+
+json_t *api_refusals(struct api_call *c)
+{
+	struct admin *a = &c->admin;
+	json_t *rows = json_array(), *row;
+	size_t i;
+	for (struct admin_broker *b = a->brokers; b < a->brokers + a->n_brokers; b++) {
+		json_t *root = admin_hear(a, b, REQ_MOSAIC_LIST_REFUSALS, NULL, 0);
+		json_array_foreach(json_object_get(root, "refusals"), i, row) {
+			json_object_set_new(row, "broker", api_printable(slice_str(b->name)));
+			json_array_append(rows, row);
+		}
+		json_decref(root);
+	}
+	return list_page(c, rows, "-time");
+}
+
+json_t *api_explain(struct api_call *c)
+{
+	const char *address = api_text(c, "address");
+	const char *const fields[] = { "user", api_required(c, "user"),
+				       "resource", api_required(c, "resource"),
+				       "actions", api_required(c, "action"),
+				       address ? "address" : NULL, address, NULL };
+	if (c->failure != API_NO_FAILURE)
+		return NULL;
+	json_t *rows = json_array();
+	ADMIN_EACH_BROKER(&c->admin, b) {
+		json_t *decision = admin_hear(&c->admin, b, REQ_MOSAIC_EXPLAIN_ACCESS, fields, 0);
+		json_object_set_new(decision, "broker", api_printable(slice_str(b->name)));
+		json_array_append_new(rows, decision);
+	}
+	return json_pack("{so}", "rows", rows);
+}

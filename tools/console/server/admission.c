@@ -1,0 +1,234 @@
+/*
+ * The console's connections come from the server's machine, so a broker may treat an unsigned
+ * request as a local administrator's. A call from another machine is therefore always signed, and
+ * reaches only brokers that have just confirmed that they enforce this user's rights.
+ */
+#include "console/server/admission.h"
+#include <strings.h>
+
+static bool refuse(struct api_call *c, enum api_failure failure, const char *text)
+{
+	api_fail(c, failure, "%s", text);
+	return false;
+}
+
+/* ---- origin ---- */
+
+/* Programs other than browsers send neither header. */
+static bool is_same_origin(const struct http_request *request)
+{
+	const char *site = http_header(request, "Sec-Fetch-Site");
+	const char *origin = http_header(request, "Origin"), *host = http_header(request, "Host");
+	if (site)
+		return strcmp(site, "same-origin") == 0;
+	if (!origin)
+		return true;
+	const char *authority = strstr(origin, "://");
+	return authority && host && strcasecmp(authority + strlen("://"), host) == 0;
+}
+
+bool admit_origin(const struct console *console, struct api_call *c)
+{
+	const struct http_request *request = c->request;
+	/* A page of another site can add this header only after a CORS preflight, which fails. */
+	if (!http_header(request, "X-Mosaic-Console"))
+		return refuse(c, API_ORIGIN, "the request lacks the header \"X-Mosaic-Console\"");
+	if (!is_same_origin(request))
+		return refuse(c, API_ORIGIN, "the request comes from a page of another site");
+	if (!request->is_local && !console->has_access)
+		return refuse(c, API_ORIGIN,
+			      "without an \"access\" section in the configuration, the console is "
+			      "available only on the server's own machine");
+	if (!request->is_local && !request->is_secure)
+		return refuse(c, API_INSECURE,
+			      "logging in from another machine needs HTTPS; set "
+			      "\"http.certificate\", or list a TLS proxy in \"http.proxies\"");
+	return true;
+}
+
+/* ---- the user ---- */
+
+static const char *token_of(const struct http_request *request)
+{
+	const char *value = http_header(request, "Authorization");
+	return value && strncmp(value, "Bearer ", 7) == 0 ? value + 7 : NULL;
+}
+
+static const char *unless_empty(const struct buf *text)
+{
+	return text->len > 0 ? (const char *)text->data : NULL;
+}
+
+/* Uses nothing from the environment, which may hold the credentials of the server's account.
+ * `login` is NULL for an anonymous call. */
+static bool connect_as(const struct console *console, struct api_call *c,
+		       const struct console_login *login)
+{
+	struct admin *a = &c->admin;
+	if (!atomic_load(&console->is_started))
+		return refuse(c, API_UNAVAILABLE, "the server is still starting; try again soon");
+	a->namesrv = (const char *)console->namesrv.data;
+	const struct mosaic_client_options options = { .struct_size = sizeof(options),
+						       .namesrv = a->namesrv,
+						       .max_message = 15u << 20 };
+	const struct mosaic_credentials credentials = {
+		.struct_size = sizeof(credentials),
+		.access_key = login ? login->user : NULL,
+		.secret_key = login ? login->secret : NULL,
+	};
+	const struct mosaic_tls_options tls = {
+		.struct_size = sizeof(tls),
+		.trust = unless_empty(&console->tls_trust),
+		.server_name = unless_empty(&console->tls_server_name),
+	};
+	if (mosaic_client_create(&options, &a->client, &a->err) == 0 &&
+	    (!login || mosaic_client_use_credentials(a->client, &credentials, &a->err) == 0) &&
+	    (!console->dials_tls || mosaic_client_use_tls(a->client, &tls, &a->err) == 0) &&
+	    mosaic_client_start(a->client, &a->err) == 0 && admin_brokers(a) == 0)
+		return true;
+	api_fail(c, a->refusal.code != 0 ? API_LOGIN : API_UNAVAILABLE, "%s", a->err.text);
+	return false;
+}
+
+/* The number of brokers that gave each kind of response to MOSAIC_WHO_AM_I. */
+struct identity_check {
+	uint32_t enforcing;  /* accept the caller and apply the caller's rights */
+	uint32_t permissive; /* allow everything to everybody */
+	uint32_t refusing;
+};
+
+static void check_broker(struct api_call *c, struct admin_broker *b, const char *user,
+			 struct identity_check *check)
+{
+	struct admin *a = &c->admin;
+	json_t *who = admin_ask_json(a, b->address, REQ_MOSAIC_WHO_AM_I, NULL);
+	bool enforces = slice_is(json_get_str(who, "mode"), "enforce");
+	bool is_confirmed = enforces && (!user || slice_is(json_get_str(who, "user"), user));
+	bool is_permissive = who ? !enforces : a->code == RES_REQUEST_CODE_NOT_SUPPORTED;
+	check->enforcing += is_confirmed;
+	check->permissive += is_permissive;
+	check->refusing += a->code == RES_NO_PERMISSION || (enforces && !is_confirmed);
+	b->is_silent = !is_confirmed && !(is_permissive && c->request->is_local);
+	if (b->is_silent && (who || is_permissive))
+		(void)err_set(&a->err, MOSAIC_E_UNSUPPORTED,
+			      "%s does not enforce access control for this user", b->address);
+	if (b->is_silent)
+		admin_miss(a, b->name, "the console skips this broker");
+	json_decref(who);
+}
+
+/* Marks the brokers that the call must not use as silent. Returns false if none is left. */
+static bool check_identity(struct api_call *c, const char *user, struct identity_check *check)
+{
+	struct admin *a = &c->admin;
+	for (uint32_t i = 0; i < a->n_brokers; i++)
+		check_broker(c, &a->brokers[i], user, check);
+	a->refusal.code = 0;
+	if (check->enforcing > 0 || (check->permissive > 0 && c->request->is_local))
+		return true;
+	if (check->refusing > 0)
+		return refuse(c, API_LOGIN, user ? "the brokers refuse this user name or secret"
+						 : "the brokers require a login");
+	if (check->permissive > 0)
+		return refuse(c, API_ORIGIN,
+			      "no broker enforces access control, so the console is available only "
+			      "on the server's own machine");
+	api_fail(c, API_UNAVAILABLE, "no broker responds: %s", a->err.text);
+	return false;
+}
+
+/* A call from another machine does not reach the permissive brokers at all. */
+static bool may_change(const struct console *console, const struct api_call *c,
+		       const struct identity_check *check)
+{
+	return console->allows_changes || check->permissive == 0 || !c->request->is_local;
+}
+
+/* `check` is NULL if the caller does not need it. */
+static bool admit(struct console *console, struct api_call *c, struct identity_check *check)
+{
+	const char *token = token_of(c->request);
+	struct identity_check unused = { 0 };
+	struct console_login login;
+	if (!token && !c->request->is_local)
+		return refuse(c, API_LOGIN, "log in to use the console from another machine");
+	if (!token)
+		return connect_as(console, c, NULL) && (!check || check_identity(c, NULL, check));
+	if (!sessions_find(console->sessions, token, c->began_ms / 1000, &login))
+		return refuse(c, API_LOGIN, "the session has ended; log in again");
+	bool is_connected = connect_as(console, c, &login);
+	memcpy(c->user, login.user, sizeof(login.user));
+	explicit_bzero(&login, sizeof(login));
+	return is_connected && check_identity(c, c->user, check ? check : &unused);
+}
+
+bool admit_user(struct console *console, struct api_call *c, bool is_change)
+{
+	struct identity_check check = { 0 };
+	if (!admit(console, c, is_change ? &check : NULL))
+		return false;
+	return !is_change || may_change(console, c, &check) ||
+	       refuse(c, API_READ_ONLY,
+		      "the console is read-only, because a broker does not enforce access control; "
+		      "enable access control, or set \"http.changes\" to true");
+}
+
+/* ---- endpoints ---- */
+
+json_t *admission_describe(struct console *console, struct api_call *c)
+{
+	struct identity_check check = { 0 };
+	if (!admit(console, c, &check))
+		return NULL;
+	return json_pack("{ss ss? sb sb ss?}", "version", MOSAIC_VERSION,
+			 "user", c->user[0] != '\0' ? c->user : NULL,
+			 "has_access", console->has_access || check.enforcing > 0,
+			 "may_change", may_change(console, c, &check),
+			 "cluster", c->admin.brokers[0].cluster);
+}
+
+static json_t *open_session(struct console *console, struct api_call *c,
+			    const struct console_login *login)
+{
+	struct identity_check check = { 0 };
+	char token[SESSION_TOKEN_BYTES];
+	if (!connect_as(console, c, login) || !check_identity(c, login->user, &check))
+		return NULL;
+	if (check.enforcing == 0 && check.refusing > 0)
+		return api_fail(c, API_LOGIN, "the brokers refuse this user name or secret");
+	if (check.enforcing == 0)
+		return api_fail(c, API_INVALID,
+				"no broker enforces access control, so there is no need to log in");
+	if (!sessions_open(console->sessions, login, c->began_ms / 1000, token))
+		return api_fail(c, API_UNAVAILABLE, "the system provides no random numbers");
+	return json_pack("{ss}", "token", token);
+}
+
+json_t *admission_log_in(struct console *console, struct api_call *c)
+{
+	const char *user = api_required(c, "user"), *secret = api_required(c, "secret");
+	struct console_login login = { 0 };
+	if (!user || !secret)
+		return NULL;
+	if (strlen(user) >= sizeof(login.user) || strlen(secret) >= sizeof(login.secret))
+		return api_fail(c, API_INVALID,
+				"a user name may have at most %zu bytes, and a secret at most %zu",
+				sizeof(login.user) - 1, sizeof(login.secret) - 1);
+	if (!sessions_count_attempt(console->sessions, c->request->client, c->began_ms / 1000))
+		return api_fail(c, API_TOO_MANY, "too many logins have failed; wait one minute");
+	memcpy(login.user, user, strlen(user));
+	memcpy(login.secret, secret, strlen(secret));
+	json_t *result = open_session(console, c, &login);
+	explicit_bzero(&login, sizeof(login));
+	if (result)
+		sessions_refund_attempt(console->sessions, c->request->client);
+	return result;
+}
+
+json_t *admission_log_out(struct console *console, struct api_call *c)
+{
+	const char *token = token_of(c->request);
+	if (token)
+		sessions_close(console->sessions, token);
+	return json_object();
+}

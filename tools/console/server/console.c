@@ -1,0 +1,101 @@
+#include "console/server/console.h"
+#include "base/mem.h"
+#include "console/server/assets.h"
+#include "console/server/endpoints.h"
+#include "console/server/state.h"
+#include <stdlib.h>
+
+/* Appends the option's value, and nothing if the plugin has no option of this name. */
+static void append_option(const struct plugin_instance *instance, const char *name, struct buf *out)
+{
+	const struct mosaic_plugin *plugin = &instance->plugin->desc;
+	for (uint32_t i = 0; i < plugin->n_options; i++)
+		if (strcmp(plugin->options[i].name, name) == 0)
+			value_print(&plugin->options[i], instance->options, out);
+}
+
+/* The console verifies servers as this process does. It never presents the process's certificate,
+ * because brokers would give the console the rights of the certificate's user. */
+static void copy_tls_settings(struct console *console, const struct plugin_instance *transport)
+{
+	struct buf dial = BUF_INIT;
+	append_option(transport, "dial", &dial);
+	append_option(transport, "trust", &console->tls_trust);
+	append_option(transport, "serverName", &console->tls_server_name);
+	console->dials_tls = strcmp(buf_cstr(&dial), "tls") == 0;
+	buf_free(&dial);
+	(void)buf_cstr(&console->tls_trust);
+	(void)buf_cstr(&console->tls_server_name);
+}
+
+struct console *console_create(const struct config *config)
+{
+	struct console *console = mem_alloc(sizeof(*console));
+	console->has_access = config->access.auth.plugin != NULL;
+	console->allows_changes = config->http.changes;
+	console->sessions = sessions_create();
+	copy_tls_settings(console, config->n_brokers > 0 ? &config->brokers[0].transport
+							 : &config->namesrv.transport);
+	return console;
+}
+
+void console_destroy(struct console *console)
+{
+	if (!console)
+		return;
+	sessions_destroy(console->sessions);
+	buf_free(&console->tls_trust);
+	buf_free(&console->tls_server_name);
+	buf_free(&console->namesrv);
+	free(console);
+}
+
+/* Port 0 stands for the port that this process's NameServer has bound. */
+static void add_namesrv(struct buf *list, const char *address, uint32_t own_port)
+{
+	char host[256];
+	uint32_t port;
+	if (value_parse_address(address, host, sizeof(host), &port) != 0)
+		return;
+	const char *dialed = strcmp(host, "0.0.0.0") == 0 ? "127.0.0.1"
+			     : strcmp(host, "::") == 0	  ? "::1"
+							  : host;
+	buf_append_str(list, list->len > 0 ? ";" : "");
+	buf_printf(list, strchr(dialed, ':') ? "[%s]:%u" : "%s:%u", dialed, port ? port : own_port);
+}
+
+void console_start(struct console *console, const struct config *config, uint32_t namesrv_port)
+{
+	if (atomic_load(&console->is_started))
+		return;
+	if (config->n_brokers == 0)
+		add_namesrv(&console->namesrv, config->namesrv.listen, namesrv_port);
+	for (uint32_t i = 0; config->n_brokers > 0 && i < config->brokers[0].namesrv.count; i++)
+		add_namesrv(&console->namesrv, config->brokers[0].namesrv.items[i], namesrv_port);
+	(void)buf_cstr(&console->namesrv);
+	atomic_store(&console->is_started, true);
+}
+
+static void serve_asset(void *ctx, const struct http_request *request,
+			struct http_response *response)
+{
+	const struct console *console = ctx;
+	if (request->is_local || console->has_access)
+		assets_serve(request->rest, response);
+	else
+		http_set_text(response, 403,
+			      "The console is available only on the server's own machine, because "
+			      "the configuration has no \"access\" section. Use an SSH tunnel, or "
+			      "enable access control.");
+}
+
+struct http_routes console_routes(struct console *console)
+{
+	static const struct http_route routes[] = {
+		{ .path = "/api/*", .methods = HTTP_GET | HTTP_POST, .lane = HTTP_LANE_WORKER,
+		  .handle = endpoints_serve },
+		{ .path = "/*", .methods = HTTP_GET, .lane = HTTP_LANE_INLINE,
+		  .handle = serve_asset },
+	};
+	return (struct http_routes){ routes, ARRAY_LEN(routes), console };
+}

@@ -1,0 +1,66 @@
+#include "console/server/endpoints.h"
+#include "console/api/api.h"
+#include "console/server/admission.h"
+
+struct api_endpoint {
+	const char *path;
+	enum http_method method;
+	json_t *(*run)(struct api_call *c); /* runs after admit_user() */
+	bool is_change;
+	json_t *(*run_without_user)(struct console *console, struct api_call *c);
+};
+
+static const struct api_endpoint endpoints[] = {
+	{ "session", HTTP_GET, .run_without_user = admission_describe },
+	{ "login", HTTP_POST, .run_without_user = admission_log_in },
+	{ "logout", HTTP_POST, .run_without_user = admission_log_out },
+	{ "problems", HTTP_GET, .run = api_problems },
+	{ "samples", HTTP_GET, .run = api_samples },
+	{ "brokers", HTTP_GET, .run = api_brokers },
+	{ "broker", HTTP_GET, .run = api_broker },
+	{ "clients", HTTP_GET, .run = api_clients },
+	{ "topics", HTTP_GET, .run = api_topics },
+	{ "topic", HTTP_GET, .run = api_topic },
+	{ "topic/save", HTTP_POST, .run = api_save_topic, .is_change = true },
+	{ "topic/delete", HTTP_POST, .run = api_delete_topic, .is_change = true },
+	{ "topic/send", HTTP_POST, .run = api_send_message, .is_change = true },
+	{ "groups", HTTP_GET, .run = api_groups },
+	{ "group", HTTP_GET, .run = api_group },
+	{ "group/reset-preview", HTTP_GET, .run = api_preview_reset },
+	{ "group/reset", HTTP_POST, .run = api_reset_offsets, .is_change = true },
+	{ "group/delete", HTTP_POST, .run = api_delete_group, .is_change = true },
+	/* Reads use POST if they take a cursor, which may be too long for a URL. */
+	{ "messages", HTTP_POST, .run = api_messages },
+	{ "message", HTTP_GET, .run = api_message },
+	{ "trace", HTTP_GET, .run = api_trace },
+	{ "dead-letters", HTTP_POST, .run = api_dead_letters },
+	{ "dead-letters/export", HTTP_POST, .run = api_export_dead_letters },
+	{ "dead-letters/resend", HTTP_POST, .run = api_resend_dead_letters, .is_change = true },
+	{ "users", HTTP_GET, .run = api_users },
+	{ "refusals", HTTP_GET, .run = api_refusals },
+	{ "explain", HTTP_GET, .run = api_explain },
+};
+
+static json_t *run_endpoint(struct console *console, struct api_call *c)
+{
+	for (const struct api_endpoint *e = endpoints; e < endpoints + ARRAY_LEN(endpoints); e++) {
+		if (strcmp(e->path, c->request->rest) != 0)
+			continue;
+		if (e->method != c->request->method)
+			return api_fail(c, API_METHOD, "this endpoint needs the method %s",
+					e->method == HTTP_GET ? "GET" : "POST");
+		if (!api_read_input(c))
+			return NULL;
+		if (!e->run)
+			return e->run_without_user(console, c);
+		return admit_user(console, c, e->is_change) ? e->run(c) : NULL;
+	}
+	return api_fail(c, API_NOT_FOUND, "the API has no endpoint at this path");
+}
+
+void endpoints_serve(void *ctx, const struct http_request *request, struct http_response *response)
+{
+	struct api_call call;
+	api_begin(&call, request);
+	api_end(&call, admit_origin(ctx, &call) ? run_endpoint(ctx, &call) : NULL, response);
+}

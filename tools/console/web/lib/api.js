@@ -1,0 +1,70 @@
+// Calls the server's API. The session token is kept per tab and is never sent as a cookie.
+/** @import { Session } from './types.js' */
+
+const TOKEN_KEY = 'mosaic.token';
+
+/** @type {Session} */
+export const session = { version: '', user: null, has_access: false, may_change: false, cluster: '' };
+
+let loginNeeded = () => {};
+
+export class ApiError extends Error {
+	/** @param {string} kind the API's "error", or "network" @param {string} text */
+	constructor(kind, text) {
+		super(text);
+		this.kind = kind;
+	}
+}
+
+/** @param {string} url @param {RequestInit} options */
+async function request(url, options) {
+	const token = sessionStorage.getItem(TOKEN_KEY);
+	const headers = new Headers({ 'X-Mosaic-Console': '1', 'Content-Type': 'application/json' });
+	if (token) headers.set('Authorization', `Bearer ${token}`);
+	const response = await fetch(`api/${url}`, { ...options, headers }).catch((error) => {
+		throw new ApiError('network', String(error));
+	});
+	if (!response.headers.get('Content-Type')?.startsWith('application/json'))
+		throw new ApiError('unavailable', `HTTP ${response.status}: ${(await response.text()).slice(0, 300)}`);
+	const body = await response.json();
+	if (response.ok) return body;
+	if (body.error === 'login' && url !== 'login') {
+		sessionStorage.removeItem(TOKEN_KEY);
+		loginNeeded();
+	}
+	throw new ApiError(body.error, body.text);
+}
+
+/** Returns "?a=1&b=2" for the values that are not empty. @param {Record<string, unknown>} values */
+export function queryString(values) {
+	const pairs = Object.entries(values).filter(([, value]) => value != null && value !== '');
+	return pairs.length > 0 ? `?${new URLSearchParams(pairs.map(([name, value]) => [name, String(value)]))}` : '';
+}
+
+/** @param {string} path @param {Record<string, unknown>} parameters @param {AbortSignal} [signal] */
+export function get(path, parameters = {}, signal = undefined) {
+	return request(path + queryString(parameters), { signal });
+}
+
+/** @param {string} path @param {Record<string, unknown>} body @param {AbortSignal} [signal] */
+export function post(path, body, signal) {
+	return request(path, { method: 'POST', body: JSON.stringify(body), signal });
+}
+
+/** Registers the function to call when the server demands a login. @param {() => void} callback */
+export function onLoginNeeded(callback) {
+	loginNeeded = callback;
+}
+
+export async function loadSession() {
+	Object.assign(session, await get('session'));
+}
+
+/** @param {string} user @param {string} secret */
+export async function logIn(user, secret) {
+	sessionStorage.setItem(TOKEN_KEY, (await post('login', { user, secret })).token);
+}
+
+export async function logOut() {
+	await post('logout', {}).finally(() => sessionStorage.removeItem(TOKEN_KEY));
+}

@@ -1,0 +1,21 @@
+// Looks up the text of the current language. The type checker verifies every key.
+import { en } from '../text/en.js';
+import { zh } from '../text/zh.js';
+import { language } from './preferences.js';
+
+/** @typedef {keyof typeof en} TextKey */
+
+/** Fills in {name} placeholders. A text of the form "singular|plural" is chosen by values.n.
+ * @param {TextKey} key @param {Record<string, string | number>} values */
+export function t(key, values = {}) {
+	const forms = (language() === 'zh' ? zh : en)[key].split('|');
+	const text = String(values.n) === '1' ? forms[0] : forms[forms.length - 1];
+	return text.replace(/\{(\w+)\}/g, (_, name) => String(values[name]));
+}
+
+/** Translates a value from the server, such as a state.
+ * @param {string} kind @param {string} value @param {string} fallback for a value without a text */
+export function term(kind, value, fallback = value) {
+	const key = `${kind}.${value}`;
+	return Object.hasOwn(en, key) ? t(/** @type {TextKey} */ (key)) : fallback;
+}

@@ -1,0 +1,52 @@
+// The shapes of the API's responses. This file contains only types.
+
+/** An integer. The server sends a string if a JavaScript number would round the value.
+ * @typedef {number | string} Int */
+
+/** @typedef {{warnings?: string[]}} Result */
+/** @template Row @typedef {Result & {rows: Row[]}} Rows */
+/** @template Row @typedef {Rows<Row> & {total: number, page: number, size: number, sort: string}} Page */
+/** @template Row @typedef {Rows<Row> & {cursor?: object, has_more: boolean}} Stream */
+
+/** @typedef {{version: string, user: string | null, has_access: boolean, may_change: boolean, cluster: string}} Session */
+/** @typedef {{check: string, severity: string, subject: string, text: string, fix?: string}} Problem */
+/** @typedef {Result & {step_ms: number, stored: number[], delivered: number[], lag: number[], disk: number[]}} Samples */
+
+/** @typedef {{broker: string, id: Int, address: string, role: string, state: string, version?: string,
+ *   stored_rate?: number, delivered_rate?: number, disk_ratio?: number, started_ms?: number, oldest_ms?: number,
+ *   log_bytes?: Int, behind_bytes?: Int, term?: Int}} Replica */
+/** @typedef {{client: string, role: string, group: string, address: string, language: string, version: number,
+ *   broker: string, user?: string, tls?: boolean}} Client */
+
+/** @typedef {{topic: string, kind?: string, brokers: number, queues: number, perm: number, messages: Int,
+ *   rate: number}} Topic */
+/** @typedef {{queue: number, broker: string, min_offset: Int, max_offset: Int, messages: Int,
+ *   last_message: number | null}} TopicQueue */
+/** @typedef {Page<TopicQueue> & {messages: Int, queues: number, write_queues: number, perm: number}} TopicDetails */
+
+/** @typedef {{group: string, members: number, model?: string, subscriptions_differ?: boolean, dead_letters: Int,
+ *   topics: number, lag: Int, age_ms?: number, rate?: number}} Group */
+/** @typedef {{topic: string, broker: string, queue: number, consumed: Int, max_offset: Int, lag: Int,
+ *   age_ms?: number, owner?: string}} GroupQueue */
+/** @typedef {{clientId: string, clientAddr: string, language: string, version: number,
+ *   mosaicSubscription?: string}} Member */
+/** @typedef {Page<GroupQueue> & {lag: Int, topics: string[], model?: string, members: Member[],
+ *   subscriptions: {topic: string, expression: string}[]}} GroupDetails */
+/** @typedef {{queue: number, broker: string, from: Int | null, to: Int, skipped: Int, again: Int}} OffsetMove */
+
+/** @typedef {{id: string, offset_id: string, topic: string, broker: string, queue: number, offset: Int,
+ *   stored_ms: number, tag: string | null, keys: string | null, bytes: number, attempts: number,
+ *   preview: string | null}} Message */
+/** @typedef {Result & Message & {born_ms: number, producer: string, properties: [string, string][],
+ *   body_bytes: number, body_hex: string}} MessageDetails */
+/** @typedef {Message & {origin: string, state: string}} DeadLetter */
+/** @typedef {{time: number | null, after_ms: number | null, step: string, who: string, where: string,
+ *   took_ms: number | null, outcome: string}} TraceStep */
+
+/** @typedef {{resource: string, actions: string | string[], sourceIps?: string[], decision: string}} Rule */
+/** @typedef {{user: string, type: string, status: string, rules?: Rule[]}} User */
+/** @typedef {{time: number, user: string | null, address: string, code: number, request?: string, resource: string,
+ *   reason: string, enforced: boolean, broker: string}} Refusal */
+/** @typedef {{broker: string, allowed: boolean, reason: string}} Decision */
+
+export {};

@@ -1,0 +1,36 @@
+// A list that grows page by page, for endpoints that return a cursor.
+/** @import { Children } from '../lib/dom.js' */
+/** @import { Route } from '../lib/router.js' */
+/** @import { Stream } from '../lib/types.js' */
+import { post } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { count } from '../lib/format.js';
+import { t } from '../lib/i18n.js';
+import { Panel } from './panel.js';
+import { button } from './parts.js';
+import { emptyState } from './states.js';
+
+/** Each reload() of the result appends the next page.
+ * @template Row
+ * @param {Route} route
+ * @param {{path: string, parameters: object, render: (rows: Row[]) => Children, empty: () => Children}} options */
+export function streamPanel(route, { path, parameters, render, empty }) {
+	/** @type {Stream<Row>} */
+	let loaded = { rows: [], has_more: false };
+	/** @param {AbortSignal} signal */
+	const load = async (signal) => {
+		/** @type {Stream<Row>} */
+		const page = await post(path, { ...parameters, cursor: loaded.cursor }, signal);
+		loaded = { ...page, rows: [...loaded.rows, ...page.rows] };
+		return loaded;
+	};
+	/** @param {Stream<Row>} data @returns {Children} */
+	const renderAll = ({ rows, cursor, has_more: hasMore }) => {
+		const more = hasMore && cursor && button(t('list.more'), () => panel.reload());
+		if (rows.length === 0) return more ? emptyState(t('list.noneYet'), t('list.noneYetHelp'), more) : empty();
+		const summary = t(hasMore && !cursor ? 'list.cut' : 'list.shown', { n: count(rows.length) });
+		return [render(rows), h('footer', { class: 'pager' }, summary, more)].flat();
+	};
+	const panel = new Panel({ signal: route.signal, load, render: renderAll });
+	return panel;
+}

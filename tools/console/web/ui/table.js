@@ -1,0 +1,54 @@
+// A table of rows, optionally with headers that sort.
+/** @import { Children } from '../lib/dom.js' */
+import { h } from '../lib/dom.js';
+
+/** `sort` is the name by which the server sorts the column. `kind` lists classes of table.css:
+ * number, mono, wide (takes the spare width and is truncated), wrap, minor (hidden on phones).
+ * @template Row
+ * @typedef {{title: Children, cell: (row: Row) => Children, sort?: string, kind?: string}} Column */
+/** @typedef {{current: string, change: (sort: string) => void}} Sorting */
+
+/** @template Row @param {Column<Row>} column @param {Sorting} [sorting] */
+function headerCell({ title, sort, kind }, sorting) {
+	const attributes = { scope: 'col', class: kind };
+	if (!sort || !sorting) return h('th', attributes, title);
+	const reversed = `-${sort}`;
+	const order = { [sort]: 'ascending', [reversed]: 'descending' }[sorting.current];
+	const first = kind?.includes('number') ? reversed : sort;
+	const second = first === sort ? reversed : sort;
+	const onclick = () => sorting.change(sorting.current === first ? second : first);
+	return h('th', { ...attributes, 'aria-sort': order }, h('button', { type: 'button', onclick }, title));
+}
+
+/** A click anywhere in a row follows the row's main link. @param {Event} event */
+function followRowLink({ target }) {
+	if (!(target instanceof Element) || target.closest('a, button, input, label')) return;
+	const main = target.closest('tr')?.querySelector('a.main');
+	if (main instanceof HTMLElement && getSelection()?.type !== 'Range') main.click();
+}
+
+/** @param {string} href @param {string} label */
+export function mainLink(href, label) {
+	return h('a', { class: 'main', href }, label);
+}
+
+/** @template Row @param {Column<Row>[]} columns @param {Row[]} rows @param {Sorting} [sorting] */
+export function table(columns, rows, sorting) {
+	const head = h(
+		'tr',
+		{},
+		columns.map((column) => headerCell(column, sorting)),
+	);
+	const body = rows.map((row) =>
+		h(
+			'tr',
+			{},
+			columns.map((column) => h('td', { class: column.kind }, column.cell(row))),
+		),
+	);
+	return h(
+		'div',
+		{ class: 'table-scroll' },
+		h('table', {}, h('thead', {}, head), h('tbody', { onclick: followRowLink }, body)),
+	);
+}

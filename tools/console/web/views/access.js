@@ -1,0 +1,138 @@
+// Access control: the users, recent refusals, and the rule that decides a request.
+/** @import { Route } from '../lib/router.js' */
+/** @import { Decision, Refusal, Rows, Rule, User } from '../lib/types.js' */
+/** @import { Column } from '../ui/table.js' */
+import { get, session } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { time } from '../lib/format.js';
+import { t } from '../lib/i18n.js';
+import { link, navigate } from '../lib/router.js';
+import { field, form, select, textInput } from '../ui/form.js';
+import { serverList } from '../ui/list.js';
+import { Panel } from '../ui/panel.js';
+import { badge, copyable, pageHeader, tabs } from '../ui/parts.js';
+import { emptyState } from '../ui/states.js';
+import { mainLink, table } from '../ui/table.js';
+
+const ACTIONS = ['Pub', 'Sub', 'Get', 'List', 'Create', 'Update', 'Delete'];
+
+/** @param {boolean} isAllowed */
+function decisionBadge(isAllowed) {
+	return isAllowed ? badge(t('access.allow'), 'ok') : badge(t('access.deny'), 'error');
+}
+
+/** @param {Rule} rule */
+function ruleLine({ resource, actions, sourceIps, decision }) {
+	const from = sourceIps?.length ? ` · ${sourceIps.join(', ')}` : '';
+	const details = h('span', { class: 'muted' }, [actions].flat().join(', ') + from);
+	return h('div', { class: 'rule' }, decisionBadge(decision === 'Allow'), h('code', {}, resource), details);
+}
+
+/** @param {User} user */
+function rulesCell({ type, rules }) {
+	if (type === 'Super') return t('access.everything');
+	return rules?.length ? rules.map(ruleLine) : h('span', { class: 'muted' }, t('access.noRules'));
+}
+
+/** @param {Route} route */
+function usersTab(route) {
+	/** @param {User} row */
+	const name = ({ user, status }) => [
+		mainLink(link(['access'], { tab: 'explain', user }), user),
+		status === 'disable' && badge(t('access.disabled'), 'warning'),
+	];
+	/** @type {Column<User>[]} */
+	const columns = [
+		{ title: t('column.user'), sort: 'user', cell: name },
+		{
+			title: t('access.type'),
+			sort: 'type',
+			kind: 'minor',
+			cell: (row) => t(row.type === 'Super' ? 'access.super' : 'access.normal'),
+		},
+		{ title: t('access.rules'), kind: 'wide wrap', cell: rulesCell },
+	];
+	const empty = () => emptyState(t('access.noUsers'), t('access.noUsersHelp'));
+	return [serverList(route, { path: 'users', filterLabel: t('access.filterUsers'), columns, empty })];
+}
+
+/** @param {Route} route */
+function refusalsTab(route) {
+	/** @param {Refusal} row */
+	const moment = ({ time: ms, user, resource }) =>
+		mainLink(link(['access'], { tab: 'explain', user, resource }), time(ms));
+	/** @param {Refusal} row */
+	const reason = (row) => [row.reason, !row.enforced && badge(t('access.reported'), 'warning')];
+	/** @type {Column<Refusal>[]} */
+	const columns = [
+		{ title: t('column.time'), sort: 'time', kind: 'time', cell: moment },
+		{ title: t('column.user'), sort: 'user', kind: 'short', cell: (row) => row.user || t('shell.anonymous') },
+		{ title: t('column.address'), sort: 'address', kind: 'mono minor', cell: (row) => row.address },
+		{ title: t('column.broker'), sort: 'broker', kind: 'minor', cell: (row) => row.broker },
+		{ title: t('access.resource'), sort: 'resource', kind: 'mono short minor', cell: (row) => row.resource },
+		{ title: t('access.reason'), kind: 'wide wrap', cell: reason },
+	];
+	const empty = () => emptyState(t('access.noRefusals'), t('access.noRefusalsHelp'));
+	return [serverList(route, { path: 'refusals', filterLabel: t('access.filterRefusals'), columns, empty })];
+}
+
+/** @param {Rows<Decision>} data */
+function renderDecisions({ rows }) {
+	/** @type {Column<Decision>[]} */
+	const columns = [
+		{ title: t('column.broker'), cell: (row) => row.broker },
+		{ title: t('access.decision'), cell: (row) => decisionBadge(row.allowed) },
+		{ title: t('access.reason'), kind: 'wide wrap', cell: (row) => row.reason },
+	];
+	return table(columns, rows);
+}
+
+/** @param {Route} route */
+function explainTab({ query, signal }) {
+	const question = form(
+		'card search fields',
+		(values) => navigate(link(['access'], { tab: 'explain', ...values })),
+		field(t('column.user'), textInput('user', { value: query.user, required: true })),
+		field(
+			t('access.action'),
+			select(
+				'action',
+				ACTIONS.map((action) => [action, action]),
+				query.action,
+			),
+		),
+		field(
+			t('access.resource'),
+			textInput('resource', { value: query.resource, required: true, placeholder: 'Topic:Orders' }),
+		),
+		field(t('access.address'), textInput('address', { value: query.address, placeholder: '192.0.2.7' })),
+		h('button', { class: 'button primary' }, t('access.check')),
+	);
+	const answer =
+		query.user && query.resource && query.action
+			? new Panel({ signal, load: (request) => get('explain', query, request), render: renderDecisions }).element
+			: emptyState(t('access.ask'), t('access.askHelp'));
+	return [question, h('section', { class: 'card' }, answer)];
+}
+
+/** @param {Route} route */
+export function accessView(route) {
+	const header = pageHeader(t('nav.access'), { lead: t('access.lead') });
+	if (!session.has_access)
+		return [
+			header,
+			h('section', { class: 'card' }, emptyState(t('access.off'), t('access.offHelp'), copyable('mosaic init'))),
+		];
+	const all = [
+		{ tab: 'users', label: t('access.users'), view: usersTab },
+		{ tab: 'refusals', label: t('access.refusals'), view: refusalsTab },
+		{ tab: 'explain', label: t('access.explain'), view: explainTab },
+	];
+	const current = all.find(({ tab }) => tab === route.query.tab) ?? all[0];
+	const links = all.map(({ tab, label }) => ({
+		href: link(['access'], { tab }),
+		label,
+		isCurrent: tab === current.tab,
+	}));
+	return [header, tabs(links), ...current.view(route)];
+}

@@ -1,0 +1,96 @@
+// Exports and resends dead letters, in batches of the size that the API accepts.
+/** @import { Route } from '../lib/router.js' */
+/** @import { DeadLetter } from '../lib/types.js' */
+/** @import { Column } from '../ui/table.js' */
+import { post } from '../lib/api.js';
+import { download, fill, h } from '../lib/dom.js';
+import { count } from '../lib/format.js';
+import { t, term } from '../lib/i18n.js';
+import { confirmChange } from '../ui/dialog.js';
+import { field, select } from '../ui/form.js';
+import { badge, button, notice } from '../ui/parts.js';
+import { errorNotice, warningsNotice } from '../ui/states.js';
+import { table } from '../ui/table.js';
+
+const RESEND_BATCH = 50;
+const UTF8_MARK = '\ufeff'; // spreadsheets need it to recognize UTF-8
+
+/** @param {Route} route @param {string} group @param {string} format @param {HTMLElement} status */
+async function exportLetters(route, group, format, status) {
+	const parts = format === 'csv' ? [UTF8_MARK] : [];
+	const warnings = [];
+	let total = 0;
+	let page;
+	do {
+		fill(status, notice('info', t('dead.exporting', { n: count(total) })));
+		page = await post('dead-letters/export', { group, format, cursor: page?.cursor }, route.signal);
+		parts.push(page.text);
+		warnings.push(...page.warnings);
+		total += page.count;
+	} while (page.has_more);
+	download(`${group}-dead-letters.${format}`, parts);
+	fill(status, notice('ok', t('dead.exported', { n: count(total) })), warningsNotice(warnings));
+}
+
+/** @param {Route} route @param {string} group @param {HTMLElement} status shows the progress */
+export function exportButtons(route, group, status) {
+	/** @param {string} format */
+	const run = async (format) => {
+		for (const one of buttons) one.disabled = true;
+		await exportLetters(route, group, format, status).catch((error) => fill(status, errorNotice(error)));
+		for (const one of buttons) one.disabled = false;
+	};
+	const buttons = [
+		button(t('dead.exportJson'), () => run('jsonl'), { symbol: 'download' }),
+		button(t('dead.exportCsv'), () => run('csv'), { symbol: 'download' }),
+	];
+	return buttons;
+}
+
+/** @typedef {{letter: DeadLetter, outcome: string, reason: string | null}} Outcome */
+
+/** @param {Outcome[]} outcomes */
+function resendReport(outcomes) {
+	const failed = outcomes.filter(({ outcome }) => outcome === 'failed').length;
+	/** @param {Outcome} row */
+	const result = ({ outcome, reason }) => [
+		badge(term('letter', outcome), reason ? 'error' : 'ok'),
+		reason && ` ${reason}`,
+	];
+	/** @type {Column<Outcome>[]} */
+	const columns = [
+		{ title: t('mode.key'), kind: 'mono short', cell: ({ letter }) => letter.keys ?? letter.id },
+		{ title: t('column.outcome'), kind: 'wide wrap', cell: result },
+	];
+	const summary = t('dead.resendReport', { done: outcomes.length - failed, failed });
+	return [notice(failed > 0 ? 'error' : 'ok', summary), h('div', { class: 'preview' }, table(columns, outcomes))];
+}
+
+/** @param {string} group @param {DeadLetter[]} letters @param {() => void} closed */
+export function resendLetters(group, letters, closed) {
+	const oldestFirst = letters.toReversed().sort((a, b) => a.stored_ms - b.stored_ms);
+	/** @param {Record<string, string>} values */
+	const apply = async ({ to }) => {
+		/** @type {Outcome[]} */
+		const outcomes = [];
+		for (let at = 0; at < letters.length; at += RESEND_BATCH) {
+			const batch = oldestFirst.slice(at, at + RESEND_BATCH);
+			const names = batch.map(({ broker, offset_id }) => ({ broker, offset_id }));
+			const { rows } = await post('dead-letters/resend', { group, to, letters: names });
+			outcomes.push(...batch.map((letter, i) => ({ letter, ...rows[i] })));
+		}
+		return resendReport(outcomes);
+	};
+	/** @type {[string, string][]} */
+	const targets = [
+		['group', t('dead.toGroup', { group })],
+		['topic', t('dead.toTopic')],
+	];
+	confirmChange({
+		title: t('dead.resendTitle', { n: letters.length }),
+		content: [h('p', {}, t('dead.resendHelp')), field(t('dead.to'), select('to', targets), t('dead.toHelp'))],
+		confirm: t('dead.resendCount', { n: letters.length }),
+		apply,
+		closed,
+	});
+}

@@ -1,0 +1,115 @@
+// The groups that have dead letters, and one group's dead letters.
+/** @import { Route } from '../lib/router.js' */
+/** @import { DeadLetter, Group } from '../lib/types.js' */
+/** @import { Column } from '../ui/table.js' */
+import { h } from '../lib/dom.js';
+import { count, UNKNOWN } from '../lib/format.js';
+import { t, term } from '../lib/i18n.js';
+import { link, navigate } from '../lib/router.js';
+import { serverList } from '../ui/list.js';
+import { badge, button, pageHeader } from '../ui/parts.js';
+import { emptyState } from '../ui/states.js';
+import { streamPanel } from '../ui/stream.js';
+import { mainLink, table } from '../ui/table.js';
+import { exportButtons, resendLetters } from './dead-letter-actions.js';
+import { groupColumns } from './groups.js';
+import { messageColumns } from './messages.js';
+
+function noDeadLetters() {
+	return emptyState(t('dead.empty'), t('dead.emptyHelp'));
+}
+
+/** @param {Route} route */
+export function deadLetterGroupsView(route) {
+	const { members, dead } = groupColumns();
+	/** @type {Column<Group>[]} */
+	const columns = [
+		{
+			title: t('column.group'),
+			sort: 'group',
+			kind: 'wide',
+			cell: (row) => mainLink(link(['dead-letters', row.group]), row.group),
+		},
+		members,
+		{ ...dead, kind: 'number', cell: (row) => count(row.dead_letters) },
+	];
+	return [
+		pageHeader(t('nav.deadLetters'), { lead: t('dead.lead') }),
+		serverList(route, {
+			path: 'groups',
+			parameters: { dead: '1' },
+			filterLabel: t('groups.filter'),
+			columns,
+			empty: noDeadLetters,
+		}),
+	];
+}
+
+/** @param {DeadLetter[]} letters that the box selects @param {Set<DeadLetter>} selected @param {string} label
+ * @param {() => void} changed */
+function selectionBox(letters, selected, label, changed) {
+	const checked = letters.length > 0 && letters.every((letter) => selected.has(letter));
+	const onchange = () => {
+		for (const letter of letters) selected[checked ? 'delete' : 'add'](letter);
+		changed();
+	};
+	return h('input', { type: 'checkbox', 'aria-label': label, checked, disabled: letters.length === 0, onchange });
+}
+
+/** @param {DeadLetter[]} rows @param {Set<DeadLetter>} selected @param {() => void} changed */
+function letterTable(rows, selected, changed) {
+	const { stored, keys, body } = messageColumns();
+	/** @param {DeadLetter[]} letters @param {string} label */
+	const box = (letters, label) =>
+		selectionBox(
+			letters.filter(({ state }) => state !== 'resent'),
+			selected,
+			label,
+			changed,
+		);
+	/** @type {Column<DeadLetter>[]} */
+	const columns = [
+		{
+			title: box(rows, t('dead.selectAll')),
+			kind: 'select',
+			cell: (row) => box([row], t('dead.select', { id: row.id })),
+		},
+		stored,
+		{ title: t('dead.origin'), kind: 'short minor', cell: (row) => row.origin || UNKNOWN },
+		keys,
+		body,
+		{ title: t('column.attempts'), kind: 'number minor', cell: (row) => count(row.attempts) },
+		{
+			title: t('column.state'),
+			cell: (row) => badge(term('letter', row.state), row.state === 'resent' ? 'ok' : 'neutral'),
+		},
+	];
+	return table(columns, rows);
+}
+
+/** @param {Route} route */
+export function deadLettersView(route) {
+	const group = route.path[1];
+	/** @type {Set<DeadLetter>} */
+	const selected = new Set();
+	const status = h('div', { class: 'panel' });
+	const reopen = () => navigate(link(route.path));
+	const resend = button(t('dead.resend'), () => resendLetters(group, [...selected], reopen), {
+		kind: 'primary',
+		disabled: true,
+	});
+	const changed = () => {
+		resend.disabled = selected.size === 0;
+		resend.textContent = selected.size > 0 ? t('dead.resendCount', { n: selected.size }) : t('dead.resend');
+		panel.redraw();
+	};
+	/** @param {DeadLetter[]} rows */
+	const render = (rows) => letterTable(rows, selected, changed);
+	const panel = streamPanel(route, { path: 'dead-letters', parameters: { group }, render, empty: noDeadLetters });
+	const actions = [...exportButtons(route, group, status), resend];
+	return [
+		pageHeader(group, { parent: [link(['dead-letters']), t('nav.deadLetters')], lead: t('dead.groupLead'), actions }),
+		status,
+		h('section', { class: 'card' }, panel.element),
+	];
+}

@@ -1,0 +1,113 @@
+// One consumer group: its members, its subscriptions and its progress in each queue.
+/** @import { Children } from '../lib/dom.js' */
+/** @import { Route } from '../lib/router.js' */
+/** @import { GroupDetails, GroupQueue, Member } from '../lib/types.js' */
+/** @import { Column } from '../ui/table.js' */
+import { get, post } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { clientVersion, count, UNKNOWN } from '../lib/format.js';
+import { t, term } from '../lib/i18n.js';
+import { link, navigate } from '../lib/router.js';
+import { changeReport, confirmChange, typeToConfirm } from '../ui/dialog.js';
+import { pagedTable } from '../ui/list.js';
+import { Panel, REFRESH_MS } from '../ui/panel.js';
+import { button, card, notice, pageHeader, stats } from '../ui/parts.js';
+import { emptyState } from '../ui/states.js';
+import { table } from '../ui/table.js';
+import { ageCell, countCell } from './groups.js';
+import { resetOffsets } from './reset-offsets.js';
+import { topicLink } from './topics.js';
+
+/** @returns {Column<GroupQueue>[]} */
+function queueColumns() {
+	return [
+		{ title: t('column.topic'), sort: 'topic', cell: (row) => topicLink(row.topic) },
+		{ title: t('column.queue'), sort: 'broker', cell: (row) => `${row.broker} / ${row.queue}` },
+		{ title: t('column.owner'), kind: 'wide mono minor', cell: (row) => row.owner ?? UNKNOWN },
+		{ title: t('column.committed'), sort: 'consumed', kind: 'number minor', cell: (row) => count(row.consumed) },
+		{ title: t('column.endOffset'), sort: 'max_offset', kind: 'number minor', cell: (row) => count(row.max_offset) },
+		{ title: t('column.lag'), sort: 'lag', kind: 'number', cell: (row) => countCell(row.lag) },
+		{ title: t('column.age'), kind: 'number', cell: ageCell },
+	];
+}
+
+/** @param {GroupDetails} data */
+function membersCard({ members, subscriptions }) {
+	if (members.length === 0)
+		return card(t('column.members'), emptyState(t('group.noMembers'), t('group.noMembersHelp')));
+	const common = subscriptions.map(({ topic, expression }) => `${topic}: ${expression}`).join(', ');
+	/** @type {Column<Member>[]} */
+	const columns = [
+		{ title: t('column.client'), kind: 'mono', cell: (row) => row.clientId },
+		{ title: t('column.address'), kind: 'mono minor', cell: (row) => row.clientAddr },
+		{ title: t('column.version'), kind: 'minor', cell: (row) => clientVersion(row.language, row.version) },
+		{ title: t('column.subscription'), kind: 'wide mono wrap', cell: (row) => row.mosaicSubscription ?? common },
+	];
+	return card(t('column.members'), table(columns, members));
+}
+
+/** @param {string} group */
+function deleteGroup(group) {
+	confirmChange({
+		title: t('group.deleteTitle', { group }),
+		content: [h('p', {}, t('group.deleteHelp')), typeToConfirm(group)],
+		confirm: t('group.delete'),
+		isDangerous: true,
+		apply: async () => changeReport(await post('group/delete', { group })),
+		closed: () => navigate(link(['groups'])),
+	});
+}
+
+/** @param {Route} route @param {GroupDetails} data @param {() => void} reload */
+function renderGroup(route, data, reload) {
+	const differ = data.members.some((member) => member.mosaicSubscription !== undefined);
+	const queues =
+		data.total > 0
+			? pagedTable(route, queueColumns(), data, reload)
+			: emptyState(t('group.noOffsets'), t('group.noOffsetsHelp'));
+	return [
+		differ && notice('error', h('strong', {}, t('group.differTitle')), h('p', {}, t('group.differHelp'))),
+		stats([
+			[t('column.lag'), count(data.lag)],
+			[t('column.members'), count(data.members.length)],
+			[t('column.queues'), count(data.total)],
+			[t('group.model'), data.model ? term('model', data.model) : UNKNOWN],
+		]),
+		membersCard(data),
+		card(t('column.queues'), queues),
+	];
+}
+
+/** @param {Route} route */
+export function groupView(route) {
+	const group = route.path[1];
+	/** @type {string[] | undefined} */
+	let topics;
+	const reload = () => {
+		panel.reload();
+	};
+	const reset = button(t('reset.open'), () => resetOffsets(group, topics ?? [], reload), {
+		kind: 'primary',
+		disabled: true,
+	});
+	/** A member can take seconds to name its queues, so the first request leaves the owners out.
+	 * @param {GroupDetails} data @returns {Children} */
+	const render = (data) => {
+		if (!topics && data.members.length > 0) queueMicrotask(reload);
+		topics = data.topics;
+		reset.disabled = topics.length === 0;
+		return renderGroup(route, data, reload);
+	};
+	const panel = new Panel({
+		signal: route.signal,
+		load: (signal) => get('group', { ...route.query, group, owners: topics && 1 }, signal),
+		render,
+		refreshMs: REFRESH_MS,
+	});
+	const actions = [
+		h('a', { class: 'button', href: link(['dead-letters', group]) }, t('nav.deadLetters')),
+		button(t('action.delete'), () => deleteGroup(group), { kind: 'danger' }),
+		reset,
+	];
+	return [pageHeader(group, { parent: [link(['groups']), t('nav.groups')], actions }), panel.element];
+}

@@ -1,0 +1,72 @@
+// The list of consumer groups.
+/** @import { Route } from '../lib/router.js' */
+/** @import { Group, Int } from '../lib/types.js' */
+/** @import { Column } from '../ui/table.js' */
+import { h } from '../lib/dom.js';
+import { count, duration, rate, UNKNOWN } from '../lib/format.js';
+import { t } from '../lib/i18n.js';
+import { link } from '../lib/router.js';
+import { serverList } from '../ui/list.js';
+import { badge, copyable, pageHeader } from '../ui/parts.js';
+import { emptyState } from '../ui/states.js';
+import { mainLink } from '../ui/table.js';
+
+/** Consumers commit their offsets only every few seconds, so a young lag is normal. */
+const OLD_LAG_MS = 60_000;
+
+/** @param {{lag: Int, age_ms?: number}} row */
+export function ageCell({ lag, age_ms: age }) {
+	if (Number(lag) <= 0 || age === undefined) return h('span', { class: 'muted' }, UNKNOWN);
+	return h('span', { class: age >= OLD_LAG_MS && 'attention' }, duration(age));
+}
+
+/** @param {Int} value */
+export function countCell(value) {
+	return h('span', { class: value === 0 && 'muted' }, count(value));
+}
+
+/** @param {Group} row */
+function membersCell({ members, lag }) {
+	if (members > 0) return count(members);
+	return badge(t('group.offline'), Number(lag) > 0 ? 'warning' : 'neutral');
+}
+
+/** @param {Group} row */
+function nameCell(row) {
+	return [
+		mainLink(link(['groups', row.group]), row.group),
+		row.subscriptions_differ && badge(t('group.differ'), 'error'),
+		row.model === 'BROADCASTING' && badge(t('model.BROADCASTING')),
+	];
+}
+
+/** @param {Group} row */
+function deadLettersCell({ group, dead_letters: letters }) {
+	return letters === 0 ? countCell(0) : h('a', { href: link(['dead-letters', group]) }, count(letters));
+}
+
+/** @returns {Record<string, Column<Group>>} */
+export function groupColumns() {
+	return {
+		group: { title: t('column.group'), sort: 'group', kind: 'wide', cell: nameCell },
+		members: { title: t('column.members'), sort: 'members', kind: 'number minor', cell: membersCell },
+		topics: { title: t('nav.topics'), sort: 'topics', kind: 'number minor', cell: (row) => countCell(row.topics) },
+		rate: { title: t('column.delivered'), sort: 'rate', kind: 'number minor', cell: (row) => rate(row.rate ?? 0) },
+		lag: { title: t('column.lag'), sort: 'lag', kind: 'number', cell: (row) => countCell(row.lag) },
+		age: { title: t('column.age'), sort: 'age_ms', kind: 'number', cell: ageCell },
+		dead: { title: t('nav.deadLetters'), sort: 'dead_letters', kind: 'number minor', cell: deadLettersCell },
+	};
+}
+
+export function noGroups() {
+	return emptyState(t('groups.empty'), t('groups.emptyHelp'), copyable('mosaic consume Orders --group demo'));
+}
+
+/** @param {Route} route */
+export function groupsView(route) {
+	const columns = Object.values(groupColumns());
+	return [
+		pageHeader(t('nav.groups'), { lead: t('groups.lead') }),
+		serverList(route, { path: 'groups', filterLabel: t('groups.filter'), columns, empty: noGroups }),
+	];
+}

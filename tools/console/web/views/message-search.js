@@ -1,0 +1,81 @@
+// The search form of the messages view. Submitting it puts the search into the URL.
+/** @import { Route } from '../lib/router.js' */
+/** @import { Page, Topic } from '../lib/types.js' */
+import { get } from '../lib/api.js';
+import { fill, h } from '../lib/dom.js';
+import { t } from '../lib/i18n.js';
+import { link, navigate } from '../lib/router.js';
+import { field, form, segments, select, textInput, timeInput } from '../ui/form.js';
+import { icon } from '../ui/icons.js';
+
+const TYPING_PAUSE_MS = 200;
+const DEFAULT_AGE_MS = 600_000;
+
+/** @param {Route} route */
+function topicField(route) {
+	const options = h('datalist', { id: 'topic-names' });
+	const input = textInput('topic', { value: route.query.topic, list: options.id });
+	let timer = 0;
+	const suggest = async () => {
+		/** @type {Pick<Page<Topic>, 'rows'>} */
+		const { rows } = await get('topics', { q: input.value, size: 12 }, route.signal).catch(() => ({ rows: [] }));
+		fill(
+			options,
+			rows.map(({ topic }) => h('option', { value: topic })),
+		);
+	};
+	for (const name of ['focus', 'input'])
+		input.addEventListener(name, () => {
+			clearTimeout(timer);
+			timer = setTimeout(suggest, TYPING_PAUSE_MS);
+		});
+	return field(t('column.topic'), [input, options]);
+}
+
+/** @param {Route} route @param {string} mode */
+function fieldsOfMode({ query }, mode) {
+	if (mode === 'key') return [field(t('mode.key'), textInput('key', { value: query.key, required: true }))];
+	/** @type {[string, string][]} */
+	const languages = [
+		['', t('messages.byTag')],
+		['1', 'SQL92'],
+	];
+	const language = select('sql', languages, query.sql);
+	const expression = textInput('filter', { value: query.filter, 'aria-label': t('messages.filter') });
+	const showExample = () => {
+		expression.placeholder = language.value ? "region = 'eu' AND amount > 100" : 'paid || shipped';
+	};
+	language.addEventListener('change', showExample);
+	showExample();
+	return [
+		mode === 'time' && field(t('messages.from'), timeInput('from', Number(query.from ?? Date.now() - DEFAULT_AGE_MS))),
+		field(t('messages.filter'), h('div', { class: 'joined' }, language, expression)),
+	];
+}
+
+/** @param {Route} route */
+export function searchForm(route) {
+	const mode = route.query.mode ?? 'newest';
+	const specific = h('div', { class: 'contents' }, fieldsOfMode(route, mode));
+	/** @type {[string, string][]} */
+	const modes = [
+		['newest', t('mode.newest')],
+		['time', t('mode.time')],
+		['key', t('mode.key')],
+		['tail', t('mode.tail')],
+	];
+	const choice = segments('mode', t('messages.mode'), modes, mode, (value) =>
+		fill(specific, fieldsOfMode(route, value)),
+	);
+	/** @param {Record<string, string>} values */
+	const search = ({ topic, key, from, ...others }) =>
+		navigate(link(['messages'], { topic: topic.trim(), key: key?.trim(), from: from && Date.parse(from), ...others }));
+	return form(
+		'card search fields',
+		search,
+		topicField(route),
+		h('div', { class: 'field fixed' }, h('span', {}, t('messages.mode')), choice),
+		specific,
+		h('button', { class: 'button primary' }, icon('search'), t('action.search')),
+	);
+}

@@ -1,0 +1,125 @@
+// One message: its body as text, JSON or hex, its properties, and its trace.
+/** @import { Route } from '../lib/router.js' */
+/** @import { MessageDetails, Rows, TraceStep } from '../lib/types.js' */
+import { get } from '../lib/api.js';
+import { asText, bytesOf, detectFormat, hexDump, jsonTokens } from '../lib/body.js';
+import { download, fill, h } from '../lib/dom.js';
+import { bytes, count, duration, preciseTime, UNKNOWN } from '../lib/format.js';
+import { t, term } from '../lib/i18n.js';
+import { link } from '../lib/router.js';
+import { segments } from '../ui/form.js';
+import { Panel } from '../ui/panel.js';
+import { badge, button, card, copyable, facts, notice, pageHeader } from '../ui/parts.js';
+import { emptyState, errorNotice } from '../ui/states.js';
+import { topicLink } from './topics.js';
+
+/** @param {Uint8Array} body @param {string} format */
+function bodyContent(body, format) {
+	if (format !== 'json') return format === 'hex' ? hexDump(body) : asText(body);
+	const tokens = new DocumentFragment();
+	for (const { kind, text } of jsonTokens(body)) tokens.append(h('span', { class: kind }, text));
+	return tokens;
+}
+
+/** @param {Route} route @param {MessageDetails} message */
+function bodyCard(route, message) {
+	const body = bytesOf(message.body_hex);
+	const detected = detectFormat(body);
+	/** @type {[string, string][]} */
+	const formats = [
+		['text', t('message.text')],
+		['hex', t('message.hex')],
+	];
+	if (detected === 'json') formats.unshift(['json', 'JSON']);
+	const initial = formats.find(([name]) => name === route.query.format)?.[0] ?? detected;
+	const view = h('pre', { tabindex: 0 });
+	/** @param {string} format */
+	const show = (format) => {
+		view.className = `body ${format}`;
+		fill(view, bodyContent(body, format));
+	};
+	show(initial);
+	const choice = segments('format', t('message.format'), formats, initial, (format) => {
+		route.setQuery({ format });
+		show(format);
+	});
+	const isCut = body.length < message.body_bytes;
+	const remarks = h('div', { class: 'panel' }, isCut && notice('info', t('message.cut', { size: bytes(body.length) })));
+	const save = () =>
+		get('message', { broker: message.broker, id: message.offset_id, whole: 1 }, route.signal).then(
+			(whole) => download(`${message.offset_id}.bin`, [bytesOf(whole.body_hex)]),
+			(error) => fill(remarks, errorNotice(error)),
+		);
+	return card(t('message.body'), [remarks, view], [choice, button(t('action.download'), save, { symbol: 'download' })]);
+}
+
+/** @param {TraceStep} step */
+function traceStep({ step, time, after_ms: after, who, where, took_ms: took, outcome }) {
+	const tone = outcome === 'failed' || step === 'dead letter' ? 'error' : 'ok';
+	const details = [where, term('outcome', outcome), took !== null && t('trace.took', { time: duration(took) })];
+	return h(
+		'li',
+		{ class: tone },
+		h('div', {}, h('strong', {}, term('step', step)), ' ', who, h('p', {}, details.filter(Boolean).join(' · '))),
+		h('time', { title: preciseTime(time) }, after ? `+${duration(after)}` : preciseTime(time)),
+	);
+}
+
+/** @param {Rows<TraceStep>} trace */
+function renderTrace({ rows }) {
+	return rows.length > 0
+		? h('ol', { class: 'trace' }, rows.map(traceStep))
+		: emptyState(t('trace.none'), t('trace.noneHelp'));
+}
+
+/** @param {MessageDetails} message */
+function detailsCard(message) {
+	return card(
+		t('message.details'),
+		facts([
+			[t('column.topic'), topicLink(message.topic)],
+			[t('column.keys'), message.keys ? copyable(message.keys) : UNKNOWN],
+			[t('column.tag'), message.tag ? badge(message.tag) : UNKNOWN],
+			[t('column.storedAt'), preciseTime(message.stored_ms)],
+			[t('message.born'), preciseTime(message.born_ms)],
+			[t('role.producer'), h('code', {}, message.producer)],
+			[t('column.queue'), `${message.broker} / ${message.queue}`],
+			[t('column.offset'), count(message.offset)],
+			[t('column.size'), bytes(message.body_bytes)],
+			[t('column.attempts'), count(message.attempts)],
+			[t('message.id'), copyable(message.id)],
+			[t('message.offsetId'), copyable(message.offset_id)],
+		]),
+	);
+}
+
+/** @param {Route} route @param {MessageDetails} message */
+function renderMessage(route, message) {
+	const trace = new Panel({
+		signal: route.signal,
+		load: (signal) => get('trace', { id: message.id }, signal),
+		render: renderTrace,
+	});
+	const properties = facts(message.properties.map(([name, value]) => [name, h('code', {}, value)]));
+	return h(
+		'div',
+		{ class: 'columns uneven' },
+		h('div', { class: 'panel' }, bodyCard(route, message), card(t('trace.title'), trace.element)),
+		h('div', { class: 'panel' }, detailsCard(message), card(t('message.properties'), properties)),
+	);
+}
+
+/** @param {Route} route */
+export function messageView(route) {
+	const [, broker, id] = route.path;
+	const header = pageHeader(t('message.title'), { parent: [link(['messages']), t('nav.messages')] });
+	/** @param {MessageDetails} message */
+	const render = (message) => {
+		header.querySelector('a')?.setAttribute('href', link(['messages'], { topic: message.topic }));
+		return renderMessage(route, message);
+	};
+	return [
+		header,
+		new Panel({ signal: route.signal, load: (signal) => get('message', { broker, id }, signal), render }).element,
+	];
+}

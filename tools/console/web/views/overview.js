@@ -1,0 +1,101 @@
+// The first page: what is wrong, the last hour in charts, and the groups and brokers at a glance.
+/** @import { Route } from '../lib/router.js' */
+/** @import { Group, Page, Problem, Replica, Samples } from '../lib/types.js' */
+import { get } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { count, rate, shortCount } from '../lib/format.js';
+import { t, term } from '../lib/i18n.js';
+import { link } from '../lib/router.js';
+import { chart } from '../ui/chart.js';
+import { icon } from '../ui/icons.js';
+import { Panel, REFRESH_MS } from '../ui/panel.js';
+import { card, copyable, notice, pageHeader } from '../ui/parts.js';
+import { table } from '../ui/table.js';
+import { replicaColumns } from './brokers.js';
+import { groupColumns, noGroups } from './groups.js';
+
+const ROWS_SHOWN = 6;
+const PROBLEMS_SHOWN = 4;
+const PROBLEMS_REFRESH_MS = 15_000;
+
+/** @param {Problem} problem */
+function problemRow({ check, severity, subject, text, fix }) {
+	const tone = severity === 'critical' ? 'error' : severity === 'warning' ? 'warning' : 'info';
+	const title = term('check', check, term('severity', tone));
+	return h(
+		'li',
+		{ class: tone },
+		icon(tone),
+		h(
+			'div',
+			{},
+			h(
+				'div',
+				{ class: 'words' },
+				h('strong', {}, title, subject && h('span', { class: 'subject' }, subject)),
+				h('p', { lang: 'en' }, text),
+			),
+			fix && copyable(fix),
+		),
+	);
+}
+
+/** @param {Route} route @param {{rows: Problem[], total: number}} data */
+function renderProblems(route, { rows, total }) {
+	if (total === 0) return notice('ok', h('strong', {}, t('overview.healthy')), h('p', {}, t('overview.healthyHelp')));
+	const shown = route.query.problems === 'all' ? rows : rows.slice(0, PROBLEMS_SHOWN);
+	const more = shown.length < rows.length && h('a', { href: link([''], { problems: 'all' }) }, t('action.showAll'));
+	return card(t('overview.problems', { n: count(total) }), h('ul', { class: 'problems' }, shown.map(problemRow)), more);
+}
+
+/** @param {Samples} samples */
+function renderCharts({ step_ms: stepMs, stored, delivered, lag, disk }) {
+	/** @param {number} value */
+	const percent = (value) => `${Math.round(value)}%`;
+	const rates = [
+		{ label: t('overview.stored'), values: stored, color: 'blue' },
+		{ label: t('overview.delivered'), values: delivered, color: 'teal' },
+	];
+	const lags = [{ label: t('overview.unconsumed'), values: lag, color: 'amber' }];
+	const disks = [{ label: t('overview.fullestDisk'), values: disk, color: 'gray' }];
+	return h(
+		'div',
+		{ class: 'charts' },
+		chart({ title: t('overview.rates'), series: rates, stepMs, format: rate, formatAxis: shortCount }),
+		chart({ title: t('overview.lag'), series: lags, stepMs, format: count, formatAxis: shortCount }),
+		chart({ title: t('overview.disk'), series: disks, stepMs, format: percent, formatAxis: percent, top: 100 }),
+	);
+}
+
+/** @param {Page<Group>} data */
+function renderGroups({ rows }) {
+	const { group, members, lag, age } = groupColumns();
+	return rows.length > 0 ? table([group, members, lag, age], rows) : noGroups();
+}
+
+/** @param {Page<Replica>} data */
+function renderBrokers({ rows }) {
+	const { broker, role, state, disk } = replicaColumns();
+	return table([broker, role, state, disk], rows);
+}
+
+/** @param {Route} route */
+export function overviewView(route) {
+	/** @template {object} Data @param {string} path @param {(data: Data) => import('../lib/dom.js').Children} render */
+	const region = (path, render, refreshMs = REFRESH_MS) =>
+		new Panel({ signal: route.signal, load: (signal) => get(path, { size: ROWS_SHOWN }, signal), render, refreshMs })
+			.element;
+	/** @param {string} section */
+	const showAll = (section) => h('a', { href: link([section]) }, t('action.showAll'));
+	return [
+		pageHeader(t('nav.overview')),
+		region('problems', renderProblems.bind(null, route), PROBLEMS_REFRESH_MS),
+		region('samples', renderCharts),
+		h(
+			'div',
+			{ class: 'columns' },
+			card(t('overview.groups'), region('groups', renderGroups), showAll('groups')),
+			card(t('nav.brokers'), region('brokers', renderBrokers), showAll('brokers')),
+		),
+	];
+}

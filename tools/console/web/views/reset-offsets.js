@@ -1,0 +1,83 @@
+// The dialog that previews and resets a group's offsets.
+/** @import { Int, OffsetMove, Page } from '../lib/types.js' */
+/** @import { Column } from '../ui/table.js' */
+import { ApiError, get, post } from '../lib/api.js';
+import { h } from '../lib/dom.js';
+import { count } from '../lib/format.js';
+import { t } from '../lib/i18n.js';
+import { changeReport, confirmChange } from '../ui/dialog.js';
+import { field, segments, select, timeInput } from '../ui/form.js';
+import { Panel } from '../ui/panel.js';
+import { notice } from '../ui/parts.js';
+import { table } from '../ui/table.js';
+import { countCell } from './groups.js';
+
+const HOUR_MS = 3_600_000;
+
+/** @param {Page<OffsetMove> & {skipped: Int, again: Int}} preview */
+function renderPreview({ rows, total, skipped, again }) {
+	/** @type {Column<OffsetMove>[]} */
+	const columns = [
+		{ title: t('column.queue'), cell: (row) => `${row.broker} / ${row.queue}` },
+		{ title: t('reset.from'), kind: 'number', cell: (row) => count(row.from) },
+		{ title: t('reset.to'), kind: 'number', cell: (row) => count(row.to) },
+		{ title: t('reset.skipped'), kind: 'number', cell: (row) => countCell(row.skipped) },
+		{ title: t('reset.again'), kind: 'number', cell: (row) => countCell(row.again) },
+	];
+	const summary = t('reset.summary', { skipped: count(skipped), again: count(again), queues: count(total) });
+	return [notice(skipped === 0 ? 'info' : 'warning', summary), h('div', { class: 'preview' }, table(columns, rows))];
+}
+
+/** @param {string} group @param {string[]} topics @param {() => void} closed */
+export function resetOffsets(group, topics, closed) {
+	const lifetime = new AbortController();
+	const retryLast = topics.toSorted((a, b) => Number(a.startsWith('%RETRY%')) - Number(b.startsWith('%RETRY%')));
+	const topic = select(
+		'topic',
+		retryLast.map((name) => [name, name]),
+	);
+	const moment = timeInput('time', Date.now() - HOUR_MS);
+	const momentField = field(t('reset.time'), moment);
+	let target = 'time';
+	/** The parameters of the preview that the user sees. Only these are ever applied.
+	 * @type {Record<string, string> | undefined} */
+	let previewed;
+
+	/** @param {AbortSignal} signal */
+	const load = async (signal) => {
+		const parameters = { group, topic: topic.value, to: target === 'time' ? String(Date.parse(moment.value)) : target };
+		previewed = undefined;
+		const result = await get('group/reset-preview', parameters, signal);
+		previewed = parameters;
+		return result;
+	};
+	const preview = new Panel({ signal: lifetime.signal, load, render: renderPreview });
+	/** @type {[string, string][]} */
+	const targets = [
+		['time', t('reset.atTime')],
+		['first', t('reset.first')],
+		['last', t('reset.last')],
+	];
+	const choice = segments('to', t('reset.target'), targets, target, (value) => {
+		target = value;
+		momentField.hidden = moment.disabled = value !== 'time';
+	});
+	const inputs = h(
+		'div',
+		{ class: 'fields', onchange: () => preview.reload() },
+		field(t('column.topic'), topic),
+		h('div', { class: 'field' }, h('span', {}, t('reset.target')), choice),
+		momentField,
+	);
+	confirmChange({
+		title: t('reset.title', { group }),
+		content: [inputs, preview.element],
+		confirm: t('reset.open'),
+		isDangerous: true,
+		apply: async () => {
+			if (!previewed) throw new ApiError('invalid', t('reset.needsPreview'));
+			return changeReport(await post('group/reset', previewed));
+		},
+		closed,
+	}).addEventListener('close', () => lifetime.abort());
+}

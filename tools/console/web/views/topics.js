@@ -1,0 +1,117 @@
+// The list of topics, and one topic with its groups and queues.
+/** @import { Children } from '../lib/dom.js' */
+/** @import { Route } from '../lib/router.js' */
+/** @import { Group, Page, Topic, TopicDetails, TopicQueue } from '../lib/types.js' */
+/** @import { Column } from '../ui/table.js' */
+import { get } from '../lib/api.js';
+import { fill, h } from '../lib/dom.js';
+import { count, rate, time } from '../lib/format.js';
+import { t, term } from '../lib/i18n.js';
+import { link, navigate } from '../lib/router.js';
+import { pagedTable, serverList } from '../ui/list.js';
+import { Panel, REFRESH_MS } from '../ui/panel.js';
+import { badge, button, card, copyable, pageHeader, stats } from '../ui/parts.js';
+import { emptyState } from '../ui/states.js';
+import { mainLink, table } from '../ui/table.js';
+import { countCell, groupColumns } from './groups.js';
+import { deleteTopic, permissionName, saveTopic, sendMessage } from './topic-changes.js';
+
+/** @param {string} topic */
+export function topicLink(topic) {
+	return h('a', { href: link(['topics', topic]) }, topic);
+}
+
+/** @param {Topic} row */
+function nameCell({ topic, kind, perm }) {
+	const permission = permissionName(perm);
+	return [
+		mainLink(link(['topics', topic]), topic),
+		kind && badge(term('kind', kind)),
+		permission !== 'rw' && badge(term('perm', permission), 'warning'),
+	];
+}
+
+/** @param {Route} route */
+export function topicsView(route) {
+	/** @type {Column<Topic>[]} */
+	const columns = [
+		{ title: t('column.topic'), sort: 'topic', kind: 'wide', cell: nameCell },
+		{ title: t('nav.brokers'), sort: 'brokers', kind: 'number minor', cell: (row) => count(row.brokers) },
+		{ title: t('column.queues'), sort: 'queues', kind: 'number minor', cell: (row) => count(row.queues) },
+		{ title: t('column.stored'), sort: 'rate', kind: 'number', cell: (row) => rate(row.rate) },
+		{ title: t('nav.messages'), sort: 'messages', kind: 'number', cell: (row) => countCell(row.messages) },
+	];
+	const onchange = () => navigate(link(['topics'], { ...route.query, page: '', all: route.query.all ? '' : 1 }));
+	const all = h('input', { type: 'checkbox', checked: Boolean(route.query.all), onchange });
+	const create = button(t('topics.create'), () => saveTopic(), { kind: 'primary', symbol: 'plus' });
+	return [
+		pageHeader(t('nav.topics'), { lead: t('topics.lead'), actions: [create] }),
+		serverList(route, {
+			path: 'topics',
+			filterLabel: t('topics.filter'),
+			columns,
+			controls: [h('label', { class: 'check' }, all, t('topics.all'))],
+			empty: () => emptyState(t('topics.empty'), t('topics.emptyHelp'), copyable('mosaic produce Orders hello')),
+		}),
+	];
+}
+
+/** @returns {Column<TopicQueue>[]} */
+function queueColumns() {
+	return [
+		{ title: t('column.queue'), sort: 'broker', kind: 'wide', cell: (row) => `${row.broker} / ${row.queue}` },
+		{ title: t('column.startOffset'), sort: 'min_offset', kind: 'number minor', cell: (row) => count(row.min_offset) },
+		{ title: t('column.endOffset'), sort: 'max_offset', kind: 'number minor', cell: (row) => count(row.max_offset) },
+		{ title: t('nav.messages'), sort: 'messages', kind: 'number', cell: (row) => countCell(row.messages) },
+		{ title: t('column.lastMessage'), sort: 'last_message', kind: 'number', cell: (row) => time(row.last_message) },
+	];
+}
+
+/** @param {Page<Group>} data */
+function renderReaders({ rows }) {
+	const { group, members, rate: delivered, lag, age } = groupColumns();
+	if (rows.length === 0) return emptyState(t('topic.noGroups'), t('topic.noGroupsHelp'));
+	return table([group, members, delivered, lag, age], rows);
+}
+
+/** @param {Route} route */
+export function topicView(route) {
+	const topic = route.path[1];
+	const figures = h('div', { class: 'panel' });
+	/** @type {TopicDetails | undefined} */
+	let details;
+	const edit = button(t('action.edit'), () => saveTopic(topic, details), { disabled: true });
+	/** @param {TopicDetails} data @returns {Children} */
+	const render = (data) => {
+		details = data;
+		edit.disabled = false;
+		fill(
+			figures,
+			stats([
+				[t('nav.messages'), count(data.messages)],
+				[t('column.queues'), count(data.queues)],
+				[t('column.permission'), term('perm', permissionName(data.perm))],
+			]),
+		);
+		return pagedTable(route, queueColumns(), data, () => queues.reload());
+	};
+	const live = { signal: route.signal, refreshMs: REFRESH_MS };
+	const queues = new Panel({ ...live, load: (signal) => get('topic', { ...route.query, topic }, signal), render });
+	const readers = new Panel({
+		...live,
+		load: (signal) => get('groups', { topic, size: 200 }, signal),
+		render: renderReaders,
+	});
+	const actions = [
+		button(t('action.delete'), () => deleteTopic(topic), { kind: 'danger' }),
+		edit,
+		button(t('send.open'), () => sendMessage(topic, () => queues.reload())),
+		h('a', { class: 'button primary', href: link(['messages'], { topic }) }, t('topic.browse')),
+	];
+	return [
+		pageHeader(topic, { parent: [link(['topics']), t('nav.topics')], actions }),
+		figures,
+		card(t('nav.groups'), readers.element),
+		card(t('column.queues'), queues.element),
+	];
+}
