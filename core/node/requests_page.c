@@ -22,7 +22,9 @@ static const char intro[] =
 	"an `access` section. The caller needs every listed right. \"Stored topic\" means the\n"
 	"topic of the stored message that the request refers to. For the retry topic `%RETRY%G`,\n"
 	"the broker checks the group `G` instead of the topic, and requires `Sub` in place of\n"
-	"`Pub`.\n";
+	"`Pub`. A send also needs `Pub` on each light message queue that its properties name,\n"
+	"and on the topic of a timer message that it cancels. Every user may publish to the trace\n"
+	"topic `RMQ_SYS_TRACE_TOPIC`.\n";
 
 static int by_code(const void *x, const void *y)
 {

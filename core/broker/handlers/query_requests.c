@@ -97,12 +97,20 @@ static enum sliced_result by_key_sort(struct sliced *s)
 	return SLICED_NEXT;
 }
 
+/* Keys of different topics can have the same hash. The caller's right was checked only for the
+ * topic in the request. */
+static bool may_reveal(const struct request *req, const struct message *m)
+{
+	return req->ticket.login == 0 || slice_eq(m->topic, header_str(&req->header, "topic"));
+}
+
 /* Copies the record at once, so that no pin outlives a request that is aborted. */
 static void record_came(struct record_read *record)
 {
 	struct sliced *s = record->data;
 	struct by_key *k = s->state;
-	if (record->status == 0 && s->body.len + record->len <= BODY_MAX)
+	if (record->status == 0 && may_reveal(s->req, &record->m) &&
+	    s->body.len + record->len <= BODY_MAX)
 		buf_append(&s->body, record->read.ptr, record->len);
 	if (record->status == 0) {
 		s->cost_ns += SLICED_READ_NS(record->len);

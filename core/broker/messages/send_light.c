@@ -5,7 +5,6 @@
  */
 #include "messages/send_priv.h"
 #include "metadata/names.h"
-#include "rpc/caller.h"
 #include "wire/codes.h"
 #include "wire/light.h"
 #include <stdio.h>
@@ -55,8 +54,6 @@ bool send_check_light(struct sends *sends, const struct send *s)
 		return check_batch(s);
 	for (struct mosaic_slice rest = all; rest.len > 0;) {
 		struct mosaic_slice name = slice_take_item(&rest);
-		if (is_light_queue(name) && !request_allows_publish(s->req, name))
-			return false;
 		if (++n <= LIGHT_QUEUES_MAX && (!is_light_queue(name) || light_name_is_legal(name)))
 			continue;
 		SEND_REFUSE(&s->req->ticket, RES_MESSAGE_ILLEGAL,

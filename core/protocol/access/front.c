@@ -12,14 +12,14 @@
 #define WAITING_BYTES_MAX (32u << 20)
 
 struct waiting {
-	struct list link;
+	struct waiting *next;
 	struct kept_request *kept;
 };
 
 struct stall {
 	const struct access_front *front;
-	struct peer *peer;   /* a reference */
-	struct list waiting; /* struct waiting; the first one is being checked */
+	struct peer *peer;            /* a reference */
+	struct waiting *first, *last; /* the first one is being checked */
 	uint32_t n_waiting;
 	size_t bytes;
 	bool is_verifying, is_paused;
@@ -53,15 +53,15 @@ static uint64_t conclude(const struct access_front *front, struct request *req,
 
 static struct request *first_request(const struct stall *s)
 {
-	return &LIST_ENTRY(s->waiting.next, struct waiting, link)->kept->req;
+	return &s->first->kept->req;
 }
 
 static void drop_first(struct stall *s)
 {
-	struct waiting *w = LIST_ENTRY(s->waiting.next, struct waiting, link);
+	struct waiting *w = s->first;
 	s->n_waiting--;
 	s->bytes -= w->kept->bytes;
-	list_remove(&w->link);
+	s->first = w->next;
 	kept_request_free(w->kept);
 	free(w);
 }
@@ -76,7 +76,7 @@ static void set_paused(struct stall *s, bool is_paused)
 static void stall_end(struct stall *s)
 {
 	s->peer->host->timer_stop(s->peer->host, &s->delay);
-	while (s->n_waiting > 0)
+	while (s->first)
 		drop_first(s);
 	set_paused(s, false);
 	client_of(s->peer)->stall = NULL;
@@ -107,7 +107,7 @@ static void on_verified(struct mosaic_req *req);
 static void stall_run(struct stall *s)
 {
 	const struct access *a = s->front->access;
-	while (s->n_waiting > 0 && peer_is_open(s->peer)) {
+	while (s->first && peer_is_open(s->peer)) {
 		struct request *req = first_request(s);
 		int32_t status = 0;
 		if (login_begin(req, row_of(a, req), &s->attempt)) {
@@ -170,11 +170,11 @@ static struct stall *stall_add(const struct access_front *front, const struct re
 		s->front = front;
 		s->peer = peer_ref(peer);
 		s->delay = (struct mosaic_timer){ .fire = on_delay_over, .data = s };
-		list_init(&s->waiting);
 	}
 	struct waiting *w = mem_alloc(sizeof(*w));
 	w->kept = kept;
-	list_add_tail(&s->waiting, &w->link);
+	*(s->first ? &s->last->next : &s->first) = w;
+	s->last = w;
 	s->n_waiting++;
 	s->bytes += kept->bytes;
 	return s;

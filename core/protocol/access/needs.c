@@ -3,11 +3,13 @@
 #include "wire/codes.h"
 #include "wire/json.h"
 #include "wire/light.h"
+#include "wire/props.h"
 #include <stdio.h>
 #include <stdlib.h>
 
 #define RETRY_TOPIC_PREFIX "%RETRY%"
 #define TRACE_TOPIC "RMQ_SYS_TRACE_TOPIC"
+#define RECALL_PROPERTY "TIMER_DEL_UNIQKEY"
 #define FIRST_MOSAIC_CODE 700000
 #define CHANGING_ACTIONS (MAY_CREATE | MAY_UPDATE | MAY_DELETE)
 
@@ -172,6 +174,37 @@ static enum outcome check_need(const struct request *req, const struct request_r
 	return require(&req->ticket, h->code, need, name);
 }
 
+/* A message with this property cancels a timer message, named as "TOPIC+KEY". A bare key applies to
+ * every topic, so the name is then empty. */
+static struct mosaic_slice recalled_topic(struct mosaic_slice value)
+{
+	const uint8_t *plus = value.len > 0 ? memchr(value.ptr, '+', value.len) : NULL;
+	return slice(value.ptr, plus ? (size_t)(plus - value.ptr) : 0);
+}
+
+/* Checks the further topics that a sent message affects. A repeated property is checked each time,
+ * so it does not matter which value the broker uses. */
+static enum outcome check_properties(const struct request *req, const struct request_row *row)
+{
+	const struct need need = ON_TOPIC(MAY_PUB);
+	const char *field = row->topic && strcmp(row->topic, "b") == 0 ? "i" : "properties";
+	struct props_iter it = props_iter(header_str(&req->header, field));
+	struct mosaic_slice name, value;
+	enum outcome outcome = PASSED;
+	while (outcome == PASSED && props_next(&it, &name, &value)) {
+		if (slice_is(name, RECALL_PROPERTY))
+			outcome = require(&req->ticket, row->code, &need, recalled_topic(value));
+		if (!slice_is(name, PROP_LIGHT_QUEUES))
+			continue;
+		while (outcome == PASSED && value.len > 0) {
+			struct mosaic_slice queue = slice_take_item(&value);
+			if (is_light_queue(queue))
+				outcome = require(&req->ticket, row->code, &need, queue);
+		}
+	}
+	return outcome;
+}
+
 static bool is_change(const struct request_row *row, const struct need *need)
 {
 	return row->kind == REQUEST_ADMINISTRATES && (need->actions & CHANGING_ACTIONS) != 0;
@@ -212,6 +245,8 @@ bool needs_check(const struct request *req, const struct request_row *row)
 			     outcome == PASSED;
 	     i++)
 		outcome = check_need(req, row, &row->needs[i]);
+	if (outcome == PASSED && row->kind == REQUEST_PUBLISHES)
+		outcome = check_properties(req, row);
 	if (outcome == REFUSED)
 		return false;
 	if (is_change(row, &row->needs[0]) && row->needs[0].source != NAMES_IN_BODY)
@@ -286,12 +321,6 @@ static bool allows_record(const struct ticket *ticket, int32_t code, const struc
 	return require(ticket, code, need, m->topic) != REFUSED;
 }
 
-static bool allows_publish(const struct request *req, struct mosaic_slice topic)
-{
-	const struct need need = ON_TOPIC(MAY_PUB);
-	return require(&req->ticket, req->header.code, &need, topic) != REFUSED;
-}
-
 static bool is_still_allowed(const struct request *req)
 {
 	const struct request_row *row = row_of(&req->ticket, req->header.code);
@@ -327,7 +356,6 @@ const struct caller_ops needs_caller_ops = {
 	.user = user_of,
 	.allows_body = allows_body,
 	.allows_record = allows_record,
-	.allows_publish = allows_publish,
 	.is_still_allowed = is_still_allowed,
 	.has_right = has_right,
 	.destroy = destroy,

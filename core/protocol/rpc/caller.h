@@ -2,9 +2,9 @@
  * The user who sent a request, and the access checks that only a handler can make.
  *
  * core/protocol/access checks a request before its handler runs, and records the caller in the
- * request's ticket. Some names become known only later: those in a JSON body, in message properties
+ * request's ticket. Some names become known only later: those in a JSON body
  * or in a stored message. The code that reads such a name calls a function of this header. Each
- * check returns true if access control is off or the broker itself made the request. Otherwise a
+ * check returns true if access control is off or the broker itself made the request. A request_*
  * check that returns false has already responded with NO_PERMISSION. All [core].
  */
 #ifndef RPC_CALLER_H
@@ -22,7 +22,6 @@ struct caller_ops {
 	const char *(*user)(const struct ticket *ticket);
 	bool (*allows_body)(const struct request *req, const struct json_t *body);
 	bool (*allows_record)(const struct ticket *ticket, int32_t code, const struct message *m);
-	bool (*allows_publish)(const struct request *req, struct mosaic_slice topic);
 	bool (*is_still_allowed)(const struct request *req);
 	bool (*has_right)(const struct peer *peer, enum peer_right right, struct mosaic_slice name);
 	void (*destroy)(struct peer *peer);
@@ -51,12 +50,6 @@ static inline bool request_allows_record(const struct ticket *ticket, int32_t co
 					 const struct message *m)
 {
 	return ticket->login == 0 || ticket->peer->access->ops->allows_record(ticket, code, m);
-}
-
-/* Checks the right to publish to a topic that the request names outside its header. */
-static inline bool request_allows_publish(const struct request *req, struct mosaic_slice topic)
-{
-	return req->ticket.login == 0 || req->ticket.peer->access->ops->allows_publish(req, topic);
 }
 
 /* Checks a kept request's header against the current rules. */
