@@ -185,6 +185,17 @@ static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int6
 	dispatch_counts(&n->dispatch, put_requests, &(struct info_sink){ put, to });
 }
 
+/* Three error codes mean that the message was stored, so they do not count as failed sends. */
+static void on_refused(void *dispatch, int32_t request, int32_t response)
+{
+	const struct broker_service *n = CONTAINER_OF(dispatch, struct broker_service, dispatch);
+	bool is_send = request == REQ_SEND_MESSAGE || request == REQ_SEND_MESSAGE_V2 ||
+		       request == REQ_SEND_BATCH_MESSAGE;
+	if (is_send && response != RES_FLUSH_DISK_TIMEOUT && response != RES_SLAVE_NOT_AVAILABLE &&
+	    response != RES_FLUSH_SLAVE_TIMEOUT)
+		stats_put_failed(n->broker->tables.stats);
+}
+
 static void create_broker(struct broker_service *n)
 {
 	struct broker_config c = n->config.settings;
@@ -207,6 +218,8 @@ static void create_broker(struct broker_service *n)
 	n->broker = broker_create(&c);
 	replication_join_broker(n);
 	dispatch_add(&n->dispatch, broker_rows, broker_n_rows, n->broker);
+	n->endpoint.meter = (struct request_meter){ .host = c.host, .describe = dispatch_describe,
+						    .refused = on_refused, .ctx = &n->dispatch };
 	dispatch_add(&n->dispatch, access_rows, access_n_rows, NULL);
 }
 

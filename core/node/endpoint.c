@@ -71,6 +71,7 @@ static int listen_at(struct endpoint *e, struct peer_listener *l, const char *ad
 	l->host = e->config.hosts->core;
 	l->ops = e->ops;
 	l->handler = wrap_handler(e, l, handler);
+	l->meter = &e->meter;
 	l->max_peers = e->config.max_connections;
 	return peer_listen(l, e->transport, err);
 }
@@ -191,5 +192,6 @@ void endpoint_destroy(struct endpoint *e)
 	if (e->host)
 		hosts->mute(hosts->ctx, e->host);
 	hook_set_fini(&e->hooks);
+	meter_free(&e->meter);
 	memset(e, 0, sizeof(*e));
 }

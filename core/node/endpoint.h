@@ -11,6 +11,7 @@
 #include "node/hosts.h"
 #include "plugin/guard.h"
 #include "rpc/listener.h"
+#include "rpc/meter.h"
 
 struct endpoint_config {
 	const struct node_hosts *hosts;
@@ -44,6 +45,7 @@ struct endpoint {
 	char vip_address[272];
 	bool has_vip;
 	struct claim claim;
+	struct request_meter meter; /* the service sets it up before it listens */
 	struct hook_set hooks;
 	struct dispatch *dispatch; /* set by endpoint_add_hooks() */
 	struct {

@@ -51,6 +51,7 @@ struct http_routes monitor_init(struct monitor *m, const struct roles *roles,
 		s->namesrv = roles->namesrv;
 		s->name = "namesrv";
 		s->reports_thread = c->n_brokers == 0;
+		s->end_host = roles->n_namesrv_hosts;
 		exposition_label(&s->labels, slice_str("node_type"), "namesrv");
 		exposition_label(&s->labels, slice_str("node_id"), s->name);
 	}
@@ -59,6 +60,8 @@ struct http_routes monitor_init(struct monitor *m, const struct roles *roles,
 		s->broker = roles->brokers[i];
 		s->name = c->brokers[i].name;
 		s->reports_thread = true;
+		s->first_host = i == 0 ? roles->n_namesrv_hosts : 0;
+		s->end_host = THREAD_HOSTS;
 		label_broker(s, c, &c->brokers[i]);
 	}
 	return (struct http_routes){ routes, ARRAY_LEN(routes), m };

@@ -30,6 +30,7 @@ struct monitored {
 	const char *name;
 	struct buf labels; /* that identify the service in each series */
 	bool reports_thread; /* the thread's own metrics have this service's labels */
+	uint32_t first_host, end_host; /* the range of thread->hosts_of that its plugins use */
 
 	struct core_call health_call;
 	struct service_health health; /* protected by monitor.lock */

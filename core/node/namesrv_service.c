@@ -50,6 +50,8 @@ static int create_services(struct namesrv_service *n, struct mosaic_error *err)
 			       n->config.kv_path, why.text);
 	}
 	dispatch_add(&n->dispatch, namesrv_rows, namesrv_n_rows, n->namesrv);
+	n->endpoint.meter = (struct request_meter){ .host = core, .describe = dispatch_describe,
+						    .ctx = &n->dispatch };
 	dispatch_add(&n->dispatch, access_rows, access_n_rows, NULL);
 	return 0;
 }

@@ -75,6 +75,8 @@ static int make_threads(struct node *n, struct mosaic_error *err)
 		t->started = on_service_started;
 		if (rc == 0 && i == 0 && c->has_namesrv)
 			rc = roles_add_namesrv(&n->roles, t, err);
+		if (i == 0)
+			n->roles.n_namesrv_hosts = t->n_hosts;
 		if (rc == 0 && i < c->n_brokers)
 			rc = roles_add_broker(&n->roles, t, i, err);
 		if (rc == 0 && i > 0)

@@ -10,6 +10,7 @@
 struct roles {
 	const struct config *config;
 	struct namesrv_service *namesrv; /* NULL: none */
+	uint32_t n_namesrv_hosts; /* its plugins have the first hosts of the first thread */
 	struct broker_service **brokers; /* config->n_brokers */
 	/* NameServers of each broker; those whose port was not known before, as text. */
 	const char ***namesrv_lists;

@@ -1,4 +1,5 @@
 /* The core thread's part of a scrape: a sequence of stages, each made of short steps. [core] */
+#include "access/access.h"
 #include "node/monitor.h"
 #include "rpc/meter.h"
 #include "wire/response_name.h"
@@ -9,7 +10,7 @@
 #define SLICE_NS 200000
 #define NAME_BYTES 64
 
-/* Returns the broker's state, or NULL if the service is no open broker. */
+/* Returns the broker's state, or NULL unless the service is an open broker. */
 static struct control *open_broker(const struct monitored *s)
 {
 	return s->broker && s->broker->is_open ? s->broker->broker->control : NULL;
@@ -18,6 +19,23 @@ static struct control *open_broker(const struct monitored *s)
 static struct endpoint *endpoint_of(const struct monitored *s)
 {
 	return s->broker ? &s->broker->endpoint : &s->namesrv->endpoint;
+}
+
+/* Figures that other modules report under their key in GET_BROKER_RUNTIME_INFO. */
+static const struct {
+	const char *key;
+	enum metric metric;
+	double unit;
+} figures[] = {
+	{ "mosaicAccessRefused", METRIC_ACCESS_REFUSED, 1 },
+	{ "mosaicAccessReported", METRIC_ACCESS_REPORTED, 1 },
+};
+
+static void add_figure(void *out, const char *key, int64_t value)
+{
+	for (size_t i = 0; i < ARRAY_LEN(figures); i++)
+		if (strcmp(figures[i].key, key) == 0)
+			samples_add(out, figures[i].metric, (double)value / figures[i].unit, NULL);
 }
 
 /* ---- steps; each returns true if its stage has more steps ---- */
@@ -43,6 +61,8 @@ static bool step_service(struct monitored *s, struct samples *out)
 	samples_add(out, METRIC_IS_READY, health.not_ready[0] == '\0', NULL);
 	samples_add(out, METRIC_CONNECTIONS, endpoint->listener.n_peers + endpoint->vip.n_peers,
 		    NULL);
+	if (endpoint->access)
+		access_counts(endpoint->access, add_figure, out);
 	if (s->namesrv)
 		namesrv_measure(s->namesrv->namesrv, out);
 	else
@@ -68,6 +88,7 @@ static bool step_replication(struct monitored *s, struct samples *out)
 	samples_add(out, METRIC_REPLICATION_SENT, (double)status.n_sent, NULL);
 	samples_add(out, METRIC_REPLICATION_RECEIVED, (double)status.n_received, NULL);
 	samples_add(out, METRIC_TERM, (double)s->broker->replication.roster.log_term, NULL);
+	samples_add(out, METRIC_RELAYED, (double)s->broker->relay.n_relayed, NULL);
 	if (!is_master)
 		return false;
 	samples_add(out, METRIC_REPLICAS_IN_SYNC, status.counted, NULL);
@@ -89,8 +110,7 @@ static const char *lower_case(const char *name, char out[NAME_BYTES])
 static bool step_requests(struct monitored *s, struct samples *out)
 {
 	char request[NAME_BYTES], response[NAME_BYTES], number[RESPONSE_NAME_BYTES];
-	const struct request_meter *meter = endpoint_of(s)->listener.meter;
-	const struct map_entry *e = meter ? map_next(&meter->cells, &s->position) : NULL;
+	const struct map_entry *e = map_next(&endpoint_of(s)->meter.cells, &s->position);
 	if (!e)
 		return false;
 	const struct meter_cell *cell = e->value;
@@ -105,14 +125,9 @@ static bool step_requests(struct monitored *s, struct samples *out)
 	return true;
 }
 
-/* The NameServer shares its thread with the first broker. */
 static bool owns_host(const struct monitored *s, uint32_t index)
 {
-	const struct namesrv_service *namesrv = s->monitor->services[0].namesrv;
-	const struct host *host = &s->thread->hosts_of[index];
-	if (s->thread->is_free[index])
-		return false;
-	return namesrv && host->user == namesrv ? !s->broker : s->reports_thread;
+	return !s->thread->is_free[index] && index >= s->first_host && index < s->end_host;
 }
 
 static bool step_plugins(struct monitored *s, struct samples *out)
@@ -130,7 +145,7 @@ static bool step_plugins(struct monitored *s, struct samples *out)
 		snprintf(label, sizeof(label), "%s", host->name);
 	else
 		snprintf(label, sizeof(label), "%s#%u", host->name, ordinal);
-	samples_add(out, METRIC_PLUGIN_INFO, atomic_load(&host->failed), LABELS(label));
+	samples_add(out, METRIC_PLUGIN_FAILED, atomic_load(&host->failed), LABELS(label));
 	if (host->collect)
 		samples_add_plugin(out, label, host->collect, host->collect_data);
 	return true;

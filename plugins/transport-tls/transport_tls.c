@@ -11,6 +11,8 @@
 #include "descriptor.h"
 #include "tls.h"
 
+#include <mosaic/ext/metrics.h>
+
 #define AT(member) offsetof(struct tls_options, member)
 
 static const struct mosaic_option options[] = {
@@ -106,6 +108,18 @@ static int32_t add_layer(struct mosaic_transport *t, const struct tls_options *o
 	return tls_credentials_load(o, &tls->credentials, error);
 }
 
+static void collect_metrics(void *data, struct mosaic_metric_sink *sink)
+{
+	const struct tls *tls = data;
+	const struct mosaic_metric expiry = { .struct_size = sizeof(expiry),
+					      .type = MOSAIC_METRIC_GAUGE,
+					      .name = "tls_certificate_expiry_timestamp_seconds",
+					      .help = "Time at which the TLS certificate expires",
+					      .value = (double)tls->credentials.expires_s };
+	if (tls->credentials.expires_s != 0)
+		(void)sink->add(sink, &expiry);
+}
+
 /* The files are read here, so that `mosaic check` reports their problems. */
 static int32_t create(const struct mosaic_host *host, const void *opts,
 		      struct mosaic_transport **out, struct mosaic_error *error)
@@ -117,11 +131,15 @@ static int32_t create(const struct mosaic_host *host, const void *opts,
 	if (rc != 0)
 		return rc;
 	rc = add_layer(t, opts, error);
-	if (rc == 0)
-		*out = t;
-	else
+	if (rc != 0) {
 		destroy(t);
-	return rc;
+		return rc;
+	}
+	const struct mosaic_ext_metrics *metrics = host->extension(host, MOSAIC_EXT_METRICS);
+	if (metrics)
+		metrics->set_collector(host, collect_metrics, t->layer_state);
+	*out = t;
+	return 0;
 }
 
 static const struct mosaic_transport_ops ops = {

@@ -6,6 +6,7 @@
 #include "base/mem.h"
 #include "messages/burst.h"
 #include "messages/send_priv.h"
+#include "rpc/meter.h"
 #include "wire/codes.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -140,7 +141,7 @@ static void sends_topics_saved(struct mosaic_req *saved)
 	}
 	while (!list_empty(&now)) {
 		struct parked *p = LIST_ENTRY(now.next, struct parked, link);
-		p->again(p->ctx, &p->kept->req);
+		meter_resume(&p->kept->req, p->again, p->ctx);
 		parked_free(s, p);
 	}
 	burst_end(s->tables.log, s->holds);

@@ -26,10 +26,9 @@ static struct request_meter *meter_of(const struct ticket *to)
 	return to->peer && to->peer->listener ? to->peer->listener->meter : NULL;
 }
 
-static bool is_current(const struct request_meter *m, const struct ticket *to)
+static bool is_ticket_of(const struct request *req, const struct ticket *to)
 {
-	return m->current && m->current->ticket.peer == to->peer &&
-	       m->current->ticket.opaque == to->opaque;
+	return req && req->ticket.peer == to->peer && req->ticket.opaque == to->opaque;
 }
 
 /* ---- cells ---- */
@@ -101,8 +100,9 @@ static struct mosaic_slice field_of(const struct request_meter *m, const struct 
 				    const char *name)
 {
 	struct mosaic_slice value = slice(NULL, 0);
-	if (name && is_current(m, to))
-		value = header_str(&m->current->header, name);
+	const struct request *req = m->resumed ? m->resumed : m->current;
+	if (name && is_ticket_of(req, to))
+		value = header_str(&req->header, name);
 	if (!value.ptr)
 		return slice_str("");
 	return slice(value.ptr, value.len < LOGGED_NAME_BYTES ? value.len : LOGGED_NAME_BYTES);
@@ -124,6 +124,16 @@ void meter_log_refusal(const struct ticket *to, int32_t code, struct mosaic_slic
 		  to->peer->address.text, names.request, to->code, response_name(code, number),
 		  code, SLICE_ARG(topic), SLICE_ARG(group), (int)reason.len,
 		  reason.ptr ? (const char *)reason.ptr : "");
+}
+
+void meter_resume(struct request *req, void (*again)(void *ctx, struct request *req), void *ctx)
+{
+	struct request_meter *m = meter_of(&req->ticket);
+	if (m)
+		m->resumed = req;
+	again(ctx, req);
+	if (m)
+		m->resumed = NULL;
 }
 
 /* ---- counting ---- */
@@ -166,7 +176,7 @@ void meter_response(struct request_meter *m, const struct ticket *to, int32_t co
 	if (UNLIKELY(!cell || cell->key.request != key.request || cell->key.response != code ||
 		     cell->key.is_long_polling != key.is_long_polling))
 		m->last = cell = cell_of(m, key);
-	if (cell && !is_current(m, to)) {
+	if (cell && !is_ticket_of(m->current, to)) {
 		time_deferred(m, to, cell);
 	} else if (cell && cell->n_in_burst++ == 0) {
 		cell->next_in_burst = m->burst_cells;

@@ -49,6 +49,7 @@ struct request_meter {
 	struct map cells;        /* struct meter_key -> struct meter_cell */
 	struct meter_cell *last; /* the most recently used cell */
 	const struct request *current; /* the request that is being handled, or NULL */
+	const struct request *resumed; /* the kept request that is being handled again, or NULL */
 	bool is_in_burst;
 	uint32_t burst_began_us;
 	struct meter_cell *burst_cells;
@@ -80,6 +81,8 @@ void meter_free(struct request_meter *m);
 
 /* Logs `request_refused` at debug level if `code` is an error. `reason` may be empty. */
 void meter_log_refusal(const struct ticket *to, int32_t code, struct mosaic_slice reason);
+/* Calls again(ctx, req) for a kept request, so that a refusal is logged with its topic. */
+void meter_resume(struct request *req, void (*again)(void *ctx, struct request *req), void *ctx);
 /* Records the wait that has just ended, for the response that the caller writes next. */
 void meter_final_wait(const struct ticket *to, enum request_wait cause, uint64_t began_ns,
 		      uint64_t ended_ns);

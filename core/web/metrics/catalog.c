@@ -57,6 +57,12 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 	[METRIC_REFUSED] = {
 		"mosaic_requests_refused_total", TYPE_COUNTER, "request_code,response_code",
 		"Requests that ended with an error response" },
+	[METRIC_ACCESS_REFUSED] = {
+		"mosaic_access_refused_total", TYPE_COUNTER, "",
+		"Requests that access control has refused" },
+	[METRIC_ACCESS_REPORTED] = {
+		"mosaic_access_reported_total", TYPE_COUNTER, "",
+		"Requests that access control has allowed only because it is in report mode" },
 	[METRIC_PROCESSOR_WATERMARK] = {
 		"rocketmq_processor_watermark", TYPE_GAUGE, "processor",
 		"Sends that wait to be stored" },
@@ -160,6 +166,9 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 	[METRIC_TERM] = {
 		"mosaic_replication_term", TYPE_GAUGE, "",
 		"Number that increases with each promotion of a slave" },
+	[METRIC_RELAYED] = {
+		"mosaic_relayed_requests_total", TYPE_COUNTER, "",
+		"Requests that this slave has passed on to its master" },
 	[METRIC_NAMESRV_BROKERS] = {
 		"mosaic_namesrv_brokers", TYPE_GAUGE, "role",
 		"Registered brokers" },
@@ -209,7 +218,7 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 		"mosaic_scrape_longest_slice_seconds", TYPE_GAUGE, "",
 		"Longest uninterrupted processor time that this scrape took from the core "
 		"thread" },
-	[METRIC_PLUGIN_INFO] = {
+	[METRIC_PLUGIN_FAILED] = {
 		"mosaic_loaded_plugin_failed", TYPE_GAUGE, "plugin",
 		"1 if the plugin instance has reported a permanent failure" },
 	[METRIC_CERTIFICATE_EXPIRY] = {
