@@ -19,6 +19,7 @@ static const char usage[] =
 	"Converts FILE, a RocketMQ broker.conf or namesrv.conf, and prints the equivalent Mosaic\n"
 	"configuration. Keys that have no equivalent are reported on standard error with advice.\n"
 	"  --role ROLE     the type of FILE: broker (default) or namesrv\n"
+	"  --tls FILE      also convert this file of TLS settings (RocketMQ's tls.properties)\n"
 	"  --keys          print the table of known keys instead of converting a file\n"
 	"Exit status: 0 converted; 1 failed (no configuration is printed); 2 invalid command "
 	"line.\n";
@@ -162,8 +163,8 @@ static void print_problems(const struct conversion *c, struct problems *problems
 	}
 }
 
-/* What `mosaic check` would refuse is not printed. */
-static int print_checked(const struct conversion *c, const char *text)
+/* Returns 1, after printing the problems, if `mosaic check` would refuse the text. */
+static int check(const struct conversion *c, const char *text)
 {
 	struct problems problems = PROBLEMS_INIT;
 	struct plugins *plugins = tools_plugins();
@@ -174,9 +175,7 @@ static int print_checked(const struct conversion *c, const char *text)
 	    0)
 		trial_run(config, &problems, NULL);
 	int status = problems.count == 0 ? 0 : 1;
-	if (status == 0)
-		puts(text);
-	else
+	if (status != 0)
 		print_problems(c, &problems);
 	config_free(&config);
 	plugins_destroy(&plugins);
@@ -184,7 +183,8 @@ static int print_checked(const struct conversion *c, const char *text)
 	return status;
 }
 
-static int convert(const char *command, const char *file, const struct convert_role *role)
+/* Adds the properties of a file to `given`. Returns false after printing an error. */
+static bool read_properties(const char *command, const char *file, json_t *given)
 {
 	struct buf text = BUF_INIT;
 	const char *fault = read_file(file, &text);
@@ -192,18 +192,49 @@ static int convert(const char *command, const char *file, const struct convert_r
 		fprintf(stderr, "%s: cannot read ", command);
 		output_text(stderr, slice_str(file));
 		fprintf(stderr, ": %s\n", fault);
-		buf_free(&text);
+	} else {
+		json_object_update_new(given, properties_read(buf_slice(&text)));
+	}
+	buf_free(&text);
+	return !fault;
+}
+
+/* These sections are added after the check, because their files need not be on this machine. */
+static void add_security(const struct conversion *c, json_t *whole)
+{
+	json_t *access = convert_access(c), *tls = convert_tls(c);
+	json_t *transport = json_object_get(c->section, "transport");
+	if (access)
+		json_object_set_new(whole, "access", access);
+	if (tls && transport)
+		json_object_update(tls, transport);
+	if (tls)
+		json_object_set_new(c->section, "transport", tls);
+}
+
+static int convert(const char *command, const char *file, const char *tls_file,
+		   const struct convert_role *role)
+{
+	struct conversion c = { file, role, json_object(), NULL };
+	if (!read_properties(command, file, c.given) ||
+	    (tls_file && !read_properties(command, tls_file, c.given))) {
+		json_decref(c.given);
 		return 1;
 	}
-	struct conversion c = { file, role, properties_read(buf_slice(&text)), json_object() };
+	c.section = json_object();
 	convert_all(&c);
 	json_t *whole = json_pack("{s:[s], s:o}", "roles", role->name, role->name, c.section);
 	char *json = json_dumps(whole, JSON_INDENT(2));
-	int status = print_checked(&c, json);
+	int status = check(&c, json);
 	free(json);
+	if (status == 0) {
+		add_security(&c, whole);
+		json = json_dumps(whole, JSON_INDENT(2));
+		puts(json);
+		free(json);
+	}
 	json_decref(whole);
 	json_decref(c.given);
-	buf_free(&text);
 	return status;
 }
 
@@ -211,11 +242,13 @@ int cmd_convert(int argc, char **argv)
 {
 	static const struct option options[] = {
 		{ "role", required_argument, NULL, 'r' },
+		{ "tls", required_argument, NULL, 't' },
 		{ "keys", no_argument, NULL, 'k' },
 		{ "help", no_argument, NULL, 'h' },
 		{ NULL, 0, NULL, 0 },
 	};
 	const struct convert_role *role = &convert_broker;
+	const char *tls_file = NULL;
 	bool is_table = false;
 	for (int c; (c = getopt_long(argc, argv, "r:kh", options, NULL)) != -1;) {
 		if (c == 'h') {
@@ -224,6 +257,8 @@ int cmd_convert(int argc, char **argv)
 		}
 		if (c == 'k')
 			is_table = true;
+		else if (c == 't')
+			tls_file = optarg;
 		else if (c == 'r' && strcmp(optarg, convert_namesrv.name) == 0)
 			role = &convert_namesrv;
 		else if (c == 'r' && strcmp(optarg, convert_broker.name) == 0)
@@ -239,7 +274,7 @@ int cmd_convert(int argc, char **argv)
 		return usage_error(argv[0], is_table ? "--keys does not take a "
 						       "FILE" : "expected exactly one FILE");
 	if (!is_table)
-		return convert(argv[0], argv[optind], role);
+		return convert(argv[0], argv[optind], tls_file, role);
 	convert_print_keys(role);
 	return 0;
 }

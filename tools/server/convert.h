@@ -18,5 +18,9 @@ const char *convert_text(const struct conversion *c, const char *name);
 void convert_advise(const struct conversion *c, const char *name, const char *advice);
 /* One row of the table, which the file has a value for, into the section. */
 void convert_key(struct conversion *c, const struct convert_key *key);
+/* Return the "access" section and the options of the TLS transport, or NULL if the file does not
+ * enable the feature. The caller releases the result. */
+json_t *convert_access(const struct conversion *c);
+json_t *convert_tls(const struct conversion *c);
 
 #endif

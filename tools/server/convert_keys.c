@@ -27,6 +27,7 @@
 	{                                                                                          \
 		name, NULL, CONVERT_PLACE, "store.dir", path, 0, NULL                              \
 	}
+#define SECURITY(name, result) { name, NULL, CONVERT_SECURITY, NULL, result, 0, NULL }
 #define NOTHING(name, advice)                                                                      \
 	{                                                                                          \
 		name, NULL, CONVERT_NOTHING, NULL, NULL, 0, advice                                 \
@@ -35,9 +36,29 @@
 #define NO_ELECTION                                                                                \
 	"Mosaic has no automatic master election; give each broker a role and fail over with "     \
 	"mosaic promote"
-#define NO_ACCESS "Mosaic has no access control; allow only trusted hosts to reach its ports"
 #define NO_THREADS "not needed: a broker handles requests on one thread, without request queues"
 #define NO_REVIVE "not needed: pops and acks are recorded in the commit log, with no revive scan"
+
+#define SUPER_USER "add this user to `users.json` as a `Super` user"
+#define NO_WHITELIST "every request is checked; give the clients credentials"
+#define NO_KEY_PASSWORD "Mosaic needs an unencrypted private key; decrypt it with openssl pkey"
+
+#define TLS_KEYS                                                                                   \
+	SECURITY("tls.server.mode",                                                                \
+		 "`transport.mode`: `required` for `enforcing`, `optional` for "                   \
+		 "`permissive`"),                                                                  \
+		SECURITY("tls.enable", "`transport.dial`"),                                        \
+		SECURITY("tls.server.certPath", "`transport.certificate`"),                        \
+		SECURITY("tls.server.keyPath", "`transport.key`"),                                 \
+		SECURITY("tls.server.trustCertPath", "`transport.trust`"),                         \
+		SECURITY("tls.client.trustCertPath",                                               \
+			 "`transport.trust`, unless the previous key is set"),                     \
+		SECURITY("tls.server.need.client.auth", "`transport.requireClientCertificate`"),   \
+		SECURITY("tls.server.authClient", NULL), SECURITY("tls.client.authServer", NULL),  \
+		SECURITY("tls.test.mode.enable", NULL),                                            \
+		NOTHING("tls.server.keyPassword", NO_KEY_PASSWORD),                                \
+		NOTHING("tls.client.certPath",                                                     \
+			"a node presents its server certificate to other nodes")
 
 static const struct convert_key broker_keys[] = {
 	TEXT("brokerClusterName", "cluster"),
@@ -111,9 +132,17 @@ static const struct convert_key broker_keys[] = {
 	NOTHING("brokerIP2", "slaves replicate from the same address that clients connect to"),
 	NOTHING("enableDLegerCommitLog", NO_ELECTION),
 	NOTHING("enableControllerMode", NO_ELECTION),
-	NOTHING("aclEnable", NO_ACCESS),
-	NOTHING("authenticationEnabled", NO_ACCESS),
-	NOTHING("authorizationEnabled", NO_ACCESS),
+	SECURITY("aclEnable", "an `access` section with `plainAcl`"),
+	SECURITY("authenticationEnabled", "an `access` section"),
+	SECURITY("authorizationEnabled", "an `access` section"),
+	SECURITY("migrateAuthFromV1Enabled", "`access.plainAcl`"),
+	SECURITY("initAuthenticationUser", SUPER_USER),
+	SECURITY("innerClientAuthenticationCredentials", "`access.nodeUser`; " SUPER_USER),
+	SECURITY("authenticationMetadataProvider", NULL),
+	SECURITY("authorizationMetadataProvider", NULL),
+	NOTHING("authenticationWhitelist", NO_WHITELIST),
+	NOTHING("authorizationWhitelist", NO_WHITELIST),
+	TLS_KEYS,
 	VALUE("enablePropertyFilter", "true", NULL, NULL, NULL),
 	VALUE("enablePropertyFilter", "false", "filters", "[{\"plugin\":\"filter-tag\"}]", NULL),
 	VALUE("popConsumerKVServiceEnable", "false", NULL, NULL, NULL),
@@ -153,6 +182,7 @@ static const struct convert_key namesrv_keys[] = {
 	{ "listenPort", NULL, CONVERT_PORT, "listen", NULL, 0, NULL },
 	TEXT("kvConfigPath", "kvConfig"),
 	UNIT("scanNotActiveBrokerInterval", "scanInterval", 0, "ms"),
+	TLS_KEYS,
 	UNIT("serverChannelMaxIdleTimeSeconds", "transport.idle", 0, "s"),
 	NOTHING("*ThreadPoolNums", NO_THREADS),
 	NOTHING("*QueueCapacity", NO_THREADS),
@@ -183,6 +213,8 @@ static void print_meaning(const struct convert_role *role, const struct convert_
 		printf(", port part");
 	else if (key->as == CONVERT_PLACE)
 		printf(": always `%s` in that directory", key->with);
+	else if (key->as == CONVERT_SECURITY)
+		printf("%s", key->with);
 	if (key->advice)
 		printf("%s%s", key->to ? "; " : "no equivalent; ", key->advice);
 }
@@ -192,7 +224,7 @@ void convert_print_keys(const struct convert_role *role)
 	printf("| `%s.conf` | Mosaic |\n|---|---|\n", role->name);
 	for (uint32_t i = 0; i < role->n; i++) {
 		const struct convert_key *key = &role->keys[i];
-		if (!key->to && !key->advice)
+		if (!key->to && !key->advice && !key->with)
 			continue;
 		printf("| `%s%s%s` | ", key->name, key->value ? "=" : "",
 		       key->value ? key->value : "");

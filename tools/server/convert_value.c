@@ -115,6 +115,7 @@ void convert_key(struct conversion *c, const struct convert_key *key)
 	case CONVERT_PLACE:
 		compare_place(c, key);
 		break;
+	case CONVERT_SECURITY:
 	case CONVERT_NOTHING:
 		break;
 	}
