@@ -123,7 +123,7 @@ func sendProbe(namesrv string, attempt int) error {
 	p, err := rocketmq.NewProducer(
 		producer.WithNsResolver(primitive.NewPassthroughResolver([]string{namesrv})),
 		producer.WithGroupName("probe"), producer.WithInstanceName(fmt.Sprint("probe", attempt)),
-		producer.WithRetry(0))
+		producer.WithRetry(0), producer.WithCredentials(credentials()))
 	if err != nil {
 		return err
 	}

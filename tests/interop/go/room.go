@@ -46,10 +46,18 @@ func (r *room) instance() string {
 	return fmt.Sprintf("%s_%d", r.group, r.clients)
 }
 
+// credentials returns empty keys, with which the client signs nothing, if the cluster needs none.
+func credentials() primitive.Credentials {
+	return primitive.Credentials{
+		AccessKey: os.Getenv("INTEROP_ACCESS_KEY"), SecretKey: os.Getenv("INTEROP_SECRET_KEY"),
+	}
+}
+
 func (r *room) producer(options ...producer.Option) rocketmq.Producer {
 	p, err := rocketmq.NewProducer(append([]producer.Option{
 		producer.WithNsResolver(r.resolver()), producer.WithGroupName("p" + r.group),
 		producer.WithInstanceName(r.instance()), producer.WithRetry(1),
+		producer.WithCredentials(credentials()),
 	}, options...)...)
 	must(err)
 	must(p.Start())
@@ -85,7 +93,7 @@ func (r *room) createTopicBySending(p rocketmq.Producer) { r.send(p, 0, 1) }
 func (r *room) consumerOptions(options ...consumer.Option) []consumer.Option {
 	return append([]consumer.Option{
 		consumer.WithNsResolver(r.resolver()), consumer.WithGroupName(r.group),
-		consumer.WithInstance(r.instance()),
+		consumer.WithInstance(r.instance()), consumer.WithCredentials(credentials()),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset),
 	}, options...)
 }

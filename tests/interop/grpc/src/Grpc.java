@@ -16,6 +16,7 @@ import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import org.apache.rocketmq.client.apis.ClientConfiguration;
 import org.apache.rocketmq.client.apis.ClientServiceProvider;
+import org.apache.rocketmq.client.apis.StaticSessionCredentialsProvider;
 import org.apache.rocketmq.client.apis.consumer.ConsumeResult;
 import org.apache.rocketmq.client.apis.consumer.FilterExpression;
 import org.apache.rocketmq.client.apis.consumer.FilterExpressionType;
@@ -54,8 +55,13 @@ public class Grpc {
 	}
 
 	public static void main(String[] arguments) throws Exception {
-		ClientConfiguration proxy = ClientConfiguration.newBuilder().setEndpoints(arguments[0])
-			.enableSsl(false).setRequestTimeout(Duration.ofSeconds(30)).build();
+		var settings = ClientConfiguration.newBuilder().setEndpoints(arguments[0])
+			.enableSsl(false).setRequestTimeout(Duration.ofSeconds(30));
+		if (System.getenv("INTEROP_ACCESS_KEY") != null) {
+			settings.setCredentialProvider(new StaticSessionCredentialsProvider(
+				System.getenv("INTEROP_ACCESS_KEY"), System.getenv("INTEROP_SECRET_KEY")));
+		}
+		ClientConfiguration proxy = settings.build();
 		Map<String, Case> cases = Map.of("simple", Grpc::simple, "sql", Grpc::sql, "push", Grpc::push,
 			"fifo", Grpc::fifo, "fifoPush", Grpc::fifoPush,
 			"delay", Grpc::delay, "transaction", Grpc::transaction);

@@ -45,6 +45,20 @@ class Cases {
 		cases.put("pull_reads_a_queue_from_any_offset", Cases::pull);
 		cases.put("lite_pull_polls_every_message", Cases::litePull);
 		cases.put("offset_of_a_time_is_found", Cases::offsetOfTime);
+		if (Room.ACCESS_KEY != null) {
+			cases.put("wrong_secret_is_refused", Cases::wrongSecret);
+		}
+	}
+
+	private static void wrongSecret(Room room) throws Exception {
+		room.createTopicBySending(room.producer());
+		String outcome;
+		try {
+			outcome = room.producer("wrong").send(room.message("refused", 0)).toString();
+		} catch (Exception e) {
+			outcome = e + " " + e.getCause();
+		}
+		Room.equal("refused with code 16: " + outcome, outcome.contains("CODE: 16"), true);
 	}
 
 	private static void sendSync(Room room) throws Exception {

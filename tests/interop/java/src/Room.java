@@ -7,6 +7,8 @@ import java.util.HashSet;
 import java.util.List;
 import java.util.Objects;
 import java.util.Set;
+import org.apache.rocketmq.acl.common.AclClientRPCHook;
+import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.consumer.DefaultLitePullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
@@ -14,15 +16,19 @@ import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
+import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
 import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.common.message.MessageQueue;
+import org.apache.rocketmq.remoting.RPCHook;
 
 /** What one case works in: a topic and a group of its own, and what is shut down at its end. */
 class Room implements AutoCloseable {
 	static final long PATIENCE_MS = 45_000;
+	static final String ACCESS_KEY = System.getenv("INTEROP_ACCESS_KEY");
+	static final String SECRET_KEY = System.getenv("INTEROP_SECRET_KEY");
 	private static final long PID = ProcessHandle.current().pid();
 
 	interface Condition {
@@ -57,10 +63,19 @@ class Room implements AutoCloseable {
 		return group + "_" + ++clients;
 	}
 
+	/** Returns null if the cluster needs no credentials. */
+	private static RPCHook credentials(String secretKey) {
+		return ACCESS_KEY == null ? null : new AclClientRPCHook(new SessionCredentials(ACCESS_KEY, secretKey));
+	}
+
 	// Producers
 
 	DefaultMQProducer producer() throws Exception {
-		DefaultMQProducer p = new DefaultMQProducer("p" + group);
+		return producer(SECRET_KEY);
+	}
+
+	DefaultMQProducer producer(String secretKey) throws Exception {
+		DefaultMQProducer p = new DefaultMQProducer("p" + group, credentials(secretKey));
 		p.setNamesrvAddr(namesrv);
 		p.setInstanceName(instance());
 		p.setSendMsgTimeout(10_000);
@@ -95,7 +110,8 @@ class Room implements AutoCloseable {
 
 	DefaultMQPushConsumer pushConsumer(String tags) throws Exception {
 		awaitRoute();
-		DefaultMQPushConsumer c = new DefaultMQPushConsumer(group);
+		DefaultMQPushConsumer c = new DefaultMQPushConsumer(group, credentials(SECRET_KEY),
+			new AllocateMessageQueueAveragely());
 		c.setNamesrvAddr(namesrv);
 		c.setInstanceName(instance());
 		c.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
@@ -113,7 +129,7 @@ class Room implements AutoCloseable {
 
 	DefaultMQPullConsumer pullConsumer() throws Exception {
 		awaitRoute();
-		DefaultMQPullConsumer c = new DefaultMQPullConsumer(group);
+		DefaultMQPullConsumer c = new DefaultMQPullConsumer(group, credentials(SECRET_KEY));
 		c.setNamesrvAddr(namesrv);
 		c.setInstanceName(instance());
 		c.start();
@@ -123,7 +139,7 @@ class Room implements AutoCloseable {
 
 	DefaultLitePullConsumer litePullConsumer() throws Exception {
 		awaitRoute();
-		DefaultLitePullConsumer c = new DefaultLitePullConsumer(group);
+		DefaultLitePullConsumer c = new DefaultLitePullConsumer(group, credentials(SECRET_KEY));
 		c.setNamesrvAddr(namesrv);
 		c.setInstanceName(instance());
 		c.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);

@@ -1,4 +1,6 @@
 import java.util.Map;
+import org.apache.rocketmq.acl.common.AclClientRPCHook;
+import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.impl.MQClientAPIImpl;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.common.TopicConfig;
@@ -13,7 +15,9 @@ public class GrpcTopics {
 		"delay", "DELAY", "transaction", "TRANSACTION");
 
 	public static void main(String[] arguments) throws Exception {
-		DefaultMQProducer client = new DefaultMQProducer("grpc-topics");
+		String admin = System.getenv("MOSAIC_ACCESS_KEY");
+		DefaultMQProducer client = new DefaultMQProducer("grpc-topics", admin == null ? null
+			: new AclClientRPCHook(new SessionCredentials(admin, System.getenv("MOSAIC_SECRET_KEY"))));
 		client.setNamesrvAddr(arguments[0]);
 		client.start();
 		try {
