@@ -116,10 +116,16 @@ class Server:
 
 
 class NameServer(Server):
-    def __init__(self, folder=None):
+    def __init__(self, folder=None, has_tls=False):
         super().__init__(folder)
+        self.keys, transport = self.home + '/keys', {}
+        if has_tls:
+            subprocess.run([BUILD + '/mosaic', 'init', '--tls', self.keys], check=True,
+                           stdout=subprocess.DEVNULL)
+            transport = {'plugin': 'transport-tls', 'mode': 'optional',
+                         'certificate': self.keys + '/node.pem', 'key': self.keys + '/node.key'}
         with open(self.home + '/mosaic.json', 'w') as f:
-            json.dump({'namesrv': {'listen': f'127.0.0.1:{self.port}',
+            json.dump({'namesrv': {'listen': f'127.0.0.1:{self.port}', 'transport': transport,
                                    'kvConfig': self.home + '/kv.json'}}, f)
         self.command = [BUILD + '/mosaic', 'run', self.home + '/mosaic.json']
         self.run(wait=True)
@@ -163,11 +169,40 @@ class Peer(Server):
                                         str(seconds)], stdout=subprocess.PIPE))
 
 
-def bench(names, what, topic, *options):
+class SecuredPeer(Peer):
+    """A broker that checks signatures and permissions. Its load is `mosaic bench` over TLS."""
+
+    def __init__(self, command, names, folder):
+        super().__init__(command, 'async', names, folder)
+        self.names = names
+        with open(names.keys + '/users.json') as f:
+            admin = json.load(f)['users'][0]
+        del admin['userType'] # Apache RocketMQ makes its initial user a super user
+        package = 'org.apache.rocketmq.auth'
+        with open(self.environment['BROKER_CONF'], 'a') as f:
+            for step in 'authentication', 'authorization':
+                f.write(f'{step}Enabled=true\n{step}MetadataProvider='
+                        f'{package}.{step}.provider.Local{step.title()}MetadataProvider\n')
+            f.write(f'initAuthenticationUser={json.dumps(admin)}\n')
+        self.environment['BROKER_KEYS'] = names.keys
+        self.client = dict(os.environ, MOSAIC_CREDENTIALS=names.keys + '/admin.credentials',
+                           MOSAIC_TLS_TRUST=names.keys + '/ca.pem')
+
+    def acknowledges(self):
+        return subprocess.run([BUILD + '/mosaic', 'produce', 'Probe', 'probe', '--namesrv',
+                               f'127.0.0.1:{self.names.port}'], env=self.client,
+                              capture_output=True).returncode == 0
+
+    def load(self, topic, *options):
+        return finish(bench(self.names.port, 'produce', topic, '--warmup', 0, *options,
+                            environment=self.client))
+
+
+def bench(names, what, topic, *options, environment=None):
     """mosaic bench, in the background."""
     return subprocess.Popen([BUILD + '/mosaic', 'bench', what, topic, '--namesrv',
                              f'127.0.0.1:{names}', '--json', '--quiet', *map(str, options)],
-                            stdout=subprocess.PIPE)
+                            stdout=subprocess.PIPE, env=environment)
 
 
 class Broker(Server):
