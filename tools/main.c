@@ -14,6 +14,7 @@ static int cmd_version(int argc, char **argv);
 
 static const struct command commands[] = {
 	{ "run", cmd_run, "run a configuration file (default: a NameServer and a broker)" },
+	{ "init", cmd_init, "write a configuration with access control and generated secrets" },
 	{ "check", cmd_check, "validate a configuration file and print its durability guarantees" },
 	{ "convert", cmd_convert, "convert RocketMQ's broker.conf or namesrv.conf" },
 	{ "plugins", cmd_plugins,

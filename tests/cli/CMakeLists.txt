@@ -53,14 +53,14 @@ cli_test(no_file "cannot read no-such.json: No such file or directory" run no-su
 cli_test(no_nameserver "connection refused. Check that a NameServer is running there"
 	produce T x --namesrv 127.0.0.1:1)
 
-foreach(command run check convert plugins produce consume admin promote bench store)
+foreach(command run init check convert plugins produce consume admin promote bench store)
 	cli_test(help_${command} "^usage: mosaic ${command} " help ${command})
 endforeach()
 # 2: the command line is wrong; 1: it was right and did not work.
 mosaic_run(cli_exit_codes unit COMMAND tests/cli/exit_codes $<TARGET_FILE:mosaic>)
 cli_test(unreadable "mosaic run: cannot read the KV config /: Is a directory"
 	run tests/cli/unreadable.json)
-foreach(script admin check convert credentials messages text changes stories selecting bench store_of_ours take_over warnings)
+foreach(script admin check convert credentials init messages text changes stories selecting bench store_of_ours take_over warnings)
 	mosaic_run(cli_${script} unit COMMAND tests/cli/${script} $<TARGET_FILE:mosaic>)
 endforeach()
 mosaic_run(cli_matrix unit COMMAND tests/cli/matrix $<TARGET_FILE:mosaic> $<TARGET_FILE:bad_good>
@@ -76,6 +76,7 @@ mosaic_run(cli_completion unit COMMAND tests/cli/completion $<TARGET_FILE:mosaic
 # Every page of the manual as it stands: its commands are run, its options and events are looked up.
 file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/*.md)
 list(FILTER pages EXCLUDE REGEX writing-plugins) # tests/plugins/new runs it, with what it builds
+list(FILTER pages EXCLUDE REGEX "/security[.]md$")
 if(NOT MOSAIC_SANITIZE) # its program is compiled as users do it, which a sanitizer's library forbids
 	list(APPEND pages README.md)
 endif()

@@ -49,7 +49,8 @@ int connect_hint(int rc, struct mosaic_error *err)
 	char why[sizeof(err->text)];
 	if (rc != MOSAIC_E_CLOSED && rc != MOSAIC_E_TIMEOUT)
 		return rc;
-	if (strstr(err->text, "TLS ")) /* a server has responded, and the text names the problem */
+	/* A server has responded, and the text names the problem. */
+	if (strstr(err->text, "TLS ") || strstr(err->text, "certificate rejected"))
 		return rc;
 	snprintf(why, sizeof(why), "%s", err->text);
 	return err_set(err, rc,

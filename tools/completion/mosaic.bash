@@ -11,6 +11,7 @@ _mosaic()
 	elif [ "$COMP_CWORD" = 2 ]; then
 		case $command in
 		run | check | convert) COMPREPLY=($(compgen -f -- "$word")); return ;;
+		init) COMPREPLY=($(compgen -d -- "$word")); return ;;
 		bench) names="produce consume e2e transact" ;;
 		store) names="inspect verify repair" ;;
 		plugins) names="list describe matrix new schema reference requests" ;;

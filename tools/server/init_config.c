@@ -1,0 +1,70 @@
+/* The configuration that `mosaic init` writes. To add a section, add a row to `sections`. */
+#include "server/init.h"
+#include <string.h>
+
+static json_t *path_of(const struct init *init, const char *name)
+{
+	return json_sprintf("%s/%s", init->dir, name);
+}
+
+static json_t *listen_at(const struct init *init, unsigned port)
+{
+	const char *host = "127.0.0.1";
+	if (init->address)
+		host = strchr(init->address, ':') ? "[::]" : "0.0.0.0";
+	return json_sprintf("%s:%u", host, port);
+}
+
+static json_t *transport(const struct init *init)
+{
+	if (!init->has_tls)
+		return json_object();
+	return json_pack("{s:s, s:o, s:o, s:o}", "plugin", "transport-tls", "certificate",
+			 path_of(init, INIT_CERTIFICATE), "key", path_of(init, INIT_KEY), "trust",
+			 path_of(init, INIT_CA));
+}
+
+static json_t *namesrv_section(const struct init *init)
+{
+	return json_pack("{s:o, s:o*}", "listen", listen_at(init, 9876), "transport",
+			 init->has_tls ? transport(init) : NULL);
+}
+
+static json_t *broker_section(const struct init *init)
+{
+	json_t *listener = transport(init);
+	json_object_set_new(listener, "listen", listen_at(init, 10911));
+	return json_pack("{s:s, s:o, s:{s:s}, s:{s:s}}", "address",
+			 init->address ? init->address : "127.0.0.1", "transport", listener,
+			 "store", "dir", init->store, "flush", "plugin", "flush-sync");
+}
+
+static json_t *access_section(const struct init *init)
+{
+	return json_pack("{s:o, s:s, s:s}", "users", path_of(init, INIT_USERS), "nodeUser",
+			 INIT_NODE_USER, "anonymous", "local");
+}
+
+static json_t *http_section(const struct init *init)
+{
+	(void)init;
+	return json_pack("{s:s}", "listen", "127.0.0.1:5557");
+}
+
+static const struct {
+	const char *name;
+	json_t *(*create)(const struct init *init);
+} sections[] = {
+	{ "namesrv", namesrv_section },
+	{ "broker", broker_section },
+	{ "access", access_section },
+	{ "http", http_section },
+};
+
+json_t *init_configuration(const struct init *init)
+{
+	json_t *root = json_object();
+	for (size_t i = 0; i < ARRAY_LEN(sections); i++)
+		json_object_set_new(root, sections[i].name, sections[i].create(init));
+	return root;
+}

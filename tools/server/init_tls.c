@@ -1,0 +1,126 @@
+/* The certificates of `mosaic init --tls`. The openssl program creates them, so that the mosaic
+ * program does not link OpenSSL. */
+#include "base/buf.h"
+#include "server/init.h"
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <spawn.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#define HOST_NAME_BYTES_MAX 253
+#define NEW_CERTIFICATE                                                                            \
+	"openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",         \
+		"-nodes", "-config", "/dev/null"
+
+bool init_is_ip_address(const char *host)
+{
+	uint8_t ip[16];
+	return inet_pton(AF_INET, host, ip) == 1 || inet_pton(AF_INET6, host, ip) == 1;
+}
+
+bool init_is_host(const char *host)
+{
+	static const char allowed[] =
+		"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789.-_*";
+	size_t len = strlen(host);
+	return init_is_ip_address(host) ||
+	       (len > 0 && len <= HOST_NAME_BYTES_MAX && strspn(host, allowed) == len);
+}
+
+/* Returns 0 or an errno value. The program's messages go to the file `output`. */
+static int run_program(const char *const *argv, int output, int *status)
+{
+	posix_spawn_file_actions_t actions;
+	pid_t pid;
+	posix_spawn_file_actions_init(&actions);
+	posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+	posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
+	posix_spawn_file_actions_adddup2(&actions, output, STDERR_FILENO);
+	int os = posix_spawnp(&pid, argv[0], &actions, NULL, (char *const *)(uintptr_t)argv,
+			      environ);
+	posix_spawn_file_actions_destroy(&actions);
+	if (os != 0)
+		return os;
+	return waitpid(pid, status, 0) == pid ? 0 : errno;
+}
+
+static int run_openssl(struct init *init, const char *const *argv)
+{
+	char message[300] = "";
+	int status = 0, output = memfd_create("openssl", MFD_CLOEXEC);
+	int os = output < 0 ? errno : run_program(argv, output, &status);
+	if (output >= 0) {
+		(void)!pread(output, message, sizeof(message) - 1, 0);
+		(void)close(output);
+	}
+	if (os != 0)
+		return err_set_os(&init->err, MOSAIC_E_IO, os,
+				  "--tls needs the openssl program, version 3 or later");
+	if (status != 0)
+		return err_set(&init->err, MOSAIC_E_IO,
+			       "openssl could not create a certificate (version 3 or later is "
+			       "required): %s", message);
+	return 0;
+}
+
+static void add_name(struct buf *names, const char *host)
+{
+	buf_printf(names, ",%s:%s", init_is_ip_address(host) ? "IP" : "DNS", host);
+}
+
+static int create_node_certificate(struct init *init, const char *ca, const char *ca_key)
+{
+	const char *certificate = init_create_file(init, INIT_CERTIFICATE, 0644, "");
+	const char *key = certificate ? init_create_file(init, INIT_KEY, 0600, "") : NULL;
+	struct buf names = BUF_INIT;
+	if (!key)
+		return init->err.code;
+	buf_append_str(&names, "subjectAltName=DNS:localhost,IP:127.0.0.1,IP:::1");
+	if (init->address)
+		add_name(&names, init->address);
+	for (uint32_t i = 0; i < init->n_hosts; i++)
+		add_name(&names, init->hosts[i]);
+	/* The common name is no user's name, so the certificate alone grants no permissions. */
+	const char *const argv[] = { NEW_CERTIFICATE,
+				     "-days",
+				     "825",
+				     "-subj",
+				     "/CN=Mosaic server",
+				     "-CA",
+				     ca,
+				     "-CAkey",
+				     ca_key,
+				     "-out",
+				     certificate,
+				     "-keyout",
+				     key,
+				     "-addext",
+				     "basicConstraints=CA:FALSE",
+				     "-addext",
+				     "extendedKeyUsage=serverAuth,clientAuth",
+				     "-addext",
+				     buf_cstr(&names),
+				     NULL };
+	int rc = run_openssl(init, argv);
+	buf_free(&names);
+	return rc;
+}
+
+/* The files are created empty first: openssl would overwrite existing ones. */
+int init_certificates(struct init *init)
+{
+	const char *ca = init_create_file(init, INIT_CA, 0644, "");
+	const char *key = ca ? init_create_file(init, INIT_CA_KEY, 0600, "") : NULL;
+	if (!key)
+		return init->err.code;
+	const char *const argv[] = { NEW_CERTIFICATE, "-days", "3650", "-subj", "/CN=Mosaic CA",
+				     "-out", ca, "-keyout", key,
+				     "-addext", "basicConstraints=critical,CA:TRUE",
+				     "-addext", "keyUsage=critical,keyCertSign,cRLSign", NULL };
+	int rc = run_openssl(init, argv);
+	return rc == 0 ? create_node_certificate(init, ca, key) : rc;
+}
