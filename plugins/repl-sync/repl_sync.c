@@ -66,5 +66,6 @@ MOSAIC_PLUGIN(.name = "repl-sync", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
 	      .summary = "Acknowledges a message only after slaves have replicated it",
 	      MOSAIC_KIND_REPLICATION,
-	      .caps = MOSAIC_REPLICATION_CAP_ACKABLE | MOSAIC_REPLICATION_CAP_VISIBLE,
+	      .caps = MOSAIC_REPLICATION_CAP_ACKABLE | MOSAIC_REPLICATION_CAP_VISIBLE |
+		      MOSAIC_REPLICATION_CAP_SET,
 	      MOSAIC_OPTIONS(struct repl_sync_options, options), .ops = &ops);

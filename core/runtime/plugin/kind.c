@@ -72,6 +72,7 @@ static const struct kind_cap flush_caps[] = {
 static const struct kind_cap replication_caps[] = {
 	{ MOSAIC_REPLICATION_CAP_ACKABLE, "ACKABLE", "acknowledgements wait for another replica" },
 	{ MOSAIC_REPLICATION_CAP_VISIBLE, "VISIBLE", "consumers see only replicated messages" },
+	{ MOSAIC_REPLICATION_CAP_SET, "SET", "waits for an in-sync set (automatic failover)" },
 };
 
 static const struct kind_cap balance_caps[] = {
@@ -102,7 +103,7 @@ static const struct kind_cap auth_caps[] = {
 static const struct kind kinds[PLUGIN_KINDS] = {
 	[MOSAIC_STORE] = { ROW(store, STORE, 0), .last_0 = 7, .always = STORE_ALWAYS },
 	[MOSAIC_FLUSH] = { ROW(flush, FLUSH, MOSAIC_STORE), .last_0 = 1 },
-	[MOSAIC_REPLICATION] = { ROW(replication, REPLICATION, MOSAIC_STORE) },
+	[MOSAIC_REPLICATION] = { ROW(replication, REPLICATION, MOSAIC_STORE), .last_0 = 2 },
 	[MOSAIC_BALANCE] = { ROW(balance, BALANCE, 0), .last_0 = 1, .pairs = balance_pairs },
 	[MOSAIC_TRANSPORT] = { ROW(transport, TRANSPORT, 0), .last_0 = 2 },
 	[MOSAIC_FILTER] = { ROW_WITHOUT_CAPS(filter, FILTER, 0) },

@@ -208,7 +208,7 @@ void replica_init(struct replica *r, const struct replica_config *config)
 		.ctx = r,
 		.group = config->group,
 		.replica = config->replica,
-		.incarnation = config->replica, /* nobody decides yet who has forgotten what */
+		.incarnation = config->incarnation != 0 ? config->incarnation : config->replica,
 		.store_caps = config->store_caps,
 		.log = port_log,
 		.read = port_read,
@@ -255,14 +255,15 @@ static struct mosaic_replication_role role_of(const struct replica *r)
 	return (struct mosaic_replication_role){
 		.struct_size = sizeof(struct mosaic_replication_role),
 		.role = r->role,
-		/* Nobody but the operator says who is master: what a slave wrote in a reign of its
-		 * own says nothing of that. */
-		.epoch = !is_slave && epochs->n > 0 ? epochs->list[epochs->n - 1].number : 0,
+		/* A slave's own epochs do not count: a replaced master also takes higher ones. */
+		.epoch = !is_slave && epochs->n > 0 ? epochs->list[epochs->n - 1].number
+						    : r->elected_epoch,
 		.master = is_slave && r->master[0] ? r->master : NULL,
 		.flags = (is_slave && r->is_classic ? MOSAIC_ROLE_CLASSIC : 0u) |
 			 (r->is_restoring ? MOSAIC_ROLE_FROM_SLAVE : 0u) |
 			 (r->cuts == REPLICA_CUTS_ANYTHING ? MOSAIC_ROLE_MAY_FORGET : 0u),
 		.master_begin = r->master_begin,
+		.set = is_slave ? NULL : r->set,
 	};
 }
 
@@ -359,7 +360,8 @@ void replica_open(struct replica *r, enum mosaic_role role, struct mosaic_req *r
 	}
 	if (r->known_epoch > epochs->highest && r->known_epoch < EPOCH_NUMBER_MAX)
 		epochs->highest = r->known_epoch;
-	uint32_t number = epochs_next(epochs, r->host->random(r->host));
+	uint32_t number = r->elected_epoch != 0 ? r->elected_epoch
+						: epochs_next(epochs, r->host->random(r->host));
 	r->step.done = epoch_written;
 	epoch_file_add(&r->file, number, epochs->n > 0 ? bytes->end : bytes->begin, &r->step);
 }
@@ -421,6 +423,12 @@ void replica_set_tables(struct replica *r, uint32_t epoch, uint64_t begin)
 	r->asked_for_room = true;
 	r->room_told = (struct mosaic_req){ .done = room_told, .data = r };
 	r->host->post(r->host, &r->room_told);
+}
+
+int replica_require(struct replica *r, const struct mosaic_replica_set *set)
+{
+	const struct log_config *c = log_config(r->config.log);
+	return c->repl_ops->require(c->repl, set);
 }
 
 void replica_close(struct replica *r, struct mosaic_req *req)

@@ -25,6 +25,7 @@ struct replica_config {
 	struct mosaic_transport *transport;
 	const char *group;  /* brokerName */
 	uint64_t replica;   /* permanent, unique in the group, from 1 */
+	uint64_t incarnation; /* of the process, with automatic failover; 0: the replica number */
 	uint64_t store_caps;
 	bool is_all_copied; /* it has nothing but what another replica has had too */
 	const char *listen; /* where the other replicas find it */
@@ -49,7 +50,8 @@ struct replica_tip {
 enum replica_cuts {
 	REPLICA_CUTS_UNPROMISED, /* what no acknowledgement has waited for */
 	REPLICA_CUTS_NOTHING,
-	REPLICA_CUTS_ANYTHING
+	REPLICA_CUTS_ANYTHING,
+	REPLICA_CUTS_INVISIBLE /* the records that were never published to consumers (rule F8) */
 };
 
 struct replica {
@@ -63,6 +65,10 @@ struct replica {
 	bool has_crashed;          /* before that */
 	bool was_closed;  /* cleanly, even if its queues then had to be rebuilt as after a crash */
 	uint32_t known_epoch;      /* of other replicas: a master takes a higher one */
+	/* With automatic failover, the epoch in the group record; otherwise 0. A master opens with
+	 * this epoch, and a slave refuses a master of a lower epoch. */
+	uint32_t elected_epoch;
+	const struct mosaic_replica_set *set; /* with which a master opens; may be NULL */
 	enum replica_cuts cuts;
 	uint64_t messages_end; /* with REPLICA_CUTS_UNPROMISED: what follows may be truncated */
 	uint32_t tables_epoch; /* replica_set_tables() */
@@ -104,6 +110,8 @@ void replica_set_cuts(struct replica *r, enum replica_cuts cuts);
 /* Lets the log grow by the bytes of all epochs up to `epoch`, because the master's tables of that
  * epoch are on disk; 0 stops it. The tables cover an empty log if it starts at or below `begin`. */
 void replica_set_tables(struct replica *r, uint32_t epoch, uint64_t begin);
+/* Gives an open master another in-sync set. Returns 0 or the plugin's error. */
+NODISCARD int replica_require(struct replica *r, const struct mosaic_replica_set *set);
 void replica_close(struct replica *r, struct mosaic_req *req);
 void replica_fini(struct replica *r); /* after the log was closed */
 

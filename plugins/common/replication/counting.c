@@ -9,6 +9,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* Under load VISIBLE travels with the next bytes, so a delay saves a message for each batch. */
+#define ANNOUNCE_NS UINT64_C(20000000)
+
 static void set_mark(struct repl_peer *p, uint64_t end, uint64_t now)
 {
 	p->mark_end = end;
@@ -40,6 +43,11 @@ static uint64_t position(const struct mosaic_replication *r, const struct repl_p
 	int is_durable = r->settings.wants_durable || p->may_lose;
 	uint64_t has = is_durable ? p->row.durable : p->row.received;
 	return has < r->end ? has : r->end;
+}
+
+uint64_t repl_position(const struct mosaic_replication *r, const struct repl_peer *p)
+{
+	return p->has_position ? position(r, p) : 0;
 }
 
 void repl_peer_has(struct mosaic_replication *r, struct repl_peer *p, const struct repl_have *have)
@@ -143,8 +151,9 @@ int repl_owes_rest(const struct mosaic_replication *r)
 static int is_required(const struct mosaic_replica_set *set, const struct repl_peer *p)
 {
 	for (uint32_t i = 0; i < set->n; i++)
-		if (set->replicas[i] == p->row.replica)
-			return set->incarnations[i] == p->row.incarnation;
+		if (set->replicas[i] == p->row.replica &&
+		    set->incarnations[i] == p->row.incarnation)
+			return 1;
 	return 0;
 }
 
@@ -186,6 +195,21 @@ static void set_short(struct mosaic_replication *r, int is_short, uint32_t wante
 	r->port->changed(r->port->ctx);
 }
 
+static void count_set(struct mosaic_replication *r, const uint64_t *ends, uint32_t n)
+{
+	const struct mosaic_replica_set *set = r->required;
+	uint64_t before = r->visible;
+	uint32_t n_level = 1;
+	for (uint32_t i = 0; i < r->n_peers; i++)
+		n_level += r->peers[i]->row.state == MOSAIC_REPLICA_LEVEL &&
+			   is_required(set, r->peers[i]);
+	if (set->n >= set->least)
+		publish(r, set->n > 1 ? repl_common_end(ends, n, set->n - 1) : r->end);
+	set_short(r, n_level < set->least, r->settings.acks);
+	if (r->visible > before && r->announce.due_ns == 0 && !r->is_ending)
+		r->host->timer_start(r->host, &r->announce, ANNOUNCE_NS);
+}
+
 void repl_count(struct mosaic_replication *r)
 {
 	uint64_t ends[REPL_REPLICAS_MOST], now = repl_now(r);
@@ -199,10 +223,7 @@ void repl_count(struct mosaic_replication *r)
 	}
 	uint32_t wanted = gather(r, ends, &n);
 	if (r->required) {
-		int is_small = r->required->n < r->required->least;
-		set_short(r, is_small, wanted);
-		if (!is_small)
-			publish(r, wanted > 0 ? repl_common_end(ends, n, wanted) : r->end);
+		count_set(r, ends, n);
 		return;
 	}
 	if (wanted == 0) {

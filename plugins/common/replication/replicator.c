@@ -31,6 +31,8 @@ static void arm_tick(struct mosaic_replication *r)
 	uint64_t every = r->settings.silence_ns / REPL_TICKS;
 	if (r->settings.acks > 0 && every > r->settings.ack_timeout_ns / REPL_TICKS)
 		every = r->settings.ack_timeout_ns / REPL_TICKS;
+	if (r->required && every > REPL_HEARTBEAT_NS)
+		every = REPL_HEARTBEAT_NS;
 	r->host->timer_start(r->host, &r->tick, every);
 }
 
@@ -43,6 +45,11 @@ static void tick_fired(struct mosaic_timer *timer)
 	repl_follower_tick(r, now);
 	repl_count(r);
 	repl_end_when_copied(r);
+}
+
+static void announce_fired(struct mosaic_timer *timer)
+{
+	repl_senders_announce(timer->data);
 }
 
 /* ---- life ---- */
@@ -59,9 +66,40 @@ int32_t repl_create(const struct mosaic_host *host, const struct repl_settings *
 	r->host = host;
 	r->settings = *settings;
 	r->tick = (struct mosaic_timer){ .fire = tick_fired, .data = r };
+	r->announce = (struct mosaic_timer){ .fire = announce_fired, .data = r };
 	repl_follower_init(r);
 	*out = r;
 	return 0;
+}
+
+static int32_t store_set(struct mosaic_replication *r, const struct mosaic_replica_set *set)
+{
+	struct mosaic_replica_set *copy = NULL;
+	if (set) {
+		size_t bytes = set->n * sizeof(uint64_t);
+		if (set->n == 0 || set->n > REPL_REPLICAS_MOST)
+			return MOSAIC_E_INVAL;
+		copy = r->host->alloc(r->host, sizeof(*copy) + 2 * bytes);
+		if (!copy)
+			return MOSAIC_E_NOMEM;
+		uint64_t *numbers = (uint64_t *)(copy + 1);
+		memcpy(numbers, set->replicas, bytes);
+		memcpy(numbers + set->n, set->incarnations, bytes);
+		*copy = (struct mosaic_replica_set){ .struct_size = sizeof(*copy), .n = set->n,
+						     .replicas = numbers,
+						     .incarnations = numbers + set->n,
+						     .least = set->least };
+	}
+	r->host->free(r->host, r->required);
+	r->required = copy;
+	return 0;
+}
+
+static int32_t store_set_of(struct mosaic_replication *r,
+			    const struct mosaic_replication_role *role)
+{
+	int has_set = role->struct_size > offsetof(struct mosaic_replication_role, set);
+	return has_set && role->set ? store_set(r, role->set) : 0;
 }
 
 static void take_role(struct mosaic_replication *r, const struct mosaic_replication_role *role)
@@ -100,6 +138,12 @@ int32_t repl_open(struct mosaic_replication *r, const struct mosaic_replication_
 			 role->role, role->flags);
 		return rc;
 	}
+	rc = store_set_of(r, role);
+	if (rc != 0) {
+		error->code = rc;
+		snprintf(error->text, sizeof(error->text), "the in-sync set cannot be stored");
+		return rc;
+	}
 	rc = port->listen(port->ctx, &r->listener, error);
 	if (rc < 0)
 		return rc;
@@ -122,6 +166,8 @@ void repl_appended(struct mosaic_replication *r, uint64_t end)
 int32_t repl_role_changed(struct mosaic_replication *r, const struct mosaic_replication_role *role)
 {
 	int32_t rc = check_role(role);
+	if (rc == 0)
+		rc = store_set_of(r, role);
 	if (rc != 0)
 		return rc;
 	if (r->follower.has_ended)
@@ -152,6 +198,8 @@ void repl_end_when_copied(struct mosaic_replication *r)
 		return;
 	r->is_ending = 1;
 	r->host->timer_stop(r->host, &r->tick);
+	r->host->timer_stop(r->host, &r->announce);
+	repl_senders_announce(r);
 	repl_senders_end(r, "the broker is shutting down");
 	repl_settle(r);
 }
@@ -185,12 +233,14 @@ void repl_status(const struct mosaic_replication *r, struct mosaic_replication_s
 	struct mosaic_replication_status s = {
 		.struct_size = size,
 		.role = r->role,
-		.wanted = r->required ? r->required->n - 1 : r->settings.acks,
+		.wanted = r->settings.acks,
 		.counted = r->n_counted,
-		.is_alone = r->is_short && r->settings.goes_on && !r->required,
+		.is_alone = r->settings.goes_on &&
+			    (r->required ? r->required->n <= r->settings.acks : r->is_short != 0),
 		.ack_timeout_ns = r->settings.acks > 0 ? r->settings.ack_timeout_ns : 0,
 		.n_sent = r->n_sent,
 		.n_received = r->n_received,
+		.minimum = r->settings.goes_on ? 1 : r->settings.acks + 1,
 	};
 	memcpy(out, &s, size < sizeof(s) ? size : sizeof(s));
 }
@@ -202,36 +252,19 @@ int32_t repl_replica_at(const struct mosaic_replication *r, uint32_t index,
 	int is_slave = r->role == MOSAIC_ROLE_SLAVE;
 	if (index >= (is_slave ? 1 : r->n_peers))
 		return MOSAIC_E_NOTFOUND;
-	memcpy(out, is_slave ? &r->follower.master : &r->peers[index]->row,
-	       size < sizeof(*out) ? size : sizeof(*out));
+	struct mosaic_replica row = is_slave ? r->follower.master : r->peers[index]->row;
+	row.position = is_slave ? 0 : repl_position(r, r->peers[index]);
+	memcpy(out, &row, size < sizeof(row) ? size : sizeof(row));
 	out->struct_size = size;
 	if (out->replica >= REPL_MACHINE)
 		out->replica = 0;
 	return 0;
 }
 
-/* ---- who must have it ---- */
-
 int32_t repl_require(struct mosaic_replication *r, const struct mosaic_replica_set *set)
 {
-	struct mosaic_replica_set *copy = NULL;
-	if (set) {
-		size_t bytes = set->n * sizeof(uint64_t);
-		if (set->n == 0 || set->n > REPL_REPLICAS_MOST)
-			return MOSAIC_E_INVAL;
-		copy = r->host->alloc(r->host, sizeof(*copy) + 2 * bytes);
-		if (!copy)
-			return MOSAIC_E_NOMEM;
-		uint64_t *numbers = (uint64_t *)(copy + 1);
-		memcpy(numbers, set->replicas, bytes);
-		memcpy(numbers + set->n, set->incarnations, bytes);
-		*copy = (struct mosaic_replica_set){ .struct_size = sizeof(*copy), .n = set->n,
-						     .replicas = numbers,
-						     .incarnations = numbers + set->n,
-						     .least = set->least };
-	}
-	r->host->free(r->host, r->required);
-	r->required = copy;
-	repl_count(r);
-	return 0;
+	int32_t rc = store_set(r, set);
+	if (rc == 0)
+		repl_count(r);
+	return rc;
 }

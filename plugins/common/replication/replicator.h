@@ -21,6 +21,7 @@
 #define REPL_REPLICAS_MOST 32 /* of a group; more are refused */
 #define REPL_SENDERS_MOST 64  /* connections at a time */
 #define REPL_TICKS 5 /* in the time after which silence means that somebody is gone */
+#define REPL_HEARTBEAT_NS UINT64_C(500000000) /* REPL-13 */
 #define REPL_MACHINE (UINT64_C(1) << 63) /* numbers from here on are made of addresses */
 
 struct repl_settings {
@@ -78,6 +79,7 @@ struct mosaic_replication {
 	int is_open;
 	struct mosaic_listen listener;
 	struct mosaic_timer tick;
+	struct mosaic_timer announce; /* sends VISIBLE to idle members of a set */
 	struct repl_sender *senders;
 	uint32_t n_senders, n_links;
 	struct repl_peer *peers[REPL_REPLICAS_MOST]; /* ascending numbers */
@@ -142,6 +144,8 @@ int32_t repl_sender_accept(void *user, struct mosaic_conn *conn, const struct mo
 void repl_senders_pump(struct mosaic_replication *r);
 /* Sends what says that this replica lives, and ends who is silent. */
 void repl_senders_tick(struct mosaic_replication *r, uint64_t now);
+/* Sends VISIBLE to the slaves that have not received its present value with other data. */
+void repl_senders_announce(struct mosaic_replication *r);
 void repl_senders_end(struct mosaic_replication *r, const char *why);
 
 /* follower.c */
@@ -158,6 +162,8 @@ void repl_peer_has(struct mosaic_replication *r, struct repl_peer *peer,
 void repl_peer_away(struct mosaic_replication *r, struct repl_peer *peer, const char *why);
 /* The log has grown to `end`. */
 void repl_peers_appended(struct mosaic_replication *r, uint64_t end);
+/* Returns the offset up to which a slave's copy counts, or 0 if the slave has reported none. */
+uint64_t repl_position(const struct mosaic_replication *r, const struct repl_peer *peer);
 /* Who keeps up now; what may be acknowledged and seen follows from that. */
 void repl_count(struct mosaic_replication *r);
 /* Whether a slave that keeps up lacks bytes of this master. */

@@ -241,6 +241,18 @@ void repl_senders_pump(struct mosaic_replication *r)
 		repl_sender_pump(s);
 }
 
+void repl_senders_announce(struct mosaic_replication *r)
+{
+	if (!r->required || !r->senders)
+		return;
+	struct mosaic_replication_log log = repl_look(r);
+	struct repl_history history = repl_history_of(&log);
+	for (struct repl_sender *s = r->senders; s; s = s->next)
+		if (s->state == REPL_SENDER_COPYING && !s->owed && s->at == log.end &&
+		    s->told_visible != r->visible)
+			put_head(s, &history, s->at, 0);
+}
+
 void repl_senders_tick(struct mosaic_replication *r, uint64_t now)
 {
 	struct mosaic_replication_log log = repl_look(r);
@@ -251,7 +263,7 @@ void repl_senders_tick(struct mosaic_replication *r, uint64_t now)
 		if (now - s->heard_ns > repl_silence(r, s->is_classic))
 			repl_sender_end(s, "the replica is not responding");
 		else if (s->state == REPL_SENDER_COPYING && !s->owed &&
-			 (now - s->sent_ns >= r->settings.silence_ns / REPL_TICKS ||
+			 (now - s->sent_ns >= r->settings.silence_ns / REPL_TICKS || r->required ||
 			  s->told_visible != r->visible))
 			put_head(s, &history, s->at, 0);
 	}

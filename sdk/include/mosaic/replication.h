@@ -23,7 +23,29 @@
  *   REPL-06 an epoch is in the slave's list, durably, before the first of its bytes is in its log.
  *   REPL-07 a slave that is slow, silent or wrong costs its master a bounded amount of memory.
  *
+ * Automatic failover needs the capability SET. The core then gives a master an in-sync set
+ * (struct mosaic_replica_set), and the set replaces the number of copies that the plugin's options
+ * specify. A plugin with this capability also obeys these rules:
+ *
+ *   REPL-08 ACKABLE and VISIBLE never pass the position of any member, even of a member that is
+ *           disconnected or has never connected. The set in the role holds from open() on, and a
+ *           new set holds when require() returns. A slave publishes no higher VISIBLE than its
+ *           master has published.
+ *   REPL-09 A member's acknowledgement counts only if it comes from the incarnation that the set
+ *           names. A set that names two incarnations of one replica waits for both.
+ *   REPL-10 While fewer members than `least` are in the state LEVEL, the promise is NOT_NOW. The
+ *           master itself counts as one. While the set has fewer entries than `least`, the master
+ *           publishes no watermark.
+ *   REPL-11 After role_changed() returns, a slave acknowledges nothing more to its earlier master.
+ *           A slave refuses a master whose epoch is below the epoch in the slave's role.
+ *   REPL-12 Bytes that a slave has acknowledged survive a kill of the slave's process. If the store
+ *           lacks the capability CRASH, only durable bytes count.
+ *   REPL-13 A slave receives data from an idle master at least every 500 ms, and records the time
+ *           in `level_ns`. Both sides call port->changed() as soon as their connection closes.
+ *
  * Kind change log, newest first:
+ *   1.0  adds the capability SET with REPL-08 to REPL-13, `set` in the role, `position` in
+ *        struct mosaic_replica and `minimum` in the status. Plugins of 0.2 still run
  *   0.2  a new shape; the host runs plugins from this on. Those of 0.1 are described, never run
  *   0.1  first shape; no host could run it
  */
@@ -33,8 +55,8 @@
 #include <mosaic/store.h>
 #include <mosaic/transport.h>
 
-#define MOSAIC_REPLICATION_MAJOR 0
-#define MOSAIC_REPLICATION_MINOR 2
+#define MOSAIC_REPLICATION_MAJOR 1
+#define MOSAIC_REPLICATION_MINOR 0
 #define MOSAIC_KIND_REPLICATION                                                                   \
 	.kind = MOSAIC_REPLICATION, .kind_major = MOSAIC_REPLICATION_MAJOR,                       \
 	.kind_minor = MOSAIC_REPLICATION_MINOR, .kind_minor_needed = MOSAIC_REPLICATION_MINOR
@@ -42,12 +64,16 @@
 /* `wants` of a replication plugin are bits of the store. The transport must offer BYTES. */
 #define MOSAIC_REPLICATION_CAP_ACKABLE (UINT64_C(1) << 0) /* ACKABLE waits for other nodes */
 #define MOSAIC_REPLICATION_CAP_VISIBLE (UINT64_C(1) << 1) /* VISIBLE waits for other nodes */
+/* Supports automatic failover (REPL-08 to REPL-13). Needs the two capabilities above, and the
+ * operations status(), replica_at() and require(). */
+#define MOSAIC_REPLICATION_CAP_SET (UINT64_C(1) << 2)
 
 #ifdef __cplusplus
 extern "C" {
 #endif
 
 struct mosaic_replication; /* the plugin's */
+struct mosaic_replica_set;
 
 enum mosaic_role {
 	MOSAIC_ROLE_MASTER = 1,
@@ -75,6 +101,9 @@ struct mosaic_replication_role {
 	/* Slave: "host:port" where the master's plugin listens. NULL: nobody is master now. */
 	const char *master;
 	uint64_t master_begin; /* CLASSIC: the first offset that the master still has */
+	/* Since 1.0. Master: the in-sync set, as if require() had been called with it. NULL keeps
+	 * the present set, if there is one. Always NULL for a plugin without the capability SET. */
+	const struct mosaic_replica_set *set;
 };
 
 /* Bytes from `start` on are of this epoch, up to the start of the next. Never grows. */
@@ -109,7 +138,8 @@ struct mosaic_replication_port {
 
 	const char *group; /* brokerName: what its replicas share */
 	uint64_t replica;  /* permanent, unique in the group, from 1 */
-	/* Another one when this replica may have lost what it acknowledged; 0: nobody counts. */
+	/* With automatic failover, a random number that changes at each start of the process,
+	 * because a restarted replica may have lost bytes that it had acknowledged. */
 	uint64_t incarnation;
 	uint64_t store_caps; /* MOSAIC_STORE_CAP_...: without CRASH it has what is durable */
 
@@ -192,6 +222,9 @@ struct mosaic_replica {
 	uint64_t level_ns;
 	char address[64];
 	char why[192]; /* not copied now: why; or "" */
+	/* Since 1.0. Master: the offset up to which this slave's copy counts for ACKABLE, also
+	 * after the slave has disconnected. 0 until the slave reports on its latest connection. */
+	uint64_t position;
 };
 
 struct mosaic_replication_status {
@@ -203,6 +236,10 @@ struct mosaic_replication_status {
 	uint32_t reserved0;
 	uint64_t ack_timeout_ns; /* so long may an answer wait for ACKABLE; 0: as for DURABLE */
 	uint64_t n_sent, n_received; /* bytes of the log since open */
+	/* Since 1.0. The smallest in-sync set that the plugin's options allow, including the
+	 * master. With the capability SET it is at least 1, also before open(). */
+	uint32_t minimum;
+	uint32_t reserved1;
 };
 
 /* One instance lives as long as its log is open: watermarks only grow. */
