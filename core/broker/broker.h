@@ -59,7 +59,10 @@ struct broker_config {
 	/* Closes the broker and opens it again with the id that its settings have then; NULL: it
 	 * keeps the one that it has. */
 	void (*reopen)(void *ctx);
-	void *replica_ctx; /* of both */
+	/* Returns the broker id for this opening, once the metadata files are loaded. If NULL, the
+	 * settings decide. */
+	int64_t (*choose_id)(void *ctx);
+	void *replica_ctx; /* of these three */
 	/* Of the process: enum mosaic_log_level, and how to change it; may be NULL. */
 	uint32_t log_level;
 	void (*set_log_level)(void *ctx, uint32_t level);

@@ -192,6 +192,9 @@ static void open_docs_loaded(struct mosaic_req *req)
 		open_topics_known(o, req->status, &o->docs.err);
 		return;
 	}
+	struct broker_config *c = &o->b->config;
+	if (c->choose_id)
+		c->self.broker_id = c->choose_id(c->replica_ctx);
 	o->log.is_copy = broker_is_copy(o->b); /* its settings may have another id than its file */
 	o->log.must_rebuild = o->b->tables.deleted->list.must_rebuild;
 	o->are_topics_old = document_is_old(o->b->tables.topics->document);

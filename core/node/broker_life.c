@@ -150,6 +150,7 @@ static void stopped(struct mosaic_req *step)
 	keep_port(life);
 	life->locks = locks_create(host_of(life));
 	locks_swap(life->locks, life->service.broker->tables.locks);
+	life->config.session = life->service.config.session;
 	life->config.restored_to = life->service.config.restored_to;
 	life->config.has_just_offered = life->service.config.has_just_offered;
 	life->config.relays_until_ns = life->service.config.relays_until_ns;
@@ -260,6 +261,7 @@ static void life_stop(void *service, struct mosaic_req *req)
 		req->status = life->err.code;
 		host_of(life)->post(host_of(life), req);
 	} else {
+		life->service.config.session.is_stopping = true;
 		broker_service_kind.stop(&life->service, req);
 	}
 }

@@ -31,6 +31,8 @@ struct broker_service_config {
 	/* Opens the broker anew, with what it has saved. NULL: it has no other replicas. */
 	void (*reopen)(void *ctx);
 	void *life_ctx; /* of both */
+	struct failover_options failover;
+	struct failover_session session; /* of automatic failover; the next opening gets a copy */
 	uint64_t restored_to; /* so far an earlier life has copied the log back from a slave */
 	bool has_just_offered; /* the broker is reopening to offer its role to a successor */
 	bool always_relays;       /* as a slave, it relays client requests to its master */

@@ -36,6 +36,8 @@ static void master_known(void *ctx, const struct master_log *master)
 {
 	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
 	struct replication *r = &n->replication;
+	if (failover_governs(n))
+		return;
 	const char *why = why_not_follow(n, master);
 	if (why && why != r->why_not)
 		LOG_ERROR(n->config.endpoint.hosts->core, "master_not_followed",
@@ -54,6 +56,8 @@ void following_master_is(void *ctx, const char *address, const char *ha_address)
 	struct replication *r = &n->replication;
 	if (!r->replica.is_open)
 		return; /* a NameServer has answered while this broker closes */
+	if (failover_governs(n) || r->failover.is_seed)
+		return;
 	if (r->is_leader_up && strcmp(address, r->roster.leader) != 0)
 		return; /* that NameServer has not heard of the promotion */
 	if (r->ha_address && strcmp(r->ha_address, ha_address) != 0)
@@ -84,11 +88,29 @@ static void distrust_offsets(struct broker *b)
 	earlier_life_open(&b->tables);
 }
 
+void following_elected_master(struct broker_service *n, const char *address, uint32_t ha_port,
+			      enum log_history history)
+{
+	struct replication *r = &n->replication;
+	free(r->ha_address);
+	r->ha_address = registrar_ha_address(address, ha_port);
+	if (history != LOG_HISTORY_INTACT)
+		distrust_offsets(n->broker);
+	n->broker->config.self.history = history;
+	n->broker->config.self.is_master_gone = false;
+	master_look_at(&r->look, address);
+	state_copy_from(r->state_copy, address);
+	replica_set_classic(&r->replica, false, 0);
+	replica_follow(&r->replica, r->ha_address);
+}
+
 /* A connection to its earlier life may still bring bytes, where the master will write others. */
 void following_master_opens(struct roll_call *rc, struct mosaic_slice address)
 {
 	struct broker_service *n = OBJECT_OF(rc->data, broker_service, BROKER_SERVICE_MAGIC);
 	struct replication *r = &n->replication;
+	if (failover_governs(n))
+		return;
 	if (r->part == PART_FOLLOWS && r->replica.is_open)
 		distrust_offsets(n->broker);
 	if (r->part != PART_FOLLOWS || !r->replica.is_open || !r->replica.master[0] || is_left(n) ||
@@ -104,7 +126,8 @@ void following_promotion_begins(struct roll_call *rc, struct mosaic_slice addres
 {
 	struct broker_service *n = OBJECT_OF(rc->data, broker_service, BROKER_SERVICE_MAGIC);
 	struct replication *r = &n->replication;
-	if (r->part != PART_FOLLOWS || address.len == 0 || address.len >= ROSTER_ADDRESS)
+	if (r->part != PART_FOLLOWS || failover_governs(n) || address.len == 0 ||
+	    address.len >= ROSTER_ADDRESS)
 		return;
 	snprintf(r->candidate.address, ROSTER_ADDRESS, "%.*s", SLICE_ARG(address));
 	r->candidate.heard_ns = host_now_ns(r->roster.host);
@@ -162,7 +185,8 @@ void following_start(struct broker_service *n)
 								       .reopen = b->config.reopen,
 								       .ctx = n });
 	r->stand_in = stand_in_create(&r->roll_call);
-	roster_follow(&r->roster, r->roster.log_term);
+	if (!r->failover.is_seed) /* the manual rules judge a seed by its earlier role */
+		roster_follow(&r->roster, r->roster.log_term);
 	replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);
 }
 
@@ -205,14 +229,18 @@ void following_judge(struct broker_service *n)
 	n->broker->config.self.is_master_gone = roll_call_is_master_gone(&r->roll_call);
 	if (master)
 		n->broker->config.self.history = master->history;
-	make_id_unique(n);
-	judge_candidate(n);
+	if (!failover_governs(n)) {
+		make_id_unique(n);
+		judge_candidate(n);
+	}
 	r->is_leader_up = master_at(&r->roll_call.roll, r->roster.leader) != NULL;
 	bool is_linked = master && log_replica_at(n->log, 0, &link);
 	/* A master of RocketMQ would not hear of what was delivered for it. */
 	stand_in_judge(r->stand_in, is_linked && link.state == MOSAIC_REPLICA_LEVEL &&
 					    !r->replica.is_classic &&
 					    state_copy_counts(r->state_copy).rounds > 0);
+	if (failover_governs(n))
+		return; /* failover_slave.c decides what may be truncated */
 	if (!is_linked) {
 		replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);
 	} else if (replica_copies(&link)) {

@@ -4,7 +4,7 @@
  * already be the master, so the offer stands until the successor is back or a promotion is forced.
  */
 #include "handlers/settings.h"
-#include "node/broker_service.h"
+#include "node/replication_priv.h"
 #include "wire/codes.h"
 #include <stdio.h>
 
@@ -253,8 +253,9 @@ static int accept_offer(struct broker_service *n, struct mosaic_error *err)
 
 /* ---- entry points ---- */
 
-int handing_over_request(void *service, struct mosaic_slice successor, struct mosaic_error *err)
+int handing_over_request(void *service, const struct header *request, struct mosaic_error *err)
 {
+	struct mosaic_slice successor = header_str(request, "successor");
 	struct broker_service *n = OBJECT_OF(service, broker_service, BROKER_SERVICE_MAGIC);
 	char address[HANDOVER_ADDRESS];
 	if (successor.len == 0 || successor.len >= sizeof(address))
@@ -262,6 +263,8 @@ int handing_over_request(void *service, struct mosaic_slice successor, struct mo
 	if (!n->config.reopen)
 		return err_set(err, MOSAIC_E_UNSUPPORTED, "this broker cannot change its role");
 	snprintf(address, sizeof(address), "%.*s", SLICE_ARG(successor));
+	if (failover_governs(n))
+		return failover_hand_over(n, address, header_bool(request, "forced", false), err);
 	if (strcmp(address, n->address) == 0)
 		return accept_offer(n, err);
 	if (n->replication.part != PART_LEADS)
@@ -289,6 +292,8 @@ void handing_over_open(struct broker_service *n)
 	r->handing_over.deadline_ns = host_now_ns(host_of(n)) + OFFER_TIMEOUT_NS;
 	r->roster.handover.is_unclaimed = n->config.has_just_offered;
 	n->config.has_just_offered = false;
+	if (r->part == PART_FOLLOWS && failover_governs(n) && r->roster.handover.is_unclaimed)
+		state_copy_after_handover(r->state_copy);
 	if (r->part != PART_FOLLOWS || r->roster.handover.state == HANDOVER_NONE)
 		return;
 	if (r->roster.handover.is_unclaimed)

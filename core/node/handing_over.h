@@ -18,7 +18,7 @@ struct handing_over {
 /* Continues a saved handover. Called when the replication plugin has opened. */
 void handing_over_open(struct broker_service *n);
 /* Handles MOSAIC_HAND_OVER. Returns 0, or fills `err` with the reason for the refusal. */
-int handing_over_request(void *service, struct mosaic_slice successor, struct mosaic_error *err);
+int handing_over_request(void *service, const struct header *request, struct mosaic_error *err);
 void handing_over_stop(struct broker_service *n);
 
 #endif

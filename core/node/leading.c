@@ -34,7 +34,7 @@ static bool has_acked(struct broker_service *n)
 	return r->part == PART_LEADS && acked > n->broker->tables.changes->quiet_end;
 }
 
-static enum verdict judge(struct broker_service *n, const struct standing **who)
+enum verdict leading_verdict(struct broker_service *n, const struct standing **who)
 {
 	const struct replication *r = &n->replication;
 	uint64_t end = r->replica.loaded.end;
@@ -55,7 +55,8 @@ static enum verdict judge(struct broker_service *n, const struct standing **who)
 	return succession_judge(&c, &r->roll_call.roll, who);
 }
 
-static int64_t give_way(struct broker_service *n, enum verdict verdict, const struct standing *who)
+int64_t leading_give_way(struct broker_service *n, enum verdict verdict,
+			 const struct standing *who)
 {
 	const struct roster *roster = &n->replication.roster;
 	int64_t id = roster_free_id(roster);
@@ -151,7 +152,7 @@ void leading_begin(struct broker_service *n)
 	n->broker->config.self.is_fenced = fence_is_closed;
 	n->broker->config.self.fence_ctx = &n->replication.fence;
 	n->replication.leads_since_ns = host_now_ns(roster->host);
-	serve(n, judge(n, &who));
+	serve(n, leading_verdict(n, &who));
 	n->broker->opens_waiting = roster->may_lack;
 	if (roster->may_lack)
 		log_waiting(&n->replication);
@@ -159,7 +160,7 @@ void leading_begin(struct broker_service *n)
 
 /* ---- getting back what was lost ---- */
 
-static void begin_restore(struct broker_service *n, const struct standing *slave)
+void leading_begin_restore(struct broker_service *n, const struct standing *slave)
 {
 	struct replication *r = &n->replication;
 	char *ha_address = registrar_ha_address(slave->address, slave->ha_port);
@@ -217,9 +218,9 @@ enum replication_part leading_choose(struct broker_service *n)
 	struct replication *r = &n->replication;
 	const struct standing *who;
 	roster_resume_if_withdrawn(&r->roster);
-	enum verdict verdict = judge(n, &who);
+	enum verdict verdict = leading_verdict(n, &who);
 	if (verdict_demotes(verdict)) {
-		n->broker->config.self.broker_id = give_way(n, verdict, who);
+		n->broker->config.self.broker_id = leading_give_way(n, verdict, who);
 		return PART_FOLLOWS;
 	}
 	/* What a promoted slave lacks, the operator has given up. */
@@ -227,7 +228,7 @@ enum replication_part leading_choose(struct broker_service *n)
 	if (!r->roster.was_slave && (r->replica.has_crashed || has_lost_messages))
 		roster_set_may_lack(&r->roster, true);
 	if (verdict == VERDICT_RESTORE) {
-		begin_restore(n, who);
+		leading_begin_restore(n, who);
 		return PART_RESTORES;
 	}
 	n->broker->config.self.history =
@@ -256,10 +257,10 @@ void leading_judge(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
 	const struct standing *who;
-	enum verdict verdict = judge(n, &who);
+	enum verdict verdict = leading_verdict(n, &who);
 	if (verdict_demotes(verdict)) {
 		broker_end_requests(n->broker);
-		(void)give_way(n, verdict, who);
+		(void)leading_give_way(n, verdict, who);
 		n->config.reopen(n->config.life_ctx);
 	} else if (r->part == PART_LEADS && verdict == VERDICT_RESTORE) {
 		broker_end_requests(n->broker);

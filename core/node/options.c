@@ -17,6 +17,10 @@ static const struct config_part broker_parts[] = {
 	{ &timer_option_table, AT(broker.timers), "timers",
 	  "Timer messages, which are delivered at a specified time", NULL },
 	{ &reply_option_table, AT(broker.replies), "replies", "Request-reply messaging", NULL },
+	{ &failover_option_table, AT(failover), "failover",
+	  "Automatic failover. An empty object enables it; without the section, an operator "
+	  "promotes slaves",
+	  failover_options_check },
 };
 
 static const struct config_part namesrv_parts[] = {

@@ -7,6 +7,7 @@
 
 #include "broker/broker.h"
 #include "config/config.h"
+#include "failover/options.h"
 #include "index/index.h"
 #include "log/retention.h"
 #include "namesrv/namesrv.h"
@@ -16,6 +17,7 @@ struct broker_parts {
 	struct broker_config broker;
 	struct index_options index;
 	struct retention_config retention;
+	struct failover_options failover;
 };
 
 extern const struct config_kinds node_options;

@@ -1,7 +1,6 @@
+#include "base/err.h"
 #include "handlers/control.h"
 #include "node/replication_priv.h"
-#include "metadata/deleted.h"
-#include "metadata/offsets.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -32,6 +31,7 @@ void replication_destroy(struct broker_service *n)
 		master_look_fini(&r->look);
 		roll_call_fini(&r->roll_call);
 	}
+	failover_destroy(n);
 	free(r->ha_address);
 	if (r->state_copy)
 		state_copy_destroy(r->state_copy);
@@ -67,13 +67,14 @@ static void woke(void *ctx)
 {
 	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
 	n->broker->config.self.is_unsure = true;
+	n->replication.failover.woke_ns = host_now_ns(n->replication.roster.host);
+	failover_wake(n);
 	call_roll(n);
 }
 
 /* What was heard before the process stood still does not count: the fence asks anew. */
-static void roll_called(struct roll_call *rc)
+static void judge_roll(struct broker_service *n)
 {
-	struct broker_service *n = OBJECT_OF(rc->data, broker_service, BROKER_SERVICE_MAGIC);
 	struct replication *r = &n->replication;
 	if (r->part == PART_UNDECIDED)
 		open_as(n, leading_choose(n));
@@ -81,6 +82,14 @@ static void roll_called(struct roll_call *rc)
 		following_judge(n);
 	else if (r->part == PART_RESTORES || fence_beat(&r->fence))
 		leading_judge(n);
+}
+
+static void roll_called(struct roll_call *rc)
+{
+	struct broker_service *n = OBJECT_OF(rc->data, broker_service, BROKER_SERVICE_MAGIC);
+	struct replication *r = &n->replication;
+	if (!failover_after_roll_call(n))
+		judge_roll(n);
 	if (r->called_ns == 0 && r->replica.is_open) /* there were news while it ran */
 		r->roster.host->timer_start(r->roster.host, &r->beat, NEWS_NS);
 }
@@ -110,6 +119,7 @@ static void replicas_changed(void *ctx)
 	if (r->stand_in && log_replica_at(n->log, 0, &master) && replica_copies(&master))
 		stand_in_end(r->stand_in); /* before the log grows */
 	slave_progress_update(n);
+	failover_wake(n);
 	r->called_ns = 0;
 	r->roster.host->timer_start(r->roster.host, &r->beat, 0);
 }
@@ -158,7 +168,9 @@ static void opened(struct mosaic_req *req)
 		n->broker->config.registrar.ha_port = r->replica.listen_port;
 		roster_hear(&r->roster, 0, "", r->replica.file.epochs.highest);
 		roll_call_hear_timers(&r->roll_call, r->roster.timers);
-		if (r->part == PART_LEADS)
+		if (n->config.failover.is_enabled)
+			failover_start(n);
+		else if (r->part == PART_LEADS)
 			leading_begin(n);
 		handing_over_open(n);
 		r->roster.host->timer_start(r->roster.host, &r->beat, 0);
@@ -167,14 +179,6 @@ static void opened(struct mosaic_req *req)
 	}
 	r->waiter->status = req->status;
 	r->waiter->done(r->waiter);
-}
-
-/* Brokers change their ids when one takes the place of another, so it is the log that has a number.
- * A store that was made by copying files has that of its master: the ids in their files differ. */
-static uint64_t replica_number(const struct broker_service *n)
-{
-	const struct deleted *deleted = n->broker->tables.offsets->deleted;
-	return deleted->list.log + (uint64_t)n->config.settings.self.broker_id;
 }
 
 /* What could not be saved is tried again; a master that cannot write its epoch does not open. */
@@ -203,6 +207,8 @@ static void epochs_loaded(struct mosaic_req *req)
 	struct broker_service *n = req->data;
 	if (req->status != 0)
 		opened(req);
+	else if (n->config.failover.is_enabled)
+		open_as(n, failover_choose_part(n));
 	else if (n->broker->config.self.broker_id == BROKER_MASTER_ID)
 		call_roll(n);
 	else
@@ -213,8 +219,24 @@ static void epochs_loaded(struct mosaic_req *req)
 static bool is_all_copied(const struct broker_service *n)
 {
 	const struct roster *roster = &n->replication.roster;
+	if (n->config.failover.is_enabled)
+		return false; /* a copy counts only when the whole in-sync set has it */
 	return (roster->was_slave && roster->log_term == roster->term) ||
 	       n->config.restored_to == log_end(n->log);
+}
+
+static void locks_replayed(struct mosaic_req *req)
+{
+	struct broker_service *n = req->data;
+	struct replication *r = &n->replication;
+	if (req->status == 0) {
+		replica_load(&r->replica, &r->step);
+		return;
+	}
+	(void)err_set(&r->replica.err, req->status,
+		      "cannot read the queue locks in the commit log: %s",
+		      status_text(req->status));
+	opened(req);
 }
 
 static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *err)
@@ -227,7 +249,8 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 				    .transport_ops = n->endpoint.ops,
 				    .transport = n->endpoint.transport,
 				    .group = n->config.settings.self.name,
-				    .replica = replica_number(n),
+				    .replica = replication_store_number(n),
+				    .incarnation = n->config.session.incarnation,
 				    .store_caps = n->config.store.plugin->desc.caps,
 				    .is_all_copied = is_all_copied(n),
 				    .listen = r->listen,
@@ -254,7 +277,7 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 	r->waiter = req;
 	r->err = err;
 	r->step = (struct mosaic_req){ .done = epochs_loaded, .data = n };
-	replica_load(&r->replica, &r->step);
+	failover_replay_locks(n, locks_replayed);
 }
 
 static void reopen(void *ctx)
@@ -268,6 +291,7 @@ void replication_configure_broker(struct broker_service *n, struct broker_config
 	if (!n->replication.plugin)
 		return;
 	c->replicate = replicate;
+	c->choose_id = n->config.failover.is_enabled ? failover_choose_id : NULL;
 	c->reopen = n->config.reopen ? reopen : NULL;
 	c->registrar.master_is = following_master_is;
 	c->replica_ctx = c->registrar.master_ctx = n;
@@ -287,6 +311,11 @@ void replication_join_broker(struct broker_service *n)
 	n->broker->control->roll_call = &r->roll_call;
 	n->broker->control->hand_over = handing_over_request;
 	n->broker->control->hand_over_ctx = n;
+	if (n->config.failover.is_enabled) {
+		n->broker->control->failover_status = failover_write_status;
+		n->config.always_relays = true;
+		failover_create(n);
+	}
 }
 
 /* ---- figures ---- */
@@ -344,6 +373,8 @@ void replication_info(const struct broker_service *n,
 	put(to, "mosaicTerm", r->roster.log_term);
 	if (!r->has_replica)
 		return;
+	if (n->config.failover.is_enabled)
+		failover_info(n, put, to);
 	put(to, "mosaicCaughtUp", slave_progress_has_caught_up(n));
 	put(to, "mosaicMasterAcks", r->progress.acks);
 	put(to, "mosaicLogEpoch", replica_tip(&r->replica).epoch);
@@ -363,6 +394,8 @@ void replication_stop(struct broker_service *n, struct mosaic_req *req)
 		fence_set(&r->fence, FENCE_REFUSES, &n->handler);
 		r->roster.host->timer_stop(r->roster.host, &r->beat);
 		handing_over_stop(n);
+		if (n->config.failover.is_enabled)
+			failover_stop(n);
 		roll_call_stop(&r->roll_call);
 		table_server_stop(&r->table_server);
 		master_look_stop(&r->look);

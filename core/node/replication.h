@@ -17,6 +17,7 @@
 #include "ha/stand_in.h"
 #include "ha/table_server.h"
 #include "loop/host_events.h"
+#include "node/failover.h"
 #include "node/fence.h"
 #include "node/handing_over.h"
 
@@ -64,6 +65,7 @@ struct replication {
 	} candidate;
 	struct slave_progress progress;
 	struct handing_over handing_over;
+	struct failover failover; /* used if the configuration enables it */
 	char listen[300];
 	struct mosaic_req step;
 	struct mosaic_req *waiter;

@@ -2,10 +2,33 @@
 #ifndef NODE_REPLICATION_PRIV_H
 #define NODE_REPLICATION_PRIV_H
 
+#include "metadata/deleted.h"
+#include "metadata/offsets.h"
 #include "node/broker_service.h"
+
+/* Brokers change their ids when one takes the place of another, so it is the log that has a number.
+ * A store that was made by copying files has that of its master: the ids in their files differ. */
+static inline uint64_t replication_store_number(const struct broker_service *n)
+{
+	const struct deleted *deleted = n->broker->tables.offsets->deleted;
+	return deleted->list.log + (uint64_t)n->config.settings.self.broker_id;
+}
+
+/* Returns true if a group record decides this broker's role (failover.h). */
+static inline bool failover_governs(const struct broker_service *n)
+{
+	return failover_memory_has_record(&n->replication.failover.memory);
+}
 
 /* ---- leading.c ---- */
 
+/* Judges the last roll call for a broker that wants to be the master. */
+enum verdict leading_verdict(struct broker_service *n, const struct standing **who);
+/* Logs a verdict that demotes the broker, and saves and returns the id of a slave. */
+int64_t leading_give_way(struct broker_service *n, enum verdict verdict,
+			 const struct standing *who);
+/* Prepares to copy the longer log of `slave`, before the plugin opens. */
+void leading_begin_restore(struct broker_service *n, const struct standing *slave);
 /* After the first roll call: what a broker with the master's id opens as. */
 enum replication_part leading_choose(struct broker_service *n);
 /* The plugin is open as that of a master, and the broker is about to serve. */
@@ -20,6 +43,9 @@ void leading_look_at_restore(struct broker_service *n);
 void following_start(struct broker_service *n);
 /* registrar_config.master_is */
 void following_master_is(void *ctx, const char *address, const char *ha_address);
+/* Starts to copy from the master of the group record, which has reported that it serves. */
+void following_elected_master(struct broker_service *n, const char *address, uint32_t ha_port,
+			      enum log_history history);
 /* roll_call.master_opens */
 void following_master_opens(struct roll_call *rc, struct mosaic_slice address);
 /* roll_call.promotion_begins */

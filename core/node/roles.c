@@ -86,6 +86,7 @@ int roles_add_broker(struct roles *r, struct core_thread *t, uint32_t index,
 		.address = c->address,
 		.index = parts->index.shape,
 		.retention = parts->retention,
+		.failover = parts->failover,
 		.settings = parts->broker,
 	};
 	struct broker_config *settings = &bc.settings;
@@ -102,6 +103,7 @@ int roles_add_broker(struct roles *r, struct core_thread *t, uint32_t index,
 	settings->set_log_level = set_log_level;
 	settings->runtime_info = runtime_info;
 	settings->set_log_level_ctx = settings->runtime_info_ctx = t;
+	bc.failover.is_enabled = c->has_failover;
 	if (!parts->index.is_on)
 		bc.index.slots = 0;
 	if (c->store_note[0] != '\0')

@@ -26,14 +26,14 @@ foreach(name ${memory})
 	target_link_options(sim_world INTERFACE -Wl,--wrap=${name})
 endforeach()
 
-add_library(sim_cluster STATIC cluster.c simclient.c model.c)
+add_library(sim_cluster STATIC cluster.c disk_copy.c simclient.c model.c)
 target_include_directories(sim_cluster PUBLIC ${CMAKE_SOURCE_DIR}/plugins/store-memory
 	${CMAKE_SOURCE_DIR}/plugins/common/store-names)
 target_compile_options(sim_cluster PRIVATE -Wno-conversion)
 target_link_libraries(sim_cluster PUBLIC sim_world sim_store plugin_transport_memory
-	plugin_flush_sync plugin_flush_async plugin_repl_async plugin_repl_sync)
+	plugin_flush_sync plugin_flush_async plugin_repl_async plugin_repl_sync test_coord_memory)
 
-file(GLOB roles CONFIGURE_DEPENDS roles/*.c)
+file(GLOB roles CONFIGURE_DEPENDS roles/*.c failover/*.c)
 add_executable(sim sim_main.c scenario.c year.c group.c mutants.c ${roles})
 target_sources(sim PRIVATE ${CMAKE_SOURCE_DIR}/tools/admin/promotion.c
 	${CMAKE_SOURCE_DIR}/tools/admin/promotion_plan.c
@@ -75,6 +75,18 @@ foreach(name succession stand_in operations metadata consumers forwarding relay)
 	target_sources(sim_${name} PRIVATE scene.c)
 endforeach()
 target_link_options(sim_metadata PRIVATE -Wl,--wrap=changes_allow_offsets)
+
+# Automatic failover, step by step, with a mutant for each of the rules F1 to F10.
+foreach(name failover failover_rules)
+	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_cluster)
+	target_sources(sim_${name} PRIVATE scene.c failover_scene.c)
+endforeach()
+target_sources(sim_failover_rules PRIVATE failover_mutants.c)
+foreach(rule replica_open replica_require in_sync_required membership_remove membership_is_proven
+		election_judge election_propose election_cuts election_write_back_awaits
+		lock_log_replay changes_wait)
+	target_link_options(sim_failover_rules PRIVATE -Wl,--wrap=${rule})
+endforeach()
 
 # The real logic of `mosaic promote` against whole brokers.
 mosaic_test(sim_promote test_promote.c sim LIBS sim_cluster)

@@ -3,7 +3,9 @@
 #include "base/mem.h"
 #include "base/value.h"
 #include "memory.h"
+#include "sim/disk_copy.h"
 #include "sim/simheap.h"
+#include "support/coord_memory.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -125,6 +127,8 @@ static void make_instances(struct member *m)
 		set_option(&m->replication, "level", "durable");
 	if (m->is_replica && c->copies == COPIES_TWO_DURABLE)
 		set_option(&m->replication, "acks", "2");
+	if (m->is_replica && c->goes_on)
+		set_option(&m->replication, "withoutSlaves", "go-on");
 }
 
 static void free_instances(struct member *m)
@@ -167,7 +171,7 @@ static int start_broker(struct member *m)
 		.settings = {
 			.self.cluster = "SimCluster",
 			.self.name = m->name ? m->name : m->node->name,
-			.self.broker_id = m->is_replica ? m->index : 0,
+			.self.broker_id = m->is_replica && !m->has_master_id ? m->index : 0,
 			.messages.slave_read = m->is_replica,
 			.registrar.namesrv = c->namesrv_list,
 			.registrar.n_namesrv = c->n_namesrvs,
@@ -190,6 +194,12 @@ static int start_broker(struct member *m)
 				    .max_delay_ms = 24 * 3600 * 1000, .most_near = 8 },
 		},
 	};
+	if (c->config.has_failover) {
+		config.failover = (struct failover_options){ m->has_failover, 2 * SECOND_NS, NULL };
+		config.settings.transactions = (struct transaction_options){
+			.is_enabled = true, .first_check_ms = 1000, .check_interval_ms = 2000,
+			.max_age_ms = 3600000, .max_checks = 1000, .max_open = 10000 };
+	}
 	m->broker = mem_alloc(sizeof(*m->broker));
 	int rc = broker_life_create(m->broker, &config, &m->err);
 	if (rc == 0)
@@ -204,6 +214,8 @@ static int start_namesrv(struct member *m)
 		.settings = { .broker_expiry_ms = 120000, .scan_ms = 5000, .max_topics = 10000,
 			      .max_brokers = 100 },
 	};
+	if (m->cluster->coordinator)
+		config.coordinator = coord_memory_instance(m->cluster->coordinator, m->index);
 	m->namesrv = mem_alloc(sizeof(*m->namesrv));
 	int rc = namesrv_service_create(m->namesrv, &config, &m->err);
 	if (rc == 0)
@@ -273,6 +285,21 @@ void member_lose_disk(struct member *m)
 	if (disk->destroy)
 		disk->destroy(disk);
 	*disk = (struct mosaic_disk){ 0 };
+}
+
+void member_back_up(struct member *m)
+{
+	sim_say(sim_of(m), "the disk of %s is backed up", m->node->name);
+	disk_destroy(m->backup);
+	m->backup = disk_copy(m->node->disk.state);
+}
+
+void member_restore_backup(struct member *m)
+{
+	member_kill(m, MOSAIC_CRASH_PROCESS);
+	sim_say(sim_of(m), "%s gets its backup back", m->node->name);
+	disk_destroy(m->node->disk.state);
+	m->node->disk.state = disk_copy(m->backup);
 }
 
 void member_set_disk_full(struct member *m, bool is_full)
@@ -374,6 +401,7 @@ struct member *cluster_add_broker(struct cluster *c, uint32_t index)
 	member_init(c, m, "b", index, true);
 	m->is_replica = c->config.copies && index < c->config.n_brokers;
 	m->name = m->is_replica ? "b0" : NULL;
+	m->has_failover = m->is_replica && c->config.has_failover;
 	return m;
 }
 
@@ -408,6 +436,10 @@ void cluster_init(struct cluster *c, uint64_t seed, const struct cluster_config 
 	c->n_masters = config->n_brokers;
 	if (config->copies)
 		form_group(c);
+	if (config->has_failover) {
+		c->coordinator = mem_alloc(sizeof(*c->coordinator));
+		coord_memory_init(c->coordinator, seed);
+	}
 }
 
 void cluster_start_servers(struct cluster *c)
@@ -451,6 +483,9 @@ void cluster_fini(struct cluster *c)
 {
 	sim_fini(&c->sim);
 	model_fini(&c->model);
+	for (uint32_t i = 0; i < CLUSTER_BROKERS; i++)
+		disk_destroy(c->brokers[i].backup);
+	free(c->coordinator);
 	free(c->scenario_state);
 }
 

@@ -23,6 +23,8 @@ struct cluster_plugins {
 enum member_state { MEMBER_DOWN, MEMBER_STARTING, MEMBER_UP, MEMBER_STOPPING };
 
 struct cluster;
+struct coord_memory;
+struct disk;
 
 struct member {
 	struct cluster *cluster;
@@ -33,6 +35,9 @@ struct member {
 	struct broker_life *broker; /* one of the two, while it is not down */
 	struct namesrv_service *namesrv;
 	bool is_broker, is_replica;
+	bool has_failover; /* from its next start on */
+	bool has_master_id; /* its configuration has id 0, although it is not the first replica */
+	struct disk *backup; /* member_back_up() */
 	char address[32];
 	struct plugin_instance transport, store, flush, replication;
 	uint64_t most_end; /* that its log has had; group.c */
@@ -58,6 +63,8 @@ struct cluster_config {
 	bool drifts;         /* clocks differ and run unevenly */
 	uint64_t slave_keep_bytes; /* if not 0, keep_bytes of all replicas but the first */
 	uint64_t memory_bytes;     /* of each machine; lagging consumers go to a slave. 0: 1 GiB */
+	bool has_failover;         /* NameServers have a coordinator, and replicas use it */
+	bool goes_on;              /* withoutSlaves is "go-on" */
 };
 
 struct cluster {
@@ -69,6 +76,7 @@ struct cluster {
 	const char *namesrv_list[CLUSTER_NAMESRVS];
 	uint32_t n_namesrvs, n_masters;
 	struct loaded_plugin replication;
+	struct coord_memory *coordinator; /* NULL without failover */
 	void *scenario_state; /* freed by cluster_fini(), after the events that point into it */
 };
 
@@ -90,6 +98,10 @@ void cluster_fini(struct cluster *c);
 void member_start_in(struct member *m, uint64_t ns);
 void member_kill(struct member *m, uint32_t how); /* enum mosaic_disk_crash */
 void member_lose_disk(struct member *m);          /* it is killed, too */
+/* Copies the broker's disk as a file system snapshot does, also while the broker runs. */
+void member_back_up(struct member *m);
+/* Kills the broker, and replaces its disk with a copy of the last backup. */
+void member_restore_backup(struct member *m);
 void member_stop(struct member *m);               /* properly; checks that nothing leaks */
 /* Fills or frees the broker's disk. Only appends to the commit log fail on a full disk. */
 void member_set_disk_full(struct member *m, bool is_full);

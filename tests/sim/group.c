@@ -90,6 +90,23 @@ struct member *group_find_master(struct cluster *c)
 
 /* ---- in the end ---- */
 
+/* With automatic failover, the record must name the running process of every replica. */
+static bool is_set_complete(const struct cluster *c, const struct broker_service *master)
+{
+	const struct failover *f = &master->replication.failover;
+	for (uint32_t i = 0; i < c->config.n_brokers && c->config.has_failover; i++) {
+		const struct broker_service *b = serving(&c->brokers[i]);
+		const struct group_member *member =
+			b ? membership_member(&f->memory.record,
+					      b->replication.replica.config.replica)
+			  : NULL;
+		if (!member || member->incarnation != b->config.session.incarnation ||
+		    f->missing_ns != 0)
+			return false;
+	}
+	return true;
+}
+
 bool group_is_whole(const struct cluster *c)
 {
 	uint32_t n_masters = 0, n_level = 0;
@@ -98,7 +115,7 @@ bool group_is_whole(const struct cluster *c)
 		if (!b || !is_master(b))
 			continue;
 		n_masters++;
-		n_level = log_replication(b->log).counted;
+		n_level = is_set_complete(c, b) ? log_replication(b->log).counted : 0;
 	}
 	return n_masters == 1 && n_level == c->config.n_brokers - 1;
 }

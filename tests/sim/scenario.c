@@ -3,6 +3,7 @@
  * must come together in bounded time -> all that was promised is looked at -> a clean stop.
  */
 #include "sim/scenario.h"
+#include "sim/failover/storm.h"
 #include "sim/group.h"
 #include "sim/mutants.h"
 #include "sim/roles/roles.h"
@@ -487,6 +488,9 @@ static void run_year(struct cluster *c, const struct scenario *sc)
 #define ROLES(n_, copies_) \
 	.n_brokers = n_, .copies = copies_, .has_own_clients = true, .is_greedy = true, \
 	.is_long = true, .run = roles_run
+#define FAILOVER(n_, copies_) \
+	.n_brokers = n_, .copies = copies_, .has_own_clients = true, .has_failover = true, \
+	.is_long = true, .run = storm_run
 #define METADATA_MUTANT(name_, mutant_, rule_) \
 	.name = "mutant-" name_, .about = #mutant_, .metadata_mutant = mutant_, .rule = rule_, \
 	.must_fail = true
@@ -559,6 +563,14 @@ const struct scenario scenarios[] = {
 	  ROLES(2, COPIES_DURABLE), .faults = FAULT_FULL_DISK },
 	{ .name = "roles-history", .about = "lagging consumers and a slave that retains less",
 	  ROLES(2, COPIES_RECEIVED), .slave_keep_bytes = 128 * KIB },
+	{ .name = "failover-pair", .about = "automatic failover of a pair that goes on alone",
+	  FAILOVER(2, COPIES_RECEIVED), .goes_on = true },
+	{ .name = "failover-strict", .about = "automatic failover of a pair that needs both copies",
+	  FAILOVER(2, COPIES_RECEIVED) },
+	{ .name = "failover-trio", .about = "automatic failover of three replicas",
+	  FAILOVER(3, COPIES_RECEIVED) },
+	{ .name = "failover-synced", .about = "three replicas that sync; any number of power cuts",
+	  FAILOVER(3, COPIES_DURABLE), .flush_sync = true },
 	/* Mutants: the checkers must see what is wrong. */
 	GROUP_MUTANT("C1", mutant_acks_early, LOSES_MASTER),
 	GROUP_MUTANT("C2", mutant_sends_back, FAULT_PARTITION),
@@ -611,6 +623,8 @@ void scenario_run(const struct scenario *sc, uint64_t seed, const struct cluster
 					 .mutate = sc->mutate,
 					 .flush_sync = sc->flush_sync,
 					 .lies = sc->lies,
+					 .has_failover = sc->has_failover,
+					 .goes_on = sc->goes_on,
 					 .drifts = sc->drifts,
 					 .keep_bytes = sc->keep_bytes,
 					 .slave_keep_bytes = sc->slave_keep_bytes,
@@ -634,6 +648,8 @@ void scenario_run(const struct scenario *sc, uint64_t seed, const struct cluster
 					    .n_unknown = c->model.n_unknown,
 					    .n_seen = c->model.n_seen,
 					    .n_commits = c->model.n_commits };
+	if (sc->has_failover)
+		storm_count_faults(c, result->n_faults);
 	memcpy(result->failure, c->sim.failure, sizeof(result->failure));
 	if (c->sim.has_failed && !quiet)
 		sim_print_lines(&c->sim);

@@ -19,6 +19,19 @@ enum fault {
 	FAULT_FULL_DISK = 1024
 };
 
+/* The classes of faults that the failover scenarios count. */
+enum fault_class {
+	CLASS_KILL,
+	CLASS_POWER_CUT,
+	CLASS_NEW_DISK,
+	CLASS_RESTORED_BACKUP,
+	CLASS_PAUSE,
+	CLASS_PARTITION,
+	CLASS_WIPED_COORDINATOR,
+	CLASS_OTHER, /* stops, handovers and faults of NameServers */
+	N_FAULT_CLASSES
+};
+
 struct scenario {
 	const char *name, *about;
 	uint32_t faults; /* enum fault */
@@ -32,6 +45,7 @@ struct scenario {
 	bool is_greedy;      /* takes also what nobody has consumed */
 	uint64_t keep_bytes; /* of the log: what is older and consumed goes; 0: nothing */
 	uint64_t slave_keep_bytes;
+	bool has_failover, goes_on; /* as in struct cluster_config */
 	bool has_own_clients; /* run() starts them, instead of those of simclient.h */
 	bool is_long;    /* takes seconds: one run for each 50 of the others */
 	bool must_fail;  /* a mutant: some seed must break it */
@@ -46,6 +60,7 @@ struct scenario_result {
 	char failure[512];
 	uint64_t trace, n_events;
 	uint32_t n_ok, n_refused, n_unknown, n_seen, n_commits;
+	uint32_t n_faults[N_FAULT_CLASSES];
 };
 
 /* quiet: the last events of a failure are not printed. */

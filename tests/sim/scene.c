@@ -57,11 +57,11 @@ void part(struct world *w, enum who a, enum who b)
 
 /* ---- the whole ---- */
 
-struct world *world_create(enum copying copying)
+struct world *world_create_stopped(struct cluster_config config)
 {
 	struct world *w = mem_alloc(sizeof(*w));
-	struct cluster_config config = { .plugins = &w->plugins, .n_brokers = OTHER };
-	config.copies = (enum copies)copying;
+	config.plugins = &w->plugins;
+	config.n_brokers = OTHER;
 	cluster_plugins_init(&w->plugins);
 	cluster_init(&w->cluster, getenv("SEED") ? strtoull(getenv("SEED"), NULL, 10) : 1, &config,
 		     getenv("VERBOSE") != NULL);
@@ -70,6 +70,13 @@ struct world *world_create(enum copying copying)
 	w->members[NAMESRV] = cluster_add_namesrv(&w->cluster);
 	w->client = sim_node_add(&w->cluster.sim, "client");
 	client_dialer_init(&w->dialer, w->client, &w->plugins.transport);
+	return w;
+}
+
+struct world *world_create(enum copying copying)
+{
+	struct world *w = world_create_stopped((struct cluster_config){
+		.copies = (enum copies)copying });
 	start(w, NAMESRV);
 	start(w, A);
 	start(w, B);

@@ -35,6 +35,8 @@ struct world {
 /* The NameServer, A as the master and B as its slave, both with TOPIC. SEED and VERBOSE of the
  * environment count. */
 struct world *world_create(enum copying copying);
+/* Creates the same members with other options, and starts none of them. */
+struct world *world_create_stopped(struct cluster_config config);
 void world_destroy(struct world *w);
 void pass_ms(struct world *w, uint64_t ms);
 

@@ -35,6 +35,7 @@ struct options {
 struct totals {
 	uint32_t runs, failed;
 	uint64_t events, ok, refused, unknown, seen, commits;
+	uint64_t faults[N_FAULT_CLASSES];
 };
 
 /* Printed if an assertion, or a broker that cannot reopen its store, ends the process. */
@@ -71,6 +72,8 @@ static void run_one(struct options *o, const struct scenario *sc, uint64_t seed,
 	t->unknown += r.n_unknown;
 	t->seen += r.n_seen;
 	t->commits += r.n_commits;
+	for (int i = 0; i < N_FAULT_CLASSES; i++)
+		t->faults[i] += r.n_faults[i];
 	if (r.has_failed) {
 		t->failed++;
 		printf("FAILED: %s\n  again with: sim --scenario %s --seed %" PRIu64
@@ -88,6 +91,17 @@ static void run_one(struct options *o, const struct scenario *sc, uint64_t seed,
 	       sc->name, seed, r.n_events, r.trace, again.n_events, again.trace);
 }
 
+static void print_faults(const struct totals *t)
+{
+	static const char *const names[N_FAULT_CLASSES] = {
+		"kill",  "power cut", "new disk",          "restored backup",
+		"pause", "partition", "wiped coordinator", "other",
+	};
+	for (int i = 0; i < N_FAULT_CLASSES; i++)
+		printf("%s%s %" PRIu64, i == 0 ? "  faults: " : ", ", names[i], t->faults[i]);
+	printf("\n");
+}
+
 static void print_totals(const char *name, const struct totals *t)
 {
 	printf("%-14s %4u runs, %u failed: %" PRIu64 " events; sends ok %" PRIu64
@@ -95,6 +109,8 @@ static void print_totals(const char *name, const struct totals *t)
 	       "\n",
 	       name, t->runs, t->failed, t->events, t->ok, t->refused, t->unknown, t->seen,
 	       t->commits);
+	if (t->faults[CLASS_KILL] > 0)
+		print_faults(t);
 	fflush(stdout);
 }
 

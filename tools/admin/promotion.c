@@ -194,10 +194,37 @@ static void await_old_master(const struct promotion_plan *plan)
 			return;
 }
 
+/* With automatic failover, ids cannot be changed. The slave swaps the group record instead. */
+static int force_election(const struct promotion_plan *plan)
+{
+	const char *address = plan->slave->address;
+	const char *const fields[] = { "successor", address, "forced", "true", NULL };
+	const struct survey_request request = { .address = address, .fields = fields,
+						.code = REQ_MOSAIC_HAND_OVER };
+	int rc = send_request(plan, &request);
+	if (rc != 0)
+		return rc;
+	uint64_t deadline_ns = step_deadline(plan);
+	do {
+		if (current_id(plan, plan->slave) == 0)
+			return 0;
+	} while (poll_again(plan, deadline_ns));
+	return err_set(&plan->promotion->err, MOSAIC_E_TIMEOUT,
+		       "%s did not become the master; see its log, and check with mosaic admin "
+		       "cluster whether another replica was elected", address);
+}
+
+static int replace_lost_master(const struct promotion_plan *plan)
+{
+	return json_get_bool(plan->slave->status, "hasRecord", false)
+		       ? force_election(plan)
+		       : set_id(plan, plan->slave, 0);
+}
+
 static int carry_out(const struct promotion_plan *plan)
 {
 	const struct promotion *p = plan->promotion;
-	int rc = plan->master ? hand_over(plan) : set_id(plan, plan->slave, 0);
+	int rc = plan->master ? hand_over(plan) : replace_lost_master(plan);
 	if (rc != 0)
 		return rc;
 	await_old_master(plan);

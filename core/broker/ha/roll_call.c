@@ -70,6 +70,8 @@ static void put_progress(struct roll_call *rc, const struct header *question, st
 	jw_key(w, "delayCursors");
 	levels_write_cursors(rc->levels, w);
 	forwarded_write(&rc->roster->timers, w);
+	if (rc->tables->changes->has_failover)
+		return; /* the commit log carries the locks */
 	jw_key(w, "locks");
 	locks_write(rc->tables->locks,
 		    !rc->tables->self->is_slave || header_bool(question, "mosaicOpens", false), w);
@@ -80,7 +82,8 @@ static void take_progress(struct roll_call *rc, const struct standing *s, const 
 {
 	if (s->is_master && rc->tables->self->is_slave)
 		locks_forget_copies(rc->tables->locks, rc->began_ns); /* later ones may be news */
-	locks_read(rc->tables->locks, json_object_get(ours, "locks"));
+	if (!rc->tables->changes->has_failover)
+		locks_read(rc->tables->locks, json_object_get(ours, "locks"));
 	if (!s->is_master && s->is_in_ours)
 		levels_take_cursors(rc->levels, json_object_get(ours, "delayCursors"));
 }
@@ -158,6 +161,7 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->epoch_before = (uint32_t)json_get_i64(ours, "epochBefore", 0);
 	s->ha_port = (uint32_t)json_get_i64(ours, "haPort", 0);
 	s->has_only_changes = json_get_bool(ours, "hasOnlyChanges", false);
+	s->has_record = json_get_bool(ours, "hasRecord", false);
 	s->has_ours = json_get_bool(ours, "hasYours", false);
 	s->id = json_get_i64(ours, "id", 0);
 	s->is_in_ours = replica_has(rc->replica, s->epoch, s->end);

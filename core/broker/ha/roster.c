@@ -97,6 +97,14 @@ void roster_lead(struct roster *r, const char *address)
 	serve(r, false, r->term);
 }
 
+void roster_lead_elected(struct roster *r, int64_t term, uint32_t epoch)
+{
+	roster_set_epoch_before(r, epoch - 1);
+	roster_set_may_lack(r, false);
+	roster_end_handover(r);
+	serve(r, false, term);
+}
+
 void roster_follow(struct roster *r, int64_t log_term)
 {
 	serve(r, true, log_term);
@@ -140,6 +148,8 @@ static void roster_save(void *table, struct buf *out)
 	jw_object(&w);
 	jw_put_i64(&w, "epoch", r->epoch);
 	jw_put_i64(&w, "epochBefore", r->epoch_before);
+	if (r->save_more)
+		r->save_more(r->more_ctx, &w);
 	handover_write(&r->handover, &w);
 	jw_put_cstr(&w, "leader", r->leader);
 	jw_put_i64(&w, "logTerm", r->log_term);
@@ -172,6 +182,10 @@ static int roster_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	r->handover = handover_read(root);
 	json_object_foreach (json_object_get(root, "members"), address, id)
 		roster_add(r, address, json_integer_value(id));
+	if (r->load_more)
+		r->load_more(r->more_ctx, root);
+	else if (json_object_get(root, "failover"))
+		document_changed(r->document);
 	json_decref(root);
 	return 0;
 }

@@ -33,6 +33,11 @@ struct roster {
 	bool may_lack;    /* a master has crashed, and too few slaves were asked since */
 	struct forwarded timers; /* what a slave has delivered for its master */
 	struct handover handover;
+	/* For automatic failover (failover/memory.h); both may be NULL. Without them, the next save
+	 * drops the keys that automatic failover has added to the file. */
+	void (*load_more)(void *ctx, const json_t *roster);
+	void (*save_more)(void *ctx, struct json_writer *w);
+	void *more_ctx;
 	struct roster_member members[ROSTER_MOST];
 	uint32_t n;
 };
@@ -47,6 +52,8 @@ void roster_expire(struct roster *r);
 void roster_hear(struct roster *r, int64_t term, const char *leader, uint32_t epoch);
 /* This broker serves as the master; after a promotion in a new term. */
 void roster_lead(struct roster *r, const char *address);
+/* Records that this broker serves as the master of a term that the group record has given it. */
+void roster_lead_elected(struct roster *r, int64_t term, uint32_t epoch);
 /* It serves as a slave, whose log is of this term. */
 void roster_follow(struct roster *r, int64_t log_term);
 /* Records on a slave the epoch_before of the master that it copies from. */

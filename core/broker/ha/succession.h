@@ -14,6 +14,7 @@ struct standing {
 	char address[ROSTER_ADDRESS];
 	enum question_outcome outcome; /* not ANSWERED: all that follows is 0 */
 	bool is_master;
+	bool has_record; /* a group record decides its role (automatic failover) */
 	bool confirms_offer; /* it hands the master role over to this broker */
 	int64_t id;
 	int64_t log_term;

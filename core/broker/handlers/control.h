@@ -38,8 +38,10 @@ struct control {
 	struct roll_call *roll_call; /* NULL: the broker has no replication */
 	struct table_server *table_server; /* likewise */
 	/* Starts or continues a handover; NULL if the broker has no replication. */
-	int (*hand_over)(void *ctx, struct mosaic_slice successor, struct mosaic_error *err);
-	void *hand_over_ctx;
+	int (*hand_over)(void *ctx, const struct header *request, struct mosaic_error *err);
+	/* Adds the state of automatic failover to GET_BROKER_HA_STATUS; NULL without failover. */
+	void (*failover_status)(void *ctx, const struct header *request, struct json_writer *w);
+	void *hand_over_ctx; /* of both */
 	struct access *access; /* NULL: access control is off */
 	int64_t boot_ms;
 	bool is_closing;

@@ -5,6 +5,7 @@
 #include "access/access.h"
 #include "base/err.h"
 #include "base/value.h"
+#include "failover/peer_poll.h"
 #include "handlers/control.h"
 #include "handlers/requests.h"
 #include "wire/codes.h"
@@ -84,7 +85,11 @@ void ha_on_status(void *control, struct request *req)
 		handover_respond(&roster->handover, roster->term, &req->header, &w);
 		if (header_bool(&req->header, "mosaicMembers", false))
 			put_members(roster, &w);
+		if (c->failover_status)
+			c->failover_status(c->hand_over_ctx, &req->header, &w);
 		jw_object_end(&w);
+	} else if (c->failover_status && header_find(&req->header, PEER_POLL_FIELD)) {
+		c->failover_status(c->hand_over_ctx, &req->header, &w);
 	}
 	jw_object_end(&w);
 	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
@@ -108,7 +113,7 @@ void ha_on_hand_over(void *control, struct request *req)
 	if (!c->hand_over)
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "this broker has no replication plugin");
-	else if (c->hand_over(c->hand_over_ctx, header_str(&req->header, "successor"), &err) != 0)
+	else if (c->hand_over(c->hand_over_ctx, &req->header, &err) != 0)
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "%s", err.text);
 	else
 		reply_code(&req->ticket, RES_SUCCESS);

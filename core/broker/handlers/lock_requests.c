@@ -1,8 +1,10 @@
 /*
  * LOCK_BATCH_MQ 41 and UNLOCK_BATCH_MQ 42: the queues that one client of a group consumes in order.
  *
- * ha/lock_sync.h decides whether this replica may grant locks, and replicates new grants.
+ * ha/lock_sync.h decides whether this replica may grant locks, and replicates new grants. With
+ * automatic failover, failover/lock_log.h handles both requests instead.
  */
+#include "failover/lock_log.h"
 #include "ha/lock_sync.h"
 #include "handlers/control.h"
 #include "handlers/requests.h"
@@ -28,26 +30,6 @@ static bool read_client(const struct request *req, const json_t *body, struct mo
 	return false;
 }
 
-/* False for something that is no message queue. */
-static bool read_lock_queue(const json_t *entry, struct lock_queue *queue)
-{
-	int64_t queue_id = json_get_i64(entry, "queueId", -1);
-	queue->topic = json_get_str(entry, "topic");
-	queue->broker = json_get_str(entry, "brokerName");
-	queue->queue_id = (int32_t)queue_id;
-	return queue->topic.len > 0 && queue->topic.len <= LOCK_NAME_MAX &&
-	       queue->broker.len <= LOCK_NAME_MAX && queue_id >= 0 && queue_id <= INT32_MAX;
-}
-
-static void write_lock_queue(const struct lock_queue *queue, struct json_writer *w)
-{
-	jw_object(w);
-	jw_put_str(w, "brokerName", queue->broker);
-	jw_put_i64(w, "queueId", queue->queue_id);
-	jw_put_str(w, "topic", queue->topic);
-	jw_object_end(w);
-}
-
 static void lock_queues(struct control *c, const struct request *req, const json_t *body)
 {
 	struct lock_sync *sync = c->roll_call ? c->roll_call->lock_sync : NULL;
@@ -61,18 +43,22 @@ static void lock_queues(struct control *c, const struct request *req, const json
 	json_t *entry;
 	if (!read_client(req, body, &group, &client_id))
 		return;
+	if (c->tables.changes->has_failover) {
+		lock_log_lock(&c->tables, &req->ticket, group, client_id, body);
+		return;
+	}
 	jw_init(&w, &out);
 	jw_object(&w);
 	jw_key(&w, "lockOKMQSet");
 	jw_array(&w);
 	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
-		if (!read_lock_queue(entry, &queue))
+		if (!lock_queue_read(entry, &queue))
 			continue;
 		bool is_held = locks_confirm(locks, group, &queue, client_id);
 		if (may_grant ? !locks_take(locks, group, &queue, client_id) : !is_held)
 			continue;
 		has_new |= !is_held;
-		write_lock_queue(&queue, &w);
+		lock_queue_write(&queue, &w);
 	}
 	jw_array_end(&w);
 	jw_object_end(&w);
@@ -93,7 +79,7 @@ static void copy_grants(struct control *c, const struct request *req, const json
 	json_t *entry;
 	json_array_foreach(json_object_get(body, "lockOKMQSet"), i, entry) {
 		if (client_id.len > 0 && group.len <= LOCK_NAME_MAX &&
-		    read_lock_queue(entry, &queue))
+		    lock_queue_read(entry, &queue))
 			locks_copy(c->tables.locks, group, &queue, client_id);
 	}
 	reply_code(&req->ticket, RES_SUCCESS);
@@ -110,20 +96,29 @@ void lock_on_lock(void *control, struct request *req)
 	json_decref(body);
 }
 
-void lock_on_unlock(void *control, struct request *req)
+static void unlock_queues(struct control *c, const struct request *req, const json_t *body)
 {
-	struct locks *locks = OBJECT_OF(control, control, CONTROL_MAGIC)->tables.locks;
 	struct mosaic_slice group, client_id;
 	struct lock_queue queue;
 	size_t i;
 	json_t *entry;
-	json_t *body = request_json(req, BODY_MOST);
-	if (body && read_client(req, body, &group, &client_id)) {
-		json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
-			if (read_lock_queue(entry, &queue))
-				locks_release(locks, group, &queue, client_id);
-		}
-		reply_code(&req->ticket, RES_SUCCESS);
+	if (!read_client(req, body, &group, &client_id))
+		return;
+	if (c->tables.changes->has_failover) {
+		lock_log_unlock(&c->tables, &req->ticket, group, client_id, body);
+		return;
 	}
+	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
+		if (lock_queue_read(entry, &queue))
+			(void)locks_release(c->tables.locks, group, &queue, client_id);
+	}
+	reply_code(&req->ticket, RES_SUCCESS);
+}
+
+void lock_on_unlock(void *control, struct request *req)
+{
+	json_t *body = request_json(req, BODY_MOST);
+	if (body)
+		unlock_queues(OBJECT_OF(control, control, CONTROL_MAGIC), req, body);
 	json_decref(body);
 }

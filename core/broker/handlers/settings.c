@@ -47,6 +47,7 @@ void settings_begin(const struct settings *s, struct settings_change *change)
 					    .log_level = *s->config.log_level,
 					    .broker_id = s->broker_id,
 					    .has_other_ids = s->config.reopen != NULL,
+					    .is_id_pinned = s->is_id_pinned,
 					    .retention = log_retention(s->tables.log)->config,
 					    .message_most = log_segment_bytes(s->tables.log) };
 }
@@ -160,6 +161,8 @@ void settings_apply(struct settings *s, const struct settings_change *change)
 void settings_set_id(struct settings *s, int64_t id)
 {
 	struct settings_change change;
+	if (s->is_id_pinned && s->broker_id == id)
+		return;
 	settings_begin(s, &change);
 	change.broker_id = id;
 	note_taken(&change, setting_find(slice_str("brokerId")));
@@ -167,9 +170,14 @@ void settings_set_id(struct settings *s, int64_t id)
 	settings_end(&change);
 }
 
+void settings_pin_id(struct settings *s)
+{
+	s->is_id_pinned = true;
+}
+
 void settings_take_id(const struct settings *s)
 {
-	if (s->config.reopen && s->broker_id != *s->config.broker_id)
+	if (s->config.reopen && !s->is_id_pinned && s->broker_id != *s->config.broker_id)
 		s->config.reopen(s->config.reopen_ctx);
 }
 

@@ -46,6 +46,7 @@ struct settings_change {
 	uint32_t log_level;
 	int64_t broker_id;
 	bool has_other_ids; /* the broker can open with another one */
+	bool is_id_pinned;  /* settings_pin_id() */
 	uint64_t message_most; /* bytes that the store can take */
 	struct buf without_effect; /* names, with commas between them */
 	uint32_t n_taken;
@@ -63,6 +64,8 @@ void settings_reload(struct settings *s, const struct settings_change *was,
 		     const struct settings_change *is);
 /* The id that the broker has from its next opening on. */
 void settings_set_id(struct settings *s, int64_t id);
+/* Refuses changes of the id by request from now on, because a group record assigns the id. */
+void settings_pin_id(struct settings *s);
 /* A change of the broker's id is on the disk and answered: the broker opens anew with it. */
 void settings_take_id(const struct settings *s);
 

@@ -10,6 +10,7 @@ struct settings {
 	struct document *document;
 	struct data_version version;
 	uint32_t neighbour; /* a port; 0: none is known */
+	bool is_id_pinned;
 	int64_t broker_id;  /* that it has, or gets when it opens anew */
 	/* Of each row: what the configuration file says, once it was changed; else NULL. */
 	char **configured;

@@ -138,7 +138,8 @@ static int set_broker_id(struct settings_change *c, struct mosaic_slice value)
 	int64_t id;
 	if (!c->has_other_ids)
 		return MOSAIC_E_UNSUPPORTED;
-	if (num_parse_i64(value, &id) != 0 || id < 0 || id > BROKER_ID_MAX)
+	if (num_parse_i64(value, &id) != 0 || id < 0 || id > BROKER_ID_MAX ||
+	    (c->is_id_pinned && id != c->broker_id))
 		return MOSAIC_E_INVAL;
 	c->broker_id = id;
 	return 0;

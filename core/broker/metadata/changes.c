@@ -142,12 +142,19 @@ bool changes_allow_offsets(const struct changes *c, int64_t stamp)
 
 /* ---- responses ---- */
 
+/* Returns the outcome of a change that has no record in the log. */
+static enum change_outcome unrecorded(const struct changes *c)
+{
+	return c->has_failover ? CHANGE_SLAVES_LATE : CHANGE_NOT_REPLICATED;
+}
+
 static void gate_passed(struct gate_wait *gate, enum gate_result result)
 {
 	struct change_wait *wait = CONTAINER_OF(gate, struct change_wait, gate);
 	const struct changes *c = wait->changes;
 	bool is_alone = log_gate(c->log)->repl_gates && log_replication(c->log).is_alone;
-	if (result == GATE_SLAVE_TIMEOUT || result == GATE_BROKEN)
+	if (result == GATE_SLAVE_TIMEOUT || result == GATE_BROKEN ||
+	    (result == GATE_NO_SLAVE && c->has_failover))
 		wait->done(wait, CHANGE_SLAVES_LATE);
 	else if (result == GATE_NO_SLAVE || is_alone)
 		wait->done(wait, CHANGE_NOT_REPLICATED);
@@ -163,7 +170,7 @@ static void release_waits(struct changes *c)
 		struct change_wait *wait = LIST_ENTRY(c->waits.next, struct change_wait, gate.link);
 		list_remove(&wait->gate.link);
 		if (!list_empty(&c->pending) || wait->stamp_before < c->dropped_stamp)
-			wait->done(wait, CHANGE_NOT_REPLICATED);
+			wait->done(wait, unrecorded(c));
 		else if (!gate->repl_gates || gate_is_open(gate, c->last_end))
 			gate_passed(&wait->gate, GATE_KEPT);
 		else
@@ -245,18 +252,26 @@ static void write_soon(struct changes *c)
 		c->host->timer_start(c->host, &c->timer, 0);
 }
 
+void changes_note_body(struct changes *c, struct buf *body)
+{
+	struct pending_change *p = mem_alloc(sizeof(*p));
+	p->body = *body;
+	*body = (struct buf)BUF_INIT;
+	list_add_tail(&c->pending, &p->link);
+	c->pending_bytes += p->body.len;
+	(void)changes_advance(c, c->stamps[TABLE_TOPICS]);
+	write_soon(c);
+}
+
 void changes_note(struct changes *c, struct table_change change)
 {
 	if (!c->is_recording)
 		return;
-	struct pending_change *p = mem_alloc(sizeof(*p));
-	c->describe(c->ctx, &change, &p->body);
-	list_add_tail(&c->pending, &p->link);
-	c->pending_bytes += p->body.len;
-	(void)changes_advance(c, c->stamps[TABLE_TOPICS]);
+	struct buf body = BUF_INIT;
+	c->describe(c->ctx, &change, &body);
+	changes_note_body(c, &body);
 	if (change.kind >= CHANGE_RESET)
 		c->offsets_changed_at = c->stamps[TABLE_TOPICS];
-	write_soon(c);
 }
 
 int64_t changes_reachable_stamp(const struct changes *c)
@@ -273,7 +288,7 @@ void changes_wait(struct changes *c, struct change_wait *wait)
 {
 	if (!c->is_recording) {
 		bool wants_slaves = c->is_replicated && log_gate(c->log)->repl_gates;
-		wait->done(wait, wants_slaves ? CHANGE_NOT_REPLICATED : CHANGE_KEPT);
+		wait->done(wait, wants_slaves ? unrecorded(c) : CHANGE_KEPT);
 		return;
 	}
 	wait->changes = c;
@@ -288,7 +303,11 @@ void changes_start_master(struct changes *c)
 {
 	c->is_slave = false;
 	c->is_master = true;
-	c->is_recording = c->is_replicated && changes_queue_end(c) > 0;
+	/* With failover, each term begins with a record. The slaves then fetch the tables and save
+	 * the epoch before the first send waits for them. */
+	c->is_recording = !c->has_failover && c->is_replicated && changes_queue_end(c) > 0;
+	if (c->has_failover)
+		changes_start_recording(c);
 	c->last_end = log_end(c->log); /* the replayed records may not be replicated either */
 }
 

@@ -93,6 +93,9 @@ struct changes {
 	bool is_open;                  /* the files are loaded and the log is replayed */
 	bool is_slave;                 /* also while the slave closes */
 	bool is_master, is_recording, may_append;
+	/* A group record decides the roles. A change then succeeds only if its record is ACKABLE,
+	 * and queue locks are records too (failover rule F10). */
+	bool has_failover;
 	bool is_stuck;     /* the log refuses the pending records, and not just for a moment */
 	int64_t dropped_stamp; /* after the last record that was too large and is empty instead */
 	struct list pending, waits;
@@ -149,6 +152,8 @@ void changes_stop_master(struct changes *c);
 
 /* Records a change that was just applied. Does nothing unless the broker is recording. */
 void changes_note(struct changes *c, struct table_change change);
+/* Records a body that changes no table, and clears `body`. The broker must be recording. */
+void changes_note_body(struct changes *c, struct buf *body);
 /* Returns the stamp of a slave that has applied all records that it can expect. */
 int64_t changes_reachable_stamp(const struct changes *c);
 /* Returns true if so many records are pending that only deletions may be accepted. */

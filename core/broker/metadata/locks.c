@@ -230,7 +230,7 @@ bool locks_confirm(const struct locks *l, struct mosaic_slice group, const struc
 	       host_now_ns(l->host) - lock->taken_ns <= CONFIRM_NS;
 }
 
-void locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+bool locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		   struct mosaic_slice client_id)
 {
 	uint8_t room[KEY_MAX];
@@ -238,16 +238,36 @@ void locks_release(struct locks *l, struct mosaic_slice group, const struct lock
 	struct lock_group *g = map_get(&l->groups, group);
 	struct lock *lock = g ? map_get(&g->queues, key) : NULL;
 	if (!lock || lock->is_released || !slice_is(client_id, lock->client_id))
-		return;
+		return false;
 	if (lock->was_copy) {
 		lock->is_released = true;
 		lock->taken_ns = host_now_ns(l->host);
-		return;
+		return true;
 	}
 	map_remove(&g->queues, key);
 	lock_free(lock);
 	l->n_locks--;
 	group_remove_if_empty(l, group);
+	return true;
+}
+
+bool lock_queue_read(const json_t *entry, struct lock_queue *queue)
+{
+	int64_t queue_id = json_get_i64(entry, "queueId", -1);
+	queue->topic = json_get_str(entry, "topic");
+	queue->broker = json_get_str(entry, "brokerName");
+	queue->queue_id = (int32_t)queue_id;
+	return queue->topic.len > 0 && queue->topic.len <= LOCK_NAME_MAX &&
+	       queue->broker.len <= LOCK_NAME_MAX && queue_id >= 0 && queue_id <= INT32_MAX;
+}
+
+void lock_queue_write(const struct lock_queue *queue, struct json_writer *w)
+{
+	jw_object(w);
+	jw_put_str(w, "brokerName", queue->broker);
+	jw_put_i64(w, "queueId", queue->queue_id);
+	jw_put_str(w, "topic", queue->topic);
+	jw_object_end(w);
 }
 
 /* ---- between replicas ---- */
@@ -271,6 +291,17 @@ void locks_copy(struct locks *l, struct mosaic_slice group, const struct lock_qu
 		struct mosaic_slice client_id)
 {
 	(void)take_aged(l, group, queue, client_id, 0, true);
+}
+
+void locks_restore(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		   struct mosaic_slice client_id, uint64_t age_ns)
+{
+	uint8_t key[KEY_MAX];
+	const struct lock_group *g = map_get(&l->groups, group);
+	struct lock *lock = g ? map_get(&g->queues, lock_key(queue, key)) : NULL;
+	if (lock && !slice_is(client_id, lock->client_id))
+		lock->is_released = true;
+	(void)take_aged(l, group, queue, client_id, age_ns, false);
 }
 
 void locks_forget_copies(struct locks *l, uint64_t before_ns)

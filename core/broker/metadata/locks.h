@@ -29,9 +29,14 @@ bool locks_take(struct locks *l, struct mosaic_slice group, const struct lock_qu
  * another 30 s. Does not renew the lock, so a replica that may grant no locks can use this. */
 bool locks_confirm(const struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		   struct mosaic_slice client_id);
-/* Nothing happens when it is another client's. */
-void locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+/* Returns false, and changes nothing, if the client does not hold the lock. */
+bool locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		   struct mosaic_slice client_id);
+
+/* Reads a message queue as clients write it. Returns false if `entry` is not a valid one. The
+ * result borrows from `entry`. */
+bool lock_queue_read(const json_t *entry, struct lock_queue *queue);
+void lock_queue_write(const struct lock_queue *queue, struct json_writer *w);
 
 /* For another replica: an array of those that hold, with their ages; 2 MiB at most. */
 void locks_write(const struct locks *l, bool also_copies, struct json_writer *w);
@@ -40,6 +45,9 @@ void locks_read(struct locks *l, const json_t *array);
 /* Copies one lock that another replica has just granted. */
 void locks_copy(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		struct mosaic_slice client_id);
+/* Gives the queue to the client, whoever holds it now, as if it was locked age_ns ago. */
+void locks_restore(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		   struct mosaic_slice client_id, uint64_t age_ns);
 /* Removes the copies that were received before this time. */
 void locks_forget_copies(struct locks *l, uint64_t before_ns);
 

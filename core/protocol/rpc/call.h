@@ -70,6 +70,7 @@ struct dialer {
 	struct mosaic_transport *transport;
 	const struct peer_handler *handler; /* requests that come back on these connections */
 	const struct signer *signer; /* NULL, or set after dialer_init(): signs every request */
+	uint64_t period_ns; /* between two attempts for one address; DIAL_PERIOD_NS by default */
 	struct map links;                   /* address -> struct dial_link */
 	bool is_closing;
 };

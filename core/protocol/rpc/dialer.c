@@ -46,7 +46,7 @@ void dialer_init(struct dialer *d, const struct mosaic_host *host,
 {
 	*d = (struct dialer){
 		.host = host, .ops = ops, .transport = transport, .handler = handler,
-		.signer = transport_signer(ops)
+		.signer = transport_signer(ops), .period_ns = DIAL_PERIOD_NS
 	};
 }
 
@@ -66,12 +66,13 @@ static void link_burst_end(void *ctx, struct peer *peer)
 		h->burst_end(h->ctx, peer);
 }
 
-/* Dials when the last attempt is DIAL_PERIOD_NS old. */
+/* Dials when the last attempt is one period old. */
 static void link_redial(struct dial_link *l)
 {
 	const struct mosaic_host *host = l->dialer->host;
 	uint64_t since = host_now_ns(host) - l->attempt_ns;
-	host->timer_start(host, &l->retry, since < DIAL_PERIOD_NS ? DIAL_PERIOD_NS - since : 0);
+	uint64_t period_ns = l->dialer->period_ns;
+	host->timer_start(host, &l->retry, since < period_ns ? period_ns - since : 0);
 }
 
 static void link_closed(void *ctx, struct peer *peer)

@@ -65,6 +65,8 @@ void group_record_encode(const struct group_record *record, struct buf *out)
 	struct json_writer w;
 	jw_init(&w, out);
 	jw_object(&w);
+	if (record->created_ms != 0)
+		jw_put_i64(&w, "createdMs", record->created_ms);
 	jw_put_i64(&w, "epoch", record->epoch);
 	jw_put_i64(&w, "forcedTerm", record->forced_term);
 	jw_put_cstr(&w, "groupAddress", record->group_address[0] ? record->group_address : NULL);
@@ -152,6 +154,7 @@ static bool is_replica_or_nobody(const struct group_record *record, int64_t id)
 static const char *read_record(const json_t *root, struct group_record *out)
 {
 	int64_t epoch = json_get_i64(root, "epoch", -1);
+	out->created_ms = json_get_i64(root, "createdMs", 0);
 	out->version = json_get_i64(root, "version", 0);
 	out->term = json_get_i64(root, "term", -1);
 	out->forced_term = json_get_i64(root, "forcedTerm", 0);

@@ -29,7 +29,10 @@ struct group_member {
 };
 
 struct group_record {
-	int64_t version; /* from 1; each swap adds 1 */
+	/* Wall clock time at the first swap. It orders the records of a group in which failover was
+	 * switched off and on again. */
+	int64_t created_ms;
+	int64_t version; /* from 1; each swap increases it */
 	int64_t term;
 	int64_t forced_term; /* the last term that `promote --force` began, or 0 */
 	uint32_t epoch;

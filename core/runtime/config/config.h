@@ -67,6 +67,7 @@ struct config_broker {
 	int64_t id;        /* 0 for a master only */
 	const char *listen;
 	uint8_t vip_port;
+	bool has_failover; /* the file has the section "failover" */
 	bool is_vip_said; /* the file has "vipPort" */
 	const char *address_option; /* as written; NULL: found out */
 	/* What clients dial and records carry. text is "ip:port"; port 0 when listen's port is 0:

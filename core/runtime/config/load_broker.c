@@ -164,6 +164,18 @@ static void load_listen(struct load *l, struct config_broker *b, const json_t *o
 	load_pass_listen(&b->transport, b->listen);
 }
 
+static void check_failover(struct load *l, const struct config_broker *b,
+			   const struct composition *set, const char *path)
+{
+	char at[PATH_BYTES];
+	path_at(at, sizeof(at), "%s.failover", path);
+	compose_check_failover(set, at, l->problems);
+	if (b->namesrv.count == 0)
+		problems_add(l->problems, at,
+			     "automatic failover needs NameServers that have a coordinator: list "
+			     "them in \"namesrv\"");
+}
+
 void load_broker(struct load *l, struct config_broker *b, const json_t *object,
 			const char *path)
 {
@@ -171,6 +183,7 @@ void load_broker(struct load *l, struct config_broker *b, const json_t *object,
 	b->parts = load_section(l, &config_broker_table, b, &l->config->kinds->broker, object,
 				path);
 	b->is_vip_said = json_object_get(object, "vipPort") != NULL;
+	b->has_failover = json_object_get(object, "failover") != NULL;
 	load_slots(l, b, object, path);
 	load_listen(l, b, object, path);
 	find_address(l, b, path);
@@ -181,6 +194,8 @@ void load_broker(struct load *l, struct config_broker *b, const json_t *object,
 				   &l->config->access.auth };
 	if (l->problems->count == before) /* needs of a plugin that is not there say nothing */
 		compose_check(&set, path, l->problems);
+	if (l->problems->count == before && b->has_failover)
+		check_failover(l, b, &set, path);
 }
 
 static bool same_options(const struct plugin_instance *a, const struct plugin_instance *b)

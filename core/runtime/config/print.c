@@ -45,6 +45,8 @@ static void print_broker(const struct config_broker *b, struct buf *out)
 	buf_append_str(out, "  an acknowledged message survives: ");
 	compose_survives(&set, out);
 	buf_append_str(out, ".\n");
+	if (b->has_failover)
+		compose_print_failover(&set, "  ", out);
 }
 
 static void print_access(const struct config_access *access, struct buf *out)

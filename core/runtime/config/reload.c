@@ -104,6 +104,8 @@ static void compare_broker(struct comparison c, const struct config_parts *parts
 			      load_place(fresh, i));
 	compare_filters(c, running, fresh);
 	compare_hooks(c, &running->hooks, &fresh->hooks);
+	if (running->has_failover != fresh->has_failover)
+		list_key(&c.changes->waiting, &c, "failover");
 	compare_parts(c, parts, running->parts, fresh->parts);
 }
 

@@ -187,3 +187,65 @@ void compose_survives(const struct composition *c, struct buf *out)
 	else
 		buf_append_str(out, "; not the loss of this machine");
 }
+
+/* ---- automatic failover ---- */
+
+void compose_check_failover(const struct composition *c, const char *where,
+			    struct problems *problems)
+{
+	if (!is_there(c->replication)) {
+		problems_add(problems, where,
+			     "automatic failover needs a replication plugin with the capability "
+			     "SET: add a synchronous one in \"replication\"");
+		return;
+	}
+	const struct loaded_plugin *plugin = c->replication->plugin;
+	const struct mosaic_replication_ops *ops = &plugin->ops.replication;
+	if (!offers(c->replication, MOSAIC_REPLICATION_CAP_SET))
+		problems_add(problems, where,
+			     "automatic failover needs a replication plugin with the capability "
+			     "SET, and %s does not have it: choose a synchronous plugin",
+			     plugin->desc.name);
+	else if (!offers(c->replication, MOSAIC_REPLICATION_CAP_ACKABLE) ||
+		 !offers(c->replication, MOSAIC_REPLICATION_CAP_VISIBLE) || !ops->status ||
+		 !ops->replica_at || !ops->require)
+		problems_add(problems, where,
+			     "%s declares the capability SET, but lacks one of the capabilities "
+			     "ACKABLE and VISIBLE, or one of the operations status, replica_at and "
+			     "require", plugin->desc.name);
+	if (!offers(c->store, MOSAIC_STORE_CAP_SYNC) && !offers(c->store, MOSAIC_STORE_CAP_CRASH))
+		problems_add(problems, where,
+			     "automatic failover needs a store that keeps its data when the broker "
+			     "changes its role; %s does not", c->store->plugin->desc.name);
+}
+
+/* Returns the value of the conventional option "acks", or 1 if the plugin has no such option. */
+static long long required_copies(const struct plugin_instance *replication)
+{
+	const struct mosaic_plugin *desc = &replication->plugin->desc;
+	const struct mosaic_option *end = desc->options + desc->n_options;
+	for (const struct mosaic_option *o = desc->options; o < end; o++)
+		if (o->type == MOSAIC_T_INT && strcmp(o->name, "acks") == 0)
+			return *(const int64_t *)((const char *)replication->options + o->offset);
+	return 1;
+}
+
+void compose_print_failover(const struct composition *c, const char *indent, struct buf *out)
+{
+	const struct mosaic_option *risk = find_risk(c->replication);
+	long long acks = required_copies(c->replication);
+	buf_printf(out, "%swith automatic failover the group survives: ", indent);
+	if (risk) {
+		buf_printf(out,
+			   "the loss of any replica while another replica is in sync.\n"
+			   "%s  The last replica keeps accepting sends, on one copy (option %s). "
+			   "If it fails too, the group waits for its return.\n",
+			   indent, risk->name);
+		return;
+	}
+	buf_printf(out,
+		   "the loss of %lld replica%s, without losing an acknowledged message.\n"
+		   "%s  Sends need %lld replicas in sync. A group of %lld rejects sends while one "
+		   "replica is down; a group of %lld keeps accepting them.\n",
+		   acks, acks == 1 ? "" : "s", indent, acks + 1, acks + 1, acks + 2);
+}

@@ -26,4 +26,10 @@ void compose_check_alone(const struct plugin_instance *instance, const char *whe
 /* One sentence: "process crash (kill -9) and power loss of this machine; not the loss of ...". */
 void compose_survives(const struct composition *c, struct buf *out);
 
+/* Adds one problem for each plugin that cannot support automatic failover. */
+void compose_check_failover(const struct composition *c, const char *where,
+			    struct problems *problems);
+/* Appends lines that state which faults a group with automatic failover survives. */
+void compose_print_failover(const struct composition *c, const char *indent, struct buf *out);
+
 #endif

@@ -28,6 +28,8 @@ void episode_allow_loss(struct episode *e, enum loss loss)
  * further fault may keep that replica away. After a crash it needs a slave that has not crashed. */
 bool episode_may_rewind(const struct episode *e)
 {
+	if (e->has_failover)
+		return e->has_unsure_master;
 	return e->has_unsure_master || e->has_forced_promotion || e->has_lost_disk ||
 	       (e->has_clean_end && e->n_faults > 1) || e->n_restarts > 1;
 }

@@ -44,6 +44,9 @@ static bool must_exist(const struct history *h, const struct snapshot *master,
 	/* An episode writes less than the log retains, so only older messages can expire. */
 	if (m->settled_ns != 0)
 		return !h->has_retention || m->offset >= master->queues[m->queue].min;
+	for (enum reader r = 0; r < N_READERS && h->episode->has_failover; r++)
+		if (m->delivered_ns[r] != 0)
+			return true;
 	return m->acked_ns != 0 && h->episode->loss != LOSS_ANY;
 }
 
@@ -60,8 +63,8 @@ static void check_stored(const struct history *h, const struct snapshot *master,
 	if (offset == NOT_FOUND && must_exist(h, master, m))
 		findings_add(f, "%s: message %u was %s, but master %s does not have it in " WHERE,
 			     m->queue == QUEUE_RETRY ? "retry" : "lost", id,
-			     m->acked_ns != 0 ? "acknowledged" : "stored", master->replica,
-			     WHERE_ARGS(m->queue));
+			     m->acked_ns != 0 ? "acknowledged" : "stored or delivered",
+			     master->replica, WHERE_ARGS(m->queue));
 	if (offset == NOT_FOUND)
 		return;
 	if (m->offset >= 0 && m->offset != offset)

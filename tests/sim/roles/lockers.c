@@ -18,10 +18,11 @@ static void enter_episode(struct lockers *l)
 
 /* Locks are kept in memory, and the master copies each new one to the slaves that it reaches. So
  * they survive one fault, unless that fault separates running brokers from each other, or
- * leaves a slave with an empty disk that grants locks while the group has no master. */
+ * leaves a slave with an empty disk that grants locks while the group has no master. With
+ * automatic failover, locks are in the commit log and survive every fault. */
 static bool are_locks_guaranteed(const struct episode *e)
 {
-	return e->n_faults <= 1 && !e->has_isolation && !e->has_lost_disk;
+	return e->has_failover || (e->n_faults <= 1 && !e->has_isolation && !e->has_lost_disk);
 }
 
 static void check_granted(struct locker *self, uint32_t queue)

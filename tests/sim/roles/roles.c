@@ -1,13 +1,20 @@
 #include "sim/roles/roles.h"
 #include "base/mem.h"
+#include "sim/group.h"
 #include "sim/roles/run.h"
 #include <stdlib.h>
 
 #define EPISODES 3
 
+static const char *master_address(struct run *r)
+{
+	const struct member *master = group_find_master(r->cluster);
+	return (master ? master : r->cluster->brokers)->address;
+}
+
 static void create(struct run *r, enum setting setting, int64_t value)
 {
-	administrator_change(&r->administrator, r->cluster->brokers[0].address, setting, value);
+	administrator_change(&r->administrator, master_address(r), setting, value);
 	while (r->administrator.is_busy && !r->sim->has_failed)
 		cluster_run(r->cluster, 10 * MS_NS);
 }
@@ -23,7 +30,7 @@ static void create_other_groups(struct run *r)
 	};
 	for (size_t i = 0; i < ARRAY_LEN(groups); i++) {
 		const struct agent_request request = {
-			.address = r->cluster->brokers[0].address,
+			.address = master_address(r),
 			.code = REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP,
 			.body = slice_str(groups[i]),
 		};
@@ -69,16 +76,22 @@ static void play_episode(struct run *r)
 		settle_episode(r);
 }
 
-void roles_run(struct cluster *c, const struct scenario *sc)
+void run_start(struct run *r, struct cluster *c, const struct scenario *sc)
 {
-	struct run *r = mem_alloc(sizeof(*r));
 	r->cluster = c;
 	r->sim = &c->sim;
 	r->scenario = sc;
 	r->history.sim = r->sim;
 	r->history.episode = &r->episode;
 	r->history.has_retention = c->config.keep_bytes != 0;
+	r->episode.has_failover = c->config.has_failover;
 	set_up(r);
+}
+
+void roles_run(struct cluster *c, const struct scenario *sc)
+{
+	struct run *r = mem_alloc(sizeof(*r));
+	run_start(r, c, sc);
 	for (int i = 0; i < EPISODES && !r->sim->has_failed && !r->is_beyond_guarantee; i++)
 		play_episode(r);
 	c->model.n_ok = r->history.n_acked;

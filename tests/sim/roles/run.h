@@ -35,6 +35,11 @@ struct run {
 	bool is_beyond_guarantee;      /* nothing can be checked any more, so the run ends */
 };
 
+/* ---- roles.c ---- */
+
+/* Initializes a zeroed run, starts its clients, and plays an episode without faults. */
+void run_start(struct run *r, struct cluster *c, const struct scenario *sc);
+
 /* ---- faults.c: single faults ---- */
 
 enum outage { OUTAGE_KILL, OUTAGE_STOP, OUTAGE_POWER_CUT, OUTAGE_LOST_DISK };

@@ -15,7 +15,7 @@ static bool is_running(const struct run *r, uint64_t deadline_ns)
  * it is interrupted. The operator then promotes again. All else must recover unattended. */
 static bool needs_operator(struct run *r)
 {
-	return !group_find_master(r->cluster) &&
+	return !r->episode.has_failover && !group_find_master(r->cluster) &&
 	       (r->episode.has_lost_disk || r->episode.has_forced_promotion);
 }
 
@@ -146,7 +146,8 @@ static void begin_next_episode(struct run *r)
 		consumer_drop_queue(&r->consumers[READER_PUSH], QUEUE_AUTO);
 	history_settle(&r->history, &r->master);
 	catalog_settle(&r->catalog, &r->master);
-	r->episode = (struct episode){ .number = r->episode.number + 1 };
+	r->episode = (struct episode){ .number = r->episode.number + 1,
+				       .has_failover = r->episode.has_failover };
 	r->impaired = NULL;
 	sim_say(r->sim, "episode %u begins", r->episode.number);
 }

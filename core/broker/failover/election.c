@@ -1,0 +1,192 @@
+#include "failover/election.h"
+
+/* If the longest log wins, no slave has to truncate its log, which takes a reopening. */
+#define LONGER_LOG_WAIT_NS (300 * MS_NS)
+/* After this many timeouts, a slave no longer waits for a better candidate or a NameServer. */
+#define PATIENCE_TIMEOUTS 3
+
+static struct election_result wait_for(const struct group_replica *peer, const char *reason)
+{
+	return (struct election_result){ ELECTION_WAIT, peer, reason };
+}
+
+static const struct peer_view *view_of(const struct election *e, const struct group_replica *entry)
+{
+	return &e->peers[entry - e->record->replicas];
+}
+
+/* Returns the report of another replica, or NULL. Another store may have taken its address. */
+static const struct replica_report *report_of(const struct election *e,
+					      const struct group_replica *entry)
+{
+	const struct peer_view *view = view_of(e, entry);
+	bool is_valid = view->state == PEER_ANSWERED && view->report.store == entry->store;
+	return is_valid && entry->store != e->self->store ? &view->report : NULL;
+}
+
+/* Returns the entry of the i-th member, or NULL if that is the candidate's own entry. */
+static const struct group_replica *other_member(const struct election *e, uint32_t i)
+{
+	const struct group_replica *entry =
+		group_record_replica(e->record, e->record->in_sync[i].id);
+	return entry->store == e->self->store ? NULL : entry;
+}
+
+static bool is_longer(struct replica_tip a, struct replica_tip b)
+{
+	return a.epoch != b.epoch ? a.epoch > b.epoch : a.end > b.end;
+}
+
+static bool has_lost_patience(const struct election *e)
+{
+	return e->masterless_ns >= PATIENCE_TIMEOUTS * e->timeout_ns;
+}
+
+/* One broken link must move no client: the master removes that slave from the set instead. */
+static bool may_replace_master(const struct election *e)
+{
+	uint32_t n_lacking = 1;
+	if (e->master != MASTER_UNREACHABLE)
+		return e->master != MASTER_ALIVE;
+	for (uint32_t i = 0; i < e->record->n_replicas; i++) {
+		const struct replica_report *peer = report_of(e, &e->record->replicas[i]);
+		n_lacking += peer && peer->lacks_master;
+	}
+	return has_lost_patience(e) && n_lacking >= e->minimum;
+}
+
+static struct election_result judge_proven(const struct election *e)
+{
+	const struct group_record *record = e->record;
+	bool is_wanted = record->wanted == membership_entry(record, e->self->store)->id;
+	if (record->master == GROUP_RECORD_NOBODY && record->wanted != GROUP_RECORD_NOBODY &&
+	    !is_wanted && e->masterless_ns < e->timeout_ns)
+		return wait_for(group_record_replica(record, record->wanted),
+				"the master has handed over to that replica");
+	for (uint32_t i = 0; i < record->n_in_sync && !is_wanted; i++) {
+		const struct group_replica *entry = other_member(e, i);
+		if (!entry)
+			continue;
+		const struct replica_report *peer = report_of(e, entry);
+		if (view_of(e, entry)->state == PEER_PENDING &&
+		    (entry->id != record->master || e->self->has_damage))
+			return wait_for(entry, "that member has not responded yet");
+		if (!peer || peer->is_broken || !membership_is_proven(record, peer))
+			continue;
+		if (e->self->has_damage && !peer->has_damage && !has_lost_patience(e))
+			return wait_for(entry, "that member has no damaged data");
+		if (e->self->has_damage == peer->has_damage && is_longer(peer->tip, e->self->tip) &&
+		    e->masterless_ns < LONGER_LOG_WAIT_NS)
+			return wait_for(entry, "that member has a longer commit log");
+	}
+	return (struct election_result){ .step = ELECTION_STAND };
+}
+
+/* A replica outside the set may still have messages that all members have lost. */
+static struct election_result copy_back_or(const struct election *e, enum election_step step)
+{
+	struct election_result result = { .step = step };
+	uint64_t end = e->self->tip.end;
+	for (uint32_t i = 0; i < e->record->n_replicas && e->may_copy_back; i++) {
+		const struct group_replica *entry = &e->record->replicas[i];
+		const struct replica_report *peer = report_of(e, entry);
+		if (entry->store != e->self->store && view_of(e, entry)->state == PEER_PENDING)
+			return wait_for(entry, "that replica has not responded yet");
+		if (peer && peer->contains_ours && peer->tip.end > end) {
+			end = peer->tip.end;
+			result = (struct election_result){ ELECTION_COPY_BACK, entry, NULL };
+		}
+	}
+	return result;
+}
+
+/* Rule F6. A member whose entry has another store by now has responded with a new disk. */
+static struct election_result judge_unproven(const struct election *e)
+{
+	const struct group_record *record = e->record;
+	for (uint32_t i = 0; i < record->n_in_sync; i++) {
+		const struct group_replica *entry = other_member(e, i);
+		if (!entry)
+			continue;
+		const struct replica_report *peer = report_of(e, entry);
+		if (!peer || record_stamp_is_later(peer->record, e->self->record) ||
+		    record_stamp_is_later(e->self->record, peer->record))
+			return wait_for(entry, "this replica has restarted, and that member may "
+					       "have messages that this replica has lost");
+		if (!membership_member(record, peer->store))
+			continue;
+		if (membership_is_proven(record, peer))
+			return wait_for(entry, "that member has every acknowledged message");
+		if (is_longer(peer->tip, e->self->tip))
+			return wait_for(entry, "that member has a longer commit log");
+		if (!is_longer(e->self->tip, peer->tip) && e->self->has_damage && !peer->has_damage)
+			return wait_for(entry, "that member has no damaged data");
+	}
+	return copy_back_or(e, ELECTION_STAND_UNPROVEN);
+}
+
+/* Returns a member that does not respond, or else any other member, or NULL. */
+static const struct group_replica *awaited_member(const struct election *e)
+{
+	const struct group_replica *awaited = NULL;
+	for (uint32_t i = 0; i < e->record->n_in_sync; i++) {
+		const struct group_replica *entry = other_member(e, i);
+		if (entry && (!awaited || !report_of(e, entry)))
+			awaited = entry;
+	}
+	return awaited;
+}
+
+struct election_result election_judge(const struct election *e)
+{
+	const struct group_record *record = e->record;
+	bool is_proven = membership_is_proven(record, e->self);
+	if (e->self->is_broken)
+		return wait_for(awaited_member(e), "this replica cannot write its commit log");
+	if (e->is_forced)
+		return is_proven ? (struct election_result){ .step = ELECTION_STAND }
+				 : copy_back_or(e, ELECTION_STAND_FORCED);
+	if (!may_replace_master(e))
+		return wait_for(group_record_replica(record, record->master),
+				"this replica cannot reach the master, but a NameServer can");
+	if (!membership_member(record, e->self->store))
+		return wait_for(awaited_member(e), "this replica is not in the in-sync set");
+	return is_proven ? judge_proven(e) : judge_unproven(e);
+}
+
+void election_propose(const struct election *e, enum election_step step, struct candidacy c,
+		      struct group_record *record)
+{
+	int64_t id = membership_entry(record, e->self->store)->id;
+	if (step == ELECTION_STAND_FORCED) {
+		record->forced_term = c.term;
+		record->n_in_sync = 0;
+	}
+	membership_add(record, (struct group_member){ id, e->self->store, e->self->incarnation });
+	if (record->master != id)
+		membership_remove(record, record->master, e->minimum);
+	record->master = id;
+	record->wanted = GROUP_RECORD_NOBODY;
+	record->term = c.term;
+	record->epoch = c.epoch;
+}
+
+enum replica_cuts election_cuts(const struct group_record *record, int64_t log_term)
+{
+	return record->forced_term > log_term ? REPLICA_CUTS_ANYTHING : REPLICA_CUTS_INVISIBLE;
+}
+
+const struct group_replica *election_write_back_awaits(const struct group_record *record,
+						       uint64_t own_store,
+						       const struct peer_view *peers)
+{
+	for (uint32_t i = 0; i < record->n_replicas; i++) {
+		const struct replica_report *peer = &peers[i].report;
+		if (record->replicas[i].store == own_store)
+			continue;
+		if (peers[i].state != PEER_ANSWERED || !peer->misses_record ||
+		    record_stamp_is_later(peer->record, record_stamp_of(record)))
+			return &record->replicas[i];
+	}
+	return NULL;
+}

@@ -1,0 +1,66 @@
+/*
+ * Pure functions that decide whether a slave stands for election, and which record it proposes.
+ * Times only decide when a replica stands. No safety rule depends on them.
+ */
+#ifndef FAILOVER_ELECTION_H
+#define FAILOVER_ELECTION_H
+
+#include "failover/membership.h"
+
+/* The state of the master in the record, as one slave sees it. */
+enum master_state {
+	MASTER_ALIVE,
+	MASTER_UNREACHABLE, /* from this slave; a NameServer may still receive its requests */
+	MASTER_LOST,        /* unreachable from this slave and from the NameServers */
+	MASTER_NONE /* the record has none, names this slave, or names a process that has ended */
+};
+
+struct election {
+	const struct group_record *record;
+	const struct replica_report *self; /* the record has an entry for its store */
+	const struct peer_view *peers;     /* one for each entry; the slave's own is not used */
+	uint32_t minimum;                  /* size of the in-sync set */
+	uint64_t timeout_ns;
+	enum master_state master;
+	uint64_t masterless_ns; /* how long the state has not been MASTER_ALIVE */
+	bool is_forced;         /* by `mosaic promote --force` */
+	bool may_copy_back;
+};
+
+enum election_step {
+	ELECTION_WAIT,
+	ELECTION_STAND,
+	ELECTION_STAND_UNPROVEN, /* rule F6 */
+	ELECTION_STAND_FORCED,
+	ELECTION_COPY_BACK /* first copy the longer log of `peer` */
+};
+
+struct election_result {
+	enum election_step step;
+	const struct group_replica *peer; /* with ELECTION_WAIT, the awaited replica or NULL */
+	const char *reason;               /* for ELECTION_WAIT */
+};
+
+struct election_result election_judge(const struct election *e);
+
+/* The term and the epoch that a candidate has drawn above all that it knows. */
+struct candidacy {
+	int64_t term;
+	uint32_t epoch;
+};
+
+/* Changes `record` so that the candidate is its master (rule F7). `step` is one of the three
+ * results that let the candidate stand. */
+void election_propose(const struct election *e, enum election_step step, struct candidacy c,
+		      struct group_record *record);
+
+/* Returns what a slave whose log is of log_term may truncate to follow the master (rule F8). */
+enum replica_cuts election_cuts(const struct group_record *record, int64_t log_term);
+
+/* Judges whether a remembered record may be written back to a coordinator that has lost it (rule
+ * F9). Returns NULL if so, or else a replica that has not confirmed the loss. */
+const struct group_replica *election_write_back_awaits(const struct group_record *record,
+						       uint64_t own_store,
+						       const struct peer_view *peers);
+
+#endif

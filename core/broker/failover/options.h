@@ -1,0 +1,20 @@
+/* The section "failover" of a broker's configuration. */
+#ifndef FAILOVER_OPTIONS_H
+#define FAILOVER_OPTIONS_H
+
+#include "base/value.h"
+
+struct failover_options {
+	bool is_enabled; /* the configuration has the section */
+	uint64_t timeout_ns;
+	const char *group_address; /* may be NULL */
+};
+
+extern const struct option_table failover_option_table;
+
+/* Implements config_part.check. */
+void failover_options_check(void *options,
+			    void (*problem)(void *ctx, const char *key, const char *text),
+			    void *ctx);
+
+#endif

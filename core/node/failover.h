@@ -1,0 +1,119 @@
+/*
+ * Automatic failover: carries out the decisions of core/broker/failover. That module's README
+ * describes the protocol.
+ *
+ *   a process starts -> opens as a slave -> reads the record -> follows the master, or wins a swap
+ *   and reopens as the master -> maintains the in-sync set -> sees another master in the record and
+ *   reopens as a slave
+ *
+ * Until a replica knows a record, it follows the manual rules (following.c). All [core].
+ */
+#ifndef NODE_FAILOVER_H
+#define NODE_FAILOVER_H
+
+#include "failover/election.h"
+#include "failover/in_sync.h"
+#include "failover/lock_log.h"
+#include "failover/memory.h"
+#include "failover/options.h"
+#include "failover/peer_poll.h"
+#include "failover/record_client.h"
+
+struct broker_service;
+
+/* The state that lasts as long as the process, across reopenings of the broker. */
+struct failover_session {
+	uint64_t incarnation; /* 0 before the first opening */
+	uint64_t inherited[INHERITED_INCARNATIONS];
+	bool has_opened;
+	bool is_stopping;         /* for good: the process will acknowledge nothing more */
+	bool has_entered;         /* a record has named this replica at its present address */
+	int64_t led_term;         /* the last term in which this process opened as the master */
+	enum log_history history; /* of the log, should one of the recent candidacies succeed */
+	uint64_t forced_until_ns; /* `mosaic promote --force` is in effect until then */
+	struct {
+		char address[GROUP_RECORD_ADDRESS_BYTES]; /* "": the next opening copies nothing */
+		uint32_t ha_port;
+		uint64_t end;
+	} copy_back;
+	bool has_copy_back_failed;
+	int64_t n_elections_won;
+};
+
+/* A slave's observation of the master in its record. */
+struct master_watch {
+	int64_t term, master; /* the other members start again when one of these changes */
+	bool was_heard;       /* as the serving master of this term */
+	uint64_t heard_ns;    /* or when the watch began */
+	uint64_t lost_ns;     /* since when the state is not MASTER_ALIVE; 0 if it is */
+	uint64_t changed_ns;  /* when the watch began, or the slave last copied from the master */
+	enum master_state state;
+	uint32_t ha_port;   /* at which the slave follows the master */
+	int64_t waits_for;  /* the id of the replica that the election waits for, or 0 */
+	uint64_t logged_ns; /* of the last group_has_no_master */
+};
+
+/* A master's progress in handing over to the replica that the record names as `wanted`. */
+struct resignation {
+	int64_t requested; /* the successor of a request that is not in the record yet, or 0 */
+	uint64_t began_ns, paused_ns; /* 0: this step has not begun */
+	bool is_abandoned;            /* `wanted` is being removed from the record */
+};
+
+struct failover {
+	struct failover_memory memory;
+	struct record_client client;
+	struct peer_poll poll;
+	struct lock_replay lock_replay;
+	struct mosaic_timer step;
+	bool is_running;
+	bool is_seed; /* it knows no record, and the manual rules would make it the master */
+	uint64_t opened_ns;
+	uint64_t missing_ns; /* since when the coordinator lacks the record; 0 if it has it */
+	uint64_t unreachable_logged_ns, missing_logged_ns, entry_logged_ns;
+	struct master_watch watch;     /* of a slave */
+	struct in_sync in_sync;        /* the remaining members are a master's */
+	struct required_set required;
+	struct resignation resignation;
+	uint64_t opening_end;         /* of the log */
+	uint64_t woke_ns;             /* when the process last resumed after a pause */
+	uint64_t durable, durable_ns; /* the synced end of the log, and when it last kept up */
+	uint64_t disk_logged_ns;
+	int64_t logged_version;
+};
+
+/* ---- opening, in this order ---- */
+
+/* Prepares the state. The broker is created, and its metadata files are not loaded yet. */
+void failover_create(struct broker_service *n);
+/* Returns the broker id for this opening. Implements broker_config.choose_id. */
+int64_t failover_choose_id(void *service);
+/* Calls done() with 0 or a read error when a new master has replayed the queue locks. */
+void failover_replay_locks(struct broker_service *n, void (*done)(struct mosaic_req *req));
+/* Chooses the broker's part, once the epochs are loaded. Returns an enum replication_part. */
+uint32_t failover_choose_part(struct broker_service *n);
+/* Starts to read the record. The replication plugin is open. */
+void failover_start(struct broker_service *n);
+
+/* ---- while the broker is open ---- */
+
+/* Looks at the group again soon, because a replica's connection has changed. */
+void failover_wake(struct broker_service *n);
+/* Call this after each roll call. Returns true if the manual rules must not judge the result. */
+bool failover_after_roll_call(struct broker_service *n);
+/* Handles MOSAIC_HAND_OVER. Returns 0, or fills `err` with the reason for the refusal. */
+int failover_hand_over(struct broker_service *n, const char *successor, bool is_forced,
+		       struct mosaic_error *err);
+/* Adds members to the response to GET_BROKER_HA_STATUS. Implements control.failover_status. */
+void failover_write_status(void *service, const struct header *request, struct json_writer *w);
+/* Adds rows to GET_BROKER_RUNTIME_INFO. */
+void failover_info(const struct broker_service *n,
+		   void (*put)(void *to, const char *name, int64_t value), void *to);
+
+/* ---- closing ---- */
+
+/* Call this before the replication plugin closes. */
+void failover_stop(struct broker_service *n);
+void failover_destroy(struct broker_service *n);
+
+#endif

@@ -1,0 +1,128 @@
+/* Rule F9: creates the first group record, and restores a record that the coordinator has lost. */
+#include "node/failover_priv.h"
+#include <inttypes.h>
+
+/* The lost coordinator may have had later versions that no replica received. A late response with
+ * one of them must count as outdated. */
+#define SKIPPED_VERSIONS 1000
+
+static bool find_missing(const struct broker_service *n, struct mosaic_slice *found)
+{
+	return record_client_misses(&n->replication.failover.client, failover_recent_ns(n),
+				    record_stamp_of(failover_record(n)), found);
+}
+
+void failover_replace_missing(struct broker_service *n, struct group_record *next)
+{
+	struct mosaic_slice found;
+	if (!find_missing(n, &found))
+		return;
+	next->version += failover_governs(n) ? SKIPPED_VERSIONS : 1;
+	record_client_swap(&failover_of(n)->client, record_stamp_of(failover_record(n)), found,
+			   next);
+}
+
+void failover_watch_missing(struct broker_service *n)
+{
+	struct failover *f = failover_of(n);
+	struct peer_view views[GROUP_RECORD_MAX_REPLICAS];
+	struct mosaic_slice found;
+	if (!find_missing(n, &found))
+		f->missing_ns = f->missing_logged_ns = 0;
+	else if (f->missing_ns == 0)
+		f->missing_ns = failover_now(n);
+	if (!failover_governs(n) || !failover_misses_record(n))
+		return;
+	failover_poll_all(n, FAILOVER_RELAXED_NS, views);
+	const struct group_replica *awaited =
+		election_write_back_awaits(failover_record(n), replication_store_number(n), views);
+	if (!awaited && failover_may_swap(n)) {
+		struct group_record next = *failover_record(n);
+		if (failover_is_log_due(n, &f->missing_logged_ns))
+			LOG_WARN(failover_host(n), "group_record_restored",
+				 "version=%" PRId64 " text=\"the coordinator has lost the group "
+				 "record, so this broker writes back the latest copy\"",
+				 next.version);
+		failover_replace_missing(n, &next);
+	} else if (awaited && failover_now(n) - f->missing_ns >= 3 * FAILOVER_RECENT_NS &&
+		   failover_is_log_due(n, &f->missing_logged_ns)) {
+		LOG_WARN(failover_host(n), "group_record_missing",
+			 "waits_for=%s text=\"the coordinator has lost the group record, and that "
+			 "replica may know a later version: start a broker at that address. If the "
+			 "group has no master, mosaic promote %s --force overrides the wait\"",
+			 awaited->address, n->broker->config.self.name);
+	}
+}
+
+/* ---- the first record ---- */
+
+static void create_record(struct broker_service *n)
+{
+	struct replication *r = &n->replication;
+	const struct roster *roster = &r->roster;
+	struct candidacy c = failover_draw_candidacy(n);
+	struct group_record first = { .created_ms = (int64_t)host_wall_ms(failover_host(n)),
+				      .term = c.term,
+				      /* Earlier terms were begun by an operator. */
+				      .forced_term = roster->was_slave ? c.term : roster->term,
+				      .epoch = c.epoch,
+				      .master = roster_free_id(roster),
+				      .n_replicas = 1 };
+	first.replicas[0] = failover_own_entry(n, first.master);
+	membership_add(&first, (struct group_member){ first.master, first.replicas[0].store,
+						      n->config.session.incarnation });
+	failover_put_options(n, &first);
+	n->config.session.history = r->replica.has_crashed || roster->was_slave
+					    ? LOG_HISTORY_MAY_BE_SHORTER
+					    : LOG_HISTORY_UNKNOWN;
+	failover_replace_missing(n, &first);
+}
+
+/* Returns why a seed must not create the record yet, or NULL. */
+static const char *why_seed_waits(const struct broker_service *n)
+{
+	const struct replication *r = &n->replication;
+	const struct roll *roll = &r->roll_call.roll;
+	bool may_lack = !r->roster.was_slave && (r->roster.may_lack || r->replica.has_crashed);
+	uint32_t acks = failover_minimum(n) - 1;
+	for (uint32_t i = 0; i < roll->n; i++) {
+		if (roll->others[i].has_record)
+			return "another replica remembers a record, and will restore it";
+		if (roll->others[i].is_master)
+			return "another replica is the master: add failover to its configuration";
+		if (roll->others[i].outcome != QUESTION_ANSWERED && r->replica.loaded.end == 0)
+			return "this replica is empty, and another replica does not respond";
+	}
+	if (may_lack && acks > 0 && r->roster.n > 0 && r->replica.loaded.end > 0 &&
+	    !succession_has_quorum(&r->roster, roll, acks))
+		return "this replica has crashed, and too few of its slaves respond";
+	return NULL;
+}
+
+void failover_judge_seed(struct broker_service *n)
+{
+	struct failover *f = failover_of(n);
+	const struct standing *who;
+	/* After a NameServer's restart, the other replicas need a moment to register again. */
+	bool is_settled = n->replication.replica.loaded.end > 0 ? f->missing_ns != 0
+								: failover_misses_record(n);
+	if (!is_settled)
+		return;
+	enum verdict verdict = leading_verdict(n, &who);
+	const char *why = why_seed_waits(n);
+	if (verdict_demotes(verdict)) {
+		(void)leading_give_way(n, verdict, who);
+		failover_reopen(n);
+	} else if (why) {
+		if (failover_is_log_due(n, &f->missing_logged_ns))
+			LOG_WARN(failover_host(n), "group_record_not_created", "reason=\"%s\"",
+				 why);
+	} else if (verdict == VERDICT_RESTORE) {
+		failover_copy_back(n, who->address, who->ha_port, who->end);
+	} else if (verdict == VERDICT_DISCARD) {
+		n->config.cut(n->config.life_ctx, 0, 0,
+			      "a slave has messages, and this master has only metadata changes");
+	} else if (verdict == VERDICT_LEAD && failover_may_swap(n)) {
+		create_record(n);
+	}
+}

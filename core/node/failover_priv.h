@@ -1,0 +1,106 @@
+/* Declarations that the failover*.c files share. */
+#ifndef NODE_FAILOVER_PRIV_H
+#define NODE_FAILOVER_PRIV_H
+
+#include "node/replication_priv.h"
+
+#define FAILOVER_URGENT_NS (25 * MS_NS)   /* between two polls while a master is being replaced */
+#define FAILOVER_RELAXED_NS (250 * MS_NS) /* between two polls otherwise */
+#define FAILOVER_RECENT_NS (1500 * MS_NS) /* three periods of reading the record */
+#define FAILOVER_LOG_AGAIN_NS (30 * SECOND_NS)
+/* A broker that is configured as the master first opens as a slave. Until it has an entry in the
+ * record, it registers with a random id from this number on. */
+#define FAILOVER_PROVISIONAL_IDS 1000000
+
+static inline struct failover *failover_of(struct broker_service *n)
+{
+	return &n->replication.failover;
+}
+
+static inline const struct group_record *failover_record(const struct broker_service *n)
+{
+	return &n->replication.failover.memory.record;
+}
+
+static inline const struct mosaic_host *failover_host(const struct broker_service *n)
+{
+	return n->config.endpoint.hosts->core;
+}
+
+static inline uint64_t failover_now(const struct broker_service *n)
+{
+	return host_now_ns(failover_host(n));
+}
+
+/* Returns the time from which reads of the record count as recent. */
+static inline uint64_t failover_recent_ns(const struct broker_service *n)
+{
+	return failover_now(n) > FAILOVER_RECENT_NS ? failover_now(n) - FAILOVER_RECENT_NS : 0;
+}
+
+/* ---- failover_common.c ---- */
+
+/* Returns the smallest allowed size of the in-sync set. */
+uint32_t failover_minimum(const struct broker_service *n);
+/* Returns true if the coordinator has responded recently. */
+bool failover_has_coordinator(const struct broker_service *n);
+/* Returns true, and restarts the interval, if a repeated log line is due. */
+bool failover_is_log_due(const struct broker_service *n, uint64_t *logged_ns);
+/* Polls every other replica of the record. Fills one view for each entry. */
+void failover_poll_all(struct broker_service *n, uint64_t period_ns, struct peer_view *views);
+/* Returns true if the record makes this process the master of a term that it has not opened. */
+bool failover_has_won(const struct broker_service *n);
+/* Ends the steps, and reopens the broker in the role that the record gives it. */
+void failover_reopen(struct broker_service *n);
+/* Returns true if a swap may be sent now. */
+bool failover_may_swap(const struct broker_service *n);
+/* Swaps the known record for `next`, a changed copy of it. Sets the version. */
+void failover_swap(struct broker_service *n, struct group_record *next);
+/* Returns true if the coordinator has lacked the record for longer than a read may be outdated. */
+bool failover_misses_record(const struct broker_service *n);
+/* Returns this replica's entry for a record. */
+struct group_replica failover_own_entry(const struct broker_service *n, int64_t id);
+/* Draws a term and an epoch above all that this replica knows. */
+struct candidacy failover_draw_candidacy(const struct broker_service *n);
+/* Sets the members of a record that come from the master's configuration. */
+void failover_put_options(const struct broker_service *n, struct group_record *record);
+/* Reopens the broker to copy another replica's longer log. */
+void failover_copy_back(struct broker_service *n, const char *address, uint32_t ha_port,
+			uint64_t end);
+
+/* ---- failover_missing.c: rule F9 ---- */
+
+/* Notes whether the coordinator lacks the record, and writes a remembered record back. */
+void failover_watch_missing(struct broker_service *n);
+/* Writes `next` over whatever the coordinator has, if it lacks the record. */
+void failover_replace_missing(struct broker_service *n, struct group_record *next);
+/* Creates the first record if this seed may lead by the manual rules. */
+void failover_judge_seed(struct broker_service *n);
+
+/* ---- failover_slave.c ---- */
+
+/* Follows the master or stands for election. Returns true if the next step is urgent. */
+bool failover_slave_step(struct broker_service *n);
+
+/* ---- failover_master.c ---- */
+
+/* Prepares the term, the epoch and the in-sync set with which the plugin opens. */
+void failover_master_prepare(struct broker_service *n);
+/* Maintains the in-sync set, or steps down. Returns true if the next step is urgent. */
+bool failover_master_step(struct broker_service *n);
+
+/* ---- failover_resign.c ---- */
+
+/* Advances a handover, and makes the changes in `next` that it needs. Returns true if it has
+ * changed `next`. */
+bool failover_resign_step(struct broker_service *n, const struct in_sync_view *view,
+			  struct group_record *next);
+
+/* ---- failover_status.c ---- */
+
+/* Returns this replica's own report. */
+struct replica_report failover_report(const struct broker_service *n);
+/* Returns one checksum of the tables that a successor must have. */
+int64_t failover_tables_checksum(const struct broker_service *n);
+
+#endif

@@ -1,0 +1,205 @@
+/*
+ * A master gives up its role: for a successor that an operator wants, or because its disk fails.
+ *
+ *   `wanted` is in the record -> the successor keeps up -> the master pauses -> the successor has
+ *   the whole log and equal tables -> the master swaps `master` to 0 -> the successor stands
+ *
+ * Failure modes: if a step takes too long, the master resumes and removes `wanted`. That is safe
+ * even if its resignation is done later, because the in-sync set still has to confirm each write.
+ */
+#include "base/err.h"
+#include "node/failover_priv.h"
+
+#define CATCH_UP_TIMEOUTS 5
+#define HUNG_SYNC_TIMEOUTS 3
+#define FORCED_NS (30 * SECOND_NS)
+
+/* ---- a failing disk ---- */
+
+static bool has_disk_failed(struct broker_service *n)
+{
+	struct failover *f = failover_of(n);
+	const struct gate *gate = log_gate(n->log);
+	if (gate_is_flushed(gate, log_end(n->log)) || gate->durable != f->durable ||
+	    f->durable_ns == 0) {
+		f->durable = gate->durable;
+		f->durable_ns = failover_now(n);
+	}
+	return log_is_broken(n->log) || failover_now(n) - f->durable_ns >
+						HUNG_SYNC_TIMEOUTS * n->config.failover.timeout_ns;
+}
+
+static bool resign_for_disk(struct broker_service *n, const struct in_sync_view *view,
+			    struct group_record *next)
+{
+	for (uint32_t i = 0; i < view->record->n_in_sync; i++) {
+		const struct group_member *member = &view->record->in_sync[i];
+		if (!in_sync_is_healthy(view, member) || !group_record_member(next, member->id))
+			continue;
+		if (failover_is_log_due(n, &failover_of(n)->disk_logged_ns))
+			LOG_ERROR(failover_host(n), "master_resigns",
+				  "successor=%s text=\"this master cannot write or sync its commit "
+				  "log, so another replica takes over: check this broker's disk\"",
+				  group_record_replica(next, member->id)->address);
+		next->master = GROUP_RECORD_NOBODY;
+		next->wanted = member->id;
+		return true;
+	}
+	return false;
+}
+
+/* ---- a handover ---- */
+
+static void abandon(struct broker_service *n, int64_t successor, const char *reason)
+{
+	struct failover *f = failover_of(n);
+	const struct group_replica *entry = group_record_replica(failover_record(n), successor);
+	if (reason)
+		LOG_WARN(failover_host(n), "handover_rolled_back",
+			 "successor=%s reason=\"%s\" text=\"this broker remains the master: check "
+			 "the successor, then run mosaic promote again\"",
+			 entry ? entry->address : "unknown", reason);
+	if (f->resignation.paused_ns != 0 && n->broker->role == ROLE_WAITING)
+		broker_set_role(n->broker, ROLE_WAITING, ROLE_MASTER, BROKER_MASTER_ID);
+	f->resignation = (struct resignation){ .is_abandoned = true };
+	f->poll.wants_checksum = false;
+}
+
+static void pause_master(struct broker_service *n, const struct group_replica *successor)
+{
+	struct failover *f = failover_of(n);
+	LOG_INFO(failover_host(n), "handover_started",
+		 "successor=%s text=\"sends wait until the successor has taken over\"",
+		 successor->address);
+	f->resignation.paused_ns = failover_now(n);
+	f->poll.wants_checksum = true;
+	fence_set(&n->replication.fence, FENCE_HOLDS, &n->handler);
+	broker_set_role(n->broker, ROLE_MASTER, ROLE_WAITING, BROKER_MASTER_ID);
+}
+
+/* Returns what the successor still lacks, or NULL. */
+static const char *successor_lacks(struct broker_service *n, const struct group_replica *successor)
+{
+	const struct changes *changes = n->broker->tables.changes;
+	struct peer_view view = peer_poll_ask(&failover_of(n)->poll,
+					      (uint32_t)(successor - failover_record(n)->replicas),
+					      successor->address, FAILOVER_URGENT_NS);
+	if (view.state != PEER_ANSWERED || view.report.is_broken)
+		return "the successor does not respond, or cannot write";
+	if (log_gate(n->log)->ackable < log_end(n->log))
+		return "the in-sync set did not receive the last messages";
+	if (view.report.tables_checksum != failover_tables_checksum(n))
+		return "the successor's topics, consumer groups or request modes differ";
+	if (changes->offsets_changed_at > changes_queue_end(changes))
+		return "an offset reset is not in the commit log yet; free space on this disk";
+	return NULL;
+}
+
+static bool hand_over(struct broker_service *n, const struct in_sync_view *view,
+		      struct group_record *next)
+{
+	struct resignation *r = &failover_of(n)->resignation;
+	const struct group_record *record = view->record;
+	const struct group_replica *successor = group_record_replica(record, record->wanted);
+	const struct group_member *member = group_record_member(record, record->wanted);
+	uint64_t now_ns = failover_now(n);
+	r->requested = GROUP_RECORD_NOBODY;
+	if (r->began_ns == 0)
+		r->began_ns = now_ns;
+	if (r->paused_ns == 0 && member && in_sync_is_healthy(view, member))
+		pause_master(n, successor);
+	if (r->paused_ns == 0) {
+		if (now_ns - r->began_ns > CATCH_UP_TIMEOUTS * view->timeout_ns)
+			abandon(n, record->wanted, "the successor is not in the in-sync set");
+		return false;
+	}
+	const char *lacks = group_record_member(next, record->wanted)
+				    ? successor_lacks(n, successor)
+				    : "the successor has left the in-sync set";
+	if (now_ns - r->paused_ns > view->timeout_ns)
+		abandon(n, record->wanted, lacks ? lacks : "the coordinator does not respond");
+	else if (!lacks)
+		next->master = GROUP_RECORD_NOBODY;
+	return next->master == GROUP_RECORD_NOBODY;
+}
+
+static bool record_request(struct broker_service *n, struct group_record *next)
+{
+	struct resignation *r = &failover_of(n)->resignation;
+	if (failover_now(n) - r->began_ns > n->config.failover.timeout_ns ||
+	    !group_record_replica(next, r->requested)) {
+		abandon(n, r->requested, "the coordinator does not respond");
+		return false;
+	}
+	next->wanted = r->requested;
+	return true;
+}
+
+bool failover_resign_step(struct broker_service *n, const struct in_sync_view *view,
+			  struct group_record *next)
+{
+	struct resignation *r = &failover_of(n)->resignation;
+	int64_t wanted = view->record->wanted;
+	if (has_disk_failed(n) && resign_for_disk(n, view, next))
+		return true;
+	if (wanted == GROUP_RECORD_NOBODY && r->requested != GROUP_RECORD_NOBODY)
+		return record_request(n, next);
+	if (wanted == GROUP_RECORD_NOBODY) {
+		abandon(n, wanted, NULL); /* a tool may have withdrawn the handover */
+		r->is_abandoned = false;
+		return false;
+	}
+	if (!r->is_abandoned && wanted != view->record->master)
+		return hand_over(n, view, next);
+	next->wanted = GROUP_RECORD_NOBODY;
+	return true;
+}
+
+/* ---- MOSAIC_HAND_OVER ---- */
+
+static int force_promotion(struct broker_service *n, struct mosaic_error *err)
+{
+	const struct group_record *record = failover_record(n);
+	const struct master_watch *w = &failover_of(n)->watch;
+	if (w->state == MASTER_ALIVE && w->was_heard)
+		return err_set(err, MOSAIC_E_AGAIN,
+			       "this slave can still reach its master %s: stop that broker, or run "
+			       "mosaic promote from a host that can reach it",
+			       group_record_replica(record, w->master)
+				       ? group_record_replica(record, w->master)->address
+				       : "");
+	n->config.session.forced_until_ns = failover_now(n) + FORCED_NS;
+	failover_wake(n);
+	return 0;
+}
+
+int failover_hand_over(struct broker_service *n, const char *successor, bool is_forced,
+		       struct mosaic_error *err)
+{
+	const struct group_record *record = failover_record(n);
+	struct resignation *r = &failover_of(n)->resignation;
+	bool is_master = n->replication.part == PART_LEADS;
+	bool is_self = strcmp(successor, n->address) == 0;
+	if (is_self && is_master)
+		return 0;
+	if (!failover_has_coordinator(n))
+		return err_set(err, MOSAIC_E_AGAIN, "the coordinator is unavailable: %s",
+			       record_client_problem(&failover_of(n)->client));
+	if (is_self && is_forced)
+		return force_promotion(n, err);
+	if (!is_master)
+		return err_set(err, MOSAIC_E_CLOSED, "this broker is not the master");
+	if (r->requested != GROUP_RECORD_NOBODY || record->wanted != GROUP_RECORD_NOBODY)
+		return err_set(err, MOSAIC_E_AGAIN, "a handover is already in progress");
+	for (uint32_t i = 0; i < record->n_replicas; i++) {
+		if (strcmp(record->replicas[i].address, successor) != 0)
+			continue;
+		*r = (struct resignation){ .requested = record->replicas[i].id,
+					   .began_ns = failover_now(n) };
+		failover_wake(n);
+		return 0;
+	}
+	return err_set(err, MOSAIC_E_NOTFOUND,
+		       "%s is not in the group record: add \"failover\" to its configuration",
+		       successor);
+}

@@ -1,0 +1,227 @@
+/* A slave under a group record: enters itself, watches the master, follows it or stands. */
+#include "base/num.h"
+#include "node/failover_priv.h"
+
+/* An elected master reopens before it serves, which can take longer than one timeout. */
+#define OPENING_TIMEOUTS 2
+/* After this many timeouts without a master, the slave polls at the relaxed rate. */
+#define URGENT_TIMEOUTS 2
+
+/* ---- the replica's entry ---- */
+
+static void enter_record(struct broker_service *n)
+{
+	struct peer_view views[GROUP_RECORD_MAX_REPLICAS];
+	struct group_record next = *failover_record(n);
+	int64_t id = n->broker->config.self.broker_id;
+	struct group_replica self = failover_own_entry(n, id < FAILOVER_PROVISIONAL_IDS ? id : 0);
+	const struct group_replica *taken = membership_entry(&next, self.store);
+	const char *why = NULL;
+	failover_poll_all(n, FAILOVER_RELAXED_NS, views);
+	if (taken && n->config.session.has_entered)
+		why = "another broker runs on a copy of this store: give that broker an empty "
+		      "store, then restart this broker";
+	else if (!failover_may_swap(n))
+		return;
+	else if (membership_enter(&next, &self, views))
+		failover_swap(n, &next);
+	else if (next.n_replicas == GROUP_RECORD_MAX_REPLICAS)
+		why = "the group has the maximum number of replicas: start this broker at the "
+		      "address of a retired replica";
+	if (why && failover_is_log_due(n, &failover_of(n)->entry_logged_ns))
+		LOG_ERROR(failover_host(n), "replica_not_entered", "reason=\"%s\"", why);
+}
+
+/* ---- following ---- */
+
+static bool is_linked(const struct broker_service *n, struct mosaic_replica *link)
+{
+	return log_replica_at(n->log, 0, link) && replica_copies(link);
+}
+
+static void begin_watch(struct broker_service *n)
+{
+	struct replication *r = &n->replication;
+	const struct group_record *record = failover_record(n);
+	r->failover.watch = (struct master_watch){ .term = record->term,
+						   .master = record->master,
+						   .heard_ns = failover_now(n) };
+	r->replica.elected_epoch = record->epoch;
+	replica_follow(&r->replica, NULL);
+	replica_set_cuts(&r->replica, election_cuts(record, r->roster.log_term));
+}
+
+static void follow(struct broker_service *n, const struct group_replica *master,
+		   const struct replica_report *report)
+{
+	struct replication *r = &n->replication;
+	if (r->replica.master[0] && report->ha_port == r->failover.watch.ha_port)
+		return;
+	r->failover.watch.ha_port = report->ha_port;
+	n->config.session.has_copy_back_failed = false;
+	following_elected_master(n, master->address, report->ha_port, report->history);
+}
+
+/* Returns MASTER_ALIVE, MASTER_UNREACHABLE or MASTER_NONE, and follows a master that serves. */
+static enum master_state observe_master(struct broker_service *n, uint64_t period_ns)
+{
+	const struct group_record *record = failover_record(n);
+	const struct group_replica *master = group_record_replica(record, record->master);
+	const struct group_member *member = group_record_member(record, record->master);
+	struct failover *f = failover_of(n);
+	struct master_watch *w = &f->watch;
+	uint64_t timeout_ns = n->config.failover.timeout_ns;
+	struct mosaic_replica link;
+	if (!member || master->store == replication_store_number(n))
+		return MASTER_NONE;
+	bool copies = is_linked(n, &link);
+	if (copies) {
+		w->heard_ns = num_max((int64_t)w->heard_ns, (int64_t)link.level_ns);
+		roster_follow(&n->replication.roster, record->term);
+		roster_set_epoch_before(&n->replication.roster, record->epoch - 1);
+	}
+	if (copies && failover_now(n) - w->heard_ns < timeout_ns * 3 / 4)
+		return MASTER_ALIVE;
+	struct peer_view view = peer_poll_ask(&f->poll, (uint32_t)(master - record->replicas),
+					      master->address, period_ns);
+	bool has_answered = view.state == PEER_ANSWERED && view.report.store == master->store;
+	if (has_answered && view.report.leads_term == record->term) {
+		w->was_heard = true;
+		w->heard_ns = num_max((int64_t)w->heard_ns, (int64_t)view.asked_ns);
+		follow(n, master, &view.report);
+	} else if (has_answered && view.report.incarnation != member->incarnation &&
+		   view.asked_ns > w->heard_ns) {
+		return MASTER_NONE;
+	} else if (w->was_heard && !copies && (has_answered || view.state == PEER_DOWN)) {
+		return MASTER_UNREACHABLE;
+	}
+	uint64_t limit_ns = w->was_heard ? timeout_ns : OPENING_TIMEOUTS * timeout_ns;
+	return failover_now(n) - w->heard_ns < limit_ns ? MASTER_ALIVE : MASTER_UNREACHABLE;
+}
+
+static void watch_master(struct broker_service *n, uint64_t period_ns)
+{
+	const struct group_record *record = failover_record(n);
+	struct failover *f = failover_of(n);
+	struct master_watch *w = &f->watch;
+	w->state = observe_master(n, period_ns);
+	if (w->state == MASTER_ALIVE) {
+		w->lost_ns = w->logged_ns = 0;
+		w->waits_for = GROUP_RECORD_NOBODY;
+	} else if (w->lost_ns == 0) {
+		w->lost_ns = failover_now(n);
+	}
+	/* The master reads every quarter of a timeout, so its last request may be that much older
+	 * than its last message to this slave. */
+	if (w->state == MASTER_UNREACHABLE &&
+	    record_client_lost_master(&f->client, w->lost_ns,
+				      group_record_replica(record, record->master)->address,
+				      n->config.failover.timeout_ns * 3 / 4))
+		w->state = MASTER_LOST;
+}
+
+/* ---- standing ---- */
+
+static void stand(struct broker_service *n, const struct election *e, enum election_step step)
+{
+	struct group_record next = *e->record;
+	if (!failover_may_swap(n))
+		return;
+	election_propose(e, step, failover_draw_candidacy(n), &next);
+	failover_put_options(n, &next);
+	n->config.session.history =
+		step == ELECTION_STAND ? LOG_HISTORY_INTACT : LOG_HISTORY_MAY_BE_SHORTER;
+	if (e->is_forced && failover_misses_record(n))
+		failover_replace_missing(n, &next);
+	else
+		failover_swap(n, &next);
+}
+
+static void log_wait(struct broker_service *n, struct election_result result)
+{
+	struct master_watch *w = &failover_of(n)->watch;
+	const char *name = n->broker->config.self.name;
+	w->waits_for = result.peer ? result.peer->id : GROUP_RECORD_NOBODY;
+	if (failover_now(n) - w->lost_ns < n->config.failover.timeout_ns ||
+	    !failover_is_log_due(n, &w->logged_ns))
+		return;
+	LOG_WARN(failover_host(n), "group_has_no_master",
+		 "waits_for=%s reason=\"%s\" text=\"the group elects a master by itself when that "
+		 "changes. To override the wait, at the risk of losing acknowledged messages, run "
+		 "mosaic promote %s --force\"",
+		 result.peer ? result.peer->address : "coordinator", result.reason, name);
+}
+
+static void judge_election(struct broker_service *n, uint64_t period_ns)
+{
+	const struct master_watch *w = &failover_of(n)->watch;
+	const struct failover_session *session = &n->config.session;
+	struct peer_view views[GROUP_RECORD_MAX_REPLICAS];
+	struct replica_report self = failover_report(n);
+	failover_poll_all(n, period_ns, views);
+	const struct election e = { .record = failover_record(n),
+				    .self = &self,
+				    .peers = views,
+				    .minimum = failover_minimum(n),
+				    .timeout_ns = n->config.failover.timeout_ns,
+				    .master = w->state,
+				    .masterless_ns = w->lost_ns ? failover_now(n) - w->lost_ns : 0,
+				    .is_forced = failover_now(n) < session->forced_until_ns,
+				    .may_copy_back = !session->has_copy_back_failed };
+	struct election_result result = election_judge(&e);
+	if (result.step == ELECTION_COPY_BACK) {
+		const struct replica_report *source =
+			&views[result.peer - e.record->replicas].report;
+		failover_copy_back(n, result.peer->address, source->ha_port, source->tip.end);
+		return;
+	}
+	if (result.step != ELECTION_WAIT) {
+		stand(n, &e, result.step);
+		result.reason = failover_misses_record(n)
+					? "the coordinator has lost the group record"
+					: "the coordinator has not accepted the candidacy";
+	}
+	if (w->lost_ns != 0)
+		log_wait(n, result);
+}
+
+/* ---- the step ---- */
+
+static bool is_urgent(const struct broker_service *n)
+{
+	const struct master_watch *w = &n->replication.failover.watch;
+	uint64_t since_ns = w->lost_ns != 0 ? w->lost_ns : w->changed_ns;
+	struct mosaic_replica link;
+	if (w->state == MASTER_ALIVE && is_linked(n, &link))
+		return false;
+	return failover_now(n) - since_ns < URGENT_TIMEOUTS * n->config.failover.timeout_ns;
+}
+
+bool failover_slave_step(struct broker_service *n)
+{
+	struct failover *f = failover_of(n);
+	struct failover_session *session = &n->config.session;
+	const struct group_record *record = failover_record(n);
+	const struct group_replica *entry = membership_entry(record, replication_store_number(n));
+	struct mosaic_replica link;
+	/* After a restart, an older record would make this slave follow a replaced master. */
+	if (!f->memory.is_saved)
+		return false;
+	if (failover_has_won(n) || (entry && entry->id != n->broker->config.self.broker_id)) {
+		failover_reopen(n);
+		return false;
+	}
+	if (f->watch.term != record->term || f->watch.master != record->master)
+		begin_watch(n);
+	if (f->watch.changed_ns == 0 || is_linked(n, &link))
+		f->watch.changed_ns = failover_now(n);
+	uint64_t period_ns = is_urgent(n) ? FAILOVER_URGENT_NS : FAILOVER_RELAXED_NS;
+	watch_master(n, period_ns);
+	bool is_entered = entry && strcmp(entry->address, n->address) == 0;
+	session->has_entered |= is_entered;
+	if (!is_entered)
+		enter_record(n);
+	else if (f->watch.state != MASTER_ALIVE || failover_now(n) < session->forced_until_ns)
+		judge_election(n, period_ns);
+	return is_urgent(n);
+}
