@@ -51,6 +51,7 @@ int roles_add_namesrv(struct roles *r, struct core_thread *t, struct mosaic_erro
 	struct namesrv_service_config nc = {
 		.endpoint = endpoint_of(t, c->transport, c->listen),
 		.kv_path = c->kv_config,
+		.coordinator = c->coordinator,
 		.settings = *(const struct namesrv_config *)c->parts,
 	};
 	nc.endpoint.hooks = c->hooks.items;

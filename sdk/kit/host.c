@@ -4,6 +4,7 @@
  */
 #include <mosaic/auth.h>
 #include <mosaic/balance.h>
+#include <mosaic/coordinator.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
 #include <mosaic/hook.h>
@@ -320,6 +321,7 @@ static uint32_t kind_version(const struct mosaic_host *host, uint32_t kind)
 		[MOSAIC_TRANSPORT] = MOSAIC_TRANSPORT_MAJOR << 16 | MOSAIC_TRANSPORT_MINOR,
 		[MOSAIC_FILTER] = MOSAIC_FILTER_MAJOR << 16 | MOSAIC_FILTER_MINOR,
 		[MOSAIC_HOOK] = MOSAIC_HOOK_MAJOR << 16 | MOSAIC_HOOK_MINOR,
+		[MOSAIC_COORDINATOR] = MOSAIC_COORDINATOR_MAJOR << 16 | MOSAIC_COORDINATOR_MINOR,
 		[MOSAIC_AUTH] = MOSAIC_AUTH_MAJOR << 16 | MOSAIC_AUTH_MINOR,
 	};
 	(void)host;

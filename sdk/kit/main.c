@@ -241,6 +241,9 @@ static void suit_options(struct plugin_instance *instance)
 		bool is_outside = desc->kind == MOSAIC_STORE && o->fallback && *o->fallback == '/';
 		if ((o->flags & MOSAIC_O_PATH) && (is_outside || (o->flags & MOSAIC_O_REQUIRED)))
 			(void)!value_set(o, slice_str("."), instance->options, NULL);
+		if (o->type == MOSAIC_T_ADDRESS && desc->kind == MOSAIC_COORDINATOR &&
+		    (o->flags & MOSAIC_O_REQUIRED))
+			(void)!value_set(o, slice_str("127.0.0.1:0"), instance->options, NULL);
 		if (o->type == MOSAIC_T_SIZE && strcmp(o->name, "segment") == 0)
 			(void)!value_set(o, slice_str(SMALL_SEGMENT), instance->options, NULL);
 	}

@@ -25,6 +25,9 @@ static void live(const struct trial *t, struct mosaic_kit *kit)
 	case MOSAIC_BALANCE:
 		life_of_balance(t, kit);
 		break;
+	case MOSAIC_COORDINATOR:
+		life_of_coordinator(t, kit);
+		break;
 	case MOSAIC_HOOK:
 		life_of_hook(t, kit);
 		break;

@@ -194,6 +194,8 @@ const struct rule *rules_of(uint32_t kind)
 		return flush_rules;
 	case MOSAIC_BALANCE:
 		return balance_rules;
+	case MOSAIC_COORDINATOR:
+		return coordinator_rules;
 	case MOSAIC_HOOK:
 		return hook_rules;
 	case MOSAIC_FILTER:

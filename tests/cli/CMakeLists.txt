@@ -77,6 +77,7 @@ mosaic_run(cli_completion unit COMMAND tests/cli/completion $<TARGET_FILE:mosaic
 file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/*.md)
 list(FILTER pages EXCLUDE REGEX writing-plugins) # tests/plugins/new runs it, with what it builds
 list(FILTER pages EXCLUDE REGEX "/security[.]md$")
+list(FILTER pages EXCLUDE REGEX docs/failover) # tests/failover/manual runs it on a cluster
 if(NOT MOSAIC_SANITIZE) # its program is compiled as users do it, which a sanitizer's library forbids
 	list(APPEND pages README.md)
 endif()

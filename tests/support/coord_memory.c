@@ -244,7 +244,9 @@ void coord_memory_init(struct coord_memory *m, uint64_t seed)
 	memset(m, 0, offsetof(struct coord_memory, keys));
 	coord_memory_wipe(m);
 	m->random = seed;
-	m->plugin.desc = (struct mosaic_plugin){ .name = "coord-memory", .ops = &coord_memory_ops };
+	m->plugin.desc = (struct mosaic_plugin){ .name = "coord-memory",
+						 .kind = MOSAIC_COORDINATOR };
+	m->plugin.ops.coordinator = coord_memory_ops;
 }
 
 struct plugin_instance coord_memory_instance(struct coord_memory *m, uint32_t index)

@@ -37,6 +37,12 @@ static const char usage[] =
 	"                              --export prints them as JSON lines, --resend group|topic\n"
 	"                              resends each once, to this group only or to its topic\n"
 	"  resume ID                   resume checks of an abandoned transaction (by offset_id)\n"
+	"  coordinator status          show the state of each NameServer's coordinator plugin\n"
+	"  coordinator form            make the listed NameServers the coordinator's voters;\n"
+	"                              --all confirms fewer than 3, or fewer than before\n"
+	"  coordinator groups          list the replicas of each group with automatic failover\n"
+	"  coordinator remove-replica NAME ID  remove a stopped replica from a group's record\n"
+	"  coordinator delete-record NAME  delete a group's record once failover is turned off\n"
 	"Lag is computed from committed offsets; consumers usually commit every 5 s.\n"
 	"Options for all commands:\n"
 	"  --namesrv HOST:PORT   NameServer (default: 127.0.0.1:9876); separate several with ;\n"
@@ -48,7 +54,7 @@ static const char usage[] =
 struct admin_command {
 	const char *name;
 	int (*run)(struct admin *a, char **args);
-	int n_args;
+	int n_args; /* -1: depends on the first argument */
 	bool acts_at_once; /* it changes something, and has no dry run */
 };
 
@@ -69,6 +75,7 @@ static const struct admin_command commands[] = {
 	{ "resume", admin_resume, 1, true },
 	{ "trace", admin_trace, 1, false },
 	{ "dlq", admin_dlq, 1, false },
+	{ "coordinator", admin_coordinator, -1, true },
 };
 
 void admin_show(struct admin *a, struct table *t)
@@ -191,7 +198,11 @@ static int parse(int argc, char **argv, struct admin *a, const struct admin_comm
 	*command = find(argv[0], argv[optind]);
 	if (!*command)
 		return EXIT_USAGE;
-	if (argc - optind - 1 != (*command)->n_args)
+	if ((*command)->run == admin_coordinator &&
+	    !admin_is_coordinator_command(argv + optind + 1, argc - optind - 1))
+		return usage_error(argv[0], "coordinator requires one of: status, form, groups, "
+					    "remove-replica NAME ID, delete-record NAME");
+	if ((*command)->n_args >= 0 && argc - optind - 1 != (*command)->n_args)
 		return usage_error(argv[0],
 				   "%s requires %d argument(s), but got %d", (*command)->name,
 				   (*command)->n_args, argc - optind - 1);

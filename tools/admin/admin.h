@@ -158,5 +158,8 @@ int admin_resume(struct admin *a, char **args);
 int admin_find(struct admin *a, char **args);
 int admin_trace(struct admin *a, char **args);
 int admin_dlq(struct admin *a, char **args);
+int admin_coordinator(struct admin *a, char **args);
+/* Returns true if these are valid arguments of `mosaic admin coordinator`. */
+bool admin_is_coordinator_command(char **args, int n_args);
 
 #endif

@@ -12,6 +12,7 @@ static const struct {
 	{ MOSAIC_BALANCE, "lb-roundrobin" },
 	{ MOSAIC_FILTER, "filter-tag filter-sql92" },
 	{ MOSAIC_AUTH, "auth-acl" },
+	{ MOSAIC_COORDINATOR, "coord-raft" },
 };
 
 struct plugins *tools_plugins(void)

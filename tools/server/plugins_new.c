@@ -21,6 +21,7 @@ static const struct kind {
 	{ "flush", DIRECTORY ",\n\t\t\"flush\": { \"plugin\": \"@NAME@\" }" },
 	{ "balance", DIRECTORY ",\n\t\t\"balance\": { \"plugin\": \"@NAME@\" }" },
 	{ "hook", DIRECTORY ",\n\t\t\"hooks\": [{ \"plugin\": \"@NAME@\" }]" },
+	{ "coordinator", DIRECTORY },
 	{ "filter", DIRECTORY ",\n\t\t\"filters\": [{ \"plugin\": \"filter-tag\" }, "
 			      "{ \"plugin\": \"@NAME@\" }]" },
 };
@@ -62,7 +63,7 @@ static void fill_template(struct buf *out, const char *text, const struct kind *
 			  const char *name)
 {
 	static const char a_name[] = "@NAME@", sections[] = "@SECTIONS@";
-	static const char transport[] = "@TRANSPORT@";
+	static const char transport[] = "@TRANSPORT@", coordinator[] = "@COORDINATOR@";
 	for (const char *at; (at = strchr(text, '@')); text = at) {
 		buf_append(out, text, (size_t)(at - text));
 		if (strncmp(at, a_name, strlen(a_name)) == 0) {
@@ -75,6 +76,11 @@ static void fill_template(struct buf *out, const char *text, const struct kind *
 			bool is_own = strcmp(kind->name, "transport") == 0;
 			buf_append_str(out, is_own ? name : "transport-tcp");
 			at += strlen(transport);
+		} else if (strncmp(at, coordinator, strlen(coordinator)) == 0) {
+			if (strcmp(kind->name, "coordinator") == 0)
+				buf_printf(out, ",\n\t\t\"coordinator\": { \"plugin\": \"%s\" }",
+					   name);
+			at += strlen(coordinator);
 		} else {
 			buf_append_byte(out, (uint8_t)*at++);
 		}

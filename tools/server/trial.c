@@ -44,6 +44,7 @@ static int create_once(void *creation, struct buf *out, struct mosaic_error *err
 	case MOSAIC_BALANCE: CREATE_AND_DESTROY(balance); break;
 	case MOSAIC_FILTER: CREATE_AND_DESTROY(filter); break;
 	case MOSAIC_HOOK: CREATE_AND_DESTROY(hook); break;
+	case MOSAIC_COORDINATOR: CREATE_AND_DESTROY(coordinator); break;
 	case MOSAIC_AUTH: CREATE_AND_DESTROY(auth); break;
 	default: break;
 	}
@@ -168,6 +169,8 @@ static void try_all(const struct mosaic_host *host, const struct config *config,
 	for (uint32_t i = 0; i < config->n_brokers; i++)
 		try_broker(host, &config->brokers[i], problems, notes);
 	try_plugin(host, &config->namesrv.transport, notes != NULL, "namesrv.transport", problems);
+	try_plugin(host, &config->namesrv.coordinator, notes != NULL, "namesrv.coordinator",
+		   problems);
 	try_hooks(host, &config->namesrv.hooks, notes != NULL, "namesrv", problems);
 	try_plugin(host, &config->access.auth, notes != NULL, "access", problems);
 	if (notes)

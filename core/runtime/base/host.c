@@ -3,6 +3,7 @@
 #include "base/log_format.h"
 #include <mosaic/auth.h>
 #include <mosaic/balance.h>
+#include <mosaic/coordinator.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
 #include <mosaic/hook.h>
@@ -42,6 +43,8 @@ uint32_t host_kind_version(const struct mosaic_host *h, uint32_t kind)
 		return MOSAIC_FILTER_MAJOR << 16 | MOSAIC_FILTER_MINOR;
 	case MOSAIC_HOOK:
 		return MOSAIC_HOOK_MAJOR << 16 | MOSAIC_HOOK_MINOR;
+	case MOSAIC_COORDINATOR:
+		return MOSAIC_COORDINATOR_MAJOR << 16 | MOSAIC_COORDINATOR_MINOR;
 	case MOSAIC_AUTH:
 		return MOSAIC_AUTH_MAJOR << 16 | MOSAIC_AUTH_MINOR;
 	default:

@@ -7,6 +7,7 @@
 #include "base/decode.h"
 #include "base/mem.h"
 #include "config/load.h"
+#include "plugin/compose.h"
 #include "config/locate.h"
 #include "config/slip.h"
 #include <errno.h>
@@ -16,6 +17,7 @@
 static void load_namesrv(struct load *l, const json_t *object)
 {
 	static const char *const core_keys[] = { "plugin", "listen", NULL };
+	static const char *const plugin_key[] = { "plugin", NULL };
 	struct config_namesrv *ns = &l->config->namesrv;
 	const json_t *transport = object ? json_object_get(object, "transport") : NULL;
 
@@ -28,6 +30,12 @@ static void load_namesrv(struct load *l, const json_t *object)
 	load_slot(l, &ns->transport, MOSAIC_TRANSPORT, true, transport, core_keys,
 		  "namesrv.transport");
 	load_pass_listen(&ns->transport, ns->listen);
+	const json_t *coordinator = json_object_get(object, "coordinator");
+	if (coordinator)
+		load_slot(l, &ns->coordinator, MOSAIC_COORDINATOR, true, coordinator, plugin_key,
+			  "namesrv.coordinator");
+	if (ns->coordinator.plugin)
+		compose_check_alone(&ns->coordinator, "namesrv.coordinator", l->problems);
 	load_hooks(l, &ns->hooks, object, "namesrv");
 }
 
@@ -254,6 +262,7 @@ void config_free(struct config **config)
 		free_broker(c, &c->brokers[i]);
 	free(c->brokers);
 	plugin_instance_free(&c->namesrv.transport);
+	plugin_instance_free(&c->namesrv.coordinator);
 	free_hooks(&c->namesrv.hooks);
 	value_free(config_namesrv_table.options, config_namesrv_table.n, &c->namesrv);
 	free_section(&c->kinds->namesrv, c->namesrv.parts);

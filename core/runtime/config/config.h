@@ -55,6 +55,7 @@ struct config_hooks {
 struct config_namesrv {
 	const char *listen;    /* "0.0.0.0:9876" */
 	const char *kv_config; /* file */
+	struct plugin_instance coordinator; /* empty: no automatic failover */
 	struct plugin_instance transport;
 	struct config_hooks hooks;
 	void *parts; /* config_parts.size bytes */

@@ -256,6 +256,9 @@ static json_t *namesrv_schema(struct plugins *plugins, const struct config_kinds
 			    slot_schema(plugins, MOSAIC_TRANSPORT, NULL,
 					"handles network connections"));
 	add_hooks(properties, plugins);
+	json_object_set_new(properties, "coordinator",
+			    slot_schema(plugins, MOSAIC_COORDINATOR, NULL,
+					"stores the group records for automatic failover"));
 	return closed_object(properties);
 }
 

@@ -77,6 +77,8 @@ void config_print(const struct config *c, struct buf *out)
 					"kvConfig"), &c->namesrv, out);
 		buf_append_byte(out, '\n');
 		print_plugin("transport", &c->namesrv.transport, out);
+		if (c->namesrv.coordinator.plugin)
+			print_plugin("coordinator", &c->namesrv.coordinator, out);
 		for (uint32_t i = 0; i < c->namesrv.hooks.count; i++)
 			print_plugin("hook", &c->namesrv.hooks.items[i], out);
 	}

@@ -205,6 +205,14 @@ static void print_access(struct plugins *plugins, struct buf *out)
 	plugins_each(plugins, print_plugin, &(struct chapter){ plugins, MOSAIC_AUTH, out });
 }
 
+static void print_coordinators(struct plugins *plugins, struct buf *out)
+{
+	buf_append_str(out, "\n## namesrv.coordinator: the plugin that stores the group records\n\n"
+			    "Format: `{ \"plugin\": NAME, options }`. If the section is omitted, "
+			    "the NameServer does not support [automatic failover](failover.md).\n");
+	plugins_each(plugins, print_plugin, &(struct chapter){ plugins, MOSAIC_COORDINATOR, out });
+}
+
 void describe_reference(struct plugins *plugins, const struct config_kinds *kinds,
 			struct buf *out)
 {
@@ -215,6 +223,7 @@ void describe_reference(struct plugins *plugins, const struct config_kinds *kind
 	print_section("http", &config_http_table, out);
 	print_access(plugins, out);
 	print_parts("namesrv", "namesrv", &config_namesrv_table, &kinds->namesrv, out);
+	print_coordinators(plugins, out);
 	print_parts("broker, and each entry of brokers",
 		    "broker", &config_broker_table, &kinds->broker,
 		    out);

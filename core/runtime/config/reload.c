@@ -150,6 +150,8 @@ void config_reload(struct config *running, const struct config *fresh,
 		struct config_namesrv *ns = &running->namesrv;
 		compare_table(c, &config_namesrv_table, ns, &fresh->namesrv);
 		compare_place(inside(&c, "transport"), &ns->transport, &fresh->namesrv.transport);
+		compare_place(inside(&c, "coordinator"), &ns->coordinator,
+			      &fresh->namesrv.coordinator);
 		compare_hooks(c, &ns->hooks, &fresh->namesrv.hooks);
 		compare_parts(c, &running->kinds->namesrv, ns->parts, fresh->namesrv.parts);
 	}

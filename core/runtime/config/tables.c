@@ -70,6 +70,8 @@ static const struct mosaic_option namesrv[] = {
 	  "state" },
 	{ "transport", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Plugin that handles network connections" },
+	{ "coordinator", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
+	  "Plugin that stores the group records for automatic failover" },
 	{ "hooks", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Array of hook plugins, which see each request in this order and may refuse it" },
 };

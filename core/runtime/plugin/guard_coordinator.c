@@ -2,7 +2,7 @@
 #include "base/err.h"
 #include "plugin/errand.h"
 
-#define REAL(g) ((const struct mosaic_coordinator_ops *)(g)->plugin->desc.ops)
+#define REAL(g) (&(g)->plugin->ops.coordinator)
 
 static struct guard *guard_of(struct mosaic_coordinator *coordinator)
 {

@@ -6,7 +6,6 @@
 #define PLUGIN_GUARD_COORDINATOR_H
 
 #include "plugin/guard.h"
-#include <mosaic/coordinator.h>
 
 struct coordinator_guard {
 	struct guard guard;

@@ -8,6 +8,7 @@
 #define TRANSPORT(m) { #m, offsetof(struct mosaic_transport_ops, m) }
 #define FILTER(m) { #m, offsetof(struct mosaic_filter_ops, m) }
 #define HOOK(m) { #m, offsetof(struct mosaic_hook_ops, m) }
+#define COORDINATOR(m) { #m, offsetof(struct mosaic_coordinator_ops, m) }
 #define AUTH(m) { #m, offsetof(struct mosaic_auth_ops, m) }
 
 static const struct kind_member store_members[] = {
@@ -49,6 +50,15 @@ static const struct kind_member filter_members[] = {
 };
 
 static const struct kind_member hook_members[] = { HOOK(create), HOOK(destroy) };
+
+static const struct kind_member coordinator_members[] = {
+	COORDINATOR(create), COORDINATOR(open), COORDINATOR(read), COORDINATOR(swap),
+	COORDINATOR(status), COORDINATOR(close), COORDINATOR(destroy),
+};
+
+static const struct kind_cap coordinator_caps[] = {
+	{ MOSAIC_COORDINATOR_CAP_MEMBERS, "MEMBERS", "the NameServers replicate the store" },
+};
 
 static const struct kind_member auth_members[] = {
 	AUTH(create), AUTH(destroy), AUTH(identify), AUTH(allows),
@@ -109,6 +119,7 @@ static const struct kind kinds[PLUGIN_KINDS] = {
 	[MOSAIC_FILTER] = { ROW_WITHOUT_CAPS(filter, FILTER, 0) },
 	[MOSAIC_HOOK] = { ROW_WITHOUT_CAPS(hook, HOOK, 0) },
 	[MOSAIC_AUTH] = { ROW(auth, AUTH, 0) },
+	[MOSAIC_COORDINATOR] = { ROW(coordinator, COORDINATOR, 0) },
 };
 
 const struct kind *kind_of(uint32_t kind)

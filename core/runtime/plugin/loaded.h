@@ -8,6 +8,7 @@
 #include "base/compiler.h"
 #include <mosaic/auth.h>
 #include <mosaic/balance.h>
+#include <mosaic/coordinator.h>
 #include <mosaic/filter.h>
 #include <mosaic/flush.h>
 #include <mosaic/hook.h>
@@ -32,6 +33,7 @@ struct loaded_plugin {
 		struct mosaic_transport_ops transport;
 		struct mosaic_filter_ops filter;
 		struct mosaic_hook_ops hook;
+		struct mosaic_coordinator_ops coordinator;
 		struct mosaic_auth_ops auth;
 	} ops; /* complete: only what may be NULL is */
 };

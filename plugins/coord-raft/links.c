@@ -1,0 +1,322 @@
+#include "links.h"
+#include <endian.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define OPEN_TIMEOUT_MS 2000
+#define RETRY_MS 100
+/* Without this limit, TCP's back-off would keep a link silent long after a partition has ended. */
+#define UNACKNOWLEDGED_TIMEOUT_MS 3000
+#define KEEPALIVE_SECONDS 10
+#define MAX_INCOMING 64
+#define MAX_HELLO_BYTES 512
+#define MAX_FRAME_BYTES (UINT64_C(256) << 20)
+#define MAX_QUEUED_BYTES (UINT64_C(1) << 20)     /* more messages for this server are dropped */
+#define HELLO_MAGIC UINT64_C(0x3154464152534f4d) /* "MOSRAFT1" */
+
+struct raft_link {
+	LIST_ENTRY(raft_link) entry;
+	struct raft_links *links;
+	bool is_outgoing, is_open;
+	bool is_resolving, is_closing; /* the link is freed when neither needs it any more */
+	uint64_t deadline_ms;          /* until it is open */
+	uint64_t peer;
+	char address[LINK_ADDRESS_BYTES];
+	uv_tcp_t tcp;
+	uv_getaddrinfo_t resolver;
+	uv_connect_t connect;
+	/* Outgoing: the frames that wait for the connection. Incoming: an incomplete frame. */
+	struct field_writer buffer;
+	char block[4096];
+};
+
+struct link_write {
+	uv_write_t write;
+	uint8_t *bytes;
+};
+
+static const struct addrinfo stream_hints = { .ai_socktype = SOCK_STREAM };
+
+/* Splits "host:port" or "[host]:port". Returns the port, or NULL. */
+static const char *split_address(const char *address, char host[LINK_ADDRESS_BYTES])
+{
+	const char *colon = strrchr(address, ':');
+	if (!colon)
+		return NULL;
+	int brackets = address[0] == '[' && colon - address >= 2;
+	snprintf(host, LINK_ADDRESS_BYTES, "%.*s", (int)(colon - address) - 2 * brackets,
+		 address + brackets);
+	return colon + 1;
+}
+
+/* ---- one link ---- */
+
+static struct raft_link *create_link(struct raft_links *links, bool is_outgoing)
+{
+	struct raft_link *link = calloc(1, sizeof(*link));
+	if (!link)
+		return NULL;
+	link->links = links;
+	link->is_outgoing = is_outgoing;
+	link->deadline_ms = uv_now(links->listener.loop) + OPEN_TIMEOUT_MS;
+	link->tcp.data = link->resolver.data = link->connect.data = link;
+	uv_tcp_init(links->listener.loop, &link->tcp);
+	LIST_INSERT_HEAD(&links->all, link, entry);
+	links->n_incoming += !is_outgoing;
+	return link;
+}
+
+static void free_link(uv_handle_t *tcp)
+{
+	struct raft_link *link = tcp->data;
+	free(link->buffer.bytes);
+	free(link);
+}
+
+static void close_link(struct raft_link *link)
+{
+	if (link->is_closing)
+		return;
+	link->is_closing = true;
+	link->links->n_incoming -= !link->is_outgoing;
+	LIST_REMOVE(link, entry);
+	if (link->is_resolving)
+		uv_cancel((uv_req_t *)&link->resolver); /* on_resolved() closes the handle */
+	else
+		uv_close((uv_handle_t *)&link->tcp, free_link);
+}
+
+void links_expire(struct raft_links *links)
+{
+	for (struct raft_link *link, *next = LIST_FIRST(&links->all); (link = next);) {
+		next = LIST_NEXT(link, entry);
+		if (!link->is_open && uv_now(links->listener.loop) >= link->deadline_ms)
+			close_link(link);
+	}
+}
+
+/* ---- receiving ---- */
+
+static bool read_hello(struct raft_link *link, struct mosaic_slice frame)
+{
+	struct field_reader r = { .rest = frame };
+	bool is_for_us = get_number(&r) == HELLO_MAGIC && get_number(&r) == link->links->id;
+	link->peer = get_number(&r);
+	struct mosaic_slice address = get_bytes(&r);
+	if (!is_for_us || link->peer == 0 || address.len == 0 || address.len >= LINK_ADDRESS_BYTES)
+		return false;
+	memcpy(link->address, address.ptr, address.len);
+	link->is_open = true;
+	return true;
+}
+
+/* Delivers all complete frames. Returns false if the peer violates the protocol. */
+static bool read_frames(struct raft_link *link)
+{
+	struct mosaic_slice rest = written(&link->buffer);
+	for (;;) {
+		struct field_reader length = { .rest = rest }, r = { .rest = rest };
+		if (get_number(&length) > (link->is_open ? MAX_FRAME_BYTES : MAX_HELLO_BYTES))
+			return false;
+		struct mosaic_slice frame = get_bytes(&r);
+		if (r.has_failed)
+			break;
+		rest = r.rest;
+		if (link->is_open)
+			link->links->received(link->links->ctx, link->peer, link->address, frame);
+		else if (!read_hello(link, frame))
+			return false;
+	}
+	if (rest.len < link->buffer.len)
+		memmove(link->buffer.bytes, rest.ptr, rest.len);
+	link->buffer.len = rest.len;
+	return true;
+}
+
+static void offer_block(uv_handle_t *tcp, size_t suggested, uv_buf_t *buffer)
+{
+	struct raft_link *link = tcp->data;
+	(void)suggested;
+	*buffer = uv_buf_init(link->block, sizeof(link->block));
+}
+
+/* An outgoing link is read only to notice at once that the peer has closed it. */
+static void on_bytes(uv_stream_t *tcp, ssize_t n, const uv_buf_t *buffer)
+{
+	struct raft_link *link = tcp->data;
+	if (n > 0 && !link->is_outgoing)
+		put_raw(&link->buffer, buffer->base, (size_t)n);
+	if (n < 0 || link->buffer.has_failed || (!link->is_outgoing && !read_frames(link)))
+		close_link(link);
+}
+
+static bool start_reading(struct raft_link *link)
+{
+	int timeout_ms = UNACKNOWLEDGED_TIMEOUT_MS, fd;
+	uv_tcp_nodelay(&link->tcp, 1);
+	uv_tcp_keepalive(&link->tcp, 1, KEEPALIVE_SECONDS);
+	if (uv_fileno((uv_handle_t *)&link->tcp, &fd) == 0)
+		setsockopt(fd, IPPROTO_TCP, TCP_USER_TIMEOUT, &timeout_ms, sizeof(timeout_ms));
+	return uv_read_start((uv_stream_t *)&link->tcp, offer_block, on_bytes) == 0;
+}
+
+static void on_connection(uv_stream_t *listener, int status)
+{
+	struct raft_links *links = listener->data;
+	struct raft_link *link = status == 0 ? create_link(links, false) : NULL;
+	if (link && (uv_accept(listener, (uv_stream_t *)&link->tcp) != 0 ||
+		     links->n_incoming > MAX_INCOMING || !start_reading(link)))
+		close_link(link);
+}
+
+/* ---- sending ---- */
+
+static void on_written(uv_write_t *write, int status)
+{
+	struct link_write *w = write->data;
+	if (status != 0)
+		close_link(write->handle->data);
+	free(w->bytes);
+	free(w);
+}
+
+static void flush(struct raft_link *link)
+{
+	struct link_write *w = link->buffer.has_failed ? NULL : malloc(sizeof(*w));
+	uv_buf_t bytes = { .base = (char *)link->buffer.bytes, .len = link->buffer.len };
+	if (!w || uv_write(&w->write, (uv_stream_t *)&link->tcp, &bytes, 1, on_written) != 0) {
+		free(w);
+		close_link(link);
+		return;
+	}
+	w->write.data = w;
+	w->bytes = link->buffer.bytes;
+	link->buffer = (struct field_writer){ 0 };
+}
+
+/* A failed link stays for a moment and discards messages, which limits the rate of attempts. */
+static void retry_later(struct raft_link *link)
+{
+	link->deadline_ms = uv_now(link->tcp.loop) + RETRY_MS;
+}
+
+static void on_connected(uv_connect_t *connect, int status)
+{
+	struct raft_link *link = connect->data;
+	link->is_open = status == 0 && !link->is_closing && start_reading(link);
+	if (link->is_open)
+		flush(link);
+	else
+		retry_later(link);
+}
+
+/* Picks any address of a name, so that repeated attempts try all of them. */
+static const struct sockaddr *any_address(const struct addrinfo *list)
+{
+	uint64_t n = 1;
+	for (const struct addrinfo *it = list->ai_next; it; it = it->ai_next)
+		n++;
+	for (uint64_t skip = uv_hrtime() / 1000 % n; skip > 0 && list->ai_next; skip--)
+		list = list->ai_next;
+	return list->ai_addr;
+}
+
+static void on_resolved(uv_getaddrinfo_t *resolver, int status, struct addrinfo *list)
+{
+	struct raft_link *link = resolver->data;
+	link->is_resolving = false;
+	if (link->is_closing)
+		uv_close((uv_handle_t *)&link->tcp, free_link);
+	else if (status != 0 ||
+		 uv_tcp_connect(&link->connect, &link->tcp, any_address(list), on_connected) != 0)
+		retry_later(link);
+	uv_freeaddrinfo(list);
+}
+
+static struct raft_link *dial(struct raft_links *links, uint64_t to, const char *address)
+{
+	struct raft_link *link = create_link(links, true);
+	struct field_writer hello = { 0 };
+	char host[LINK_ADDRESS_BYTES];
+	if (!link)
+		return NULL;
+	link->peer = to;
+	snprintf(link->address, sizeof(link->address), "%s", address);
+	put_number(&hello, HELLO_MAGIC);
+	put_number(&hello, to);
+	put_number(&hello, links->id);
+	put_bytes(&hello,
+		  (struct mosaic_slice){ (uint8_t *)links->address, strlen(links->address) });
+	put_bytes(&link->buffer, written(&hello));
+	free(hello.bytes);
+	const char *port = split_address(address, host);
+	link->is_resolving = port && uv_getaddrinfo(link->tcp.loop, &link->resolver, on_resolved,
+						    host, port, &stream_hints) == 0;
+	return link;
+}
+
+void links_send(struct raft_links *links, uint64_t to, const char *address,
+		struct mosaic_slice message)
+{
+	struct raft_link *link;
+	LIST_FOREACH (link, &links->all, entry)
+		if (link->is_outgoing && link->peer == to && strcmp(link->address, address) == 0)
+			break;
+	if (!link)
+		link = dial(links, to, address);
+	if (!link || link->buffer.len + link->tcp.write_queue_size > MAX_QUEUED_BYTES)
+		return;
+	put_bytes(&link->buffer, message);
+	if (link->is_open)
+		flush(link);
+}
+
+/* ---- lifecycle ---- */
+
+static int bind_and_listen(uv_tcp_t *listener, const char *address)
+{
+	char host[LINK_ADDRESS_BYTES];
+	const char *port = split_address(address, host);
+	uv_getaddrinfo_t resolver;
+	int rc = port ? uv_getaddrinfo(listener->loop, &resolver, NULL, host, port, &stream_hints)
+		      : UV_EINVAL;
+	if (rc != 0)
+		return rc;
+	rc = uv_tcp_bind(listener, resolver.addrinfo->ai_addr, 0);
+	uv_freeaddrinfo(resolver.addrinfo);
+	return rc != 0 ? rc : uv_listen((uv_stream_t *)listener, 128, on_connection);
+}
+
+int links_open(struct raft_links *links, uv_loop_t *loop, const char *listen, const char *address,
+	       struct mosaic_error *error)
+{
+	struct sockaddr_in6 bound = { 0 }; /* the port has the same offset in sockaddr_in */
+	int len = sizeof(bound);
+	uv_tcp_init(loop, &links->listener);
+	links->listener.data = links;
+	int rc = bind_and_listen(&links->listener, listen);
+	if (rc == 0)
+		rc = uv_tcp_getsockname(&links->listener, (struct sockaddr *)&bound, &len);
+	if (rc != 0) {
+		snprintf(error->text, sizeof(error->text),
+			 "coord-raft cannot listen on %s: %s; check the options \"address\" and "
+			 "\"listen\"", listen, uv_strerror(rc));
+		return error->code = MOSAIC_E_IO;
+	}
+	const char *colon = strrchr(address, ':');
+	if (colon && strcmp(colon, ":0") == 0)
+		snprintf(links->address, sizeof(links->address), "%.*s:%u", (int)(colon - address),
+			 address, (unsigned)be16toh(bound.sin6_port));
+	else
+		snprintf(links->address, sizeof(links->address), "%s", address);
+	return 0;
+}
+
+void links_close(struct raft_links *links)
+{
+	while (!LIST_EMPTY(&links->all))
+		close_link(LIST_FIRST(&links->all));
+	uv_close((uv_handle_t *)&links->listener, NULL);
+}

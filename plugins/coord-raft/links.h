@@ -1,0 +1,42 @@
+/*
+ * The TCP connections between Raft servers. Each connection carries messages in one direction, and
+ * a message may be lost. A frame is one byte string of fields.h.
+ *
+ * The first frame is a hello that names both server ids. A server refuses a hello that is meant for
+ * another id, so a server with a new disk does not receive its predecessor's messages.
+ */
+#ifndef COORD_RAFT_LINKS_H
+#define COORD_RAFT_LINKS_H
+
+#include "fields.h"
+#include <sys/queue.h>
+#include <uv.h>
+
+#define LINK_ADDRESS_BYTES 264
+
+struct raft_links {
+	/* The owner sets these three before the loop runs. */
+	uint64_t id;
+	void (*received)(void *ctx, uint64_t from, const char *address,
+			 struct mosaic_slice message);
+	void *ctx;
+
+	uv_tcp_t listener;
+	char address[LINK_ADDRESS_BYTES];
+	LIST_HEAD(, raft_link) all;
+	uint32_t n_incoming;
+};
+
+/* Listens at `listen` and sets links->address to `address`, in which the bound port replaces port
+ * 0. Call links_close() also after an error. */
+int links_open(struct raft_links *links, uv_loop_t *loop, const char *listen, const char *address,
+	       struct mosaic_error *error);
+/* Sends a copy of the message, and connects first if necessary. */
+void links_send(struct raft_links *links, uint64_t to, const char *address,
+		struct mosaic_slice message);
+/* Closes connections that take too long to open. Call it several times a second. */
+void links_expire(struct raft_links *links);
+/* Closes everything. The memory is freed while the loop runs. */
+void links_close(struct raft_links *links);
+
+#endif

@@ -1,0 +1,419 @@
+/*
+ * COORD-01 to 09, on one instance. A plugin with the capability MEMBERS first forms a cluster of
+ * one. An external store outlives a test, so each test uses keys of its own.
+ */
+#include "base/slice.h"
+#include "rules.h"
+#include <mosaic/coordinator.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <time.h>
+#include <unistd.h>
+
+#define STEP_NS UINT64_C(10000000)
+#define N_STEPS 1500 /* for what must happen eventually */
+#define REQUEST_LIMIT_NS UINT64_C(5000000000)
+#define N_CONCURRENT 8
+#define NOTHING ((struct mosaic_slice){ NULL, 0 })
+
+struct coordinator_call {
+	struct mosaic_coordinator_request request;
+	uint32_t n_done;
+	uint8_t current[MOSAIC_COORDINATOR_MAX_VALUE_BYTES];
+};
+
+struct coordinator_trial {
+	struct mosaic_kit *kit;
+	const struct mosaic_coordinator_ops *ops;
+	struct mosaic_coordinator *instance;
+	char key[MOSAIC_COORDINATOR_MAX_KEY_BYTES + 2];
+	struct coordinator_call call;
+};
+
+/* ---- requests ---- */
+
+static struct mosaic_coordinator_request *prepare(struct coordinator_call *call, const char *key,
+						  struct mosaic_slice expected,
+						  struct mosaic_slice value)
+{
+	call->request = (struct mosaic_coordinator_request){ .struct_size = sizeof(call->request),
+							     .key = key,
+							     .expected = expected,
+							     .value = value,
+							     .current = call->current };
+	trial_expect(&call->request.req, &call->n_done);
+	return &call->request;
+}
+
+static int32_t run(struct coordinator_trial *c, bool is_swap, struct mosaic_slice expected,
+		   struct mosaic_slice value)
+{
+	const struct mosaic_host *host = mosaic_kit_host(c->kit);
+	struct mosaic_coordinator_request *request = prepare(&c->call, c->key, expected, value);
+	uint64_t start_ns = host->now_ns(host);
+	int32_t rc = (is_swap ? c->ops->swap : c->ops->read)(c->instance, request);
+	rc = trial_ended(c->kit, is_swap ? "swap()" : "read()", rc, &request->req, &c->call.n_done);
+	if (host->now_ns(host) - start_ns > REQUEST_LIMIT_NS)
+		trial_breaks("COORD-06", "a request took more than 5 seconds to complete");
+	return rc;
+}
+
+static bool has_returned(const struct coordinator_trial *c, struct mosaic_slice value)
+{
+	return slice_eq(slice(c->call.current, c->call.request.current_len), value);
+}
+
+/* Returns true for DONE and false for CONFLICT. Other outcomes prove nothing about the rule. */
+static bool swap(struct coordinator_trial *c, struct mosaic_slice expected,
+		 struct mosaic_slice value)
+{
+	int32_t rc = run(c, true, expected, value);
+	uint32_t outcome = c->call.request.outcome;
+	if (rc != 0 && rc != MOSAIC_E_AGAIN)
+		trial_breaks("COORD-01", "a valid swap failed with status %d", rc);
+	if (rc != 0 || (outcome != MOSAIC_SWAP_DONE && outcome != MOSAIC_SWAP_CONFLICT))
+		trial_skip("the store was unavailable during the test");
+	return outcome == MOSAIC_SWAP_DONE;
+}
+
+static void must_swap(struct coordinator_trial *c, struct mosaic_slice expected,
+		      struct mosaic_slice value)
+{
+	if (!swap(c, expected, value))
+		trial_breaks("COORD-01", "a swap ended with CONFLICT, although the key had the "
+					 "expected value of %zu bytes", expected.len);
+}
+
+/* ---- lifecycle ---- */
+
+static struct mosaic_coordinator_status status_of(const struct coordinator_trial *c)
+{
+	struct mosaic_coordinator_status status = { .struct_size = sizeof(status) };
+	c->ops->status(c->instance, &status);
+	return status;
+}
+
+static void choose_key(struct coordinator_trial *c)
+{
+	snprintf(c->key, sizeof(c->key), "kit-%lld-%d", (long long)time(NULL), (int)getpid());
+}
+
+/* Returns false, with the instance destroyed, if create() or open() fails. */
+static bool try_open(struct coordinator_trial *c, const struct trial *t, struct mosaic_kit *kit,
+		     struct mosaic_error *error)
+{
+	c->kit = kit;
+	c->ops = &t->plugin->ops.coordinator;
+	if (c->ops->create(mosaic_kit_host(kit), t->options, &c->instance, error) != 0)
+		return false;
+	if (c->ops->open(c->instance, error) == 0)
+		return true;
+	c->ops->destroy(c->instance);
+	return false;
+}
+
+static bool becomes_leader(struct coordinator_trial *c)
+{
+	for (int i = 0; i < N_STEPS; i++) {
+		struct mosaic_coordinator_status status = status_of(c);
+		struct mosaic_coordinator_members change = { .struct_size = sizeof(change),
+							     .n_members = 1,
+							     .members = &status.self };
+		uint32_t n_done;
+		if (status.state == MOSAIC_COORDINATOR_LEADER)
+			return true;
+		trial_expect(&change.req, &n_done);
+		if (status.state == MOSAIC_COORDINATOR_UNFORMED && c->ops->set_members &&
+		    trial_ended(c->kit, "set_members()", c->ops->set_members(c->instance, &change),
+				&change.req, &n_done) != 0)
+			return false;
+		trial_step();
+		mosaic_kit_advance(c->kit, STEP_NS);
+	}
+	return false;
+}
+
+static void open_instance(struct coordinator_trial *c, const struct trial *t)
+{
+	struct mosaic_error error = { .struct_size = sizeof(error) };
+	if (!try_open(c, t, trial_kit(t), &error))
+		trial_skip("the plugin cannot start with these options: %s", error.text);
+}
+
+static void start(struct coordinator_trial *c, const struct trial *t)
+{
+	open_instance(c, t);
+	if (!becomes_leader(c))
+		trial_skip("the plugin did not reach the state LEADER: %.255s",
+			   status_of(c).detail);
+}
+
+static void close_and_destroy(struct coordinator_trial *c)
+{
+	struct mosaic_req req;
+	uint32_t n_done;
+	trial_expect(&req, &n_done);
+	trial_ended(c->kit, "close()", c->ops->close(c->instance, &req), &req, &n_done);
+	c->ops->destroy(c->instance);
+}
+
+static void stop(struct coordinator_trial *c)
+{
+	close_and_destroy(c);
+	trial_end(c->kit);
+}
+
+void life_of_coordinator(const struct trial *t, struct mosaic_kit *kit)
+{
+	struct mosaic_error error = { .struct_size = sizeof(error) };
+	struct coordinator_trial c;
+	choose_key(&c);
+	if (!try_open(&c, t, kit, &error))
+		return;
+	if (becomes_leader(&c)) {
+		run(&c, true, NOTHING, slice_str("value"));
+		run(&c, false, NOTHING, NOTHING);
+		run(&c, true, slice_str("value"), NOTHING);
+	}
+	close_and_destroy(&c);
+}
+
+/* ---- the rules ---- */
+
+static void a_swap_compares_all_bytes(const struct trial *t)
+{
+	uint8_t bytes[MOSAIC_COORDINATOR_MAX_VALUE_BYTES], other[sizeof(bytes)];
+	struct mosaic_slice large = { bytes, sizeof(bytes) };
+	struct coordinator_trial c;
+	for (size_t i = 0; i < sizeof(bytes); i++)
+		bytes[i] = other[i] = (uint8_t)i;
+	other[sizeof(other) - 1]++;
+	choose_key(&c);
+	start(&c, t);
+	must_swap(&c, NOTHING, large);
+	if (swap(&c, NOTHING, large) || swap(&c, slice(bytes, 100), large) ||
+	    swap(&c, slice(other, sizeof(other)), large))
+		trial_broken("a swap was DONE, although the key did not have the expected bytes");
+	size_t len = strlen(c.key);
+	memset(c.key + len, '/', MOSAIC_COORDINATOR_MAX_KEY_BYTES - len);
+	c.key[MOSAIC_COORDINATOR_MAX_KEY_BYTES] = '\0';
+	must_swap(&c, NOTHING, slice_str("another key"));
+	must_swap(&c, slice_str("another key"), NOTHING);
+	c.key[len] = '\0';
+	must_swap(&c, large, NOTHING);
+	must_swap(&c, NOTHING, NOTHING);
+	stop(&c);
+}
+
+static void a_conflict_returns_the_value(const struct trial *t)
+{
+	struct coordinator_trial c;
+	choose_key(&c);
+	start(&c, t);
+	must_swap(&c, NOTHING, slice_str("first"));
+	for (int i = 0; i < 2; i++)
+		if (!swap(&c, slice_str("wrong"), slice_str("second")) &&
+		    !has_returned(&c, slice_str("first")))
+			trial_broken("a conflict changed the key's value, or did not return it");
+	must_swap(&c, slice_str("first"), NOTHING);
+	if (!swap(&c, slice_str("first"), slice_str("second")) && !has_returned(&c, NOTHING))
+		trial_broken("a conflict returned a value for a key that does not exist");
+	stop(&c);
+}
+
+/* Submits swaps that create the key with different values. rc receives the results of the calls. */
+static struct coordinator_call *submit_concurrent(struct coordinator_trial *c, int32_t *rc)
+{
+	struct coordinator_call *calls = calloc(N_CONCURRENT, sizeof(*calls));
+	if (!calls)
+		trial_skip("out of memory");
+	for (size_t i = 0; i < N_CONCURRENT; i++) {
+		prepare(&calls[i], c->key, NOTHING, slice(&"12345678"[i], 1));
+		rc[i] = trial_asked("swap()", c->ops->swap(c->instance, &calls[i].request),
+				    &calls[i].n_done);
+	}
+	return calls;
+}
+
+static void one_concurrent_swap_wins(const struct trial *t)
+{
+	struct coordinator_trial c;
+	int32_t rc[N_CONCURRENT];
+	uint32_t n_winners = 0;
+	choose_key(&c);
+	start(&c, t);
+	struct coordinator_call *calls = submit_concurrent(&c, rc);
+	for (size_t i = 0; i < N_CONCURRENT; i++) {
+		if (rc[i] == MOSAIC_PENDING)
+			rc[i] = trial_wait(c.kit, "swap()", &calls[i].request.req,
+					   &calls[i].n_done);
+		n_winners += rc[i] == 0 && calls[i].request.outcome == MOSAIC_SWAP_DONE;
+	}
+	if (n_winners > 1)
+		trial_broken("%u concurrent swaps from the same value were DONE", n_winners);
+	stop(&c);
+	free(calls);
+}
+
+static void a_done_swap_survives_a_kill(const struct trial *t)
+{
+	struct coordinator_trial c;
+	int status = 0;
+	choose_key(&c);
+	pid_t pid = fork();
+	if (pid == 0) {
+		start(&c, t);
+		must_swap(&c, NOTHING, slice_str("first"));
+		must_swap(&c, slice_str("first"), slice_str("second"));
+		raise(SIGKILL);
+	}
+	/* If the child has reported a result, that result stands. */
+	if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFSIGNALED(status))
+		trial_skip("the process to be killed did not run");
+	start(&c, t);
+	if (!swap(&c, slice_str("second"), NOTHING))
+		trial_broken("a swap that was DONE was lost when the process was killed");
+	stop(&c);
+}
+
+static void reads_return_committed_values(const struct trial *t)
+{
+	struct coordinator_trial c;
+	choose_key(&c);
+	start(&c, t);
+	must_swap(&c, NOTHING, slice_str("first"));
+	must_swap(&c, slice_str("first"), slice_str("second"));
+	swap(&c, slice_str("wrong"), slice_str("refused"));
+	for (int i = 0; run(&c, false, NOTHING, NOTHING) != 0 ||
+			!has_returned(&c, slice_str("second")); i++) {
+		if (!has_returned(&c, NOTHING) && !has_returned(&c, slice_str("first")))
+			trial_broken("a read returned a value that no swap had committed");
+		if (i == N_STEPS)
+			trial_broken("reads did not return the latest value within 15 seconds");
+		mosaic_kit_advance(c.kit, STEP_NS);
+	}
+	must_swap(&c, slice_str("second"), NOTHING);
+	stop(&c);
+}
+
+static void requests_complete_in_time(const struct trial *t)
+{
+	struct coordinator_trial c;
+	choose_key(&c);
+	open_instance(&c, t); /* the store may not be ready yet */
+	run(&c, false, NOTHING, NOTHING);
+	run(&c, true, NOTHING, NOTHING);
+	stop(&c);
+}
+
+static void limits_are_enforced(const struct trial *t)
+{
+	static const uint8_t bytes[MOSAIC_COORDINATOR_MAX_VALUE_BYTES + 1];
+	struct coordinator_trial c;
+	choose_key(&c);
+	start(&c, t);
+	if (run(&c, true, NOTHING, slice(bytes, sizeof(bytes))) != MOSAIC_E_LIMIT ||
+	    run(&c, true, slice(bytes, sizeof(bytes)), NOTHING) != MOSAIC_E_LIMIT)
+		trial_broken("a value above the limit was not refused with MOSAIC_E_LIMIT");
+	memset(c.key, 'k', sizeof(c.key) - 1);
+	c.key[sizeof(c.key) - 1] = '\0';
+	if (run(&c, false, NOTHING, NOTHING) != MOSAIC_E_LIMIT ||
+	    run(&c, true, NOTHING, NOTHING) != MOSAIC_E_LIMIT)
+		trial_broken("a key above the limit was not refused with MOSAIC_E_LIMIT");
+	c.key[0] = '\0';
+	if (run(&c, false, NOTHING, NOTHING) != MOSAIC_E_INVAL)
+		trial_broken("an empty key was not refused with MOSAIC_E_INVAL");
+	stop(&c);
+}
+
+struct coordinator_closing {
+	struct mosaic_req req;
+	const struct coordinator_call *calls;
+	int32_t rc[N_CONCURRENT];
+	uint32_t is_closed;
+};
+
+static void on_closed(struct mosaic_req *req)
+{
+	struct coordinator_closing *closing = req->data;
+	for (size_t i = 0; i < N_CONCURRENT; i++)
+		if (closing->rc[i] == MOSAIC_PENDING && closing->calls[i].n_done == 0)
+			trial_broken("close() completed before a swap that was still pending");
+	closing->is_closed = 1;
+}
+
+static void close_waits_for_requests(const struct trial *t)
+{
+	struct coordinator_closing closing = { .req = { .done = on_closed, .data = &closing } };
+	struct coordinator_trial c;
+	choose_key(&c);
+	start(&c, t);
+	struct coordinator_call *calls = submit_concurrent(&c, closing.rc);
+	closing.calls = calls;
+	if (c.ops->close(c.instance, &closing.req) != MOSAIC_PENDING)
+		on_closed(&closing.req);
+	else
+		trial_wait(c.kit, "close()", &closing.req, &closing.is_closed);
+	c.ops->destroy(c.instance);
+	trial_end(c.kit);
+	free(calls);
+}
+
+static void no_cluster_forms_by_itself(const struct trial *t)
+{
+	struct coordinator_trial c;
+	if (!(t->plugin->desc.caps & MOSAIC_COORDINATOR_CAP_MEMBERS))
+		trial_skip("the plugin does not declare the capability MEMBERS");
+	choose_key(&c);
+	open_instance(&c, t);
+	mosaic_kit_advance(c.kit, 120 * STEP_NS);
+	if (status_of(&c).state != MOSAIC_COORDINATOR_UNFORMED)
+		trial_broken("an instance without data did not stay in the state UNFORMED");
+	if (run(&c, false, NOTHING, NOTHING) == 0)
+		trial_broken("an unformed instance served a read");
+	if (!becomes_leader(&c) || status_of(&c).n_members != 1)
+		trial_broken("set_members() with only the instance itself formed no cluster");
+	stop(&c);
+}
+
+const struct rule coordinator_rules[] = {
+	{ "COORD-01", "a swap is DONE only if the key has exactly the expected bytes",
+	  "Values are arbitrary bytes, and an empty value means that the key does not exist. A "
+	  "swap changes no other key. If the comparison is not exact, a replica can overwrite a "
+	  "group record that it has never seen.",
+	  a_swap_compares_all_bytes },
+	{ "COORD-02", "a conflict changes nothing and returns the current value",
+	  "A replica whose swap ends with CONFLICT makes its next decision from that value.",
+	  a_conflict_returns_the_value },
+	{ "COORD-03", "of concurrent swaps from one value, at most one is DONE",
+	  "The comparison and the change must be one atomic step. Otherwise two replicas can win "
+	  "the same election. The kit tests one instance; test several instances yourself.",
+	  one_concurrent_swap_wins },
+	{ "COORD-04", "a swap that is DONE survives a kill",
+	  "The kit kills the process immediately after a swap, and then opens a new instance. If a "
+	  "swap can be lost, a replica that was removed from the in-sync set can become master.",
+	  a_done_swap_survives_a_kill },
+	{ "COORD-05", "a read returns only committed values, and eventually the latest",
+	  "A read may be outdated. A read must never return the value of a swap that was refused "
+	  "or that may still be rolled back, because replicas act on the records that they read.",
+	  reads_return_committed_values },
+	{ "COORD-06", "a request completes within 5 seconds",
+	  "This limit also applies while the store is unavailable. A swap whose result is not "
+	  "known by then ends with UNKNOWN. Every test checks this rule.",
+	  requests_complete_in_time },
+	{ "COORD-07", "keys and values above the limits are refused",
+	  "A key above 255 bytes or a value above 16,384 bytes fails with MOSAIC_E_LIMIT. An empty "
+	  "key fails with MOSAIC_E_INVAL. A truncated key could address another group's record.",
+	  limits_are_enforced },
+	{ "COORD-08", "close() completes after all other requests",
+	  "The host frees its requests and destroys the instance once close() has completed.",
+	  close_waits_for_requests },
+	{ "COORD-09", "a plugin with the capability MEMBERS never forms a cluster by itself",
+	  "An instance without data stays UNFORMED and serves no reads, until set_members() forms "
+	  "a cluster or a leader adds the instance. Otherwise a NameServer with a new disk would "
+	  "start a second cluster with its own group records.",
+	  no_cluster_forms_by_itself },
+	{ NULL, NULL, NULL, NULL },
+};

@@ -1,0 +1,12 @@
+# Automatic failover with real processes. The tests mostly wait. Those that need etcd have the label `system`.
+if(NOT TARGET mosaic OR CMAKE_CROSSCOMPILING)
+	return()
+endif()
+mosaic_label(fault mosaic_program)
+mosaic_label(system mosaic_program mosaic-plugin-kit)
+function(failover_test name label script)
+	mosaic_run(failover_${name} ${label} COMMAND tests/failover/${script} $<TARGET_FILE:mosaic> ${ARGN})
+endfunction()
+failover_test(raft_members fault raft_members)
+failover_test(raft_soak fault soak --faults 4)
+failover_test(etcd_access system etcd_access)

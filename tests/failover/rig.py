@@ -1,0 +1,223 @@
+"""Real NameServers, etcd members and brokers on this machine, and a minimal remoting client."""
+import atexit
+import json
+import os
+import random
+import shutil
+import signal
+import socket
+import struct
+import subprocess
+import sys
+import tempfile
+import time
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(Path(__file__).parent.parent / 'support'))
+from launcher import free_port, launch  # noqa: E402
+
+READ_RECORD, SWAP_RECORD, GET_COORDINATOR = 700010, 700011, 700012
+OK, CONFLICT, NOT_LEADER = 0, 2001, 2007
+DEADLINE_SECONDS = 90
+signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the servers are stopped
+
+
+class Failure(Exception):
+    pass
+
+
+def until(what, condition, seconds=DEADLINE_SECONDS):
+    """Returns the first true result of condition()."""
+    deadline = time.monotonic() + seconds
+    while not (result := condition()):
+        if time.monotonic() > deadline:
+            raise Failure(f'waited {seconds} s for {what}')
+        time.sleep(0.02)
+    return result
+
+
+def percentiles(seconds):
+    s = sorted(seconds)
+    return f'median {s[len(s) // 2]:.2f} s, p99 {s[len(s) * 99 // 100]:.2f} s, maximum {s[-1]:.2f} s'
+
+
+class Connection:
+    def __init__(self, address, timeout=5):
+        self.address, self.timeout, self.socket = address, timeout, None
+
+    def ask(self, code, body=b'', **fields):
+        """Returns the code, fields and body of the response. Without a response, the code is None."""
+        head = json.dumps({'code': code, 'language': 'JAVA', 'version': 479, 'opaque': 1, 'flag': 0,
+                           'extFields': {k: str(v) for k, v in fields.items()}}).encode()
+        try:
+            if not self.socket:
+                host, port = self.address.rsplit(':', 1)
+                self.socket = socket.create_connection((host, int(port)), timeout=self.timeout)
+                self.stream = self.socket.makefile('rb')
+            self.socket.sendall(struct.pack('>II', 4 + len(head + body), len(head)) + head + body)
+            while True:
+                size, n_head = struct.unpack('>II', self.stream.read(8))
+                head, body = struct.unpack(f'{n_head}s{size - 4 - n_head}s', self.stream.read(size - 4))
+                response = json.loads(head)
+                if response['flag'] & 1:
+                    return response['code'], response.get('extFields', {}), body
+        except (OSError, struct.error):
+            self.socket = self.stream = None
+            return None, {}, b''
+
+
+class Server:
+    """A process with its own directory and loopback address.
+
+    On 127.0.0.1, another test's outgoing connection could take the port while the server is down."""
+
+    def __init__(self, lab, name):
+        self.lab, self.name, self.process = lab, name, None
+        self.dir = lab.dir / name
+        self.dir.mkdir()
+        self.log = lab.dir / f'{name}.log'
+        self.ip = '127.' + '.'.join(str(random.SystemRandom().randrange(1, 255)) for _ in range(3))
+        self.address = self.new_address()
+        self.config = {}
+        lab.servers.append(self)
+
+    def new_address(self):
+        return f'{self.ip}:{free_port()}'
+
+    def start(self, wait=True):
+        (self.dir / 'mosaic.json').write_text(json.dumps(self.config))
+        self.process = launch([self.lab.mosaic, 'run', 'mosaic.json'], self.log, wait, self.dir)
+
+    def stop(self, how=signal.SIGTERM):
+        self.check_alive()
+        process, self.process = self.process, None
+        process.send_signal(how)
+        status = process.wait(DEADLINE_SECONDS)
+        if how == signal.SIGTERM and status != 0:
+            raise Failure(f'{self.name} stopped with status {status}')
+
+    def kill(self):
+        self.stop(signal.SIGKILL)
+
+    def pause(self):
+        self.process.send_signal(signal.SIGSTOP)
+
+    def resume(self):
+        self.process.send_signal(signal.SIGCONT)
+
+    def check_alive(self):
+        if self.process and self.process.poll() is not None:
+            raise Failure(f'{self.name} ended by itself with status {self.process.returncode}')
+
+    def erase(self):
+        shutil.rmtree(self.dir)
+        self.dir.mkdir()
+
+
+class Etcd(Server):
+    def __init__(self, lab, name):
+        super().__init__(lab, name)
+        self.url, self.peer_url, self.flags = f'http://{self.address}', f'http://{self.new_address()}', []
+
+    def start(self, wait=False):
+        members = ','.join(f'{e.name}={e.peer_url}' for e in self.lab.etcds)
+        self.process = launch(
+            ['etcd', '--name', self.name, '--data-dir', 'data', '--initial-cluster', members,
+             '--listen-client-urls', self.url, '--advertise-client-urls', self.url,
+             '--listen-peer-urls', self.peer_url, '--initial-advertise-peer-urls', self.peer_url,
+             '--heartbeat-interval', '50', '--election-timeout', '500', *self.flags],
+            self.log, False, self.dir, {'PATH': os.environ['PATH']})
+
+
+class NameServer(Server):
+    def __init__(self, lab, name, coordinator):
+        super().__init__(lab, name)
+        if coordinator['plugin'] == 'coord-raft':
+            coordinator = {'dir': 'raft', 'address': self.new_address(), **coordinator}
+        self.config = {'namesrv': {'listen': self.address, 'kvConfig': 'kv.json', 'coordinator': coordinator}}
+
+    def state(self):
+        code, _, body = Connection(self.address, 1).ask(GET_COORDINATOR)
+        return json.loads(body)['state'] if code == OK else None
+
+    def read(self, name):
+        """Returns the record's bytes, or None if the coordinator is unavailable."""
+        code, _, body = Connection(self.address, 1).ask(READ_RECORD, brokerName=name)
+        return body if code == OK else None
+
+    def swap(self, name, old, new):
+        return Connection(self.address).ask(SWAP_RECORD, old + new, brokerName=name, expectedBytes=len(old))[0]
+
+
+class Lab:
+    """The servers of one test. As a context manager, it prints their logs after a failure."""
+
+    def __init__(self, mosaic):
+        self.mosaic = str(Path(mosaic).resolve())
+        self.dir = Path(tempfile.mkdtemp(prefix='mosaic-failover-'))
+        self.servers, self.namesrvs, self.etcds = [], [], []
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, kind, error, trace):
+        for server in self.servers:
+            if server.process:
+                server.process.kill()
+                server.process.wait()
+        if error and os.environ.get('MOSAIC_KEEP'):
+            print(f'the logs and data are in {self.dir}')
+            return
+        for server in self.servers if error else []:
+            if server.log.exists():
+                print(f'---- end of {server.log.name} ----\n{server.log.read_text(errors="replace")[-3000:]}')
+        atexit.register(shutil.rmtree, self.dir, ignore_errors=True)
+
+    def start_coordinator(self, engine, n=3, **options):
+        """Starts n NameServers and, for the engine `etcd`, n etcd members."""
+        if engine == 'etcd':
+            self.etcds = [Etcd(self, f'etcd{i}') for i in range(n)]
+            options['urls'] = ';'.join(e.url for e in self.etcds)
+        self.namesrvs = [NameServer(self, f'ns{i}', {'plugin': f'coord-{engine}', **options}) for i in range(n)]
+        for server in self.etcds + self.namesrvs:
+            server.start()
+        if engine == 'raft':
+            self.run('admin', 'coordinator', 'form', '--all')
+        self.await_coordinator()
+
+    def await_coordinator(self):
+        until('all NameServers to serve reads',
+              lambda: self.check_alive() or all(n.state() in ('leader', 'follower') for n in self.namesrvs))
+
+    def leader(self):
+        return until('a leader', lambda: next((n for n in self.namesrvs if n.process and n.state() == 'leader'), None))
+
+    def check_alive(self):
+        for server in self.servers:
+            server.check_alive()
+
+    def run(self, *words, namesrvs=None, status=0):
+        """Runs a command of the program against the NameServers and returns its output."""
+        addresses = ';'.join(n.address for n in namesrvs or self.namesrvs)
+        result = subprocess.run([self.mosaic, *words, '--namesrv', addresses], text=True, check=False,
+                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        if status is not None and result.returncode != status:
+            raise Failure(f'mosaic {" ".join(words)}: status {result.returncode}\n{result.stdout}')
+        return result.stdout
+
+
+def require_engine(mosaic, engine):
+    """Ends the test as skipped if the plugin is not built or etcd is not installed."""
+    if not (Path(mosaic).parent / 'plugins' / f'coord-{engine}.so').exists():
+        print(f'skipped: coord-{engine} is not built')
+        sys.exit(77)
+    if engine == 'etcd' and not shutil.which('etcd'):
+        print('skipped: etcd is not on PATH')
+        sys.exit(77)
+
+
+def record(version, token=0):
+    """Returns a valid group record without replicas."""
+    return json.dumps({'version': version, 'term': token, 'epoch': 0, 'master': 0, 'replicas': [],
+                       'inSync': []}).encode()

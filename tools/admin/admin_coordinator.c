@@ -1,0 +1,367 @@
+/* mosaic admin coordinator: the store of the group records, in the NameServers of --namesrv. */
+#include "admin/admin.h"
+#include <mosaic/coordinator.h>
+#include <stdlib.h>
+#include <time.h>
+
+#define FORM_SECONDS 60
+#define FORM_PAUSE_NS 50000000
+#define USUAL_VOTERS 3
+
+struct coordinator_node {
+	char address[ADMIN_ADDRESS_BYTES];
+	json_t *status; /* the response to MOSAIC_GET_COORDINATOR, or NULL */
+};
+
+struct coordinator_nodes {
+	struct coordinator_node all[MOSAIC_COORDINATOR_MAX_MEMBERS];
+	uint32_t n;
+};
+
+#define EACH_NODE(nodes, node)                                                                     \
+	for (struct coordinator_node *node = (nodes)->all; (node) < (nodes)->all + (nodes)->n;     \
+	     (node)++)
+
+static const char *text_of(const json_t *object, const char *key)
+{
+	const char *text = json_string_value(json_object_get(object, key));
+	return text ? text : "";
+}
+
+static bool has_state(const struct coordinator_node *node, const char *state)
+{
+	return strcmp(text_of(node->status, "state"), state) == 0;
+}
+
+static bool is_working(const struct coordinator_node *node)
+{
+	return has_state(node, "leader") || has_state(node, "follower");
+}
+
+static json_t *self_of(const struct coordinator_node *node)
+{
+	return json_object_get(node->status, "self");
+}
+
+static const json_t *find_member(const json_t *members, const json_t *like)
+{
+	for (size_t i = 0; i < json_array_size(members); i++)
+		if (strcmp(text_of(json_array_get(members, i), "id"), text_of(like, "id")) == 0)
+			return json_array_get(members, i);
+	return NULL;
+}
+
+static bool add_node(struct admin *a, const char *address, void *ctx)
+{
+	struct coordinator_nodes *nodes = ctx;
+	(void)a;
+	if (nodes->n < ARRAY_LEN(nodes->all))
+		snprintf(nodes->all[nodes->n++].address, ADMIN_ADDRESS_BYTES, "%s", address);
+	return true;
+}
+
+static bool refresh(struct admin *a, struct coordinator_node *node)
+{
+	json_decref(node->status);
+	node->status = admin_ask_json(a, node->address, REQ_MOSAIC_GET_COORDINATOR, NULL);
+	return node->status;
+}
+
+/* Finds a NameServer that can run swaps. The leader need not be listed in --namesrv. */
+static bool find_leader(struct admin *a, struct coordinator_nodes *nodes,
+			struct coordinator_node *leader)
+{
+	EACH_NODE(nodes, node) {
+		struct admin_answer answer = { .field = "controllerLeaderAddress" };
+		bool is_leader = refresh(a, node) && has_state(node, "leader");
+		if (!node->status || admin_ask(a, node->address, REQ_CONTROLLER_GET_METADATA_INFO,
+					       NULL, slice(NULL, 0), &answer) != 0)
+			continue;
+		buf_free(&answer.body);
+		snprintf(leader->address, sizeof(leader->address), "%s",
+			 is_leader ? node->address : answer.value);
+		if (refresh(a, leader) && has_state(leader, "leader"))
+			return true;
+	}
+	return false;
+}
+
+/* ---- status ---- */
+
+static void add_row(struct table *t, const char *address, const char *state, const json_t *member,
+		    const char *detail)
+{
+	table_row(t);
+	table_str(t, address);
+	table_str(t, state);
+	table_str(t, member ? text_of(member, "id") : NULL);
+	table_str(t, member ? text_of(member, "address") : NULL);
+	table_str(t, detail);
+}
+
+static int show_status(struct admin *a, struct coordinator_nodes *nodes)
+{
+	static const char *const columns[] = { "nameserver",     "state",  "member_id",
+					       "member_address", "detail", NULL };
+	json_t *shown = json_array(), *members = NULL, *member;
+	bool has_leader = false;
+	struct table t;
+	size_t i;
+	table_init(&t, columns);
+	EACH_NODE(nodes, node) {
+		if (!refresh(a, node)) {
+			admin_miss(a, node->address, "the coordinator's state is unknown");
+			continue;
+		}
+		add_row(&t, node->address, text_of(node->status, "state"), self_of(node),
+			text_of(node->status, "detail"));
+		json_array_append(shown, self_of(node));
+		has_leader |= is_working(node);
+		if (!members || has_state(node, "leader"))
+			members = json_object_get(node->status, "members");
+	}
+	json_array_foreach (members, i, member)
+		if (!find_member(shown, member))
+			add_row(&t, NULL, "unknown", member,
+				"a member that is not listed in --namesrv or did not respond");
+	json_decref(shown);
+	admin_show(a, &t);
+	if (has_leader)
+		return 0;
+	return err_set(&a->err, MOSAIC_E_AGAIN,
+		       "the coordinator is not working, so no group can fail over");
+}
+
+/* ---- form ---- */
+
+static int send_members(struct admin *a, const char *address, json_t *members)
+{
+	struct admin_answer answer = { .body = BUF_INIT };
+	json_t *body = json_pack("{sO}", "members", members);
+	char *text = json_dumps(body, JSON_COMPACT);
+	int rc = admin_ask(a, address, REQ_MOSAIC_SET_COORDINATOR_MEMBERS, NULL, slice_str(text),
+			   &answer);
+	buf_free(&answer.body);
+	free(text);
+	json_decref(body);
+	return rc;
+}
+
+static int collect_members(struct admin *a, struct coordinator_nodes *nodes, json_t *wanted)
+{
+	EACH_NODE(nodes, node) {
+		if (!refresh(a, node))
+			return MOSAIC_E_IO;
+		if (!self_of(node))
+			return err_set(&a->err, MOSAIC_E_INVAL,
+				       "%s uses the plugin \"%s\", which needs no forming",
+				       node->address, text_of(node->status, "plugin"));
+		if (find_member(wanted, self_of(node)))
+			return err_set(&a->err, MOSAIC_E_INVAL,
+				       "--namesrv lists the NameServer %s twice", node->address);
+		json_array_append(wanted, self_of(node));
+	}
+	return 0;
+}
+
+/* If all NameServers are empty, forms a cluster of one. Concurrent commands pick the same one. */
+static int bootstrap_if_empty(struct admin *a, struct coordinator_nodes *nodes)
+{
+	struct coordinator_node *first = nodes->all;
+	EACH_NODE(nodes, node) {
+		if (!has_state(node, "unformed"))
+			return 0;
+		if (strcmp(text_of(self_of(node), "id"), text_of(self_of(first), "id")) < 0)
+			first = node;
+	}
+	if (nodes->n < USUAL_VOTERS && !a->all)
+		return err_set(&a->err, MOSAIC_E_INVAL,
+			       "--namesrv lists fewer than 3 NameServers, so the new coordinator "
+			       "could not survive a failure. List every NameServer, or add --all "
+			       "if there are no others");
+	json_t *members = json_pack("[O]", self_of(first));
+	int rc = send_members(a, first->address, members);
+	json_decref(members);
+	if (rc == 0)
+		admin_say(a, "formed a new coordinator on %s", first->address);
+	return rc;
+}
+
+/* Refuses changes that would mix two clusters, or that look like an incomplete list. */
+static int check_change(struct admin *a, struct coordinator_nodes *nodes, const json_t *members)
+{
+	size_t n_voters = 0;
+	for (size_t i = 0; i < json_array_size(members); i++)
+		n_voters += json_get_bool(json_array_get(members, i), "voter", false);
+	if (nodes->n < n_voters && !a->all)
+		return err_set(&a->err, MOSAIC_E_INVAL,
+			       "the coordinator has %zu voters, but --namesrv lists only %u. List "
+			       "every NameServer, or add --all to remove the others",
+			       n_voters, nodes->n);
+	EACH_NODE(nodes, node)
+		if (refresh(a, node) && !has_state(node, "unformed") &&
+		    !find_member(members, self_of(node)))
+			return err_set(&a->err, MOSAIC_E_INVAL,
+				       "%s has data, but is not a member of this coordinator. Stop "
+				       "that NameServer, empty its coordinator directory, and "
+				       "start it again", node->address);
+	return 0;
+}
+
+static bool is_formed(struct admin *a, struct coordinator_nodes *nodes, const json_t *members)
+{
+	EACH_NODE(nodes, node) {
+		if (!refresh(a, node) || !is_working(node))
+			return false;
+		const json_t *member = find_member(members, self_of(node));
+		bool has_moved =
+			strcmp(text_of(member, "address"), text_of(self_of(node), "address")) != 0;
+		if (!json_get_bool(member, "voter", false) || (has_moved && nodes->n > 1))
+			return false;
+	}
+	return json_array_size(members) == nodes->n;
+}
+
+static int change_members(struct admin *a, struct coordinator_nodes *nodes, json_t *wanted,
+			  struct coordinator_node *leader)
+{
+	const struct timespec pause = { .tv_nsec = FORM_PAUSE_NS };
+	bool is_checked = false;
+	for (time_t end = time(NULL) + FORM_SECONDS; time(NULL) < end; nanosleep(&pause, NULL)) {
+		if (!find_leader(a, nodes, leader))
+			continue;
+		json_t *members = json_object_get(leader->status, "members");
+		if (!is_checked && check_change(a, nodes, members) != 0)
+			return MOSAIC_E_INVAL;
+		is_checked = true;
+		if (is_formed(a, nodes, members)) {
+			admin_say(a, "the coordinator has %u voter%s, and its leader is %s",
+				  nodes->n, nodes->n == 1 ? "" : "s", leader->address);
+			return 0;
+		}
+		if (send_members(a, leader->address, wanted) != 0 && a->code != 0 &&
+		    a->code != RES_CONTROLLER_NOT_LEADER)
+			return MOSAIC_E_IO;
+	}
+	return err_set(&a->err, MOSAIC_E_TIMEOUT, "%s",
+		       is_checked ? "not all NameServers became voters. Check that they can reach "
+				    "each other's coordinator addresses, and repeat the command"
+				  : "the coordinator has no leader. Start a majority of its "
+				    "voters. If their data is lost, empty the coordinator "
+				    "directories of all NameServers and repeat the command");
+}
+
+static int form(struct admin *a, struct coordinator_nodes *nodes)
+{
+	struct coordinator_node leader = { .status = NULL };
+	json_t *wanted = json_array();
+	int rc = collect_members(a, nodes, wanted);
+	if (rc == 0)
+		rc = bootstrap_if_empty(a, nodes);
+	if (rc == 0)
+		rc = change_members(a, nodes, wanted, &leader);
+	json_decref(leader.status);
+	json_decref(wanted);
+	return rc;
+}
+
+/* ---- records ---- */
+
+static void add_replicas(struct table *t, const json_t *group, const char *list, bool is_in_sync)
+{
+	const json_t *replicas = json_object_get(group, list);
+	for (size_t i = 0; i < json_array_size(replicas); i++) {
+		const json_t *replica = json_array_get(replicas, i);
+		int64_t id = json_get_i64(replica, "brokerId", 0);
+		table_row(t);
+		table_str(t, text_of(replica, "brokerName"));
+		table_i64(t, id);
+		table_str(t, text_of(replica, "brokerAddress"));
+		table_str(t, id == json_get_i64(group, "masterBrokerId", 0) ? "master" : "slave");
+		table_str(t, is_in_sync ? "yes" : "no");
+		table_str(t, json_get_bool(replica, "alive", false) ? "yes" : "no");
+	}
+}
+
+static int show_groups(struct admin *a, const struct coordinator_node *leader)
+{
+	static const char *const columns[] = { "broker",  "replica",   "address", "role",
+					       "in_sync", "connected", NULL };
+	struct admin_answer answer = { .body = BUF_INIT };
+	json_t *names = a->broker ? json_pack("[s]", a->broker)
+				  : json_incref(json_object_get(leader->status, "groups"));
+	char *text = json_dumps(names, JSON_COMPACT);
+	int rc = admin_ask(a, leader->address, REQ_CONTROLLER_GET_SYNC_STATE_DATA, NULL,
+			   slice_str(text), &answer);
+	json_t *root = rc == 0 ? json_read(buf_slice(&answer.body), &a->err) : NULL, *group;
+	const char *name;
+	struct table t;
+	free(text);
+	json_decref(names);
+	buf_free(&answer.body);
+	if (!root)
+		return MOSAIC_E_IO;
+	table_init(&t, columns);
+	json_object_foreach (json_object_get(root, "replicasInfoTable"), name, group) {
+		add_replicas(&t, group, "inSyncReplicas", true);
+		add_replicas(&t, group, "notInSyncReplicas", false);
+	}
+	table_sort(&t);
+	admin_show(a, &t);
+	json_decref(root);
+	return 0;
+}
+
+/* id NULL: deletes the whole record. */
+static int forget(struct admin *a, const char *leader, const char *name, const char *id)
+{
+	const char *const fields[] = { "brokerName", name, id ? "brokerControllerIdsToClean" : NULL,
+				       id, NULL };
+	int rc = admin_tell(a, leader, REQ_CLEAN_BROKER_DATA, fields);
+	if (rc == 0 && id)
+		admin_say(a, "removed replica %s from the record of %s", id, name);
+	else if (rc == 0)
+		admin_say(a, "deleted the record of %s", name);
+	return rc;
+}
+
+static int run_at_leader(struct admin *a, struct coordinator_nodes *nodes, char **args)
+{
+	struct coordinator_node leader = { .status = NULL };
+	int rc = MOSAIC_E_AGAIN;
+	err_set(&a->err, rc, "the coordinator has no leader; try again");
+	if (find_leader(a, nodes, &leader))
+		rc = args[1] ? forget(a, leader.address, args[1], args[2])
+			     : show_groups(a, &leader);
+	json_decref(leader.status);
+	return rc;
+}
+
+bool admin_is_coordinator_command(char **args, int n_args)
+{
+	static const char *const verbs[] = { "status", "form", "groups", "delete-record",
+					     "remove-replica" };
+	static const int counts[] = { 1, 1, 1, 2, 3 };
+	for (size_t i = 0; i < ARRAY_LEN(verbs); i++)
+		if (n_args == counts[i] && strcmp(args[0], verbs[i]) == 0)
+			return n_args < 3 || args[2][0] != '\0';
+	return false;
+}
+
+int admin_coordinator(struct admin *a, char **args)
+{
+	struct coordinator_nodes nodes = { .n = 0 };
+	int rc;
+	if (admin_each_namesrv(a, add_node, &nodes) > (int)nodes.n)
+		rc = err_set(&a->err, MOSAIC_E_LIMIT, "--namesrv may list at most %u NameServers",
+			     nodes.n);
+	else if (strcmp(args[0], "status") == 0)
+		rc = show_status(a, &nodes);
+	else if (strcmp(args[0], "form") == 0)
+		rc = form(a, &nodes);
+	else
+		rc = run_at_leader(a, &nodes, args);
+	EACH_NODE(&nodes, node)
+		json_decref(node->status);
+	return rc;
+}
