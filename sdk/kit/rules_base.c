@@ -28,6 +28,9 @@ static void live(const struct trial *t, struct mosaic_kit *kit)
 	case MOSAIC_COORDINATOR:
 		life_of_coordinator(t, kit);
 		break;
+	case MOSAIC_AUTH:
+		life_of_auth(t, kit);
+		break;
 	case MOSAIC_HOOK:
 		life_of_hook(t, kit);
 		break;

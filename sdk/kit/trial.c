@@ -196,6 +196,8 @@ const struct rule *rules_of(uint32_t kind)
 		return balance_rules;
 	case MOSAIC_COORDINATOR:
 		return coordinator_rules;
+	case MOSAIC_AUTH:
+		return auth_rules;
 	case MOSAIC_HOOK:
 		return hook_rules;
 	case MOSAIC_FILTER:

@@ -10,6 +10,9 @@
 #include <unistd.h>
 
 #define DIRECTORY "\"store\": { \"dir\": \"data/store\" }"
+#define ACCESS_SECTION                                                                             \
+	"\n\t\"access\": { \"plugin\": \"@NAME@\", \"anonymous\": \"local\", "                     \
+	"\"secret\": \"replace-this-secret\" },"
 
 /* A kind that can be begun: KIND.c is its plugin. */
 static const struct kind {
@@ -20,6 +23,7 @@ static const struct kind {
 	{ "store", "\"store\": { \"plugin\": \"@NAME@\" }" },
 	{ "flush", DIRECTORY ",\n\t\t\"flush\": { \"plugin\": \"@NAME@\" }" },
 	{ "balance", DIRECTORY ",\n\t\t\"balance\": { \"plugin\": \"@NAME@\" }" },
+	{ "auth", DIRECTORY },
 	{ "hook", DIRECTORY ",\n\t\t\"hooks\": [{ \"plugin\": \"@NAME@\" }]" },
 	{ "coordinator", DIRECTORY },
 	{ "filter", DIRECTORY ",\n\t\t\"filters\": [{ \"plugin\": \"filter-tag\" }, "
@@ -64,6 +68,8 @@ static void fill_template(struct buf *out, const char *text, const struct kind *
 {
 	static const char a_name[] = "@NAME@", sections[] = "@SECTIONS@";
 	static const char transport[] = "@TRANSPORT@", coordinator[] = "@COORDINATOR@";
+	static const char access[] = "@ACCESS@", library[] = "@LIBRARY@";
+	bool is_auth = strcmp(kind->name, "auth") == 0;
 	for (const char *at; (at = strchr(text, '@')); text = at) {
 		buf_append(out, text, (size_t)(at - text));
 		if (strncmp(at, a_name, strlen(a_name)) == 0) {
@@ -81,6 +87,12 @@ static void fill_template(struct buf *out, const char *text, const struct kind *
 				buf_printf(out, ",\n\t\t\"coordinator\": { \"plugin\": \"%s\" }",
 					   name);
 			at += strlen(coordinator);
+		} else if (strncmp(at, access, strlen(access)) == 0) {
+			fill_template(out, is_auth ? ACCESS_SECTION : "", kind, name);
+			at += strlen(access);
+		} else if (strncmp(at, library, strlen(library)) == 0) {
+			buf_append_str(out, is_auth ? " -lnettle" : "");
+			at += strlen(library);
 		} else {
 			buf_append_byte(out, (uint8_t)*at++);
 		}

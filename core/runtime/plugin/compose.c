@@ -78,8 +78,8 @@ static void check_needs(const struct composition *c, const struct plugin_instanc
 				     "of Mosaic does not know (%u)", desc->name, need->kind);
 		else if (need->caps == 0 && !is_there(neighbour(c, need->kind)))
 			problems_add(problems, where,
-				     "%s requires a %s plugin, but none is configured",
-				     desc->name, kind);
+				     "%s requires %s %s plugin, but none is configured",
+				     desc->name, need->kind == MOSAIC_AUTH ? "an" : "a", kind);
 		else
 			check_caps(c, who, need->kind, need->caps, where, problems);
 	}

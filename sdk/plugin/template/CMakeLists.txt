@@ -4,7 +4,7 @@ cmake_minimum_required(VERSION 3.18)
 project(@NAME@ LANGUAGES C)
 find_package(MosaicPlugin 1.0 REQUIRED)
 enable_testing()
-mosaic_add_plugin(@NAME@ SOURCES @NAME@.c)
+mosaic_add_plugin(@NAME@ SOURCES @NAME@.c LIBS@LIBRARY@)
 add_test(NAME rules COMMAND ${MOSAIC_KIT_PROGRAM} $<TARGET_FILE:@NAME@>)
 add_test(NAME configuration COMMAND ${MOSAIC_PROGRAM} check mosaic.json
 	WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

@@ -6,13 +6,14 @@
 # If Mosaic is installed under a custom prefix: PKG_CONFIG_PATH=/prefix/lib/pkgconfig make
 sdk = $(shell pkg-config --variable=$(1) mosaic-plugin)
 CFLAGS ?= -O2 -g -Wall -Wextra
+LDLIBS +=@LIBRARY@
 MOSAIC ?= $(call sdk,mosaic)
 KIT ?= $(call sdk,kit)
 
 build/@NAME@.so: @NAME@.c
 	mkdir -p build
 	$(CC) -std=c11 -fPIC -fvisibility=hidden $(CFLAGS) $$(pkg-config --cflags mosaic-plugin) \
-		-shared -Wl,-z,defs -Wl,-z,now $(LDFLAGS) -o $@ $<
+		-shared -Wl,-z,defs -Wl,-z,now $(LDFLAGS) -o $@ $< $(LDLIBS)
 
 check: build/@NAME@.so
 	$(KIT) build/@NAME@.so
