@@ -3,6 +3,7 @@
  * Apache's as well.
  */
 #include "admin/admin.h"
+#include "admin/admin_access.h"
 #include "base/mem.h"
 #include "common/command.h"
 #include "common/moment.h"
@@ -43,6 +44,20 @@ static const char usage[] =
 	"  coordinator groups          list the replicas of each group with automatic failover\n"
 	"  coordinator remove-replica NAME ID  remove a stopped replica from a group's record\n"
 	"  coordinator delete-record NAME  delete a group's record once failover is turned off\n"
+	"  users                       list the users of access control\n"
+	"  user NAME                   show a user's rules\n"
+	"  create-user NAME            create a user and print a generated secret;\n"
+	"                              --type normal|super; --secret-file FILE reads the secret\n"
+	"                              from FILE instead, or from standard input if FILE is -\n"
+	"  update-user NAME            change a user: --type, --status enable|disable,\n"
+	"                              --secret-file FILE or --generate-secret\n"
+	"  delete-user NAME            delete a user and all of the user's rules\n"
+	"  set-rule USER RESOURCE ACTIONS  allow ACTIONS (such as Pub,Sub) on RESOURCE (such as\n"
+	"                              Topic:Orders), replacing the user's rule for RESOURCE;\n"
+	"                              --deny, --from CIDR,..., --policy custom|default\n"
+	"  delete-rule USER RESOURCE   delete a user's rule; --policy custom|default\n"
+	"  explain USER RESOURCE ACTIONS  show which rule decides a request; --from ADDRESS\n"
+	"  refusals                    list the requests that access control recently refused\n"
 	"Lag is computed from committed offsets; consumers usually commit every 5 s.\n"
 	"Options for all commands:\n"
 	"  --namesrv HOST:PORT   NameServer (default: 127.0.0.1:9876); separate several with ;\n"
@@ -75,6 +90,15 @@ static const struct admin_command commands[] = {
 	{ "resume", admin_resume, 1, true },
 	{ "trace", admin_trace, 1, false },
 	{ "dlq", admin_dlq, 1, false },
+	{ "users", admin_users, 0, false },
+	{ "user", admin_user, 1, false },
+	{ "create-user", admin_create_user, 1, true },
+	{ "update-user", admin_update_user, 1, true },
+	{ "delete-user", admin_delete_user, 1, true },
+	{ "set-rule", admin_set_rule, 3, true },
+	{ "delete-rule", admin_delete_rule, 2, true },
+	{ "explain", admin_explain, 3, false },
+	{ "refusals", admin_refusals, 0, false },
 	{ "coordinator", admin_coordinator, -1, true },
 };
 
@@ -141,8 +165,61 @@ static const struct option options[] = {
 	{ "dry-run", no_argument, NULL, 'd' },	     { "help", no_argument, NULL, 'h' },
 	{ "export", no_argument, NULL, 'e' },	     { "resend", required_argument, NULL, 'r' },
 	{ "trace-topic", required_argument, NULL, 'T' },
+	{ "type", required_argument, NULL, 'Y' },    { "status", required_argument, NULL, 'S' },
+	{ "policy", required_argument, NULL, 'P' },  { "from", required_argument, NULL, 'F' },
+	{ "deny", no_argument, NULL, 'D' },	     { "generate-secret", no_argument, NULL, 'G' },
+	{ "secret-file", required_argument, NULL, 'K' },
 	{ NULL, 0, NULL, 0 }
 };
+
+/* Sets *out to the word that equals `value`, ignoring case. Returns false if neither does. */
+static bool choose(const char **out, const char *value, const char *first, const char *second)
+{
+	struct mosaic_slice given = slice_str(value);
+	*out = slice_is_nocase(given, first) ? first : second;
+	return slice_is_nocase(given, *out);
+}
+
+/* Returns NULL if the value is valid, or else a text that states the valid values. */
+static const char *take_access_option(struct admin_access_options *o, int option, const char *value)
+{
+	switch (option) {
+	case 'Y':
+		return choose(&o->type, value, "Normal", "Super")
+			       ? NULL
+			       : "--type must be normal or super";
+	case 'S':
+		return choose(&o->status, value, "enable", "disable")
+			       ? NULL
+			       : "--status must be enable or disable";
+	case 'P':
+		return choose(&o->policy, value, "Custom", "Default")
+			       ? NULL
+			       : "--policy must be custom or default";
+	case 'F':
+		if (o->from)
+			return "--from must be given once, with commas between the addresses";
+		o->from = value;
+		return NULL;
+	case 'D': o->denies = true; return NULL;
+	case 'G': o->generates_secret = true; return NULL;
+	default: o->secret_file = value; return NULL;
+	}
+}
+
+/* Returns NULL if the options for access control fit the command, or else the problem. */
+static const char *check_access_options(const struct admin_access_options *o,
+					const struct admin_command *command)
+{
+	if (o->secret_file && o->generates_secret)
+		return "--secret-file and --generate-secret cannot be combined";
+	if (command->run == admin_update_user && !o->type && !o->status && !o->secret_file &&
+	    !o->generates_secret)
+		return "update-user requires --type, --status, --secret-file or --generate-secret";
+	if (o->from && command->run != admin_set_rule && command->run != admin_explain)
+		return "--from applies only to set-rule and explain";
+	return NULL;
+}
 
 /* NULL when it is fine, else what it must be. */
 static const char *take_option(struct admin *a, int option, const char *value)
@@ -186,7 +263,9 @@ static int parse(int argc, char **argv, struct admin *a, const struct admin_comm
 			return fputs(usage, stdout), 0;
 		if (o == '?')
 			return usage_error(argv[0], NULL);
-		const char *problem = take_option(a, o, optarg);
+		const char *problem = strchr("YSPFDGK", o)
+					      ? take_access_option(&a->access, o, optarg)
+					      : take_option(a, o, optarg);
 		if (problem)
 			return usage_error(argv[0], "%s, not \"%s\"", problem, optarg);
 	}
@@ -206,6 +285,9 @@ static int parse(int argc, char **argv, struct admin *a, const struct admin_comm
 		return usage_error(argv[0],
 				   "%s requires %d argument(s), but got %d", (*command)->name,
 				   (*command)->n_args, argc - optind - 1);
+	const char *misfit = check_access_options(&a->access, *command);
+	if (misfit)
+		return usage_error(argv[0], "%s", misfit);
 	if (a->is_dry && (*command)->acts_at_once)
 		return usage_error(argv[0], "%s does not support --dry-run; nothing was changed",
 				   (*command)->name);

@@ -25,6 +25,13 @@ struct admin_broker {
 	bool is_silent; /* it is not asked again */
 };
 
+/* The options of the subcommands for access control. NULL: the option was not given. */
+struct admin_access_options {
+	const char *type, *status, *policy; /* spelled as in the protocol, such as "Super" */
+	const char *secret_file, *from;
+	bool generates_secret, denies;
+};
+
 struct admin {
 	struct mosaic_client *client;
 	const char *namesrv; /* one, or several with ; between them */
@@ -34,6 +41,7 @@ struct admin {
 	const char *resend, *trace_topic; /* --resend group|topic, --trace-topic */
 	bool exports;               /* --export */
 	int64_t to_ms;              /* --to as a moment */
+	struct admin_access_options access;
 	const char *broker;         /* --broker NAME or ADDRESS, NULL: all */
 	struct admin_broker *brokers; /* of the NameServers, filled by admin_brokers() */
 	uint32_t n_brokers;

@@ -7,6 +7,7 @@
 #include "node/kv_file.h"
 #include "node/options.h"
 #include "plugin/probe.h"
+#include "server/trial_access.h"
 #include "server/trial_files.h"
 #include "server/trial_port.h"
 #include "server/trial_store.h"
@@ -45,7 +46,6 @@ static int create_once(void *creation, struct buf *out, struct mosaic_error *err
 	case MOSAIC_FILTER: CREATE_AND_DESTROY(filter); break;
 	case MOSAIC_HOOK: CREATE_AND_DESTROY(hook); break;
 	case MOSAIC_COORDINATOR: CREATE_AND_DESTROY(coordinator); break;
-	case MOSAIC_AUTH: CREATE_AND_DESTROY(auth); break;
 	default: break;
 	}
 	return rc;
@@ -172,7 +172,7 @@ static void try_all(const struct mosaic_host *host, const struct config *config,
 	try_plugin(host, &config->namesrv.coordinator, notes != NULL, "namesrv.coordinator",
 		   problems);
 	try_hooks(host, &config->namesrv.hooks, notes != NULL, "namesrv", problems);
-	try_plugin(host, &config->access.auth, notes != NULL, "access", problems);
+	trial_access(host, &config->access, problems, notes);
 	if (notes)
 		trial_files(config, problems, notes);
 	if (config->has_namesrv && notes) {

@@ -1,0 +1,28 @@
+/* The subcommands of `mosaic admin` for access control. Like all subcommands, each returns 0 or a
+ * negative error with a->err set. */
+#ifndef TOOLS_ADMIN_ACCESS_H
+#define TOOLS_ADMIN_ACCESS_H
+
+#include "admin/admin.h"
+
+/* ---- admin_users.c: changes, which go to the master of each broker ---- */
+
+int admin_create_user(struct admin *a, char **args);
+int admin_update_user(struct admin *a, char **args);
+int admin_delete_user(struct admin *a, char **args);
+int admin_set_rule(struct admin *a, char **args);
+int admin_delete_rule(struct admin *a, char **args);
+
+/* ---- admin_access.c: queries ---- */
+
+int admin_users(struct admin *a, char **args);
+int admin_user(struct admin *a, char **args);
+int admin_explain(struct admin *a, char **args);
+int admin_refusals(struct admin *a, char **args);
+
+/* Sends a query for users or policies. Returns the response, which is JSON null if the result is
+ * empty. Returns NULL with a->err set if the query failed. The caller owns the response. */
+json_t *admin_query_users(struct admin *a, const struct admin_broker *b, int32_t code,
+			  const char *field, const char *value);
+
+#endif
