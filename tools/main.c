@@ -22,6 +22,8 @@ static const struct command commands[] = {
 	{ "produce", cmd_produce, "send messages" },
 	{ "consume", cmd_consume, "receive messages" },
 	{ "admin", cmd_admin, "inspect and administer a cluster: topics, groups, offsets" },
+	{ "health", cmd_health, "check whether one process is live, ready and writable" },
+	{ "doctor", cmd_doctor, "list the problems of a running cluster, and how to fix them" },
 	{ "promote", cmd_promote, "promote a slave to master" },
 	{ "bench", cmd_bench, "benchmark producing, consuming or end-to-end latency" },
 	{ "store", cmd_store, "inspect, verify or repair the store of a stopped broker" },

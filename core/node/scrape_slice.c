@@ -29,6 +29,14 @@ static const struct {
 } figures[] = {
 	{ "mosaicAccessRefused", METRIC_ACCESS_REFUSED, 1 },
 	{ "mosaicAccessReported", METRIC_ACCESS_REPORTED, 1 },
+	{ "mosaicCoordinatorReachable", METRIC_FAILOVER_COORDINATOR, 1 },
+	{ "mosaicRecordMissing", METRIC_FAILOVER_RECORD_MISSING, 1 },
+	{ "mosaicInSyncSetSize", METRIC_FAILOVER_IN_SYNC, 1 },
+	{ "mosaicInSyncSetMinimum", METRIC_FAILOVER_IN_SYNC_MINIMUM, 1 },
+	{ "mosaicIsElectable", METRIC_FAILOVER_ELECTABLE, 1 },
+	{ "mosaicGroupHasMaster", METRIC_FAILOVER_HAS_MASTER, 1 },
+	{ "mosaicMasterlessMillis", METRIC_FAILOVER_MASTERLESS, 1000 },
+	{ "mosaicElectionsWon", METRIC_FAILOVER_ELECTIONS, 1 },
 };
 
 static void add_figure(void *out, const char *key, int64_t value)
@@ -89,6 +97,8 @@ static bool step_replication(struct monitored *s, struct samples *out)
 	samples_add(out, METRIC_REPLICATION_RECEIVED, (double)status.n_received, NULL);
 	samples_add(out, METRIC_TERM, (double)s->broker->replication.roster.log_term, NULL);
 	samples_add(out, METRIC_RELAYED, (double)s->broker->relay.n_relayed, NULL);
+	if (s->broker->replication.has_replica && s->broker->config.failover.is_enabled)
+		failover_info(s->broker, add_figure, out);
 	if (!is_master)
 		return false;
 	samples_add(out, METRIC_REPLICAS_IN_SYNC, status.counted, NULL);

@@ -11,6 +11,7 @@ endfunction()
 
 file(GLOB_RECURSE examples CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/examples
 	${CMAKE_SOURCE_DIR}/examples/*.json)
+list(FILTER examples EXCLUDE REGEX ^monitoring/) # a Grafana dashboard
 foreach(example ${examples})
 	string(REGEX REPLACE "[.]json$" "" name ${example})
 	string(REPLACE "/" "_" name ${name})
@@ -53,7 +54,7 @@ cli_test(no_file "cannot read no-such.json: No such file or directory" run no-su
 cli_test(no_nameserver "connection refused. Check that a NameServer is running there"
 	produce T x --namesrv 127.0.0.1:1)
 
-foreach(command run init check convert plugins produce consume admin promote bench store)
+foreach(command run init check convert plugins produce consume admin promote health doctor bench store)
 	cli_test(help_${command} "^usage: mosaic ${command} " help ${command})
 endforeach()
 # 2: the command line is wrong; 1: it was right and did not work.

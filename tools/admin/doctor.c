@@ -107,6 +107,7 @@ json_t *doctor_findings(struct admin *a)
 	if (check_namesrvs(&d)) {
 		ADMIN_EACH_BROKER(a, b)
 			check_broker_name(&d, b->name);
+		doctor_check_groups(&d);
 	}
 	json_decref(a->warnings);
 	a->warnings = warnings;

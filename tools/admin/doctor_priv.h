@@ -25,5 +25,7 @@ void doctor_fix_on(struct doctor *d, const char *address, const char *const *wor
 
 /* Checks all replicas of one broker name (doctor_brokers.c). */
 void doctor_check_replicas(struct doctor *d, const struct survey *s);
+/* Checks all consumer groups (doctor_groups.c). */
+void doctor_check_groups(struct doctor *d);
 
 #endif

@@ -19,6 +19,8 @@ int cmd_bench(int argc, char **argv);
 int cmd_check(int argc, char **argv);
 int cmd_consume(int argc, char **argv);
 int cmd_convert(int argc, char **argv);
+int cmd_doctor(int argc, char **argv);
+int cmd_health(int argc, char **argv);
 int cmd_init(int argc, char **argv);
 int cmd_plugins(int argc, char **argv);
 int cmd_produce(int argc, char **argv);

@@ -169,6 +169,30 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 	[METRIC_RELAYED] = {
 		"mosaic_relayed_requests_total", TYPE_COUNTER, "",
 		"Requests that this slave has passed on to its master" },
+	[METRIC_FAILOVER_COORDINATOR] = {
+		"mosaic_failover_coordinator_reachable", TYPE_GAUGE, "",
+		"1 if the replica can reach the coordinator" },
+	[METRIC_FAILOVER_RECORD_MISSING] = {
+		"mosaic_failover_record_missing", TYPE_GAUGE, "",
+		"1 if the coordinator has no record of the replica group" },
+	[METRIC_FAILOVER_IN_SYNC] = {
+		"mosaic_failover_in_sync_replicas", TYPE_GAUGE, "",
+		"Members of the in-sync set, including the master" },
+	[METRIC_FAILOVER_IN_SYNC_MINIMUM] = {
+		"mosaic_failover_in_sync_replicas_minimum", TYPE_GAUGE, "",
+		"Smallest allowed size of the in-sync set" },
+	[METRIC_FAILOVER_ELECTABLE] = {
+		"mosaic_failover_electable", TYPE_GAUGE, "",
+		"1 if this replica may be elected master" },
+	[METRIC_FAILOVER_HAS_MASTER] = {
+		"mosaic_failover_has_master", TYPE_GAUGE, "",
+		"1 if this replica is the master or is in contact with the master" },
+	[METRIC_FAILOVER_MASTERLESS] = {
+		"mosaic_failover_masterless_seconds", TYPE_GAUGE, "",
+		"Time since this replica lost its master, or 0" },
+	[METRIC_FAILOVER_ELECTIONS] = {
+		"mosaic_failover_elections_won_total", TYPE_COUNTER, "",
+		"Elections that this replica has won since the process started" },
 	[METRIC_NAMESRV_BROKERS] = {
 		"mosaic_namesrv_brokers", TYPE_GAUGE, "role",
 		"Registered brokers" },

@@ -1,0 +1,143 @@
+# Alert rules for Mosaic. Adjust the thresholds to your workload.
+groups:
+  - name: mosaic
+    rules:
+      - alert: MosaicDown
+        expr: >-
+          up{job="mosaic"} == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "The Mosaic process at {{ $labels.instance }} does not respond."
+          description: "Start the process, or check its http section."
+      - alert: MosaicCoreThreadBlocked
+        expr: >-
+          mosaic_live == 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The core thread of {{ $labels.node_id }} at {{ $labels.instance }} is blocked."
+          description: "The log event core_thread_blocked names the cause. Restart the process if the thread stays blocked."
+      - alert: MosaicNotWritable
+        expr: >-
+          max by (cluster, node_id) (mosaic_writable) == 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "No replica of {{ $labels.node_id }} accepts messages."
+          description: "Run mosaic doctor for the reason."
+      - alert: MosaicNotReady
+        expr: >-
+          mosaic_ready == 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.node_id }} at {{ $labels.instance }} is not ready."
+          description: "Run mosaic health on that machine for the reason."
+      - alert: MosaicPluginFailed
+        expr: >-
+          mosaic_loaded_plugin_failed == 1
+        labels:
+          severity: critical
+        annotations:
+          summary: "The plugin {{ $labels.plugin }} of {{ $labels.node_id }} at {{ $labels.instance }} has failed."
+          description: "Fix the cause that the log gives, then restart the process."
+      - alert: MosaicDiskNearlyFull
+        expr: >-
+          1 - mosaic_disk_free_bytes / mosaic_disk_size_bytes > 0.8
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The disk of {{ $labels.node_id }} at {{ $labels.instance }} is more than 80% full."
+          description: "Enlarge the disk, or shorten retention.time."
+      - alert: MosaicSendsRefused
+        expr: >-
+          sum by (instance, node_id, response_code) (rate(mosaic_requests_refused_total{request_code=~"send_.*"}[5m])) > 0.1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.node_id }} at {{ $labels.instance }} responds to sends with {{ $labels.response_code }}."
+          description: "Set the log level to debug to see the client and the reason of each refusal."
+      - alert: MosaicConsumerLagOld
+        expr: >-
+          max by (cluster, consumer_group, topic) (rocketmq_consumer_lag_latency_milliseconds{is_system="false"} and on (instance, node_id) mosaic_broker_is_master == 1) > 300000
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The group {{ $labels.consumer_group }} is more than 5 minutes behind in {{ $labels.topic }}."
+          description: "Run mosaic admin group with the group's name to see its members and queues."
+      - alert: MosaicDeadLetters
+        expr: >-
+          sum by (cluster, consumer_group) (increase(rocketmq_send_to_dlq_messages_total[10m])) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The group {{ $labels.consumer_group }} has new dead letters."
+          description: "Run mosaic admin dlq with the group's name to list them."
+      - alert: MosaicNoCopy
+        expr: >-
+          mosaic_replication_unprotected == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The master {{ $labels.node_id }} at {{ $labels.instance }} acknowledges messages that no slave has copied."
+          description: "Start a slave, or check the slave's log."
+      - alert: MosaicReplicationLag
+        expr: >-
+          mosaic_replication_lag_bytes > 64 * 1024 * 1024
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Replication of {{ $labels.node_id }} at {{ $labels.instance }} is more than 64 MiB behind."
+          description: "Check the slave's disk and network."
+      - alert: MosaicFailoverUnavailable
+        expr: >-
+          mosaic_failover_coordinator_reachable == 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.node_id }} at {{ $labels.instance }} cannot reach the coordinator, so automatic failover is not possible."
+          description: "Start a majority of the NameServers."
+      - alert: MosaicSlowSyncs
+        expr: >-
+          histogram_quantile(0.99, rate(mosaic_sync_duration_seconds_bucket[5m])) > 1
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The slowest syncs of {{ $labels.node_id }} at {{ $labels.instance }} take more than a second."
+          description: "Check the disk's load and health."
+      - alert: MosaicCoreThreadBusy
+        expr: >-
+          rate(mosaic_event_loop_busy_seconds_total[5m]) > 0.9
+        for: 10m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The core thread of {{ $labels.node_id }} at {{ $labels.instance }} is more than 90% busy."
+          description: "Move topics to another broker."
+      - alert: MosaicDamagedMessages
+        expr: >-
+          mosaic_damaged_messages > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.node_id }} at {{ $labels.instance }} has found damaged messages."
+          description: "Check the disk, then run mosaic doctor."
+      - alert: MosaicCertificateExpires
+        expr: >-
+          {__name__=~"mosaic_(http|plugin_tls)_certificate_expiry_timestamp_seconds"} < time() + 14 * 86400
+        labels:
+          severity: warning
+        annotations:
+          summary: "A certificate of {{ $labels.instance }} expires in less than 14 days."
+          description: "Replace the certificate files, then send SIGHUP to the process."

@@ -1,0 +1,81 @@
+/* mosaic doctor: prints the findings of doctor.h. */
+#include "admin/doctor.h"
+#include "common/command.h"
+#include "common/output.h"
+#include <getopt.h>
+#include <stdlib.h>
+
+static const char usage[] =
+	"usage: mosaic doctor [options]\n"
+	"Inspects a running cluster and lists its problems, most serious first. Each problem has\n"
+	"a command that fixes it or shows more details. The doctor itself changes nothing.\n"
+	"  --namesrv HOST:PORT   NameServer (default: 127.0.0.1:9876); separate several with ;\n"
+	"  --json                print the problems as a JSON array\n"
+	"Exit status: 0 no problems, or only notices; 1 a critical problem or a warning;\n"
+	"2 invalid command line.\n";
+
+static const char *member(const json_t *finding, const char *name)
+{
+	return json_string_value(json_object_get(finding, name));
+}
+
+static void print_findings(const struct admin *a, const json_t *findings)
+{
+	for (size_t i = 0; i < json_array_size(findings); i++) {
+		const json_t *f = json_array_get(findings, i);
+		printf("%s%s: %s (%s)\n  %s\n  $ %s\n", i > 0 ? "\n" : "", member(f, "severity"),
+		       member(f, "subject"), member(f, "check"), member(f, "text"),
+		       member(f, "fix"));
+	}
+	if (json_array_size(findings) == 0)
+		printf("No problems found in %u broker%s.\n", a->n_brokers,
+		       a->n_brokers == 1 ? "" : "s");
+}
+
+/* Returns the exit status, or a negative number if the command should run. */
+static int parse(int argc, char **argv, struct admin *a)
+{
+	static const struct option options[] = { { "namesrv", required_argument, NULL, 'n' },
+						 { "json", no_argument, NULL, 'j' },
+						 { "help", no_argument, NULL, 'h' },
+						 { NULL, 0, NULL, 0 } };
+	for (int o; (o = getopt_long(argc, argv, "n:jh", options, NULL)) != -1;) {
+		if (o == 'h')
+			return fputs(usage, stdout), 0;
+		if (o == '?')
+			return usage_error(argv[0], NULL);
+		if (o == 'j')
+			a->as_json = true;
+		else if (is_namesrv_list(optarg))
+			a->namesrv = optarg;
+		else
+			return usage_error(argv[0], NAMESRV_FAULT ", not \"%s\"", optarg);
+	}
+	if (optind < argc)
+		return usage_error(argv[0], "unexpected argument \"%s\"", argv[optind]);
+	return -1;
+}
+
+int cmd_doctor(int argc, char **argv)
+{
+	struct admin a = { .namesrv = NAMESRV_DEFAULT, .err = ERR_INIT };
+	int rc = parse(argc, argv, &a);
+	if (rc >= 0)
+		return rc;
+	if (connect_client(a.namesrv, NULL, NULL, &a.client, &a.err) != 0) {
+		output_error(argv[0], a.err.text);
+		mosaic_client_destroy(&a.client);
+		return 1;
+	}
+	json_t *findings = doctor_findings(&a);
+	const char *worst = member(json_array_get(findings, 0), "severity");
+	rc = worst && strcmp(worst, "notice") != 0;
+	if (a.as_json)
+		output_json(findings, JSON_INDENT(2));
+	else
+		print_findings(&a, findings);
+	json_decref(findings);
+	mosaic_client_destroy(&a.client);
+	free(a.brokers);
+	return rc;
+}

@@ -1,0 +1,56 @@
+/* The checks of `mosaic doctor` for consumer groups. */
+#include "admin/admin_summary.h"
+#include "admin/doctor_priv.h"
+#include <inttypes.h>
+
+#define OLD_LAG_MS (INT64_C(5) * 60 * 1000)
+
+static void check_lag(struct doctor *d, const char *group, const json_t *row)
+{
+	int64_t lag = json_get_i64(row, "lag", 0), age_ms = json_get_i64(row, "age_ms", 0);
+	if (lag > 0 && json_get_i64(row, "members", 0) == 0) {
+		doctor_report(d, age_ms >= OLD_LAG_MS ? SEVERITY_WARNING : SEVERITY_NOTICE,
+			      "group_without_members", group,
+			      "The consumer group has no connected members, and its lag is %" PRId64
+			      ". Start a consumer, or delete the group if it is no longer used.",
+			      lag);
+		doctor_fix(d, WORDS("mosaic", "admin", "group", group));
+	} else if (lag > 0 && age_ms >= OLD_LAG_MS) {
+		doctor_report(d, SEVERITY_WARNING, "group_behind", group,
+			      "The consumer group's lag is %" PRId64 ", and its oldest unconsumed "
+			      "message is %" PRId64 " minutes old. Look for a queue that does not "
+			      "advance, or add consumers.", lag, age_ms / 60000);
+		doctor_fix(d, WORDS("mosaic", "admin", "group", group));
+	}
+}
+
+static void check_group(struct doctor *d, const json_t *row)
+{
+	const char *group = json_string_value(json_object_get(row, "group"));
+	int64_t n_dead = json_get_i64(row, "dead_letters", 0);
+	if (!group)
+		return;
+	if (json_get_bool(row, "subscriptions_differ", false)) {
+		doctor_report(d, SEVERITY_WARNING, "subscriptions_differ", group,
+			      "The members of the consumer group have different subscriptions, so "
+			      "the group can skip messages. Give all members the same topics and "
+			      "filters.");
+		doctor_fix(d, WORDS("mosaic", "admin", "group", group));
+	}
+	check_lag(d, group, row);
+	if (n_dead > 0) {
+		doctor_report(d, SEVERITY_NOTICE, "dead_letters", group,
+			      "The consumer group's dead-letter topic holds %" PRId64
+			      " message%s. Fix the cause of the failures, then resend the "
+			      "messages.", n_dead, n_dead == 1 ? "" : "s");
+		doctor_fix(d, WORDS("mosaic", "admin", "dlq", group, "--resend", "group"));
+	}
+}
+
+void doctor_check_groups(struct doctor *d)
+{
+	json_t *rows = admin_summarize_groups(d->admin, NULL);
+	for (size_t i = 0; i < json_array_size(rows); i++)
+		check_group(d, json_array_get(rows, i));
+	json_decref(rows);
+}
