@@ -80,6 +80,8 @@ file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/*.md)
 list(FILTER pages EXCLUDE REGEX writing-plugins) # tests/plugins/new runs it, with what it builds
 list(FILTER pages EXCLUDE REGEX "/security[.]md$")
 list(FILTER pages EXCLUDE REGEX docs/failover) # tests/failover/manual runs it on a cluster
+mosaic_run(cli_security fault COMMAND tests/cli/security $<TARGET_FILE:mosaic> docs/security.md)
+mosaic_label(fault mosaic_program)
 if(NOT MOSAIC_SANITIZE) # its program is compiled as users do it, which a sanitizer's library forbids
 	list(APPEND pages README.md)
 endif()
