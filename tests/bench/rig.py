@@ -184,6 +184,8 @@ class SecuredPeer(Peer):
                 f.write(f'{step}Enabled=true\n{step}MetadataProvider='
                         f'{package}.{step}.provider.Local{step.title()}MetadataProvider\n')
             f.write(f'initAuthenticationUser={json.dumps(admin)}\n')
+            # `mosaic bench` fails if a broker that is still warming up refuses sends as busy.
+            f.write('waitTimeMillsInSendQueue=30000\nosPageCacheBusyTimeOutMills=30000\n')
         self.environment['BROKER_KEYS'] = names.keys
         self.client = dict(os.environ, MOSAIC_CREDENTIALS=names.keys + '/admin.credentials',
                            MOSAIC_TLS_TRUST=names.keys + '/ca.pem')
