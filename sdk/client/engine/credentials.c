@@ -72,6 +72,7 @@ int32_t mosaic_client_use_credentials(struct mosaic_client *client,
 		c->security_token = mem_strdup(given.security_token);
 		c->signer.security_token = slice_str(c->security_token);
 	}
+	ASSERT(given.secret_key);
 	hmac_sha1_set_key(&c->keyed, strlen(given.secret_key), (const uint8_t *)given.secret_key);
 	client->engine.signer = &c->signer;
 	return 0;
