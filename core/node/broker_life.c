@@ -151,6 +151,11 @@ static void stopped(struct mosaic_req *step)
 	life->locks = locks_create(host_of(life));
 	locks_swap(life->locks, life->service.broker->tables.locks);
 	life->config.session = life->service.config.session;
+	if (log_is_broken(life->service.log)) {
+		/* A failed log may have lost acknowledged bytes, as after a power cut (rule F5). */
+		life->config.session.incarnation = 0;
+		memset(life->config.session.inherited, 0, sizeof(life->config.session.inherited));
+	}
 	life->config.restored_to = life->service.config.restored_to;
 	life->config.has_just_offered = life->service.config.has_just_offered;
 	life->config.relays_until_ns = life->service.config.relays_until_ns;

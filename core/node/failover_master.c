@@ -1,5 +1,4 @@
 /* A master under a group record: maintains the in-sync set, and steps down when it is replaced. */
-#include "base/err.h"
 #include "node/failover_priv.h"
 #include <inttypes.h>
 
@@ -162,25 +161,33 @@ static void adjust_fence(struct broker_service *n)
 		fence_set(&r->fence, state, &n->handler);
 }
 
-bool failover_master_step(struct broker_service *n)
+static void maintain_record(struct broker_service *n)
 {
 	struct failover *f = failover_of(n);
 	struct slave_link links[GROUP_RECORD_MAX_REPLICAS];
+	struct in_sync_view view = view_of(n, links);
+	struct group_record next = *view.record;
+	bool may_swap = failover_may_swap(n), has_changes = false;
+	/* The set must not change before the record is saved (rule F2). A resignation does not wait
+	 * for that, because the disk may be its cause. */
+	if (f->memory.is_saved) {
+		log_set(n);
+		in_sync_update(&f->in_sync, &view);
+		has_changes = require_set(n, &view) && may_swap &&
+			      in_sync_propose(&f->in_sync, &view, &next);
+	}
+	if ((failover_resign_step(n, &view, &next) || has_changes) && may_swap)
+		failover_swap(n, &next);
+}
+
+bool failover_master_step(struct broker_service *n)
+{
+	const struct failover *f = failover_of(n);
 	if (is_replaced(n)) {
 		step_down(n);
 		return false;
 	}
-	/* A member must not stop counting before the disk has the record that removes it. */
-	if (f->memory.is_saved) {
-		struct in_sync_view view = view_of(n, links);
-		struct group_record next = *view.record;
-		log_set(n);
-		in_sync_update(&f->in_sync, &view);
-		bool may_swap = require_set(n, &view) && failover_may_swap(n);
-		bool has_changes = may_swap && in_sync_propose(&f->in_sync, &view, &next);
-		if ((failover_resign_step(n, &view, &next) || has_changes) && may_swap)
-			failover_swap(n, &next);
-	}
+	maintain_record(n);
 	adjust_fence(n);
 	return f->resignation.paused_ns != 0 ||
 	       (f->in_sync.n_joiners > 0 && failover_has_coordinator(n));

@@ -1,5 +1,4 @@
 /* A slave under a group record: enters itself, watches the master, follows it or stands. */
-#include "base/num.h"
 #include "node/failover_priv.h"
 
 /* An elected master reopens before it serves, which can take longer than one timeout. */
@@ -76,7 +75,7 @@ static enum master_state observe_master(struct broker_service *n, uint64_t perio
 		return MASTER_NONE;
 	bool copies = is_linked(n, &link);
 	if (copies) {
-		w->heard_ns = num_max((int64_t)w->heard_ns, (int64_t)link.level_ns);
+		w->heard_ns = link.level_ns > w->heard_ns ? link.level_ns : w->heard_ns;
 		roster_follow(&n->replication.roster, record->term);
 		roster_set_epoch_before(&n->replication.roster, record->epoch - 1);
 	}
@@ -87,7 +86,7 @@ static enum master_state observe_master(struct broker_service *n, uint64_t perio
 	bool has_answered = view.state == PEER_ANSWERED && view.report.store == master->store;
 	if (has_answered && view.report.leads_term == record->term) {
 		w->was_heard = true;
-		w->heard_ns = num_max((int64_t)w->heard_ns, (int64_t)view.asked_ns);
+		w->heard_ns = view.asked_ns > w->heard_ns ? view.asked_ns : w->heard_ns;
 		follow(n, master, &view.report);
 	} else if (has_answered && view.report.incarnation != member->incarnation &&
 		   view.asked_ns > w->heard_ns) {

@@ -8,11 +8,7 @@
 #include "metadata/earlier_life.h"
 #include "node/replication_priv.h"
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
-
-/* A promoted slave repeats its claim with every roll call, and then reopens and registers. */
-#define CANDIDATE_SILENCE_NS (5 * ROLL_ANSWER_NS)
 
 /* RocketMQ's masters cannot say where two logs have parted: what can be seen is looked at here. */
 static const char *why_not_follow(const struct broker_service *n, const struct master_log *master)
@@ -24,12 +20,6 @@ static const char *why_not_follow(const struct broker_service *n, const struct m
 		       "mappedFileSizeCommitLog and start with an empty store";
 	return master->has_parted ? "the master's commit log is shorter than this slave's: start "
 		"the slave with an empty store" : NULL;
-}
-
-static bool awaits_candidate(const struct replication *r)
-{
-	return r->candidate.address[0] != '\0' &&
-	       !(r->look.address && strcmp(r->look.address, r->candidate.address) == 0);
 }
 
 static void master_known(void *ctx, const struct master_log *master)
@@ -46,7 +36,7 @@ static void master_known(void *ctx, const struct master_log *master)
 	r->why_not = why;
 	replica_set_classic(&r->replica, master->is_classic, master->begin);
 	r->candidate.has_master = !why;
-	replica_follow(&r->replica, why || awaits_candidate(r) ? NULL : r->ha_address);
+	replica_follow(&r->replica, why || candidate_wait_is_active(r) ? NULL : r->ha_address);
 	slave_progress_update(n);
 }
 
@@ -120,55 +110,6 @@ void following_master_opens(struct roll_call *rc, struct mosaic_slice address)
 	replica_follow(&r->replica, r->ha_address);
 }
 
-/* The candidate relies on the log end that this slave is about to report. If the slave kept
- * confirming writes, the old master could acknowledge some that the candidate lacks. */
-void following_promotion_begins(struct roll_call *rc, struct mosaic_slice address)
-{
-	struct broker_service *n = OBJECT_OF(rc->data, broker_service, BROKER_SERVICE_MAGIC);
-	struct replication *r = &n->replication;
-	if (r->part != PART_FOLLOWS || failover_governs(n) || address.len == 0 ||
-	    address.len >= ROSTER_ADDRESS)
-		return;
-	snprintf(r->candidate.address, ROSTER_ADDRESS, "%.*s", SLICE_ARG(address));
-	r->candidate.heard_ns = host_now_ns(r->roster.host);
-	r->candidate.term = r->roster.term;
-	r->candidate.is_logged = false;
-	if (!r->replica.is_open || !r->replica.master[0] || !awaits_candidate(r))
-		return;
-	r->candidate.has_master = true;
-	replica_follow(&r->replica, NULL);
-}
-
-static bool is_promotion_over(const struct replication *r)
-{
-	const struct standing *s = roll_find(&r->roll_call.roll, r->candidate.address);
-	if (s && s->id != BROKER_MASTER_ID && r->roll_call.began_ns > r->candidate.heard_ns)
-		return true; /* it is a slave again */
-	return !awaits_candidate(r) || (r->roster.term > r->candidate.term && r->look.address &&
-					strcmp(r->look.address, r->roster.leader) == 0);
-}
-
-/* A silent candidate may have saved its new term, and would later discard whatever the old master
- * acknowledges now. A timeout therefore ends the wait only if acknowledgements need no slave. */
-static void judge_candidate(struct broker_service *n)
-{
-	struct replication *r = &n->replication;
-	if (r->candidate.address[0] == '\0')
-		return;
-	bool is_silent = host_now_ns(r->roster.host) - r->candidate.heard_ns > CANDIDATE_SILENCE_NS;
-	if (is_promotion_over(r) || (is_silent && !log_gate(n->log)->repl_gates)) {
-		r->candidate.address[0] = '\0';
-		if (r->candidate.has_master && r->replica.is_open && !r->replica.master[0])
-			replica_follow(&r->replica, r->ha_address);
-	} else if (is_silent && !r->candidate.is_logged) {
-		r->candidate.is_logged = true;
-		LOG_WARN(r->roster.host, "promotion_unfinished",
-			 "candidate=%s text=\"that slave went silent during its forced promotion, "
-			 "so this slave copies from no master until it responds. If it is lost for "
-			 "good, restart this slave\"", r->candidate.address);
-	}
-}
-
 void following_start(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
@@ -231,7 +172,7 @@ void following_judge(struct broker_service *n)
 		n->broker->config.self.history = master->history;
 	if (!failover_governs(n)) {
 		make_id_unique(n);
-		judge_candidate(n);
+		candidate_wait_judge(n);
 	}
 	r->is_leader_up = master_at(&r->roll_call.roll, r->roster.leader) != NULL;
 	bool is_linked = master && log_replica_at(n->log, 0, &link);

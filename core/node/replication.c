@@ -268,7 +268,7 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 					   .replica = &r->replica,
 					   .done = roll_called,
 					   .master_opens = following_master_opens,
-					   .promotion_begins = following_promotion_begins,
+					   .promotion_begins = candidate_wait_begin,
 					   .data = n };
 	roll_call_init(&r->roll_call);
 	r->fence = (struct fence){ .host = host, .woke = woke, .ctx = n };

@@ -48,10 +48,17 @@ void following_elected_master(struct broker_service *n, const char *address, uin
 			      enum log_history history);
 /* roll_call.master_opens */
 void following_master_opens(struct roll_call *rc, struct mosaic_slice address);
-/* roll_call.promotion_begins */
-void following_promotion_begins(struct roll_call *rc, struct mosaic_slice address);
 /* After each roll call. */
 void following_judge(struct broker_service *n);
+
+/* ---- candidate_wait.c ---- */
+
+/* Starts or prolongs the wait for a candidate. Implements roll_call.promotion_begins. */
+void candidate_wait_begin(struct roll_call *rc, struct mosaic_slice address);
+/* Returns true if the slave must not copy from its present master. */
+bool candidate_wait_is_active(const struct replication *r);
+/* Ends the wait if the promotion is over. Call it after each roll call. */
+void candidate_wait_judge(struct broker_service *n);
 
 /* ---- slave_progress.c ---- */
 

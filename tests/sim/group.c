@@ -90,7 +90,8 @@ struct member *group_find_master(struct cluster *c)
 
 /* ---- in the end ---- */
 
-/* With automatic failover, the record must name the running process of every replica. */
+/* With automatic failover, the record must name the running process of every replica, and every
+ * replica must know that record. */
 static bool is_set_complete(const struct cluster *c, const struct broker_service *master)
 {
 	const struct failover *f = &master->replication.failover;
@@ -101,7 +102,8 @@ static bool is_set_complete(const struct cluster *c, const struct broker_service
 					      b->replication.replica.config.replica)
 			  : NULL;
 		if (!member || member->incarnation != b->config.session.incarnation ||
-		    f->missing_ns != 0)
+		    b->replication.failover.memory.record.version != f->memory.record.version ||
+		    !b->replication.failover.memory.is_saved || f->missing_ns != 0)
 			return false;
 	}
 	return true;

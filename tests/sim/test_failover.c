@@ -111,6 +111,7 @@ static void master_with_a_broken_log_resigns(void **state)
 	struct mosaic_error err = ERR_INIT;
 	(void)state;
 	send_many(w, A, 2);
+	uint64_t incarnation = w->members[A]->broker->service.config.session.incarnation;
 	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[A]->node);
 	(void)err_set(&err, MOSAIC_E_IO, "the disk has failed");
 	log_fail(w->members[A]->broker->service.log, &err);
@@ -118,6 +119,9 @@ static void master_with_a_broken_log_resigns(void **state)
 	assert_true(await_log(w, "master_resigns"));
 	assert_in_range(ms_until_acknowledged(w), 0, 1000);
 	assert_int_not_equal(serving_master(w), A);
+	await_set(w, 3);
+	assert_int_not_equal(w->members[A]->broker->service.config.session.incarnation,
+			     incarnation);
 	world_destroy(w);
 }
 

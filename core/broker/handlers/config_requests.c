@@ -129,9 +129,14 @@ void admin_on_update_config(void *control, struct request *req)
 	while (n++ < LINES_MAX && property_lines_next(&text, &name, &value)) {
 		if (settings_set(&change, name, value) == 0)
 			continue;
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "nothing was changed: \"%.*s\" is not a valid value for %.*s",
-			     SLICE_ARG(value), SLICE_ARG(name));
+		if (change.is_id_pinned && slice_is(name, "brokerId"))
+			reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+				     "nothing was changed: automatic failover assigns the broker "
+				     "ids; use mosaic promote to choose another master");
+		else
+			reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+				     "nothing was changed: \"%.*s\" is not a valid value for %.*s",
+				     SLICE_ARG(value), SLICE_ARG(name));
 		settings_end(&change);
 		return;
 	}

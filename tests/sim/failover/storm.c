@@ -1,5 +1,5 @@
 /*
- * An incident is one to four faults in quick succession. It ends when all faults are repaired and
+ * An incident is up to eight faults in quick succession. It ends when all faults are repaired and
  * every replica is in the in-sync set again. An episode has several incidents, and ends with the
  * checks of roles/settle.c.
  */
@@ -11,9 +11,9 @@
 #include "support/coord_memory.h"
 #include <string.h>
 
-#define EPISODES 4
-#define INCIDENTS 6 /* in each episode */
-#define MOST_FAULTS 4
+#define EPISODES 3
+#define INCIDENTS 8 /* in each episode */
+#define MOST_FAULTS 8
 #define MESSAGES_PER_INCIDENT 30
 #define RECOVERY_NS (30 * SECOND_NS)
 
@@ -147,8 +147,12 @@ static void strike(struct storm *st)
 	struct run *r = &st->run;
 	struct member *m = draw_victim(r);
 	enum fault_class class = draw_class(st);
-	if (m->state == MEMBER_DOWN || !survives(st, m, class))
-		return;
+	for (int tries = 0; m->state == MEMBER_DOWN || !survives(st, m, class); tries++) {
+		if (tries == 3)
+			return;
+		m = draw_victim(r);
+		class = draw_class(st);
+	}
 	st->n_struck++;
 	st->n_faults[class]++;
 	episode_add_fault(&r->episode, r->sim->now_ns);
@@ -207,9 +211,8 @@ static void play_incident(struct storm *st)
 		producer_hurry(&r->producer, sim_below(r->sim, 10));
 		cluster_run(r->cluster, draw_duration(r->sim, 40 * MS_NS));
 		strike(st);
-		cluster_run(r->cluster, draw_length(r->sim) / 2);
+		cluster_run(r->cluster, draw_length(r->sim) / n);
 	}
-	cluster_run(r->cluster, draw_length(r->sim) / 2);
 	r->cluster->coordinator->faults.is_down = false;
 	faults_repair(r);
 	await_recovery(r);

@@ -185,6 +185,66 @@ static void replication_needs_a_host_and_a_transport_that_can(void **state)
 	problems_free(&problems);
 }
 
+static void failover_needs_an_in_sync_set_and_a_lasting_store(void **state)
+{
+	struct problems problems = PROBLEMS_INIT;
+	struct set s;
+	(void)state;
+	init(&s);
+	put(&s, MOSAIC_STORE, "volatile", 0, 0);
+	compose_check_failover(&s.composition, "none", &problems);
+	put(&s, MOSAIC_REPLICATION, "copier", MOSAIC_REPLICATION_CAP_ACKABLE, 0);
+	compose_check_failover(&s.composition, "old", &problems);
+	put(&s, MOSAIC_STORE, "disk", MOSAIC_STORE_CAP_SYNC, 0);
+	put(&s, MOSAIC_REPLICATION, "boaster", MOSAIC_REPLICATION_CAP_SET, 0);
+	compose_check_failover(&s.composition, "incomplete", &problems);
+	assert_string_equal(problems_text(&problems),
+		"none: automatic failover needs a replication plugin with the capability SET: add "
+		"a synchronous one in \"replication\"\n"
+		"old: automatic failover needs a replication plugin with the capability SET, and "
+		"copier does not have it: choose a synchronous plugin\n"
+		"old: automatic failover needs a store that keeps its data when the broker changes "
+		"its role; volatile does not\n"
+		"incomplete: boaster declares the capability SET, but lacks one of the "
+		"capabilities ACKABLE and VISIBLE, or one of the operations status, replica_at and "
+		"require\n");
+	problems_free(&problems);
+}
+
+static void failover_states_what_the_group_survives(void **state)
+{
+	static const struct mosaic_option options[] = {
+		{ .name = "acks", .type = MOSAIC_T_INT, .offset = 0 },
+		{ .name = "alone", .type = MOSAIC_T_CHOICE, .flags = MOSAIC_O_EXPOSURE,
+		  .offset = sizeof(int64_t) },
+	};
+	struct {
+		int64_t acks;
+		uint32_t alone;
+	} values = { 2, 0 };
+	struct buf out = BUF_INIT;
+	struct set s;
+	(void)state;
+	init(&s);
+	put(&s, MOSAIC_REPLICATION, "copier", MOSAIC_REPLICATION_CAP_SET, 0);
+	s.plugins[MOSAIC_REPLICATION].desc.options = options;
+	s.plugins[MOSAIC_REPLICATION].desc.n_options = ARRAY_LEN(options);
+	s.places[MOSAIC_REPLICATION].options = &values;
+	compose_print_failover(&s.composition, "", &out);
+	values.alone = 1;
+	compose_print_failover(&s.composition, "", &out);
+	assert_string_equal(buf_cstr(&out),
+		"with automatic failover the group survives: the loss of 2 replicas, without "
+		"losing an acknowledged message.\n"
+		"  Sends need 3 replicas in sync. A group of 3 rejects sends while one replica is "
+		"down; a group of 4 keeps accepting them.\n"
+		"with automatic failover the group survives: the loss of any replica while another "
+		"replica is in sync.\n"
+		"  The last replica keeps accepting sends, on one copy (option alone). If it fails "
+		"too, the group waits for its return.\n");
+	buf_free(&out);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -194,6 +254,8 @@ int main(void)
 		cmocka_unit_test(needs_name_the_kind_that_they_are_about),
 		cmocka_unit_test(slave_without_replication_is_refused),
 		cmocka_unit_test(replication_needs_a_host_and_a_transport_that_can),
+		cmocka_unit_test(failover_needs_an_in_sync_set_and_a_lasting_store),
+		cmocka_unit_test(failover_states_what_the_group_survives),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
