@@ -38,8 +38,9 @@ static bool is_promotion_over(const struct replication *r)
 	const struct standing *s = roll_find(&r->roll_call.roll, r->candidate.address);
 	if (s && s->id != BROKER_MASTER_ID && r->roll_call.began_ns > r->candidate.heard_ns)
 		return true; /* it is a slave again */
-	return !candidate_wait_is_active(r) || (r->roster.term > r->candidate.term && r->look.address &&
-					strcmp(r->look.address, r->roster.leader) == 0);
+	return !candidate_wait_is_active(r) ||
+	       (r->roster.term > r->candidate.term && r->look.address &&
+		strcmp(r->look.address, r->roster.leader) == 0);
 }
 
 /* A silent candidate may have saved its new term, and would later discard whatever the old master

@@ -58,10 +58,9 @@ static struct broker_service *service_of(struct failover *f)
 	return CONTAINER_OF(f, struct broker_service, replication.failover);
 }
 
-/* From now on the record replaces the manual rules for ids, identity conflicts and queue locks. */
+/* From now on the record replaces the manual rules for ids and identity conflicts. */
 static void come_under_record(struct broker_service *n)
 {
-	n->broker->tables.changes->has_failover = true;
 	n->broker->config.registrar.take_over = true;
 	settings_pin_id(n->broker->settings);
 }
@@ -125,6 +124,7 @@ void failover_create(struct broker_service *n)
 	const struct mosaic_host *host = failover_host(n);
 	if (n->config.session.incarnation == 0)
 		n->config.session.incarnation = (host->random(host) >> 11) + 1;
+	n->broker->tables.changes->has_failover = true;
 	failover_memory_init(&f->memory, &n->replication.roster, record_saved);
 	f->client = (struct record_client){ .tables = &n->broker->tables,
 					    .config = &n->broker->config.registrar,

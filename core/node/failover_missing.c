@@ -61,7 +61,10 @@ static void create_record(struct broker_service *n)
 	struct replication *r = &n->replication;
 	const struct roster *roster = &r->roster;
 	struct candidacy c = failover_draw_candidacy(n);
-	struct group_record first = { .created_ms = (int64_t)host_wall_ms(failover_host(n)),
+	/* An empty replica may only have failed to reach a group whose record is lost. Without a
+	 * creation time, its record counts as earlier than any record of that group. */
+	int64_t created_ms = log_end(n->log) > 0 ? (int64_t)host_wall_ms(failover_host(n)) : 0;
+	struct group_record first = { .created_ms = created_ms,
 				      .term = c.term,
 				      /* Earlier terms were begun by an operator. */
 				      .forced_term = roster->was_slave ? c.term : roster->term,

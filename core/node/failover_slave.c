@@ -47,15 +47,31 @@ static void begin_watch(struct broker_service *n)
 						   .heard_ns = failover_now(n) };
 	r->replica.elected_epoch = record->epoch;
 	replica_follow(&r->replica, NULL);
-	replica_set_cuts(&r->replica, election_cuts(record, r->roster.log_term));
+	replica_set_cuts(&r->replica, REPLICA_CUTS_INVISIBLE);
+}
+
+/* A wider permission lasts only until the slave copies again. The plugin reconnects by itself, and
+ * might later find another broker at the master's address. */
+static void permit_truncation(struct broker_service *n)
+{
+	struct replication *r = &n->replication;
+	/* The master of a provisional record has a log that is unrelated to the group's log. */
+	bool has_no_messages = log_revealed(n->log) == 0 || replica_has_only_changes(&r->replica);
+	replica_set_cuts(&r->replica,
+			 has_no_messages ? REPLICA_CUTS_ANYTHING
+					 : election_cuts(failover_record(n), r->roster.log_term));
 }
 
 static void follow(struct broker_service *n, const struct group_replica *master,
 		   const struct replica_report *report)
 {
 	struct replication *r = &n->replication;
-	if (r->replica.master[0] && report->ha_port == r->failover.watch.ha_port)
+	struct mosaic_replica link;
+	if (r->replica.master[0] && report->ha_port == r->failover.watch.ha_port) {
+		if (log_replica_at(n->log, 0, &link) && link.state == MOSAIC_REPLICA_STUCK)
+			permit_truncation(n);
 		return;
+	}
 	r->failover.watch.ha_port = report->ha_port;
 	n->config.session.has_copy_back_failed = false;
 	following_elected_master(n, master->address, report->ha_port, report->history);
@@ -78,6 +94,7 @@ static enum master_state observe_master(struct broker_service *n, uint64_t perio
 		w->heard_ns = link.level_ns > w->heard_ns ? link.level_ns : w->heard_ns;
 		roster_follow(&n->replication.roster, record->term);
 		roster_set_epoch_before(&n->replication.roster, record->epoch - 1);
+		replica_set_cuts(&n->replication.replica, REPLICA_CUTS_INVISIBLE);
 	}
 	if (copies && failover_now(n) - w->heard_ns < timeout_ns * 3 / 4)
 		return MASTER_ALIVE;
@@ -90,6 +107,7 @@ static enum master_state observe_master(struct broker_service *n, uint64_t perio
 		follow(n, master, &view.report);
 	} else if (has_answered && view.report.incarnation != member->incarnation &&
 		   view.asked_ns > w->heard_ns) {
+		replica_follow(&n->replication.replica, NULL);
 		return MASTER_NONE;
 	} else if (w->was_heard && !copies && (has_answered || view.state == PEER_DOWN)) {
 		return MASTER_UNREACHABLE;

@@ -6,10 +6,11 @@ struct replica_report failover_report(const struct broker_service *n)
 {
 	const struct replication *r = &n->replication;
 	const struct failover_session *session = &n->config.session;
+	const struct group_record *record = failover_record(n);
 	struct replica_report report = {
 		.store = replication_store_number(n),
 		.incarnation = session->incarnation,
-		.record = record_stamp_of(failover_record(n)),
+		.record = record_stamp_of(record),
 		.leads_term = r->part == PART_LEADS ? session->led_term : 0,
 		.history = n->broker->config.self.history,
 		.tip = replica_tip(&r->replica),
@@ -18,7 +19,7 @@ struct replica_report failover_report(const struct broker_service *n)
 			      n->broker->tables.changes->lost_tables != 0,
 		.is_broken = log_is_broken(n->log),
 		.lacks_master = r->failover.watch.state != MASTER_ALIVE,
-		.misses_record = failover_misses_record(n),
+		.misses_record = failover_misses_record(n) || election_is_provisional(record),
 	};
 	memcpy(report.inherited, session->inherited, sizeof(report.inherited));
 	return report;

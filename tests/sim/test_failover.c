@@ -195,6 +195,26 @@ static void lost_record_is_written_back(void **state)
 	world_destroy(w);
 }
 
+static void empty_replica_that_found_no_record_gives_way(void **state)
+{
+	(void)state;
+	for (enum group_shape shape = PAIR; shape <= STRICT_PAIR; shape++) {
+		struct world *w = group_create(shape);
+		send_many(w, A, 2);
+		isolate(w, B);
+		lose_disk(w, A);
+		crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
+		coord_memory_wipe(w->cluster.coordinator);
+		start(w, NAMESRV);
+		start(w, A);
+		await_set(w, 1);
+		heal(w);
+		await_set(w, 2);
+		assert_int_equal(count_messages(w, A), 2);
+		world_destroy(w);
+	}
+}
+
 /* ---- locks ---- */
 
 static void lock_lasts_until_it_is_released_or_expires(void **state)
@@ -389,6 +409,7 @@ int main(void)
 		cmocka_unit_test(master_without_any_slave_is_replaced),
 		cmocka_unit_test(healthy_group_needs_no_coordinator),
 		cmocka_unit_test(lost_record_is_written_back),
+		cmocka_unit_test(empty_replica_that_found_no_record_gives_way),
 		cmocka_unit_test(lock_lasts_until_it_is_released_or_expires),
 		cmocka_unit_test(replaced_master_confirms_no_lock),
 		cmocka_unit_test(handover_pauses_sends_briefly),

@@ -57,6 +57,13 @@ void election_propose(const struct election *e, enum election_step step, struct 
 /* Returns what a slave whose log is of log_term may truncate to follow the master (rule F8). */
 enum replica_cuts election_cuts(const struct group_record *record, int64_t log_term);
 
+/* Returns true if an empty replica has created the record, and no other replica has entered it.
+ * That replica agrees to a write-back, because the record may hide the loss of an earlier one. */
+static inline bool election_is_provisional(const struct group_record *record)
+{
+	return record->created_ms == 0 && record->n_replicas == 1;
+}
+
 /* Judges whether a remembered record may be written back to a coordinator that has lost it (rule
  * F9). Returns NULL if so, or else a replica that has not confirmed the loss. */
 const struct group_replica *election_write_back_awaits(const struct group_record *record,

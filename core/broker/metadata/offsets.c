@@ -202,10 +202,12 @@ int64_t offsets_take_reset(struct offsets *o, struct mosaic_slice topic, struct 
 			   int32_t queue_id)
 {
 	int64_t offset = offset_of(&o->reset_table, topic, group, queue_id);
-	if (offset < 0)
+	const struct changes *changes = o->topics->changes;
+	/* An outdated slave would repeat an old reset. With failover, a master returns soon. */
+	if (offset < 0 || (changes->is_slave && changes->has_failover))
 		return -1;
 	offsets_end_reset(o, topic, group, queue_id);
-	if (o->topics->changes->is_slave)
+	if (changes->is_slave)
 		set_offset(&o->delivered_table, topic, group, queue_id, offset);
 	return offset;
 }
