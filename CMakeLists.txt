@@ -68,18 +68,20 @@ mosaic_module(broker/ha USES cluster timer delay messages metadata log records r
 	PUBLIC handover.h history.h lock_sync.h master_look.h roll_call.h roster.h stand_in.h
 	state_copy.h succession.h table_copy.h table_server.h)
 mosaic_module(broker/failover USES ha cluster metadata log records rpc wire base)
+mosaic_module(broker/repair USES ha cluster messages metadata log records rpc wire base
+	PUBLIC repair.h)
 mosaic_module(broker/reply USES cluster messages metadata log records rpc wire base
 	PUBLIC replies.h)
 mosaic_module(broker/static_topic USES cluster messages metadata log records rpc wire base
 	PUBLIC moved.h)
-mosaic_module(broker/handlers USES failover
+mosaic_module(broker/handlers USES failover repair
 	ha cluster transaction pop timer delay messages metadata log
 	index records access dispatch rpc wire base
 	PUBLIC access_requests.h control.h requests.h settings.h sliced.h trend.h)
 mosaic_module(broker/measure USES handlers cluster transaction pop timer messages metadata log
 	records metrics wire base
 	PUBLIC measure.h)
-mosaic_module(broker USES handlers static_topic ha cluster transaction pop reply timer delay
+mosaic_module(broker USES handlers static_topic repair ha cluster transaction pop reply timer delay
 	deferred messages metadata log records dispatch rpc wire base
 	PUBLIC broker.h keep.h role.h unfinished.h)
 
@@ -87,7 +89,7 @@ mosaic_module(namesrv USES metrics dispatch rpc wire base PUBLIC namesrv.h)
 
 # The composition root: configuration to plugins to running services.
 mosaic_module(node USES http metrics measure
-	broker handlers static_topic failover ha cluster transaction pop reply timer messages
+	broker handlers static_topic failover repair ha cluster transaction pop reply timer messages
 	metadata namesrv log index records config plugin loop hooks access dispatch rpc wire base
 	PUBLIC kv_file.h node.h options.h requests_page.h web.h)
 

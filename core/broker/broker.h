@@ -8,6 +8,7 @@
  *   handlers   answers of operators and clients about all that is below
  *   static_topic logical queues that lie in pieces on several brokers
  *   reply      brings replies to those who sent a request
+ *   repair     repairs damage in the commit log with copies from other replicas
  *   cluster    tells NameServers, asks other brokers
  *   pop        messages that are taken and acknowledged one by one
  *   transaction  messages that wait for their producer's word
@@ -30,6 +31,7 @@
 #include "messages/sends.h"
 #include "static_topic/moved.h"
 #include "pop/pops.h"
+#include "repair/repair.h"
 #include "reply/replies.h"
 #include "metadata/tables.h"
 #include "transaction/transactions.h"
@@ -48,6 +50,7 @@ struct broker_config {
 	struct timer_options timers;
 	struct registrar_config registrar;
 	struct reply_options replies;
+	struct repair_options repair;
 	struct transaction_options transactions;
 	struct chooser balance;
 	struct filter_list filters;

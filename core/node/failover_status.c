@@ -15,7 +15,7 @@ struct replica_report failover_report(const struct broker_service *n)
 		.history = n->broker->config.self.history,
 		.tip = replica_tip(&r->replica),
 		.ha_port = r->replica.listen_port,
-		.has_damage = log_bytes(n->log)->damage.n > 0 ||
+		.has_damage = damage_is_known(log_bytes(n->log)) ||
 			      n->broker->tables.changes->lost_tables != 0,
 		.is_broken = log_is_broken(n->log),
 		.lacks_master = r->failover.watch.state != MASTER_ALIVE,

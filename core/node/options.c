@@ -21,6 +21,8 @@ static const struct config_part broker_parts[] = {
 	  "Automatic failover. An empty object enables it; without the section, an operator "
 	  "promotes slaves",
 	  failover_options_check },
+	{ &repair_option_table, AT(broker.repair), "repair",
+	  "Repair of a damaged commit log from other replicas; needs a replication plugin", NULL },
 };
 
 static const struct config_part namesrv_parts[] = {

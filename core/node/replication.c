@@ -32,6 +32,7 @@ void replication_destroy(struct broker_service *n)
 		roll_call_fini(&r->roll_call);
 	}
 	failover_destroy(n);
+	repair_destroy(r->repair);
 	free(r->ha_address);
 	if (r->state_copy)
 		state_copy_destroy(r->state_copy);
@@ -160,6 +161,18 @@ static void must_cut(void *ctx, uint64_t upto, uint64_t own, const char *why)
 		  upto, log_end(n->log), why);
 }
 
+static void start_repair(struct broker_service *n)
+{
+	struct replication *r = &n->replication;
+	const struct repair_config config = { .options = &n->broker->config.repair,
+					      .broker_name = n->broker->config.self.name,
+					      .replica = &r->replica,
+					      .roster = &r->roster,
+					      .holds = n->broker->holds };
+	r->repair = repair_create(&config);
+	n->broker->control->repair = r->repair;
+}
+
 static void opened(struct mosaic_req *req)
 {
 	struct broker_service *n = req->data;
@@ -173,6 +186,7 @@ static void opened(struct mosaic_req *req)
 		else if (r->part == PART_LEADS)
 			leading_begin(n);
 		handing_over_open(n);
+		start_repair(n);
 		r->roster.host->timer_start(r->roster.host, &r->beat, 0);
 	} else {
 		*r->err = r->replica.err;
@@ -369,6 +383,8 @@ void replication_info(const struct broker_service *n,
 	put(to, "mosaicReplicaBytesSent", (int64_t)status.n_sent);
 	put(to, "mosaicReplicaBytesReceived", (int64_t)status.n_received);
 	put_metadata_info(n, put, to);
+	if (r->repair)
+		repair_info(r->repair, put, to);
 	put(to, "mosaicAwaitsOldMaster", r->awaits_old_master);
 	put(to, "mosaicTerm", r->roster.log_term);
 	if (!r->has_replica)
@@ -386,6 +402,8 @@ void replication_info(const struct broker_service *n,
 void replication_stop(struct broker_service *n, struct mosaic_req *req)
 {
 	struct replication *r = &n->replication;
+	if (r->repair)
+		repair_stop(r->repair);
 	if (r->state_copy)
 		state_copy_stop(r->state_copy);
 	if (r->stand_in)

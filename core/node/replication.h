@@ -44,6 +44,7 @@ struct replication {
 	uint64_t called_ns;
 	struct mosaic_timer beat;
 	struct table_server table_server;
+	struct repairer *repair; /* NULL until the plugin is open */
 	struct fence fence;            /* of a master */
 	bool is_cut_off;               /* as the log says */
 	uint64_t leads_since_ns;

@@ -74,6 +74,7 @@ void ram_unpin(struct mosaic_stream *s, struct mosaic_read *read);
 int32_t ram_sync(struct mosaic_stream *s, struct mosaic_sync *req);
 int32_t ram_sync_queues(struct mosaic_store *store, struct mosaic_req *req);
 int32_t ram_write(struct mosaic_stream *s, struct mosaic_write *write);
+int32_t ram_repair(struct mosaic_stream *s, struct mosaic_write *write);
 int32_t ram_truncate(struct mosaic_stream *s, uint64_t to, struct mosaic_req *req);
 int32_t ram_trim(struct mosaic_stream *s, uint64_t below, struct mosaic_req *req);
 

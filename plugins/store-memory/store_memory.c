@@ -202,6 +202,7 @@ static const struct mosaic_store_ops ops = {
 	.doc_save = memory_doc_save,
 	.space = memory_space,
 	.write = ram_write,
+	.repair = ram_repair,
 };
 
 static const struct mosaic_option options[] = {

@@ -1,6 +1,8 @@
 /* The streams of store-memory: bytes are there at once, what makes them durable ends later. */
 #include "memory.h"
 
+#include <string.h>
+
 int32_t ram_stream_at(struct mosaic_store *store, uint32_t index,
 			 struct mosaic_stream_name *name)
 {
@@ -193,6 +195,23 @@ int32_t ram_write(struct mosaic_stream *s, struct mosaic_write *write)
 	if (s->name.kind != MOSAIC_INDEX)
 		return MOSAIC_E_UNSUPPORTED;
 	return queue_for(s, OP_WRITE, &write->req, 0);
+}
+
+int32_t ram_repair(struct mosaic_stream *s, struct mosaic_write *write)
+{
+	uint64_t in_segment = write->offset % s->segment_bytes;
+	if (s->name.kind != MOSAIC_COMMIT_LOG)
+		return MOSAIC_E_UNSUPPORTED;
+	if (write->offset < s->begin || write->offset >= s->end)
+		return MOSAIC_E_NOTFOUND;
+	if (write->len == 0 || write->len > s->end - write->offset ||
+	    write->len > s->segment_bytes - in_segment)
+		return MOSAIC_E_INVAL;
+	int32_t rc = op_queue_simple(s->store, OP_NOTHING, &write->req);
+	if (rc >= 0)
+		memcpy(stream_segment(s, write->offset)->bytes + in_segment, write->ptr,
+		       write->len);
+	return rc;
 }
 
 int32_t ram_truncate(struct mosaic_stream *s, uint64_t to, struct mosaic_req *req)

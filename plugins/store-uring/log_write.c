@@ -72,7 +72,7 @@ bool ulog_is_still(const struct log_stream *base)
 void ulog_write(struct uring_log *log)
 {
 	if (log->run.is_running || log->base.cut || log->base.is_writing_again ||
-	    log->base.stream.store->is_broken)
+	    log->base.is_repairing_tail || log->base.stream.store->is_broken)
 		return;
 	if (log->base.syncs) {
 		ulog_run(log, true, true);
@@ -85,7 +85,7 @@ void ulog_write(struct uring_log *log)
 void ulog_write_all(struct uring_log *log)
 {
 	if (log->run.is_running || log->base.cut || log->base.is_writing_again ||
-	    log->base.stream.store->is_broken)
+	    log->base.is_repairing_tail || log->base.stream.store->is_broken)
 		return;
 	ulog_run(log, log->base.syncs != NULL, true);
 }

@@ -231,6 +231,7 @@ static const struct log_engine engine = {
 	.cut_memory = ulog_cut_memory,
 	.cut_reopen = ulog_cut_reopen,
 	.cut_done = ulog_cut_done,
+	.repaired = ulog_repaired,
 };
 
 static int32_t uring_create(const struct mosaic_host *host, const void *options,

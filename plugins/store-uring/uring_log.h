@@ -259,6 +259,9 @@ void ulog_read_on(struct uring_cold *cold, struct block *loaded, int32_t os_errn
 /* Reads that waited because there were LOADS_MOST go on. */
 void ulog_reads_go_on(struct uring_log *log);
 
+/* log_repair.c */
+void ulog_repaired(struct log_stream *base, const struct mosaic_write *write);
+
 /* log_segment.c */
 struct uring_segment *segment_create(struct mosaic_store *store, uint64_t start);
 void ulog_look_ahead(struct log_stream *log);

@@ -538,5 +538,10 @@ const struct rule store_rules[] = {
 	  "more than 100 timer messages at once, and treats a short or different result as a "
 	  "damaged record.",
 	  scattered_reads_are_reads },
+	{ "STORE-19", "repair() replaces exactly the given bytes, in caches too",
+	  "This applies if the store implements repair(). The host overwrites damaged records with "
+	  "another replica's copy. If a cache or a write buffer keeps the old bytes, consumers "
+	  "still get the damage, or a later append writes the damage back to disk.",
+	  a_repair_replaces_only_its_range },
 	{ NULL, NULL, NULL, NULL },
 };

@@ -1,5 +1,6 @@
 /* STORE-10 to 18: what a store does with whole streams, and with its folder. */
 #include "store.h"
+#include <stdlib.h>
 #include <string.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -311,5 +312,55 @@ void scattered_reads_are_reads(const struct trial *t)
 		compare_with_read(&s, i * STEP, LEN, &reads[i]);
 		s.ops->unpin(s.log, &reads[i]);
 	}
+	store_finish(&s);
+}
+
+static int32_t repair(struct store *s, uint64_t offset, uint32_t len, uint8_t salt)
+{
+	enum { TRIES = 200, PAUSE_NS = 20000000 };
+	uint8_t *bytes = malloc(len);
+	struct mosaic_write write = { .offset = offset, .ptr = bytes, .len = len };
+	int32_t rc = MOSAIC_E_AGAIN;
+	uint32_t n_done;
+	if (!bytes)
+		trial_skip("out of memory");
+	for (uint32_t i = 0; i < len; i++)
+		bytes[i] = store_byte(offset + i, salt);
+	for (int i = 0; i < TRIES && rc == MOSAIC_E_AGAIN; i++) {
+		if (i > 0)
+			trial_pass(s->kit, PAUSE_NS);
+		trial_expect(&write.req, &n_done);
+		rc = trial_ended(s->kit, "repair()", s->ops->repair(s->log, &write), &write.req,
+				 &n_done);
+	}
+	free(bytes);
+	return rc;
+}
+
+/* Bytes with salt 2 stand for damage. One damaged range is old, and one is at the end of the
+ * log. */
+void a_repair_replaces_only_its_range(const struct trial *t)
+{
+	enum { OLD = 5000, OLD_LEN = 9001, LAST = 600000, LAST_LEN = 77, END = LAST + LAST_LEN };
+	struct store s;
+	if (!t->plugin->ops.store.repair)
+		trial_skip("not tested because the plugin has no repair() function");
+	store_open(&s, t, 0);
+	store_append(&s, s.log, OLD, 1);
+	store_append(&s, s.log, OLD_LEN, 2);
+	store_append(&s, s.log, LAST - OLD - OLD_LEN, 1);
+	store_append(&s, s.log, LAST_LEN, 2);
+	if (store_lasts(t))
+		store_reopen(&s, t);
+	store_check(&s, s.log, OLD, OLD + OLD_LEN, 2); /* the damage may now be in a cache */
+	if (repair(&s, OLD, OLD_LEN, 1) != 0 || repair(&s, LAST, LAST_LEN, 1) != 0)
+		trial_broken("repair() failed for a range inside the commit log");
+	if (repair(&s, END, 1, 1) != MOSAIC_E_NOTFOUND || repair(&s, END - 1, 2, 2) >= 0)
+		trial_broken("repair() must refuse a range that extends beyond the end of the log");
+	store_append(&s, s.log, 1000, 1);
+	store_has(&s, s.log, 0, END + 1000, 1);
+	if (!store_reopen(&s, t))
+		return;
+	store_has(&s, s.log, 0, END + 1000, 1);
 	store_finish(&s);
 }

@@ -67,5 +67,6 @@ void an_index_is_written_anywhere(const struct trial *t);
 void space_is_told(const struct trial *t);
 void a_folder_has_one_user(const struct trial *t);
 void scattered_reads_are_reads(const struct trial *t);
+void a_repair_replaces_only_its_range(const struct trial *t);
 
 #endif

@@ -1,12 +1,14 @@
 /* A master and its slave as two programs: the slave has the same log, goes on when the master is
  * gone, and catches up with what it has missed. */
 #include "load.h"
+#include "support/bad_disk.h"
 #include <arpa/inet.h>
 #include <netinet/in.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define SEGMENT (UINT64_C(1) << 20)
@@ -457,10 +459,82 @@ static void damage_first_body(const struct child *c)
 	assert_int_equal(fclose(f), 0);
 }
 
+static void pull_everything(const struct pair *p, const struct child *c)
+{
+	struct client reader;
+	client_open(&reader, c->broker[0]);
+	for (int queue = 0; queue < LOAD_QUEUES; queue++)
+		client_pull_all(&reader, p->load.topic, queue, NULL, NULL);
+	client_close(&reader);
+}
+
+static void damaged_files_are_repaired_from_the_other_replica(void **state)
+{
+	struct pair p;
+	char text[2048];
+	(void)state;
+	start(&p, ASYNC);
+	load_send(&p.load, &p.master, 6000);
+	await_level(&p);
+	uint8_t *intact = read_segment(&p.master, 0);
+	struct child *const replicas[] = { &p.master, &p.slave };
+	for (size_t i = 0; i < 2; i++) {
+		struct child *c = replicas[i];
+		child_stop(c);
+		damage_first_body(c);
+		child_start(c);
+		await_tables(&p.slave);
+		pull_everything(&p, c);
+		child_log_wait(c, "log_repaired", "at=");
+		assert_int_equal(log_number(c, "mosaicDamagedRanges"), 0);
+		uint8_t *repaired = read_segment(c, 0);
+		assert_memory_equal(repaired, intact, SEGMENT);
+		free(repaired);
+	}
+	free(intact);
+	assert_int_equal(log_number(&p.master, "mosaicMessagesDamaged"), 0);
+	assert_int_equal(promote(&p, text, sizeof(text), NULL), 0);
+	stop(&p);
+}
+
+static void an_unreadable_page_is_repaired_from_the_master(void **state)
+{
+	struct pair p;
+	struct bad_disk disk;
+	char store[160];
+	(void)state;
+	start(&p, ASYNC);
+	child_stop(&p.slave);
+	scratch_remove(child_path(&p.slave, "store", store, sizeof(store)));
+	assert_int_equal(mkdir(store, 0755), 0);
+	bool has_disk = bad_disk_init(&disk, store);
+	child_start(&p.slave);
+	if (!has_disk) {
+		stop(&p);
+		case_skip("a disk with unreadable blocks needs root and a loop device");
+	}
+	load_send(&p.load, &p.master, 6000);
+	await_level(&p);
+	child_stop(&p.slave);
+	bad_disk_break(&disk, &(struct bad_place){ "commitlog/00000000000000000000", 100 }, 1);
+	child_start(&p.slave);
+	await_tables(&p.slave);
+	pull_everything(&p, &p.slave);
+	child_log_wait(&p.slave, "log_repaired", "at=409600 bytes=4096");
+	uint8_t *intact = read_segment(&p.master, 0), *repaired = read_segment(&p.slave, 0);
+	assert_memory_equal(repaired, intact, SEGMENT);
+	free(intact);
+	free(repaired);
+	child_stop(&p.slave);
+	bad_disk_fini(&disk);
+	child_start(&p.slave);
+	stop(&p);
+}
+
+/* The master has the same damage, so the slave cannot be repaired. */
 static void no_hand_over_to_a_slave_that_knows_of_damage(void **state)
 {
 	struct pair p;
-	struct client reader;
 	char text[2048];
 	(void)state;
 	start(&p, ASYNC);
@@ -468,12 +542,12 @@ static void no_hand_over_to_a_slave_that_knows_of_damage(void **state)
 	await_level(&p);
 	child_stop(&p.slave);
 	damage_first_body(&p.slave);
+	child_stop(&p.master);
+	damage_first_body(&p.master);
+	child_start(&p.master);
 	child_start(&p.slave);
 	await_tables(&p.slave);
-	client_open(&reader, p.slave.broker[0]);
-	for (int queue = 0; queue < LOAD_QUEUES; queue++)
-		client_pull_all(&reader, p.load.topic, queue, NULL, NULL);
-	client_close(&reader);
+	pull_everything(&p, &p.slave);
 	assert_int_equal(promote(&p, text, sizeof(text), NULL), 1);
 	assert_true(strstr(text, "damaged") && !strstr(text, "nothing is lost"));
 	assert_int_equal(send_one(&p.master), 0);
@@ -516,6 +590,8 @@ int main(void)
 		cmocka_unit_test(a_slave_goes_on_without_its_master_and_follows_it_again),
 		cmocka_unit_test(promote_says_what_may_be_lost_before_it_is),
 		cmocka_unit_test(admin_set_changes_all_replicas_and_names_those_that_are_down),
+		cmocka_unit_test(damaged_files_are_repaired_from_the_other_replica),
+		cmocka_unit_test(an_unreadable_page_is_repaired_from_the_master),
 		cmocka_unit_test(no_hand_over_to_a_slave_that_knows_of_damage),
 		cmocka_unit_test(what_is_acknowledged_is_at_the_slave),
 		cmocka_unit_test(without_a_slave_it_goes_on_where_it_may),

@@ -70,11 +70,12 @@ mosaic_test(sim_timers test_timers.c sim LIBS test_support sim_world sim_store
 mosaic_inside(sim_timers PRIVATE log timer)
 
 # Whole brokers that copy from each other.
-foreach(name succession stand_in operations metadata consumers forwarding relay)
+foreach(name repair succession stand_in operations metadata consumers forwarding relay)
 	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_cluster)
 	target_sources(sim_${name} PRIVATE scene.c)
 endforeach()
 target_link_options(sim_metadata PRIVATE -Wl,--wrap=changes_allow_offsets)
+target_link_options(sim_repair PRIVATE -Wl,--wrap=reply_end_copy)
 
 # Automatic failover, step by step, with a mutant for each of the rules F1 to F10.
 foreach(name failover failover_rules)

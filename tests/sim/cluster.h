@@ -65,6 +65,7 @@ struct cluster_config {
 	uint64_t memory_bytes;     /* of each machine; lagging consumers go to a slave. 0: 1 GiB */
 	bool has_failover;         /* NameServers have a coordinator, and replicas use it */
 	bool goes_on;              /* withoutSlaves is "go-on" */
+	uint64_t scrub_interval_ns; /* 0: no scrub */
 };
 
 struct cluster {

@@ -88,6 +88,24 @@ static void last_member_copies_back_what_another_replica_has(void **state)
 	world_destroy(w);
 }
 
+static void members_repair_each_other(void **state)
+{
+	struct world *w = group_create(TRIO);
+	(void)state;
+	send_many(w, A, 1);
+	pass_ms(w, 2000);
+	for (enum who who = A; who <= B; who++) {
+		struct commit_log *log = log_bytes(w->members[who]->broker->service.log);
+		damage(w, who, "an order");
+		log->unproven = log->end;
+		assert_int_equal(pull_at(w, who, "0"), RES_PULL_NOT_FOUND);
+		pass_ms(w, 1000);
+		assert_int_equal(pull_at(w, who, "0"), RES_SUCCESS);
+		assert_false(damage_is_known(log));
+	}
+	world_destroy(w);
+}
+
 static void damaged_member_lets_a_healthy_one_lead(void **state)
 {
 	(void)state;
@@ -96,7 +114,7 @@ static void damaged_member_lets_a_healthy_one_lead(void **state)
 		send_many(w, A, 1);
 		struct sim_node *was = sim_enter(&w->cluster.sim, w->members[damaged]->node);
 		damage_found(log_bytes(w->members[damaged]->broker->service.log), slice_str(TOPIC),
-			     0, 0, 0);
+			     0, 0, 0, 0); /* no replica can repair a record of size 0 */
 		sim_leave(&w->cluster.sim, was);
 		crash(w, A, MOSAIC_CRASH_PROCESS);
 		await_set(w, 2);
@@ -403,6 +421,7 @@ int main(void)
 		cmocka_unit_test(cleanly_stopped_member_is_elected_without_the_others),
 		cmocka_unit_test(last_member_copies_back_what_another_replica_has),
 		cmocka_unit_test(damaged_member_lets_a_healthy_one_lead),
+		cmocka_unit_test(members_repair_each_other),
 		cmocka_unit_test(master_with_a_broken_log_resigns),
 		cmocka_unit_test(silent_slave_fails_no_send),
 		cmocka_unit_test(broken_link_removes_the_slave),

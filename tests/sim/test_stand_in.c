@@ -219,6 +219,7 @@ static void a_delayed_message_that_is_damaged_at_the_slave_waits(void **state)
 	make_topic(w, OTHER);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
 	damage(w, B, "an order");
+	damage(w, C, "an order"); /* or B would repair the message from C */
 	pass_ms(w, 40000);
 	start(w, A);
 	are_delivered(w, A, 4, 0);
@@ -234,12 +235,14 @@ static void consumers_do_not_skip_what_is_damaged_at_a_slave(void **state)
 	stop(w, B);
 	damage(w, B, "an order");
 	start(w, B);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
 	assert_int_equal(pull_at(w, B, "0"), RES_PULL_NOT_FOUND);
-	assert_true(was_logged(w, "with an empty store"));
+	assert_true(was_logged(w, "stop at this message"));
 	assert_int_equal(pull_at(w, B, "1"), RES_SUCCESS);
-	lose_disk(w, B);
-	start(w, B);
-	pass_ms(w, 5000);
+	pass_ms(w, 40000);
+	assert_int_equal(pull_at(w, B, "0"), RES_PULL_NOT_FOUND);
+	start(w, A);
+	pass_ms(w, 20000);
 	assert_int_equal(pull_at(w, B, "0"), RES_SUCCESS);
 	world_destroy(w);
 }
@@ -351,6 +354,7 @@ static void a_timer_that_is_damaged_at_the_slave_is_left_to_the_master(void **st
 	pass_ms(w, 1000);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
 	damage(w, B, "frail");
+	damage(w, C, "frail");
 	pass_ms(w, 30000);
 	start(w, A);
 	are_delivered(w, A, 23, 0);

@@ -80,7 +80,8 @@ static bool is_candidate(const struct surveyed_replica *r)
 
 static bool is_damaged(const struct surveyed_replica *r)
 {
-	return survey_metric(r, "mosaicMessagesDamaged") > 0;
+	int64_t n_ranges = survey_metric(r, "mosaicDamagedRanges"); /* -1 from an older broker */
+	return (n_ranges >= 0 ? n_ranges : survey_metric(r, "mosaicMessagesDamaged")) > 0;
 }
 
 /* Length alone does not order two logs: an old master's log can be the longest because of a tail
@@ -247,8 +248,8 @@ static int plan_handover(struct promotion_plan *plan)
 		return 0;
 	if (is_damaged(slave))
 		return err_set(&p->err, MOSAIC_E_CORRUPT,
-			       "%s has damaged messages; restart it with an empty store so that it "
-			       "replicates everything again, or use --force", slave->address);
+			       "%s has damaged messages that are not repaired yet; see "
+			       "log_repair_failed in its log, or use --force", slave->address);
 	return has_other_logs ? err_set(&p->err, MOSAIC_E_AGAIN,
 					"a replica has messages that the master %s does not have; "
 					"read them from that replica first, or use --force",

@@ -130,6 +130,13 @@ static int read_unit(struct follower *f)
 	return rc;
 }
 
+/* Reports the damaged record under the cursor. Returns true if a repair is expected. */
+static bool awaits_repair(const struct follower *f)
+{
+	return !unit_is_nothing(&f->unit) && damage_report(log_bytes(f->log), f->unit.phys_offset,
+							   f->unit.size, DAMAGE_MISMATCH);
+}
+
 /* One record. 0: done, look at the next; MOSAIC_PENDING; else the follower waits. */
 static int follow_one(struct follower *f)
 {
@@ -151,7 +158,8 @@ static int follow_one(struct follower *f)
 	f->record.data = f;
 	rc = record_read(log_bytes(f->log), f->unit.phys_offset, &f->record);
 	/* The master may have it whole, and would take a slave's cursor. */
-	if ((rc == MOSAIC_E_NOTFOUND || rc == MOSAIC_E_CORRUPT) && !log_bytes(f->log)->is_copy) {
+	bool is_lost = rc == MOSAIC_E_NOTFOUND || (rc == MOSAIC_E_CORRUPT && !awaits_repair(f));
+	if (is_lost && !log_bytes(f->log)->is_copy) {
 		lose_record(f, rc);
 		return 0;
 	}

@@ -30,6 +30,14 @@ int window_read_unit(struct window_reader *r, struct queue_unit *unit)
 				   : queue_unit_at(&r->units, q, r->id, unit);
 }
 
+/* Returns MOSAIC_E_IO, after which the window tries again, while a repair is expected. */
+static int report_damage(const struct window_reader *r, const struct queue_unit *unit)
+{
+	bool waits = damage_report(log_bytes(r->window->log), unit->phys_offset, unit->size,
+				   DAMAGE_MISMATCH);
+	return waits ? MOSAIC_E_IO : MOSAIC_E_CORRUPT;
+}
+
 static int read_bytes(struct window_reader *r, const struct queue_unit *unit, const uint8_t **bytes,
 		      uint32_t *have)
 {
@@ -41,7 +49,7 @@ static int read_bytes(struct window_reader *r, const struct queue_unit *unit, co
 	uint32_t want =
 		damage_readable(log, at, r->records.is_scattered ? unit->size : PIECE_BYTES);
 	if (want < unit->size)
-		return MOSAIC_E_CORRUPT;
+		return report_damage(r, unit);
 	int rc = cursor_get(&r->records, log->stream, at, unit->size, want, bytes, have);
 	if (rc == MOSAIC_E_LOST)
 		damage_lost(log, &r->records.read); /* the next try knows whom it has hit */
@@ -58,9 +66,10 @@ int window_read_record(struct window_reader *r, const struct queue_unit *unit, s
 	r->window->last_id = r->id;
 	r->window->last_end = unit->phys_offset + unit->size;
 	*m = (struct message){ 0 };
-	bool is_whole = record_decode(bytes, have, true, m, &len) == RECORD_MESSAGE &&
-			record_has_unit(m->sys_flag); /* else a repair has withdrawn it */
-	return is_whole && m->queue_offset == r->id ? 0 : MOSAIC_E_CORRUPT;
+	bool is_whole = record_decode(bytes, have, true, m, &len) == RECORD_MESSAGE;
+	if (is_whole && !record_has_unit(m->sys_flag)) /* `mosaic store repair` has withdrawn it */
+		return MOSAIC_E_CORRUPT;
+	return is_whole && m->queue_offset == r->id ? 0 : report_damage(r, unit);
 }
 
 static void give_back(struct window_reader *r)

@@ -37,6 +37,7 @@ struct control {
 	struct settings *settings;
 	struct roll_call *roll_call; /* NULL: the broker has no replication */
 	struct table_server *table_server; /* likewise */
+	struct repairer *repair;             /* likewise */
 	/* Starts or continues a handover; NULL if the broker has no replication. */
 	int (*hand_over)(void *ctx, const struct header *request, struct mosaic_error *err);
 	/* Adds the state of automatic failover to GET_BROKER_HA_STATUS; NULL without failover. */

@@ -8,6 +8,7 @@
 #include "failover/peer_poll.h"
 #include "handlers/control.h"
 #include "handlers/requests.h"
+#include "repair/repair.h"
 #include "wire/codes.h"
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -103,6 +104,16 @@ void ha_on_table_copy(void *control, struct request *req)
 		table_server_answer(c->table_server, req);
 	else
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
+			     "this broker has no replication plugin");
+}
+
+void ha_on_log_range(void *control, struct request *req)
+{
+	const struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
+	if (c->repair)
+		repair_serve(c->repair, req);
+	else
+		reply_remark(&req->ticket, RES_QUERY_NOT_FOUND,
 			     "this broker has no replication plugin");
 }
 

@@ -102,6 +102,7 @@ void mode_on_get_all(void *control, struct request *req); /* 402 */
 /* ha_requests.c */
 void ha_on_status(void *control, struct request *req);
 void ha_on_table_copy(void *control, struct request *req);
+void ha_on_log_range(void *control, struct request *req);
 void ha_on_hand_over(void *control, struct request *req);
 void ha_on_relay(void *control, struct request *req);
 void ha_on_epochs(void *control, struct request *req);

@@ -259,6 +259,9 @@ static void put_log(const struct control *c, struct json_writer *w,
 	put_number(w, "mosaicSegmentsDeleted", (int64_t)log_retention(log)->stats.segments);
 	put_number(w, "mosaicBytesDeleted", (int64_t)log_retention(log)->stats.bytes);
 	put_number(w, "mosaicMessagesDamaged", (int64_t)log_bytes(log)->damage.n);
+	put_number(w, "mosaicDamagedRanges", damage_count(log_bytes(log)));
+	put_number(w, "mosaicRepairs", (int64_t)log_bytes(log)->damage.n_repairs);
+	put_number(w, "mosaicRepairedBytes", (int64_t)log_bytes(log)->damage.repaired_bytes);
 }
 
 /* ---- the request ---- */

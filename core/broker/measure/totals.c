@@ -30,6 +30,8 @@ static void measure_storage(struct control *c, struct samples *out)
 	samples_add(out, METRIC_LOG_BYTES, excess(log_end(log), log_begin(log)), NULL);
 	samples_add(out, METRIC_RETENTION_BYTES, (double)retention->stats.bytes, NULL);
 	samples_add(out, METRIC_DAMAGED, (double)log_bytes(log)->damage.n, NULL);
+	samples_add(out, METRIC_DAMAGED_RANGES, damage_count(log_bytes(log)), NULL);
+	samples_add(out, METRIC_REPAIRS, (double)log_bytes(log)->damage.n_repairs, NULL);
 }
 
 static void measure_waiting(struct control *c, struct samples *out)

@@ -9,8 +9,8 @@
  *                   checksums (records/damage.h); what does not fit is left out
  *
  * Failure modes: a read that pends gives all back, and when it has ended the caller runs the whole
- * again; what retention takes meanwhile is asked for again by the client; what is damaged is
- * skipped, but not at a slave: its master may have it whole.
+ * again; what retention takes meanwhile is asked for again by the client; a master skips a
+ * damaged message unless it is waiting for a repair; a slave never skips one.
  */
 #include "base/num.h"
 #include "messages/gather_priv.h"
@@ -168,13 +168,23 @@ static bool gather_needs_proof(const struct gather *g)
 	return false;
 }
 
+/* Ends the result before the message that waits for a repair. */
+static void gather_stop_at_awaited(struct gather *g)
+{
+	while (g->n_records > 0 && g->records[g->n_records - 1].index > g->awaited)
+		g->n_bytes -= g->records[--g->n_records].unit.size;
+	g->next = num_min(g->next, g->awaited);
+}
+
 /* The bytes of the records, without those that are damaged. As gather_lend. */
 static int gather_fetch(struct gather *g)
 {
+	gather_stop_at_awaited(g);
 	int rc = gather_lend(g);
 	if (rc != 0 || !gather_needs_proof(g) || !gather_prove(g))
 		return rc;
 	gather_release(g);
+	gather_stop_at_awaited(g);
 	return gather_lend(g);
 }
 
@@ -187,10 +197,13 @@ void gather_stay(struct gather *g)
 
 int gather_run(struct gather *g)
 {
+	g->awaited = INT64_MAX;
 	if (!gather_locate(g))
 		return 0;
 	uint64_t n_damaged = g->want.log->damage.n;
 	int rc = gather_collect(g);
+	if (rc == MOSAIC_PENDING) /* callers continue from `next` */
+		gather_stop_at_awaited(g);
 	if (rc == 0)
 		rc = gather_fetch(g);
 	if (rc == 0 && g->want.log->is_copy && g->want.log->damage.n != n_damaged)
@@ -199,6 +212,8 @@ int gather_run(struct gather *g)
 		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "OFFSET_TOO_SMALL", g->want.offset);
 	else if (rc == 0 && g->n_records > 0)
 		gather_status(g, RES_SUCCESS, "FOUND", g->next);
+	else if (rc == 0 && g->awaited == g->want.offset)
+		gather_nothing(g, RES_PULL_NOT_FOUND, "WAITING_FOR_REPAIR", g->want.offset);
 	else if (rc == 0)
 		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "NO_MATCHED_MESSAGE", g->next);
 	else if (rc != MOSAIC_PENDING) /* nothing is skipped for it: the client asks again */

@@ -49,6 +49,9 @@ struct gather {
 	struct mosaic_read pieces[GATHER_PIECES_MAX];
 	struct gather_record records[GATHER_COUNT_MAX];
 	uint64_t cost; /* of the filter, roughly in nanoseconds */
+	/* The offset of a damaged message whose repair the result waits for, or INT64_MAX. The
+	 * result ends before that message. */
+	int64_t awaited;
 	/* private */
 	bool has_expired;         /* this try has met an entry whose record retention deleted */
 	uint32_t count_most;      /* of records, in this try */

@@ -31,7 +31,7 @@ bool gather_has_record(struct gather *g, const struct queue_unit *unit, bool is_
 /* Whether the answer has no room for its record. */
 bool gather_is_full(const struct gather *g, const struct queue_unit *unit);
 void gather_take(struct gather *g, const struct queue_unit *unit);
-void gather_damaged(const struct gather *g, int64_t index, const struct queue_unit *unit);
+void gather_damaged(struct gather *g, int64_t index, const struct queue_unit *unit);
 
 /* ---- gather_filter.c ---- */
 

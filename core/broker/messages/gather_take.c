@@ -50,9 +50,14 @@ void gather_take(struct gather *g, const struct queue_unit *unit)
 	g->n_bytes += unit->size;
 }
 
-void gather_damaged(const struct gather *g, int64_t index, const struct queue_unit *unit)
+void gather_damaged(struct gather *g, int64_t index, const struct queue_unit *unit)
 {
-	damage_found(g->want.log, g->want.topic, g->want.queue_id, index, unit->phys_offset);
+	const struct gather_want *want = &g->want;
+	if (index > g->awaited) /* the message is not skipped yet, but its repair can start */
+		damage_report(want->log, unit->phys_offset, unit->size, DAMAGE_MISMATCH);
+	else if (damage_found(want->log, want->topic, want->queue_id, index, unit->phys_offset,
+			      unit->size))
+		g->awaited = index;
 }
 
 bool gather_has_record(struct gather *g, const struct queue_unit *unit, bool is_wanted)

@@ -44,6 +44,7 @@ struct held {
 	int64_t offset; /* wakes when a visible record has this queue offset or a higher one */
 	bool asks_again; /* nothing that it wants has come */
 	bool all;
+	bool is_blocked; /* the queue already had a message at `offset` when the pull was held */
 	uint32_t n_codes;
 	int32_t codes[]; /* sorted */
 };
@@ -169,6 +170,7 @@ bool holds_add(struct holds *holds, const struct request *req, const struct hold
 	h->queue = hold->queue;
 	h->selector = hold->has_news && sub->reads_messages ? selector_ref(sub->selector) : NULL;
 	h->all = sub->all;
+	h->is_blocked = hold->queue && hold->offset < hold->queue->visible;
 	h->n_codes = n_codes;
 	if (n_codes > 0)
 		memcpy(h->codes, sub->sorted_codes, n_codes * sizeof(h->codes[0]));
@@ -204,6 +206,17 @@ void holds_burst_end(struct holds *holds)
 		else
 			held_run(h);
 	}
+}
+
+void holds_wake_for_repair(struct holds *holds)
+{
+	LIST_FOR(it, &holds->all)
+	{
+		struct held *h = LIST_ENTRY(it, struct held, link);
+		if (h->is_blocked && list_empty(&h->awake))
+			list_add_tail(&holds->awake, &h->awake);
+	}
+	holds_burst_end(holds);
 }
 
 static void send_away(struct holds *holds, struct peer *peer, struct mosaic_slice group,

@@ -55,6 +55,9 @@ struct hold {
 bool holds_add(struct holds *h, const struct request *req, const struct hold *hold);
 /* Those whose message has come run now. */
 void holds_burst_end(struct holds *h);
+/* Runs the pulls that wait although their queue has a message at their offset. Damage causes such a
+ * wait. */
+void holds_wake_for_repair(struct holds *h);
 /* A client of the group subscribes anew: what it has here runs at the end of the burst. */
 void holds_resubscribed(struct holds *h, struct peer *peer, struct mosaic_slice group);
 /* It has left the group: the same for what stands in a line, and would take messages from

@@ -32,6 +32,7 @@ struct take {
 	bool is_open;  /* the members below are valid */
 	int64_t fresh; /* the first such offset */
 	int64_t end;   /* nothing is taken from here on: POP_SPAN */
+	bool awaits_repair; /* `end` is a damaged message that may still be repaired */
 };
 
 static int64_t room_of(const struct pop *p)
@@ -195,6 +196,11 @@ static int read_picks(struct take *t, const struct subscription *sub, int64_t *o
 		*offset = num_min(g->n_records > 0 ? g->records[0].index : g->next, end);
 	if (rc != 0)
 		return rc;
+	if (g->awaited < end) { /* a damaged message is being repaired */
+		t->end = num_min(t->end, g->awaited);
+		t->awaits_repair = true;
+		again_at(t, t->now_ns + LOOK_AGAIN_NS);
+	}
 	if (len > 0 && g->n_bytes > ANSWER_BYTES) /* so large a message has an answer for itself */
 		end = t->end = *offset;
 	for (uint32_t i = 0; i < g->n_records && g->records[i].index < end; i++) {
@@ -324,7 +330,8 @@ static int take_unordered(struct take *t)
 		lane->ready_from = from;
 		lane->is_fresh_turn = t->fresh == fresh && fresh < t->queue->visible;
 	}
-	again_at(t, lane_first_due(lane));
+	if (!t->awaits_repair) /* a lease that is due may be the damaged message */
+		again_at(t, lane_first_due(lane));
 	return rc;
 }
 
@@ -352,7 +359,7 @@ static int open_queue(struct take *t, int32_t queue_id)
 {
 	struct pop *p = t->pop;
 	p->pops->stats.queues_searched++;
-	t->is_open = false;
+	t->is_open = t->awaits_repair = false;
 	t->queue = topic_queue(p->pops->tables.log, t->topic, queue_id);
 	if (!t->queue)
 		return MOSAIC_E_NOMEM;

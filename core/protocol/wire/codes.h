@@ -154,6 +154,8 @@ enum request_code {
 	/* Operator -> master, then former master -> successor: a handover to the replica at the
 	 * address in `successor` (ha/handover.h). */
 	REQ_MOSAIC_HAND_OVER = 700004,
+	/* Replica -> replica: verified records to repair damage with (repair/serve.h). */
+	REQ_MOSAIC_GET_LOG_RANGE = 700050,
 	/* Replica -> NameServer: the group record (wire/record_requests.h). */
 	REQ_MOSAIC_READ_RECORD = 700010,
 	REQ_MOSAIC_SWAP_RECORD = 700011,

@@ -81,4 +81,11 @@ static inline int32_t ask_write(const struct mosaic_store_ops *ops, struct mosai
 	return ask_end(ops, copy, ops->write(stream, copy));
 }
 
+static inline int32_t ask_repair(const struct mosaic_store_ops *ops, struct mosaic_stream *stream,
+				 struct mosaic_write *write)
+{
+	struct mosaic_write *copy = ask_begin(ops, "repair", &write->req, sizeof(*write));
+	return ask_end(ops, copy, ops->repair(stream, copy));
+}
+
 #endif

@@ -59,8 +59,10 @@ static int prove(struct lend *l, struct mosaic_read *read)
 	int rc = 0;
 	for (uint32_t at = is_start ? 0 : find_record(read); at < read->len; at += len) {
 		rc = check_record(l, read, at, &len);
-		if (rc == MOSAIC_E_CORRUPT)
+		if (rc == MOSAIC_E_CORRUPT) {
 			l->damaged_at = read->offset + at;
+			damage_report(l->log, l->damaged_at, 1, DAMAGE_CORRUPT);
+		}
 		if (rc == 0)
 			continue;
 		if (at == 0)

@@ -29,25 +29,27 @@ bool record_fits(const struct queue *q, int64_t index, const struct queue_unit *
 	       slice_eq(m.topic, queue_topic(q));
 }
 
-void damage_found(struct commit_log *log, struct mosaic_slice topic, int32_t queue_id,
-		  int64_t index, uint64_t at)
+bool damage_found(struct commit_log *log, struct mosaic_slice topic, int32_t queue_id,
+		  int64_t index, uint64_t at, uint32_t size)
 {
 	struct damage *d = &log->damage;
 	uint64_t now = host_now_ns(log->host);
+	if (damage_report(log, at, size, DAMAGE_MISMATCH))
+		return true;
 	d->n++;
 	if (d->told && now - d->told_ns < TELL_NS)
-		return;
+		return false;
 	LOG_ERROR(log->host, "message_damaged",
 		  "topic=%.*s queue=%d offset=%" PRId64 " at=%" PRIu64 " since_last=%" PRIu64
 		  " text=\"the message is corrupt or unreadable on disk. %s\"",
 		  SLICE_ARG(topic), queue_id, index, at, d->n - d->told,
 		  log->is_copy
-			  ? "Restart this slave with an empty store while its master is up, to "
-			    "replicate it again. Until then, consumers that read from this slave "
-			    "stop at this message"
+			  ? "Consumers that read from this slave stop at this message until it is "
+			    "repaired from another replica"
 			  : "It is skipped; run mosaic store verify to find other damage");
 	d->told = d->n;
 	d->told_ns = now;
+	return false;
 }
 
 void damage_lost(struct commit_log *log, const struct mosaic_read *read)
@@ -58,6 +60,7 @@ void damage_lost(struct commit_log *log, const struct mosaic_read *read)
 		(struct lost_bytes){ read->offset, read->offset + read->len, until };
 	if (d->lost_until < until)
 		d->lost_until = until;
+	damage_report(log, read->offset, read->len, DAMAGE_UNREADABLE);
 }
 
 uint32_t damage_readable(const struct commit_log *log, uint64_t offset, uint32_t len)

@@ -1,7 +1,8 @@
 /*
  * Damage: bits that changed on a disk after they were written whole, and bytes that a disk cannot
  * read any more. Either costs the messages that it hits: they are skipped, counted and told, and
- * everything else goes on.
+ * everything else goes on. A broker with other replicas first tries to repair the damage
+ * (damage_sites.h).
  *
  * Changed bits. What is handed out is compared with what it must be. What was appended since the
  * log was opened is in memory as it came; it is trusted. What lies below `unproven` may have been
@@ -21,6 +22,7 @@
 #ifndef RECORDS_DAMAGE_H
 #define RECORDS_DAMAGE_H
 
+#include "records/damage_sites.h"
 #include "records/unit.h"
 #include <mosaic/store.h>
 
@@ -39,6 +41,8 @@ struct damage {
 	struct lost_bytes lost[LOST_MOST];
 	uint32_t next_lost;
 	uint64_t lost_until; /* when the last of them is forgotten; 0: never was one */
+	uint64_t n_repairs, repaired_bytes;
+	struct damage_sites sites;
 };
 
 /* Whether a unit can be of a record: within one segment of what exists. What was trimmed fits. */
@@ -47,9 +51,11 @@ bool unit_fits(const struct commit_log *log, const struct queue_unit *unit);
 bool record_fits(const struct queue *q, int64_t index, const struct queue_unit *unit,
 		 const uint8_t *record);
 
-/* A message cannot be handed out: counts it, and tells of it once a second at most. */
-void damage_found(struct commit_log *log, struct mosaic_slice topic, int32_t queue_id,
-		  int64_t index, uint64_t at);
+/* Reports a message whose record of `size` bytes at offset `at` cannot be delivered. Returns true
+ * if the reader should wait for a repair. Otherwise counts the message, and logs at most one line
+ * per second. */
+bool damage_found(struct commit_log *log, struct mosaic_slice topic, int32_t queue_id,
+		  int64_t index, uint64_t at, uint32_t size);
 /* A read of the commit log has ended with MOSAIC_E_LOST. */
 void damage_lost(struct commit_log *log, const struct mosaic_read *read);
 /* How many of `len` bytes from `offset` on come before the first that is known to be lost. */

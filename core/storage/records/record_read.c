@@ -70,7 +70,7 @@ static int record_prove(struct record_read *r)
 	cursor_drop(&r->unit);
 	bool is_whole = (hash_crc32(m->body.ptr, m->body.len) & INT32_MAX) == m->body_crc;
 	if (rc == 0 && !is_whole) {
-		damage_found(r->log, m->topic, m->queue_id, m->queue_offset, r->offset);
+		damage_found(r->log, m->topic, m->queue_id, m->queue_offset, r->offset, r->len);
 		rc = MOSAIC_E_CORRUPT;
 	}
 	bool may_walk =
@@ -123,7 +123,7 @@ static int record_step(struct record_read *r, uint32_t need, uint32_t want)
 	r->need = need;
 	r->want = damage_readable(r->log, r->offset, want);
 	if (r->want < need) {
-		damage_found(r->log, slice(NULL, 0), -1, -1, r->offset);
+		damage_found(r->log, slice(NULL, 0), -1, -1, r->offset, need);
 		return MOSAIC_E_CORRUPT;
 	}
 	r->read.req.done = record_fetched;

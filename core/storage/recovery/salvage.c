@@ -168,6 +168,8 @@ static void judge_hole(struct recovery *r)
 		  "at=%" PRIu64 " bytes=%" PRIu64 " text=\"skipped a corrupt range of the commit "
 		  "log; the records after it are intact. Run mosaic store verify to see which "
 		  "messages are affected\"", r->scan.at, h->next - r->scan.at);
+	uint64_t len = h->next - r->scan.at, left = commit_log_segment_left(r->log, r->scan.at);
+	damage_report(r->log, r->scan.at, len < left ? len : left, DAMAGE_CORRUPT);
 	r->scan.damaged_bytes += h->next - r->scan.at;
 	r->scan.damage = (struct queue_unit){ r->scan.at, (uint32_t)(h->next - r->scan.at), 0 };
 	recovery_next(r, pass_hole);

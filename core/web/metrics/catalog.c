@@ -138,6 +138,12 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 	[METRIC_DAMAGED] = {
 		"mosaic_damaged_messages", TYPE_GAUGE, "",
 		"Damaged records found in the commit log" },
+	[METRIC_DAMAGED_RANGES] = {
+		"mosaic_damaged_ranges", TYPE_GAUGE, "",
+		"Ranges of the commit log that are known to be damaged and are not repaired yet" },
+	[METRIC_REPAIRS] = {
+		"mosaic_repairs_total", TYPE_COUNTER, "",
+		"Damaged ranges of the commit log that were repaired from another replica" },
 	[METRIC_MASTER] = {
 		"mosaic_broker_is_master", TYPE_GAUGE, "",
 		"1 on a master, 0 on a slave" },

@@ -66,6 +66,8 @@ struct log_stream {
 	struct job again;          /* writes again what a crash may have left in caches only */
 	uint64_t again_from, again_upto;
 	bool is_writing_again; /* nothing counts as durable meanwhile */
+	bool is_repairing;
+	bool is_repairing_tail; /* the repair covers pages that the engine may write again */
 
 	struct log_cut *cut;
 	struct log_trim *trim;
@@ -135,6 +137,11 @@ void clog_cancel(struct log_stream *log, int32_t status);
 int32_t clog_truncate(struct log_stream *log, uint64_t to, struct mosaic_req *req);
 /* Goes on with a cut that waited for the engine's writes. */
 void clog_cut_step(struct log_stream *log);
+
+/* ---- log_repair.c ---- */
+
+/* Implements the store's repair(). */
+int32_t clog_repair(struct log_stream *log, struct mosaic_write *write);
 
 /* ---- log_trim.c ---- */
 

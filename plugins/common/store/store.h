@@ -112,6 +112,9 @@ struct log_engine {
 	int (*cut_reopen)(struct log_cut *cut);
 	/* The files are cut; may fail the job. */
 	void (*cut_done)(struct log_stream *log, struct log_cut *cut);
+
+	/* May be NULL. A repair has ended; `write` is NULL if the repair has failed. */
+	void (*repaired)(struct log_stream *log, const struct mosaic_write *write);
 };
 
 struct mosaic_store {
@@ -222,6 +225,7 @@ int32_t store_sync_queues(struct mosaic_store *store, struct mosaic_req *req);
 int32_t store_truncate(struct mosaic_stream *stream, uint64_t to, struct mosaic_req *req);
 int32_t store_trim(struct mosaic_stream *stream, uint64_t below, struct mosaic_req *req);
 int32_t store_write(struct mosaic_stream *stream, struct mosaic_write *write);
+int32_t store_repair(struct mosaic_stream *stream, struct mosaic_write *write);
 void store_distrust(struct mosaic_stream *stream, uint64_t from);
 
 /* space.c */
@@ -243,7 +247,7 @@ int32_t doc_save(struct mosaic_store *store, struct mosaic_doc *doc);
 		.sync = store_sync, .sync_queues = store_sync_queues,                             \
 		.truncate = store_truncate, .trim = store_trim, .doc_load = doc_load,             \
 		.doc_release = doc_release, .doc_save = doc_save, .space = store_space,           \
-		.read_scattered = store_read_scattered,                                           \
+		.read_scattered = store_read_scattered, .repair = store_repair,                   \
 		.write = store_write, .distrust = store_distrust, __VA_ARGS__                     \
 	}
 

@@ -185,6 +185,11 @@ int32_t store_trim(struct mosaic_stream *stream, uint64_t below, struct mosaic_r
 			      : cqueue_trim(cqueue_of(stream), below, req);
 }
 
+int32_t store_repair(struct mosaic_stream *stream, struct mosaic_write *write)
+{
+	return is_log(stream) ? clog_repair(log_of(stream), write) : MOSAIC_E_UNSUPPORTED;
+}
+
 void store_distrust(struct mosaic_stream *stream, uint64_t from)
 {
 	if (is_log(stream))

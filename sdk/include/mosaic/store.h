@@ -29,6 +29,7 @@
  * What may be NULL in the table says so; the host asks nothing of it then.
  *
  * Kind change log, newest first:
+ *   1.2  repair()
  *   1.1  read_scattered()
  *   1.0  what was 0.7; MOSAIC_STORE_CAP_ROCKETMQ; bits that every store must have are asked for no
  *        more; an unknown kind of stream is E_UNSUPPORTED
@@ -41,7 +42,7 @@
 #include <mosaic/plugin.h>
 
 #define MOSAIC_STORE_MAJOR 1
-#define MOSAIC_STORE_MINOR 1
+#define MOSAIC_STORE_MINOR 2
 #define MOSAIC_KIND_STORE                                                                          \
 	.kind = MOSAIC_STORE, .kind_major = MOSAIC_STORE_MAJOR, .kind_minor = MOSAIC_STORE_MINOR,  \
 	.kind_minor_needed = MOSAIC_KIND_NEEDED(MOSAIC_STORE_MINOR)
@@ -157,7 +158,7 @@ struct mosaic_space {
 			     * milliseconds since 1970; 0: there is none */
 };
 
-/* write(): the caller's bytes, untouched until done(). */
+/* write() and repair(): the caller's bytes, untouched until done(). */
 struct mosaic_write {
 	struct mosaic_req req;
 	uint64_t offset;
@@ -262,6 +263,20 @@ struct mosaic_store_ops {
 	 * pieces from all over it at once. Nothing is fetched beside what is asked for. */
 	int32_t (*read_scattered)(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
 				  struct mosaic_read *read);
+
+	/*
+	 * [core] since 1.2, may be NULL: overwrites a damaged range of the commit log with the
+	 * bytes that were originally committed there. The range lies within one segment and below
+	 * the end. The host repairs one range at a time, and appends meanwhile.
+	 *
+	 * On success, the new bytes survive a power loss and every later read returns them, even if
+	 * the range was unreadable (E_LOST). No byte outside the range changes, also after a crash.
+	 * As an exception to STORE-08, pinned bytes inside the range may change.
+	 *
+	 * E_NOTFOUND: the range starts below begin or at the end. E_INVAL: the range is empty or
+	 * too long. E_AGAIN: the host should try again shortly. E_UNSUPPORTED: not the commit log.
+	 */
+	int32_t (*repair)(struct mosaic_stream *stream, struct mosaic_write *write);
 };
 
 #ifdef __cplusplus
