@@ -12,6 +12,9 @@ endfunction()
 file(GLOB_RECURSE examples CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/examples
 	${CMAKE_SOURCE_DIR}/examples/*.json)
 list(FILTER examples EXCLUDE REGEX ^monitoring/) # a Grafana dashboard
+if(NOT TARGET coord-raft)
+	list(FILTER examples EXCLUDE REGEX failover/namesrv)
+endif()
 foreach(example ${examples})
 	string(REGEX REPLACE "[.]json$" "" name ${example})
 	string(REPLACE "/" "_" name ${name})

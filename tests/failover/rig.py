@@ -15,7 +15,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).parent.parent / 'support'))
-from launcher import free_port, launch  # noqa: E402
+from launcher import free_port, launch
 
 READ_RECORD, SWAP_RECORD, GET_COORDINATOR = 700010, 700011, 700012
 OK, CONFLICT, NOT_LEADER = 0, 2001, 2007

@@ -108,6 +108,20 @@ static void drop_waiting(struct conversion *c)
 		(void)json_object_del(c->section, "replication");
 }
 
+/* In controller mode the file has no usable id, and inSyncReplicas is often 1. */
+static void complete_failover(struct conversion *c)
+{
+	json_t *replication = json_object_get(c->section, "replication");
+	if (!json_object_get(c->section, "failover"))
+		return;
+	if (json_get_i64(c->section, "id", -1) < 0) {
+		bool is_slave = slice_is(json_get_str(c->section, "role"), "slave");
+		json_object_set_new(c->section, "id", json_integer(is_slave));
+	}
+	if (json_get_i64(replication, "acks", 1) == 0)
+		(void)json_object_del(replication, "acks");
+}
+
 /* Of what RocketMQ finds out by itself when the file does not say it. */
 static void name_defaults(const struct conversion *c)
 {
@@ -142,6 +156,7 @@ static void convert_all(struct conversion *c)
 	json_decref(rest);
 	drop_background(c);
 	drop_waiting(c);
+	complete_failover(c);
 	name_defaults(c);
 }
 

@@ -33,9 +33,8 @@
 		name, NULL, CONVERT_NOTHING, NULL, NULL, 0, advice                                 \
 	}
 
-#define NO_ELECTION                                                                                \
-	"Mosaic has no automatic master election; give each broker a role and fail over with "     \
-	"mosaic promote"
+#define NO_CONTROLLER "not needed: the brokers reach the coordinator through their NameServers"
+#define USE_COORDINATOR "give each NameServer a \"coordinator\" section; see docs/failover.md"
 #define NO_THREADS "not needed: a broker handles requests on one thread, without request queues"
 #define NO_REVIVE "not needed: pops and acks are recorded in the commit log, with no revive scan"
 
@@ -130,8 +129,21 @@ static const struct convert_key broker_keys[] = {
 	NOTHING("haMasterAddress",
 		"not needed: a slave gets its master's address from the NameServers"),
 	NOTHING("brokerIP2", "slaves replicate from the same address that clients connect to"),
-	NOTHING("enableDLegerCommitLog", NO_ELECTION),
-	NOTHING("enableControllerMode", NO_ELECTION),
+	NOTHING("enableDLegerCommitLog",
+		"Mosaic cannot open a DLedger commit log; for a new store, see docs/failover.md"),
+	VALUE("enableControllerMode", "true", "replication.plugin", "\"repl-sync\"", NULL),
+	VALUE("enableControllerMode", "true", "failover", "{}",
+	      "give the last master the role \"master\" and the id 0, and the other replicas "
+	      "distinct ids; the NameServers need a coordinator (docs/failover.md)"),
+	VALUE("enableControllerMode", "false", NULL, NULL, NULL),
+	NOTHING("controllerAddr", NO_CONTROLLER),
+	NOTHING("allAckInSyncStateSet",
+		"not needed: with failover, every member of the in-sync set confirms each message"),
+	NOTHING("minInSyncReplicas",
+		"with failover, the minimum is replication.acks + 1; see also withoutSlaves"),
+	NOTHING("haMaxTimeSlaveNotCatchup", "see failover.timeout"),
+	NOTHING("asyncLearner", "every replica of a group with failover can become the master"),
+	PLACE("storePathEpochFile", "epochFileCheckpoint"),
 	SECURITY("aclEnable", "an `access` section with `plainAcl`"),
 	SECURITY("authenticationEnabled", "an `access` section"),
 	SECURITY("authorizationEnabled", "an `access` section"),
@@ -186,6 +198,11 @@ static const struct convert_key namesrv_keys[] = {
 	UNIT("serverChannelMaxIdleTimeSeconds", "transport.idle", 0, "s"),
 	NOTHING("*ThreadPoolNums", NO_THREADS),
 	NOTHING("*QueueCapacity", NO_THREADS),
+	NOTHING("enableControllerInNamesrv", USE_COORDINATOR),
+	NOTHING("controllerDLegerPeers", "see \"mosaic admin coordinator form\""),
+	NOTHING("controllerStorePath", "the replicas create their group record again"),
+	NOTHING("enableElectUncleanMaster",
+		"only \"mosaic promote --force\" elects a replica that may lack messages"),
 };
 
 const struct convert_role convert_broker = { "broker", "10911", broker_keys,

@@ -31,6 +31,7 @@ struct matrix {
 	const char *set[ARRAY_LEN(places)]; /* a name for each place; NULL: empty */
 	const struct loaded_plugin *filter; /* NULL: the default filters */
 	const struct loaded_plugin *hook;   /* NULL: no hook */
+	const struct loaded_plugin *coordinator; /* NULL: no automatic failover */
 	const struct loaded_plugin *auth;   /* NULL: no access control */
 	const struct matrix_request *request;
 	bool as_json;
@@ -76,6 +77,9 @@ static json_t *option_value(const struct matrix *m, const struct mosaic_plugin *
 		if (text)
 			return value ? value : json_string(text);
 	}
+	if (desc->kind == MOSAIC_COORDINATOR && o->type == MOSAIC_T_ADDRESS &&
+	    (o->flags & MOSAIC_O_REQUIRED))
+		return json_string("127.0.0.1:0");
 	return (o->flags & required_path) == required_path
 		       ? json_sprintf("%s-%s", desc->name, o->name)
 		       : NULL;
@@ -122,6 +126,8 @@ static void write_broker(const struct matrix *m, struct buf *out)
 	if (m->hook)
 		json_object_set_new(broker, "hooks",
 				    json_pack("[o]", plugin_section(m, m->hook->desc.name)));
+	if (m->coordinator)
+		json_object_set_new(broker, "failover", json_object());
 	char *text = json_dumps(broker, JSON_COMPACT);
 	buf_append_str(out, text);
 	free(text);
@@ -140,9 +146,21 @@ static void write_access(const struct matrix *m, struct buf *out)
 	json_decref(access);
 }
 
+static void write_coordinator(const struct matrix *m, struct buf *out)
+{
+	json_t *section = plugin_section(m, m->coordinator->desc.name);
+	char *text = json_dumps(section, JSON_COMPACT);
+	buf_printf(out, "\"namesrv\":{\"coordinator\":%s},", text);
+	free(text);
+	json_decref(section);
+}
+
 static void write_config(const struct matrix *m, struct buf *out)
 {
-	buf_append_str(out, "{\"roles\":[\"broker\"],\"broker\":");
+	buf_append_str(out, m->coordinator ? "{" : "{\"roles\":[\"broker\"],");
+	if (m->coordinator)
+		write_coordinator(m, out);
+	buf_append_str(out, "\"broker\":");
 	write_broker(m, out);
 	write_access(m, out);
 	buf_append_byte(out, '}');
@@ -158,7 +176,10 @@ static void write_run_members(const struct matrix *m, struct buf *out)
 	json_t *hex = output_hex(buf_slice(&text));
 	buf_printf(out, ",\"subscription_hex\":\"%s\"", json_string_value(hex));
 	write_access(m, out);
-	buf_append_str(out, ",\"broker\":");
+	buf_append_byte(out, ',');
+	if (m->coordinator)
+		write_coordinator(m, out);
+	buf_append_str(out, "\"broker\":");
 	write_broker(m, out);
 	json_decref(hex);
 	buf_free(&text);
@@ -178,6 +199,8 @@ static void write_set(const struct matrix *m, const char *verdict, const char *t
 			buf_printf(out, "%-16s ", m->hook->desc.name);
 		if (m->auth)
 			buf_printf(out, "%-16s ", m->auth->desc.name);
+		if (m->coordinator)
+			buf_printf(out, "%-16s ", m->coordinator->desc.name);
 		buf_printf(out, "%s: %s\n", verdict, text);
 		return;
 	}
@@ -193,6 +216,8 @@ static void write_set(const struct matrix *m, const char *verdict, const char *t
 		jw_put_cstr(&w, "hook", m->hook->desc.name);
 	if (m->auth)
 		jw_put_cstr(&w, "auth", m->auth->desc.name);
+	if (m->coordinator)
+		jw_put_cstr(&w, "coordinator", m->coordinator->desc.name);
 	jw_put_cstr(&w, verdict, text);
 	if (m->request->with_config && strcmp(verdict, "survives") == 0)
 		write_run_members(m, out);
@@ -315,6 +340,7 @@ static void try_filters(struct matrix *m)
 
 /* Hooks and auth plugins do not depend on the other plugins either. Each one is combined with the
  * defaults and each replication plugin, because a role change closes it and creates it again.
+ * A coordinator is combined with them too, because automatic failover needs replication.
  * `slot` is the member of `m` for plugins of this kind. */
 static void try_with_replication(struct matrix *m, uint32_t kind,
 				 const struct loaded_plugin **slot)
@@ -358,6 +384,7 @@ int plugins_matrix(struct plugins *plugins, const struct matrix_request *request
 	try_filters(&m);
 	try_with_replication(&m, MOSAIC_HOOK, &m.hook);
 	try_with_replication(&m, MOSAIC_AUTH, &m.auth);
+	try_with_replication(&m, MOSAIC_COORDINATOR, &m.coordinator);
 	if (as_json && m.out.len > 0)
 		m.out.len -= 2; /* the last comma */
 	printf(as_json ? "[\n%s\n]\n" : "%s", buf_cstr(&m.out));
