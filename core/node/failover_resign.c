@@ -116,7 +116,8 @@ static bool hand_over(struct broker_service *n, const struct in_sync_view *view,
 	const char *lacks = group_record_member(next, record->wanted)
 				    ? successor_lacks(n, successor)
 				    : "the successor has left the in-sync set";
-	if (now_ns - r->paused_ns > view->timeout_ns)
+	/* pause_master() may have read the clock after now_ns was taken. */
+	if (now_ns > r->paused_ns + view->timeout_ns)
 		abandon(n, record->wanted, lacks ? lacks : "the coordinator does not respond");
 	else if (!lacks)
 		next->master = GROUP_RECORD_NOBODY;
