@@ -93,6 +93,10 @@ class Process:
                   if re.match(name + '[{ ]', line) and all(label in line for label in labels)]
         return sum(values) if values else None
 
+    def await_metric(self, value, name, *labels):
+        """Retries, because a scrape on an overloaded machine can be incomplete."""
+        eventually(lambda: self.metric(name, *labels) == value, f'{name}{labels} is {value}')
+
     def post_request(self, code, fields, body=b''):
         """Sends a remoting request to the broker, and returns the socket."""
         header = json.dumps({'code': code, 'language': 'JAVA', 'version': 479, 'opaque': 1, 'flag': 0,

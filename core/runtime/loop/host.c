@@ -98,7 +98,7 @@ static void set_collector(const struct mosaic_host *api, mosaic_collect_fn colle
 	of(api)->collect_data = data;
 }
 
-static const struct mosaic_ext_metrics metrics_extension = { sizeof(metrics_extension),
+static const struct mosaic_ext_metrics metrics_extension = { sizeof(metrics_extension), 0,
 							     set_collector };
 
 static const void *extension(const struct mosaic_host *api, const char *id)

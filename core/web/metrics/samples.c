@@ -111,6 +111,6 @@ static int32_t add_plugin_sample(struct mosaic_metric_sink *api, const struct mo
 void samples_add_plugin(struct samples *s, const char *plugin, mosaic_collect_fn collect,
 			void *data)
 {
-	struct plugin_sink sink = { { sizeof(sink.api), add_plugin_sample }, s, plugin, 0 };
+	struct plugin_sink sink = { { sizeof(sink.api), 0, add_plugin_sample }, s, plugin, 0 };
 	collect(data, &sink.api);
 }

@@ -39,6 +39,7 @@ struct mosaic_metric {
 
 struct mosaic_metric_sink {
 	uint32_t struct_size;
+	uint32_t reserved0;
 	/* [core] Copies one sample. Returns 0, MOSAIC_E_INVAL if a member is invalid, or
 	 * MOSAIC_E_LIMIT after MOSAIC_METRIC_SAMPLES_MAX samples. */
 	int32_t (*add)(struct mosaic_metric_sink *sink, const struct mosaic_metric *metric);
@@ -50,6 +51,7 @@ typedef void (*mosaic_collect_fn)(void *data, struct mosaic_metric_sink *sink);
 
 struct mosaic_ext_metrics {
 	uint32_t struct_size;
+	uint32_t reserved0;
 	/* [main][core] Sets the collector of the instance that owns `host`; NULL removes it. The
 	 * host removes the collector when the instance is destroyed. */
 	void (*set_collector)(const struct mosaic_host *host, mosaic_collect_fn collect,
