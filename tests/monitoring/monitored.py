@@ -18,7 +18,7 @@ MOSAIC = str(BUILD / 'mosaic')
 DEADLINE_SECONDS = 120
 
 sys.path.insert(0, str(SOURCE / 'tests/support'))
-from launcher import free_port, launch  # noqa: E402
+from launcher import free_port, launch
 
 
 def eventually(condition, what):

@@ -154,7 +154,8 @@ static void time_deferred(struct request_meter *m, const struct ticket *to, stru
 	uint32_t now_us = m->final_wait.cause != WAITS_FOR_NOTHING
 				  ? m->final_wait.ended_us
 				  : (uint32_t)(host_now_ns(m->host) / 1000);
-	uint32_t total_us = now_us - to->arrived_us;
+	/* A ticket that was rebuilt from an opaque, as a relay does, has no arrival time. */
+	uint32_t total_us = to->arrived_us != 0 ? now_us - to->arrived_us : 0;
 	buckets_add(&cell->durations, &meter_bounds_us, total_us, 1);
 	if (UNLIKELY(total_us >= METER_SLOW_US) && !cell->key.is_long_polling)
 		log_slow_deferred(m, to, cell, total_us);
