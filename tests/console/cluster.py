@@ -96,22 +96,23 @@ class Connection:
 class Server:
     """One process with a broker and an HTTP listener. Without `namesrv`, it is also the NameServer."""
 
-    def __init__(self, name='broker-a', namesrv=None, http=None, access=None, broker=None):
+    def __init__(self, name='broker-a', namesrv=None, http=None, access=None, broker=None, transport=None):
         self.home = Path(tempfile.mkdtemp(prefix='mosaic-console-'))
         atexit.register(shutil.rmtree, self.home, ignore_errors=True)
         self.port, self.http_port = free_port(), free_port()
         self.namesrv = namesrv or f'127.0.0.1:{free_port()}'
         self.url = f'http://127.0.0.1:{self.http_port}/'
+        transport = transport or {'plugin': 'transport-tcp'}
         config = {
             'roles': ['broker'] if namesrv else ['namesrv', 'broker'],
             'http': {'listen': f'127.0.0.1:{self.http_port}', 'proxies': [PROXY], **(http or {})},
             'broker': {'name': name, 'namesrv': [self.namesrv],
-                       'transport': {'plugin': 'transport-tcp', 'listen': f'127.0.0.1:{self.port}'},
+                       'transport': {**transport, 'listen': f'127.0.0.1:{self.port}'},
                        'store': {'plugin': 'store-mmap', 'dir': 'store'}, 'flush': {'plugin': 'flush-async'},
                        **(broker or {})},
         }
         if not namesrv:
-            config['namesrv'] = {'listen': self.namesrv, 'kvConfig': 'kv.json'}
+            config['namesrv'] = {'listen': self.namesrv, 'kvConfig': 'kv.json', 'transport': transport}
         if access is not None:
             (self.home / 'users.json').write_text(json.dumps({'users': USERS}))
             (self.home / 'users.json').chmod(0o600)

@@ -18,6 +18,15 @@ static json_t *integer_metric(const struct surveyed_replica *r, const char *name
 	return value >= 0 ? json_integer(value) : NULL;
 }
 
+static const char *state_of_slave(const struct surveyed_replica *r)
+{
+	if (survey_metric(r, "mosaicReplicasConnected") == 0)
+		return "disconnected";
+	if (survey_metric(r, "mosaicFailover") == 1)
+		return survey_metric(r, "mosaicIsElectable") == 1 ? "in_sync" : "behind";
+	return survey_metric(r, "mosaicCaughtUp") == 0 ? "behind" : "replicating";
+}
+
 static const char *state_of(const struct surveyed_replica *r)
 {
 	if (!r->responds)
@@ -25,7 +34,7 @@ static const char *state_of(const struct surveyed_replica *r)
 	if (json_get_str(r->metrics, "mosaicReadOnly").len > 0)
 		return "read_only";
 	if (!r->is_master)
-		return survey_metric(r, "mosaicCaughtUp") == 0 ? "behind" : "in_sync";
+		return state_of_slave(r);
 	bool lacks_slaves =
 		survey_metric(r, "mosaicReplicasInSync") < survey_metric(r, "mosaicReplicasWanted");
 	return lacks_slaves ? "lacks_slaves" : "ok";
@@ -53,6 +62,7 @@ static json_t *describe_replica(const struct survey *s, const struct surveyed_re
 	if (!r->is_master)
 		json_object_set_new(row, "behind_bytes",
 				    integer_metric(r, "mosaicReplicaLagBytes"));
+	json_object_set_new(row, "in_sync_set", integer_metric(r, "mosaicInSyncSetSize"));
 	if (r->status)
 		json_object_set_new(row, "term", json_integer(json_get_i64(r->status, "term", 0)));
 	return row;
@@ -118,7 +128,7 @@ json_t *api_clients(struct api_call *c)
 	ADMIN_EACH_BROKER(&c->admin, b) {
 		json_t *of_broker = admin_summary(&c->admin, b, "clients");
 		json_array_foreach(of_broker, i, row)
-			json_object_set_new(row, "broker", api_printable(slice_str(b->name)));
+			json_object_set_new(row, "broker", json_string(b->name));
 		json_array_extend(rows, of_broker);
 		json_decref(of_broker);
 	}

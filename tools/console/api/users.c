@@ -57,7 +57,7 @@ json_t *api_refusals(struct api_call *c)
 	for (struct admin_broker *b = a->brokers; b < a->brokers + a->n_brokers; b++) {
 		json_t *root = admin_hear(a, b, REQ_MOSAIC_LIST_REFUSALS, NULL, 0);
 		json_array_foreach(json_object_get(root, "refusals"), i, row) {
-			json_object_set_new(row, "broker", api_printable(slice_str(b->name)));
+			json_object_set_new(row, "broker", json_string(b->name));
 			json_array_append(rows, row);
 		}
 		json_decref(root);
@@ -77,7 +77,7 @@ json_t *api_explain(struct api_call *c)
 	json_t *rows = json_array();
 	ADMIN_EACH_BROKER(&c->admin, b) {
 		json_t *decision = admin_hear(&c->admin, b, REQ_MOSAIC_EXPLAIN_ACCESS, fields, 0);
-		json_object_set_new(decision, "broker", api_printable(slice_str(b->name)));
+		json_object_set_new(decision, "broker", json_string(b->name));
 		json_array_append_new(rows, decision);
 	}
 	return json_pack("{so}", "rows", rows);

@@ -307,8 +307,8 @@ export const en = {
 	'dead.origin': 'Original topic',
 	'dead.select': 'Select {id}',
 	'dead.selectAll': 'Select all loaded dead letters',
-	'dead.exportJson': 'JSON lines',
-	'dead.exportCsv': 'CSV',
+	'dead.exportJson': 'Export JSON lines',
+	'dead.exportCsv': 'Export CSV',
 	'dead.exporting': 'Exporting; dead letters read so far: {n}',
 	'dead.exported': '{n} dead letter was exported.|{n} dead letters were exported.',
 	'dead.resend': 'Resend',
@@ -334,6 +334,7 @@ export const en = {
 
 	'broker.uptime': 'Uptime',
 	'broker.term': 'Term',
+	'broker.inSyncSet': 'In-sync replicas',
 	'broker.oldest': 'Oldest message',
 	'broker.statistics': 'Statistics',
 	'broker.settings': 'Settings',
@@ -348,6 +349,8 @@ export const en = {
 
 	'replica.ok': 'Healthy',
 	'replica.in_sync': 'In sync',
+	'replica.replicating': 'Replicating',
+	'replica.disconnected': 'No master',
 	'replica.behind': 'Catching up',
 	'replica.lacks_slaves': 'Too few slaves',
 	'replica.read_only': 'Read-only',

@@ -3,7 +3,7 @@
 /** @import { Page, Replica } from '../lib/types.js' */
 /** @import { Column } from '../ui/table.js' */
 import { fill, h } from '../lib/dom.js';
-import { bytes, count, duration, rate, time, UNKNOWN } from '../lib/format.js';
+import { bytes, count, duration, rate, UNKNOWN } from '../lib/format.js';
 import { t, term } from '../lib/i18n.js';
 import { link } from '../lib/router.js';
 import { serverList } from '../ui/list.js';
@@ -15,7 +15,7 @@ const DISK_WARNING = 0.85;
 
 /** @param {Replica} replica */
 function stateBadge({ state }) {
-	const isHealthy = state === 'ok' || state === 'in_sync';
+	const isHealthy = ['ok', 'in_sync', 'replicating'].includes(state);
 	return badge(
 		term('replica', state),
 		isHealthy ? 'ok' : state === 'down' || state === 'read_only' ? 'error' : 'warning',
@@ -34,9 +34,9 @@ function roleName({ role, id }) {
 	return role === 'slave' ? `${t('role.slave')} ${id}` : t('role.master');
 }
 
-/** @param {Replica} replica */
-function uptime({ started_ms: started }) {
-	return duration(started && Date.now() - started);
+/** @param {number | undefined} ms */
+function since(ms) {
+	return duration(ms && Date.now() - ms);
 }
 
 /** @returns {Record<string, Column<Replica>>} */
@@ -90,10 +90,11 @@ function replicaStats(replica) {
 	return stats([
 		[t('column.role'), [roleName(replica), stateBadge(replica)]],
 		[t('column.version'), replica.version ?? UNKNOWN],
-		[t('broker.uptime'), uptime(replica)],
+		[t('broker.uptime'), since(replica.started_ms)],
 		[t('broker.term'), count(replica.term)],
+		[t('broker.inSyncSet'), count(replica.in_sync_set)],
 		[t('column.log'), bytes(replica.log_bytes)],
-		[t('broker.oldest'), time(replica.oldest_ms).slice(0, '2026-11-22 21:05'.length)],
+		[t('broker.oldest'), Number(replica.oldest_ms) > 0 ? since(replica.oldest_ms) : UNKNOWN],
 	]);
 }
 

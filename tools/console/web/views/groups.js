@@ -17,7 +17,7 @@ const OLD_LAG_MS = 60_000;
 /** @param {{lag: Int, age_ms?: number}} row */
 export function ageCell({ lag, age_ms: age }) {
 	if (Number(lag) <= 0 || age === undefined) return h('span', { class: 'muted' }, UNKNOWN);
-	return h('span', { class: age >= OLD_LAG_MS && 'attention' }, duration(age));
+	return h('span', { class: age >= OLD_LAG_MS && 'attention' }, age < 1000 ? `< ${duration(1000)}` : duration(age));
 }
 
 /** @param {Int} value */

@@ -18,9 +18,19 @@ const ROWS_SHOWN = 6;
 const PROBLEMS_SHOWN = 4;
 const PROBLEMS_REFRESH_MS = 15_000;
 
+/** The section that has a page for the subject of a check. */
+const SECTION_OF_CHECK = new Map([
+	['subscriptions_differ', 'groups'],
+	['group_without_members', 'groups'],
+	['group_behind', 'groups'],
+	['dead_letters', 'dead-letters'],
+]);
+
 /** @param {Problem} problem */
 function problemRow({ check, severity, subject, text, fix }) {
 	const tone = severity === 'critical' ? 'error' : severity === 'warning' ? 'warning' : 'info';
+	const section = SECTION_OF_CHECK.get(check);
+	const name = section ? h('a', { href: link([section, subject]) }, subject) : subject;
 	const title = term('check', check, term('severity', tone));
 	return h(
 		'li',
@@ -32,7 +42,7 @@ function problemRow({ check, severity, subject, text, fix }) {
 			h(
 				'div',
 				{ class: 'words' },
-				h('strong', {}, title, subject && h('span', { class: 'subject' }, subject)),
+				h('strong', {}, title, h('span', { class: 'subject' }, name)),
 				h('p', { lang: 'en' }, text),
 			),
 			fix && copyable(fix),

@@ -80,11 +80,10 @@ export function topicView(route) {
 	const figures = h('div', { class: 'panel' });
 	/** @type {TopicDetails | undefined} */
 	let details;
-	const edit = button(t('action.edit'), () => saveTopic(topic, details), { disabled: true });
 	/** @param {TopicDetails} data @returns {Children} */
 	const render = (data) => {
 		details = data;
-		edit.disabled = false;
+		actions.hidden = readersCard.hidden = false;
 		fill(
 			figures,
 			stats([
@@ -102,16 +101,20 @@ export function topicView(route) {
 		load: (signal) => get('groups', { topic, size: 200 }, signal),
 		render: renderReaders,
 	});
-	const actions = [
+	const readersCard = card(t('nav.groups'), readers.element);
+	const actions = h(
+		'div',
+		{ class: 'actions' },
 		button(t('action.delete'), () => deleteTopic(topic), { kind: 'danger' }),
-		edit,
+		button(t('action.edit'), () => saveTopic(topic, details)),
 		button(t('send.open'), () => sendMessage(topic, () => queues.reload())),
 		h('a', { class: 'button primary', href: link(['messages'], { topic }) }, t('topic.browse')),
-	];
+	);
+	actions.hidden = readersCard.hidden = true; // until the topic is known to exist
 	return [
-		pageHeader(topic, { parent: [link(['topics']), t('nav.topics')], actions }),
+		pageHeader(topic, { parent: [link(['topics']), t('nav.topics')], actions: [actions] }),
 		figures,
-		card(t('nav.groups'), readers.element),
+		readersCard,
 		card(t('column.queues'), queues.element),
 	];
 }
