@@ -15,8 +15,10 @@
 #include <stdio.h>
 
 #define QUEUE_LOOKUP_NS 100
-/* After this time, a response omits the age of the lag, because each age may need a disk read. */
+/* Each age of lag may need a disk read. After this time and this number of reads, a response omits
+ * further ages. */
 #define AGES_TIMEOUT_MS 400
+#define AGE_READS_MIN 64
 
 static void put_rate(struct json_writer *w, const char *name, double per_second)
 {
@@ -100,6 +102,7 @@ static enum sliced_result write_group(struct sliced *s)
 
 struct lag_summary {
 	int64_t began_ms;
+	uint64_t n_reads;
 	struct message_times times; /* of the open row: each queue's oldest unconsumed message */
 };
 
@@ -168,7 +171,9 @@ static enum sliced_result write_lag(struct sliced *s)
 	if (!topic_reader_of(t, e, &reader) ||
 	    (only_topic.len > 0 && !slice_is(only_topic, reader.topic->name)))
 		return SLICED_AGAIN;
-	begin_lag_row(s, &reader, now_ms - state->began_ms < AGES_TIMEOUT_MS);
+	begin_lag_row(s, &reader,
+		      state->n_reads < AGE_READS_MIN || now_ms - state->began_ms < AGES_TIMEOUT_MS);
+	state->n_reads += state->times.n;
 	if (state->times.n == 0) {
 		end_lag_row(s, now_ms);
 		return SLICED_AGAIN;

@@ -6,6 +6,7 @@
 
 #define WINDOW_MIN 2        /* offsets that one step reads from a queue */
 #define WINDOW_FILTERED 256 /* larger, because few of the messages may match */
+#define STEPS_MIN 64        /* that a call may take even if it is overdue */
 
 struct queue_stream {
 	struct admin_queue unread; /* the offsets that have not been requested yet */
@@ -19,7 +20,7 @@ struct browsing {
 	const struct browse_request *request;
 	bool is_backward;
 	struct queue_stream *streams, *reading;
-	size_t n_streams;
+	size_t n_streams, n_steps;
 };
 
 /* ---- the queues ---- */
@@ -108,8 +109,8 @@ static bool read_step(struct browsing *s, struct queue_stream *stream)
 	return true;
 }
 
-/* Reads until each queue has a buffered row or is exhausted, or until the call is overdue. Each
- * call reads at least once, so repeated calls reach the end even on a slow cluster. */
+/* Reads until each queue has a buffered row or is exhausted, or until the call is overdue. The
+ * minimum of steps keeps the pages of an ordinary topic full and in order on a slow cluster. */
 static bool fill_buffers(struct browsing *s)
 {
 	for (bool has_read = true; has_read;) {
@@ -117,7 +118,7 @@ static bool fill_buffers(struct browsing *s)
 		for (size_t i = 0; i < s->n_streams; i++) {
 			if (!needs_reading(&s->streams[i]))
 				continue;
-			if (s->reading && api_is_overdue(s->call))
+			if (s->n_steps++ >= STEPS_MIN && api_is_overdue(s->call))
 				return true;
 			if (!read_step(s, &s->streams[i]))
 				return false;
