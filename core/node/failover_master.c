@@ -144,9 +144,9 @@ static void adjust_fence(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
 	struct failover *f = &r->failover;
-	uint64_t now_ns = failover_now(n), timeout_ns = n->config.failover.timeout_ns;
 	enum fence_state state = FENCE_OPEN;
-	(void)fence_beat(&r->fence);
+	(void)fence_beat(&r->fence); /* may set woke_ns, so the clock is read afterwards */
+	uint64_t now_ns = failover_now(n), timeout_ns = n->config.failover.timeout_ns;
 	r->awaits_old_master &= now_ns - f->opened_ns < timeout_ns;
 	bool is_waking = f->woke_ns != 0 && now_ns - f->woke_ns < timeout_ns / 4 &&
 			 !record_client_has_read(&f->client, f->woke_ns - 1);
