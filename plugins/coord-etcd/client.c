@@ -145,7 +145,7 @@ static void send_call(struct mosaic_coordinator *c, struct etcd_call *call)
 	call->generation = c->generation;
 	if (is_refused || !prepare_call(c, call) ||
 	    curl_multi_add_handle(c->multi, call->curl) != CURLM_OK) {
-		if (call->kind == ETCD_SWAP)
+		if (call->request && call->kind == ETCD_SWAP)
 			call->request->outcome = MOSAIC_SWAP_NOT_LEADER;
 		end_call(c, call, MOSAIC_E_AGAIN);
 		return;

@@ -18,9 +18,9 @@ struct coordinator_nodes {
 	uint32_t n;
 };
 
-#define EACH_NODE(nodes, node)                                                                     \
-	for (struct coordinator_node *node = (nodes)->all; (node) < (nodes)->all + (nodes)->n;     \
-	     (node)++)
+/* Declares `node`. */
+#define EACH_NODE(nodes)                                                                           \
+	for (struct coordinator_node *node = (nodes)->all; node < (nodes)->all + (nodes)->n; node++)
 
 static const char *text_of(const json_t *object, const char *key)
 {
@@ -71,7 +71,7 @@ static bool refresh(struct admin *a, struct coordinator_node *node)
 static bool find_leader(struct admin *a, struct coordinator_nodes *nodes,
 			struct coordinator_node *leader)
 {
-	EACH_NODE(nodes, node) {
+	EACH_NODE(nodes) {
 		struct admin_answer answer = { .field = "controllerLeaderAddress" };
 		bool is_leader = refresh(a, node) && has_state(node, "leader");
 		if (!node->status || admin_ask(a, node->address, REQ_CONTROLLER_GET_METADATA_INFO,
@@ -108,7 +108,7 @@ static int show_status(struct admin *a, struct coordinator_nodes *nodes)
 	struct table t;
 	size_t i;
 	table_init(&t, columns);
-	EACH_NODE(nodes, node) {
+	EACH_NODE(nodes) {
 		if (!refresh(a, node)) {
 			admin_miss(a, node->address, "the coordinator's state is unknown");
 			continue;
@@ -149,7 +149,7 @@ static int send_members(struct admin *a, const char *address, json_t *members)
 
 static int collect_members(struct admin *a, struct coordinator_nodes *nodes, json_t *wanted)
 {
-	EACH_NODE(nodes, node) {
+	EACH_NODE(nodes) {
 		if (!refresh(a, node))
 			return MOSAIC_E_IO;
 		if (!self_of(node))
@@ -168,7 +168,7 @@ static int collect_members(struct admin *a, struct coordinator_nodes *nodes, jso
 static int bootstrap_if_empty(struct admin *a, struct coordinator_nodes *nodes)
 {
 	struct coordinator_node *first = nodes->all;
-	EACH_NODE(nodes, node) {
+	EACH_NODE(nodes) {
 		if (!has_state(node, "unformed"))
 			return 0;
 		if (strcmp(text_of(self_of(node), "id"), text_of(self_of(first), "id")) < 0)
@@ -198,7 +198,7 @@ static int check_change(struct admin *a, struct coordinator_nodes *nodes, const 
 			       "the coordinator has %zu voters, but --namesrv lists only %u. List "
 			       "every NameServer, or add --all to remove the others",
 			       n_voters, nodes->n);
-	EACH_NODE(nodes, node)
+	EACH_NODE(nodes)
 		if (refresh(a, node) && !has_state(node, "unformed") &&
 		    !find_member(members, self_of(node)))
 			return err_set(&a->err, MOSAIC_E_INVAL,
@@ -210,7 +210,7 @@ static int check_change(struct admin *a, struct coordinator_nodes *nodes, const 
 
 static bool is_formed(struct admin *a, struct coordinator_nodes *nodes, const json_t *members)
 {
-	EACH_NODE(nodes, node) {
+	EACH_NODE(nodes) {
 		if (!refresh(a, node) || !is_working(node))
 			return false;
 		const json_t *member = find_member(members, self_of(node));
@@ -361,7 +361,7 @@ int admin_coordinator(struct admin *a, char **args)
 		rc = form(a, &nodes);
 	else
 		rc = run_at_leader(a, &nodes, args);
-	EACH_NODE(&nodes, node)
+	EACH_NODE(&nodes)
 		json_decref(node->status);
 	return rc;
 }
