@@ -78,7 +78,7 @@ static bool find_leader(struct admin *a, struct coordinator_nodes *nodes,
 					       NULL, slice(NULL, 0), &answer) != 0)
 			continue;
 		buf_free(&answer.body);
-		snprintf(leader->address, sizeof(leader->address), "%s",
+		snprintf(leader->address, sizeof(leader->address), "%.299s",
 			 is_leader ? node->address : answer.value);
 		if (refresh(a, leader) && has_state(leader, "leader"))
 			return true;
