@@ -78,6 +78,7 @@ struct access {
 	bool has_logged_signing_failure;
 	struct map node_addresses; /* struct mosaic_client_ip -> time of the last request, plus 1 */
 	struct failure_count failures[FAILURE_SLOTS];
+	uint64_t throttled_until_ns; /* no address has to wait after this time */
 	struct peer_log log;
 	uint64_t n_refused, n_reported;
 	struct refusal *refusals; /* a ring of REFUSALS_KEPT, allocated at the first refusal */
@@ -138,6 +139,8 @@ struct attempt {
 /* Prepares the attempt. Returns true if the plugin must be asked, and false if login_finish() can
  * follow immediately with status 0. */
 bool login_begin(struct request *req, const struct request_row *row, struct attempt *attempt);
+/* Returns how long the caller must wait before it asks the plugin about the attempt, or 0. */
+uint64_t login_wait_ns(const struct request *req, const struct attempt *attempt);
 /* Sets the ticket's login from the plugin's result. Returns false if the request is refused; the
  * caller must then respond with `remark` (REASON_BYTES) after *delay_ns. */
 bool login_finish(struct request *req, const struct request_row *row, const struct attempt *attempt,

@@ -1,6 +1,7 @@
 /*
  * The path of a request through the check. A connection *stalls* while the plugin verifies a login
- * in the background, or while a refusal is delayed. Its later requests wait in order of arrival.
+ * in the background, or while a verification or a refusal is delayed. Its later requests wait in
+ * order of arrival.
  */
 #include "access/access_priv.h"
 #include "base/mem.h"
@@ -23,6 +24,7 @@ struct stall {
 	uint32_t n_waiting;
 	size_t bytes;
 	bool is_verifying, is_paused;
+	bool delays_refusal; /* otherwise `delay` postpones the verification */
 	struct attempt attempt;
 	struct mosaic_timer delay;
 	char remark[REASON_BYTES]; /* of the delayed refusal */
@@ -84,8 +86,9 @@ static void stall_end(struct stall *s)
 	free(s);
 }
 
-static void delay_refusal(struct stall *s, uint64_t delay_ns)
+static void start_delay(struct stall *s, uint64_t delay_ns, bool delays_refusal)
 {
+	s->delays_refusal = delays_refusal;
 	set_paused(s, true);
 	s->peer->host->timer_start(s->peer->host, &s->delay, delay_ns);
 }
@@ -95,7 +98,7 @@ static bool conclude_first(struct stall *s, int32_t status)
 {
 	uint64_t delay_ns = conclude(s->front, first_request(s), &s->attempt, status, s->remark);
 	if (delay_ns > 0)
-		delay_refusal(s, delay_ns);
+		start_delay(s, delay_ns, true);
 	else
 		drop_first(s);
 	return delay_ns == 0;
@@ -111,6 +114,11 @@ static void stall_run(struct stall *s)
 		struct request *req = first_request(s);
 		int32_t status = 0;
 		if (login_begin(req, row_of(a, req), &s->attempt)) {
+			uint64_t wait_ns = login_wait_ns(req, &s->attempt);
+			if (wait_ns > 0) {
+				start_delay(s, wait_ns, false);
+				return;
+			}
 			s->attempt.login.req.done = on_verified;
 			s->attempt.login.req.data = s;
 			status = a->config.ops->identify(a->config.auth, &s->attempt.login);
@@ -149,8 +157,10 @@ static void on_verified(struct mosaic_req *req)
 static void on_delay_over(struct mosaic_timer *timer)
 {
 	struct stall *s = timer->data;
-	reply_remark(&first_request(s)->ticket, RES_NO_PERMISSION, "%s", s->remark);
-	drop_first(s);
+	if (s->delays_refusal) {
+		reply_remark(&first_request(s)->ticket, RES_NO_PERMISSION, "%s", s->remark);
+		drop_first(s);
+	}
 	resume(s, true);
 }
 
@@ -213,21 +223,24 @@ void access_peer_relayed(struct peer *peer)
 		c->logins[i] = (struct login){ .kind = LOGIN_ANONYMOUS };
 }
 
-/* The usual path, which does not copy the request. */
-static void check_now(const struct access_front *front, struct request *req)
+/* The usual path, which does not copy the request. Returns false, without any effect, if the
+ * verification must wait. */
+static bool check_now(const struct access_front *front, struct request *req)
 {
 	const struct access *a = front->access;
 	struct attempt attempt;
 	char remark[REASON_BYTES];
-	int32_t status = login_begin(req, row_of(a, req), &attempt)
-				 ? a->config.ops->identify(a->config.auth, &attempt.login)
-				 : 0;
+	bool must_verify = login_begin(req, row_of(a, req), &attempt);
+	if (must_verify && login_wait_ns(req, &attempt) > 0)
+		return false;
+	int32_t status = must_verify ? a->config.ops->identify(a->config.auth, &attempt.login) : 0;
 	uint64_t delay_ns = conclude(front, req, &attempt, status, remark);
 	struct stall *s = delay_ns > 0 ? stall_add(front, req) : NULL;
 	if (s) {
 		memcpy(s->remark, remark, sizeof(remark));
-		delay_refusal(s, delay_ns);
+		start_delay(s, delay_ns, true);
 	}
+	return true;
 }
 
 static void on_request(void *ctx, struct request *req)
@@ -237,10 +250,8 @@ static void on_request(void *ctx, struct request *req)
 	if (!peer->access)
 		add_client(front->access, peer);
 	bool is_stalled = client_of(peer)->stall != NULL;
-	if (!is_stalled && !front->access->config.auth_may_wait) {
-		check_now(front, req);
+	if (!is_stalled && !front->access->config.auth_may_wait && check_now(front, req))
 		return;
-	}
 	struct stall *s = stall_add(front, req);
 	if (s && !is_stalled)
 		stall_run(s);

@@ -10,6 +10,7 @@
 #define FAILURES_FORGOTTEN_NS (60 * SECOND_NS)
 #define DELAY_STEP_NS (50 * MS_NS)
 #define DELAY_MAX_NS SECOND_NS /* below the clients' timeouts, so that they see the refusal */
+#define GUESS_INTERVAL_NS (20 * MS_NS) /* per address, once its responses are delayed */
 
 /* Returns the login's number, or 0 if the connection has too many users. */
 static uint16_t add_login(struct client *c, enum login_kind kind, const char *user)
@@ -81,10 +82,41 @@ bool login_begin(struct request *req, const struct request_row *row, struct atte
 	return req->ticket.login == 0;
 }
 
-/* A valid login is never delayed, so nobody can lock a user out. */
+static struct failure_count *failure_slot(struct access *a, const struct mosaic_client_ip *ip)
+{
+	return &a->failures[hash_bytes(ip, sizeof(*ip)) % FAILURE_SLOTS];
+}
+
+static bool has_logged_in(const struct client *c, struct mosaic_slice user)
+{
+	for (uint16_t i = 0; i < c->n_logins; i++)
+		if (c->logins[i].kind == LOGIN_USER && slice_is(user, c->logins[i].user))
+			return true;
+	return false;
+}
+
+/* A delayed refusal alone would not limit guessing: a client can open more connections, or treat a
+ * missing response as a refusal. So the verification waits too, even that of a correct signature.
+ * Only a user's first login on a connection waits, and only at the address of the failures. */
+uint64_t login_wait_ns(const struct request *req, const struct attempt *attempt)
+{
+	const struct client *c = client_of(req->ticket.peer);
+	uint64_t now_ns = host_now_ns(c->access->config.host);
+	if (now_ns >= c->access->throttled_until_ns ||
+	    attempt->login.method != MOSAIC_LOGIN_SIGNATURE ||
+	    has_logged_in(c, attempt->login.name))
+		return 0;
+	const struct failure_count *f = failure_slot(c->access, &c->origin.ip);
+	uint64_t due_ns = f->last_ns + GUESS_INTERVAL_NS;
+	bool is_throttled =
+		f->count > FREE_FAILURES && memcmp(&f->ip, &c->origin.ip, sizeof(f->ip)) == 0;
+	return is_throttled && now_ns < due_ns ? due_ns - now_ns : 0;
+}
+
+/* Returns the delay of the refusal. */
 static uint64_t count_failure(struct access *a, const struct mosaic_client_ip *ip)
 {
-	struct failure_count *f = &a->failures[hash_bytes(ip, sizeof(*ip)) % FAILURE_SLOTS];
+	struct failure_count *f = failure_slot(a, ip);
 	uint64_t now_ns = host_now_ns(a->config.host);
 	if (memcmp(&f->ip, ip, sizeof(*ip)) != 0 || now_ns - f->last_ns > FAILURES_FORGOTTEN_NS)
 		*f = (struct failure_count){ .ip = *ip };
@@ -92,6 +124,7 @@ static uint64_t count_failure(struct access *a, const struct mosaic_client_ip *i
 	f->count += f->count < UINT32_MAX;
 	if (f->count <= FREE_FAILURES)
 		return 0;
+	a->throttled_until_ns = now_ns + GUESS_INTERVAL_NS;
 	uint64_t delay_ns = (f->count - FREE_FAILURES) * DELAY_STEP_NS;
 	return delay_ns < DELAY_MAX_NS ? delay_ns : DELAY_MAX_NS;
 }

@@ -20,12 +20,14 @@ struct fixture {
 	struct access_front front;
 	struct peer_listener listener;
 	struct mosaic_login *pending;
+	uint32_t n_verified;
 };
 
 /* The signature "good" is valid, "slow" takes time, "broken" makes the plugin fail. */
 static int32_t identify(struct mosaic_auth *auth, struct mosaic_login *login)
 {
 	snprintf(login->user, sizeof(login->user), "%.*s", SLICE_ARG(login->name));
+	((struct fixture *)(void *)auth)->n_verified++;
 	if (slice_is(login->proof, "slow")) {
 		((struct fixture *)(void *)auth)->pending = login;
 		return MOSAIC_PENDING;
@@ -158,6 +160,8 @@ static void failed_logins_are_delayed_but_lock_nobody_out(void **state)
 	struct fixture *f = begin(false);
 	struct mosaic_conn *c = fake_net_dial(f->net, "b:1"), *owner = fake_net_dial(f->net, "b:1");
 	(void)state;
+	send_as(owner, "u", "good");
+	expect(owner, RES_SUCCESS, "u");
 	for (int i = 0; i < 50; i++) {
 		send_as(c, "u", "guess");
 		if (i >= 10) {
@@ -179,6 +183,28 @@ static void failed_logins_are_delayed_but_lock_nobody_out(void **state)
 		send_as(c, "u", "guess");
 	expect(c, RES_NO_PERMISSION, "check signature failed.");
 	end(f);
+}
+
+static void more_connections_give_an_address_no_more_guesses(void **state)
+{
+	(void)state;
+	for (int may_wait = 0; may_wait < 2; may_wait++) {
+		struct fixture *f = begin(may_wait);
+		struct mosaic_conn *c[8];
+		for (size_t i = 0; i < ARRAY_LEN(c); i++)
+			c[i] = fake_net_dial(f->net, "b:1");
+		for (int i = 0; i < 11; i++)
+			send_as(c[0], "u", "guess");
+		for (size_t i = 1; i < ARRAY_LEN(c); i++)
+			send_as(c[i], "u", i < 7 ? "guess" : "good");
+		for (uint32_t n = 11; n < 18; n++) {
+			assert_int_equal(f->n_verified, n);
+			expect_nothing(c[7]);
+			fake_host_advance_ms(&f->host, 20);
+		}
+		expect(c[7], RES_SUCCESS, "u");
+		end(f);
+	}
 }
 
 static void a_faulty_plugin_allows_nothing(void **state)
@@ -247,6 +273,7 @@ int main(void)
 		cmocka_unit_test(a_pending_login_keeps_the_order_of_its_connection),
 		cmocka_unit_test(too_many_waiting_requests_close_the_connection),
 		cmocka_unit_test(failed_logins_are_delayed_but_lock_nobody_out),
+		cmocka_unit_test(more_connections_give_an_address_no_more_guesses),
 		cmocka_unit_test(a_faulty_plugin_allows_nothing),
 		cmocka_unit_test(a_connection_has_a_limited_number_of_users),
 		cmocka_unit_test(a_replica_needs_a_recent_request_of_the_node_user),
