@@ -107,6 +107,8 @@ static bool set_up(struct tls_session *s, const char *host)
 	SSL_set_accept_state(s->ssl);
 	if (s->tls->options.requires_client_certificate)
 		SSL_set_verify(s->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+	else if (s->tls->options.requests_client_certificate)
+		SSL_set_verify(s->ssl, SSL_VERIFY_PEER, NULL);
 	return true;
 }
 

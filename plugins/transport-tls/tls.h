@@ -17,7 +17,7 @@ struct tls_options {
 	const char *certificate, *key, *trust, *server_name;
 	uint32_t mode; /* enum tls_mode */
 	uint32_t dial; /* enum tls_dial */
-	uint8_t requires_client_certificate;
+	uint8_t requires_client_certificate, requests_client_certificate;
 	int64_t max_handshakes;
 	uint64_t handshake_timeout_ns, reload_interval_ns;
 };

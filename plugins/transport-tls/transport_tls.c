@@ -33,6 +33,10 @@ static const struct mosaic_option options[] = {
 	  NULL, NULL, NULL,
 	  "Accepts only peers with a certificate that is signed by an authority in the file given "
 	  "by the option trust" },
+	{ "requestClientCertificate", MOSAIC_T_BOOL, 0, AT(requests_client_certificate), "false",
+	  NULL, NULL, NULL,
+	  "Verifies a peer's certificate like requireClientCertificate, but also accepts peers "
+	  "that have no certificate" },
 	{ "dial", MOSAIC_T_CHOICE, 0, AT(dial), "tls", NULL, NULL, "tls|plain",
 	  "Whether outgoing connections to NameServers and other brokers use TLS or plain text" },
 	{ "serverName", MOSAIC_T_STRING, 0, AT(server_name), NULL, NULL, NULL, NULL,
@@ -66,10 +70,11 @@ static int32_t check_options(const struct tls_options *o, struct mosaic_error *e
 		return tcp_error(error, MOSAIC_E_INVAL, 0,
 				 "requireClientCertificate needs \"mode\": \"required\"; otherwise "
 				 "a client could avoid the check by using plain text");
-	if (o->requires_client_certificate && !o->trust)
+	if ((o->requires_client_certificate || o->requests_client_certificate) && !o->trust)
 		return tcp_error(error, MOSAIC_E_INVAL, 0,
-				 "requireClientCertificate needs the option trust; otherwise any "
-				 "publicly issued certificate would be accepted");
+				 "%sClientCertificate needs the option trust; otherwise any "
+				 "publicly issued certificate would be accepted",
+				 o->requires_client_certificate ? "require" : "request");
 	if (o->key && !o->certificate)
 		return tcp_error(error, MOSAIC_E_INVAL, 0, "a TLS key needs a certificate");
 	if (o->server_name && (o->server_name[0] == '\0' || o->server_name[0] == '.'))
