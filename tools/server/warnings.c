@@ -196,6 +196,13 @@ static void check_access(const struct warner *w, const struct config *c)
 		warn_of(w, "access.nodeUser",
 			"is not set, so a NameServer or broker with access control will refuse "
 			"this broker's requests; set it to a super user");
+	const struct loaded_plugin *coordinator = c->namesrv.coordinator.plugin;
+	if (c->access.auth.plugin && coordinator &&
+	    strcmp(coordinator->desc.name, "coord-raft") == 0)
+		warn_of(w, "namesrv.coordinator",
+			"access control does not protect the Raft port of coord-raft, so anyone "
+			"who can reach that port can change which broker is a master; use a "
+			"firewall to admit only the other NameServers");
 }
 
 void warnings_find(const struct config *config, warning_fn warn, void *ctx)

@@ -138,6 +138,7 @@ static void load_top(struct load *l, const json_t *root)
 		load_namesrv(l, namesrv);
 	if (has_role(l->config, "broker"))
 		load_brokers(l, one, many);
+	load_check_access(l);
 }
 
 static uint32_t line_of(const struct problems *problems, const char *path)

@@ -50,6 +50,8 @@ void load_hooks(struct load *l, struct config_hooks *hooks, const json_t *sectio
 void free_hooks(struct config_hooks *hooks);
 /* Reads the "access" section; NULL if the file has none. */
 void load_access(struct load *l, json_t *section);
+/* Checks the "access" section against the transports. Call it after all sections are read. */
+void load_check_access(struct load *l);
 /* A transport that has an option "listen" of its own is given the address too. */
 void load_pass_listen(struct plugin_instance *transport, const char *listen);
 

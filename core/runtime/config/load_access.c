@@ -2,8 +2,10 @@
 #include "config/load.h"
 #include "base/ip_range.h"
 #include "plugin/compose.h"
+#include <string.h>
 
 #define ACCESS(m) offsetof(struct config_access, m)
+#define TLS_MODE_REQUIRED 0 /* the first choice of the option "mode" of transport-tls */
 
 static const struct mosaic_option options[] = {
 	{ "mode", MOSAIC_T_CHOICE, VALUE_RELOAD, ACCESS(mode), "enforce", NULL, NULL,
@@ -19,7 +21,7 @@ static const struct mosaic_option options[] = {
 	  "With `users`, it requires valid credentials" },
 	{ "verify", MOSAIC_T_CHOICE, 0, ACCESS(verify), "request", NULL, NULL, "request|connection",
 	  "With `request`, the signature of every request is verified. With `connection`, a user's "
-	  "signature is verified once per connection, if the transport requires TLS" },
+	  "signature is verified once per connection, and every transport must require TLS" },
 	{ "proxies", VALUE_LIST, 0, ACCESS(proxies), NULL, NULL, NULL, NULL,
 	  "IP addresses or CIDR ranges of trusted proxies. Access rules use the client address in "
 	  "a PROXY protocol header only if the header comes from one of these proxies" },
@@ -68,4 +70,34 @@ void load_access(struct load *l, json_t *section)
 	load_slot(l, &access->auth, MOSAIC_AUTH, true, section, core_keys, "access");
 	if (access->auth.plugin)
 		compose_check_alone(&access->auth, "access", l->problems);
+}
+
+/* The options of other secure transports are unknown here. At run time, the access check relies
+ * only on what a transport reports about each connection. */
+static bool accepts_plain_text(const struct plugin_instance *transport)
+{
+	if (!transport->plugin)
+		return false;
+	const struct mosaic_plugin *desc = &transport->plugin->desc;
+	const struct mosaic_option *option = option_find(desc->options, desc->n_options, "mode");
+	uint32_t mode = TLS_MODE_REQUIRED;
+	if (option && strcmp(desc->name, "transport-tls") == 0)
+		memcpy(&mode, (const uint8_t *)transport->options + option->offset, sizeof(mode));
+	return !(desc->caps & MOSAIC_TRANSPORT_CAP_SECURE) || mode != TLS_MODE_REQUIRED;
+}
+
+void load_check_access(struct load *l)
+{
+	const struct config *c = l->config;
+	if (c->access.verify != CONFIG_VERIFY_CONNECTION)
+		return;
+	const char *section = accepts_plain_text(&c->namesrv.transport) ? "namesrv" : NULL;
+	for (uint32_t i = 0; i < c->n_brokers && !section; i++)
+		if (accepts_plain_text(&c->brokers[i].transport))
+			section = c->brokers[i].path;
+	if (section)
+		problems_add(l->problems, "access.verify",
+			     "\"connection\" needs TLS on all ports, but %s.transport accepts "
+			     "plain text; use transport-tls with \"mode\": \"required\", or "
+			     "remove \"verify\"", section);
 }
