@@ -7,6 +7,7 @@
  * answered but pulls, as by Apache's broker: a pull that is held there would keep others waiting.
  */
 #include "broker/broker.h"
+#include "ha/lock_sync.h"
 #include "handlers/access_requests.h"
 #include "handlers/requests.h"
 #include "messages/pulls.h"
@@ -56,7 +57,8 @@ const struct request_row broker_rows[] = {
 	ROW(GET_EARLIEST_MSG_STORETIME, offset_on_earliest, SUBSCRIBES, ANY, "topic", NULL,
 	    ON_TOPIC(MAY_SUB | MAY_GET)),
 	ROW(LOCK_BATCH_MQ, lock_on_lock, SUBSCRIBES, ANY, NULL, NULL,
-	    IN_BODY(GROUP, MAY_SUB, "consumerGroup"), IN_BODY(TOPIC, MAY_SUB, "mqSet[].topic")),
+	    IN_BODY(GROUP, MAY_SUB, "consumerGroup"), IN_BODY(TOPIC, MAY_SUB, "mqSet[].topic"),
+	    NODE_USER_WITH(LOCK_SYNC_GROUP)),
 	ROW(UNLOCK_BATCH_MQ, lock_on_unlock, SUBSCRIBES, ANY, NULL, NULL,
 	    IN_BODY(GROUP, MAY_SUB, "consumerGroup"), IN_BODY(TOPIC, MAY_SUB, "mqSet[].topic")),
 	ROW(QUERY_ASSIGNMENT, assignment_on_query, SUBSCRIBES, ANY, NULL, NULL,
@@ -75,12 +77,12 @@ const struct request_row broker_rows[] = {
 	OF(pops, POLLING_INFO, pop_on_polling_info, SUBSCRIBES, AT_SLAVE, "topic", "consumerGroup",
 	   ON_BOTH(MAY_SUB | MAY_GET)),
 	OF(pops, ACK_MESSAGE, pop_on_ack, SUBSCRIBES, AT_SLAVE, "topic", "consumerGroup",
-	   ON_BOTH(MAY_SUB)),
+	   ON_POPPED(MAY_SUB)),
 	ROW(BATCH_ACK_MESSAGE, batch_ack_on_request, SUBSCRIBES, AT_SLAVE, NULL, NULL,
 	    IN_BODY(GROUP, MAY_SUB, "acks[].c"), IN_BODY(GROUP, MAY_SUB, "acks[].consumerGroup"),
 	    IN_BODY(TOPIC, MAY_SUB, "acks[].t"), IN_BODY(TOPIC, MAY_SUB, "acks[].topic")),
 	OF(pops, CHANGE_MESSAGE_INVISIBLETIME, pop_on_change, SUBSCRIBES, AT_SLAVE, "topic",
-	   "consumerGroup", ON_BOTH(MAY_SUB)),
+	   "consumerGroup", ON_POPPED(MAY_SUB)),
 	ROW(SET_MESSAGE_REQUEST_MODE, mode_on_set, ADMINISTRATES, AT_SLAVE, NULL, NULL,
 	    IN_BODY(GROUP, MAY_UPDATE, "consumerGroup"), IN_BODY(TOPIC, MAY_UPDATE, "topic")),
 

@@ -59,6 +59,8 @@ static void print_need(const struct need *need, struct buf *out)
 	const char *noun = need->resource == NEED_TOPIC ? "topic" : "group";
 	if (need->resource < NEED_TOPIC) {
 		buf_append_str(out, callers[need->resource]);
+		if (need->where)
+			buf_printf(out, ", if the request has the field `%s`", need->where);
 		return;
 	}
 	print_actions(need->actions, out);
@@ -68,6 +70,8 @@ static void print_need(const struct need *need, struct buf *out)
 		buf_append_str(out, " on the cluster");
 	else if (need->source == NAME_IN_RECORD)
 		buf_append_str(out, " on the stored topic");
+	else if (need->source == NAME_OF_POPPED_TOPIC)
+		buf_append_str(out, " on the topic from which the message was popped");
 	else if (need->where)
 		buf_printf(out, " on each %s in the %s `%s`", noun,
 			   need->source == NAMES_IN_BODY ? "body member" : "field", need->where);

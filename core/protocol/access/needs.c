@@ -151,12 +151,25 @@ static enum outcome require_each(const struct request *req, const struct need *n
 	return outcome;
 }
 
+/* A client acknowledges a redelivered message under the name "%RETRY%GROUP_TOPIC" or
+ * "%RETRY%GROUP+TOPIC". Returns TOPIC for such a name, and otherwise the name itself. Only requests
+ * that read no messages may use this, because "GROUP_TOPIC" can also be another group's name. */
+static struct mosaic_slice popped_topic(struct mosaic_slice name, struct mosaic_slice group)
+{
+	const size_t group_at = strlen(RETRY_TOPIC_PREFIX), topic_at = group_at + group.len + 1;
+	if (name.len <= topic_at || !slice_has_prefix(name, RETRY_TOPIC_PREFIX) ||
+	    !slice_eq(slice(name.ptr + group_at, group.len), group) ||
+	    (name.ptr[topic_at - 1] != '_' && name.ptr[topic_at - 1] != '+'))
+		return name;
+	return slice(name.ptr + topic_at, name.len - topic_at);
+}
+
 static enum outcome check_need(const struct request *req, const struct request_row *row,
 			       const struct need *need)
 {
 	const struct header *h = &req->header;
 	if (need->resource == NEED_NODE)
-		return require_node(req);
+		return need->where && !header_find(h, need->where) ? PASSED : require_node(req);
 	if (need->resource < NEED_TOPIC || need->source >= NAMES_IN_BODY)
 		return PASSED;
 	if (need->resource == NEED_CLUSTER) {
@@ -171,6 +184,8 @@ static enum outcome check_need(const struct request *req, const struct request_r
 		header_str(h, need->resource == NEED_TOPIC ? row->topic : row->group);
 	if (name.len == 0 && need->source == NAME_IN_OPTIONAL_ROW_FIELD)
 		return PASSED;
+	if (need->source == NAME_OF_POPPED_TOPIC)
+		name = popped_topic(name, header_str(h, row->group));
 	return require(&req->ticket, h->code, need, name);
 }
 

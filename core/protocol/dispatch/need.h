@@ -38,6 +38,9 @@ enum need_source {
 	NAME_IN_ROW_FIELD,
 	NAME_IN_OPTIONAL_ROW_FIELD, /* the same field; if it is absent, nothing is checked */
 	NAMES_IN_FIELD,             /* the optional header field `where`; ';' separates names */
+	/* The row's `topic` field. If the field names a pop retry topic of the row's group, the
+	 * name is that of the original topic. */
+	NAME_OF_POPPED_TOPIC,
 	/* The members of the JSON body at the path `where`. Checked when the handler parses the
 	 * body with request_json() or in slices. */
 	NAMES_IN_BODY,
@@ -50,8 +53,8 @@ struct need {
 	uint8_t resource; /* enum need_resource */
 	uint8_t actions;  /* enum need_action bits */
 	uint8_t source;   /* enum need_source */
-	/* A header field or a body path such as "mqSet[].topic". For the cluster: NULL, or a header
-	 * field without which the need does not apply. */
+	/* A header field or a body path such as "mqSet[].topic". For the cluster and the node
+	 * user: NULL, or a header field without which the need does not apply. */
 	const char *where;
 };
 
@@ -59,11 +62,13 @@ struct need {
 #define ANYONE { NEED_ANYONE, 0, 0, NULL }
 #define ANY_USER { NEED_USER, 0, 0, NULL }
 #define NODE_USER { NEED_NODE, 0, 0, NULL }
+#define NODE_USER_WITH(field) { NEED_NODE, 0, 0, (field) }
 #define ON_CLUSTER(actions) { NEED_CLUSTER, (actions), 0, NULL }
 #define ON_CLUSTER_WITH(field, actions) { NEED_CLUSTER, (actions), 0, (field) }
 #define ON_TOPIC(actions) { NEED_TOPIC, (actions), NAME_IN_ROW_FIELD, NULL }
 #define ON_GROUP(actions) { NEED_GROUP, (actions), NAME_IN_ROW_FIELD, NULL }
 #define ON_BOTH(actions) ON_TOPIC(actions), ON_GROUP(actions)
+#define ON_POPPED(actions) { NEED_TOPIC, (actions), NAME_OF_POPPED_TOPIC, NULL }, ON_GROUP(actions)
 #define ON_RECORD(actions) { NEED_TOPIC, (actions), NAME_IN_RECORD, NULL }
 /* In the next three, `resource` is TOPIC or GROUP. */
 #define IF_NAMED(resource, actions) { NEED_##resource, (actions), NAME_IN_OPTIONAL_ROW_FIELD, NULL }
