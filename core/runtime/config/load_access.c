@@ -2,10 +2,8 @@
 #include "config/load.h"
 #include "base/ip_range.h"
 #include "plugin/compose.h"
-#include <string.h>
 
 #define ACCESS(m) offsetof(struct config_access, m)
-#define TLS_MODE_REQUIRED 0 /* the first choice of the option "mode" of transport-tls */
 
 static const struct mosaic_option options[] = {
 	{ "mode", MOSAIC_T_CHOICE, VALUE_RELOAD, ACCESS(mode), "enforce", NULL, NULL,
@@ -72,18 +70,20 @@ void load_access(struct load *l, json_t *section)
 		compose_check_alone(&access->auth, "access", l->problems);
 }
 
-/* The options of other secure transports are unknown here. At run time, the access check relies
- * only on what a transport reports about each connection. */
+/* By convention, "mode": "optional" makes a secure transport accept plain text too. At run time,
+ * the access check relies only on what a transport reports about each connection. */
 static bool accepts_plain_text(const struct plugin_instance *transport)
 {
 	if (!transport->plugin)
 		return false;
 	const struct mosaic_plugin *desc = &transport->plugin->desc;
 	const struct mosaic_option *option = option_find(desc->options, desc->n_options, "mode");
-	uint32_t mode = TLS_MODE_REQUIRED;
-	if (option && strcmp(desc->name, "transport-tls") == 0)
-		memcpy(&mode, (const uint8_t *)transport->options + option->offset, sizeof(mode));
-	return !(desc->caps & MOSAIC_TRANSPORT_CAP_SECURE) || mode != TLS_MODE_REQUIRED;
+	struct buf mode = BUF_INIT;
+	if (option)
+		value_print(option, transport->options, &mode);
+	bool is_optional = slice_is(buf_slice(&mode), "optional");
+	buf_free(&mode);
+	return is_optional || !(desc->caps & MOSAIC_TRANSPORT_CAP_SECURE);
 }
 
 void load_check_access(struct load *l)
@@ -98,6 +98,6 @@ void load_check_access(struct load *l)
 	if (section)
 		problems_add(l->problems, "access.verify",
 			     "\"connection\" needs TLS on all ports, but %s.transport accepts "
-			     "plain text; use transport-tls with \"mode\": \"required\", or "
-			     "remove \"verify\"", section);
+			     "plain text; configure that transport to require TLS, or remove "
+			     "\"verify\"", section);
 }
