@@ -22,6 +22,9 @@ static void live(const struct trial *t, struct mosaic_kit *kit)
 	case MOSAIC_FLUSH:
 		life_of_flush(t, kit);
 		break;
+	case MOSAIC_REPLICATION:
+		life_of_replication(t, kit);
+		break;
 	case MOSAIC_BALANCE:
 		life_of_balance(t, kit);
 		break;

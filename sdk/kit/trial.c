@@ -192,6 +192,8 @@ const struct rule *rules_of(uint32_t kind)
 		return store_rules;
 	case MOSAIC_FLUSH:
 		return flush_rules;
+	case MOSAIC_REPLICATION:
+		return replication_rules;
 	case MOSAIC_BALANCE:
 		return balance_rules;
 	case MOSAIC_COORDINATOR:

@@ -22,6 +22,8 @@ static const struct kind {
 	{ "transport", DIRECTORY },
 	{ "store", "\"store\": { \"plugin\": \"@NAME@\" }" },
 	{ "flush", DIRECTORY ",\n\t\t\"flush\": { \"plugin\": \"@NAME@\" }" },
+	{ "replication", DIRECTORY ",\n\t\t\"role\": \"master\","
+				   "\n\t\t\"replication\": { \"plugin\": \"@NAME@\" }" },
 	{ "balance", DIRECTORY ",\n\t\t\"balance\": { \"plugin\": \"@NAME@\" }" },
 	{ "auth", DIRECTORY },
 	{ "hook", DIRECTORY ",\n\t\t\"hooks\": [{ \"plugin\": \"@NAME@\" }]" },
@@ -150,6 +152,8 @@ static int write_files(int folder, const struct kind *kind, const char *name, co
 		bool is_source = dot && strcmp(dot, ".c") == 0;
 		size_t len = strlen(kind->name);
 		if (is_source && (strncmp(t->name, kind->name, len) != 0 || t->name + len != dot))
+			continue;
+		if (strcmp(t->name, "slave.json") == 0 && strcmp(kind->name, "replication") != 0)
 			continue;
 		buf_clear(&text);
 		buf_clear(&file);

@@ -1,0 +1,129 @@
+/*
+ * Checks the watermarks of a group in every test. The checks compare what the plugin publishes with
+ * what the logs contain, so they need no knowledge of the plugin's protocol.
+ */
+#include "replicas.h"
+#include <inttypes.h>
+
+static struct kit_replica *replica_of(const struct mosaic_host *host)
+{
+	return (struct kit_replica *)(uintptr_t)host;
+}
+
+static void record_watermark(const struct mosaic_host *host, uint32_t which, uint64_t upto)
+{
+	struct kit_replica *r = replica_of(host);
+	uint64_t *last = which == MOSAIC_ACKABLE ? &r->ackable : &r->visible;
+	const char *name = which == MOSAIC_ACKABLE ? "ACKABLE" : "VISIBLE";
+	if (which != MOSAIC_ACKABLE && which != MOSAIC_VISIBLE)
+		trial_breaks(RULE_HOST, "the plugin published a watermark other than ACKABLE and "
+					"VISIBLE");
+	if (which == MOSAIC_ACKABLE && r->role.role != MOSAIC_ROLE_MASTER)
+		trial_breaks("REPL-01", "a slave published ACKABLE; only a master may do so");
+	if (upto < *last)
+		trial_breaks("REPL-01", "%s decreased from %" PRIu64 " to %" PRIu64, name, *last,
+			     upto);
+	if (upto > r->log.end)
+		trial_breaks("REPL-01", "%s is %" PRIu64 ", but the log ends at %" PRIu64, name,
+			     upto, r->log.end);
+	*last = upto;
+}
+
+static void record_promise(const struct mosaic_host *host, uint32_t which, uint32_t state)
+{
+	struct kit_replica *r = replica_of(host);
+	mosaic_kit_host(r->group->kit)->promise(host, which, state);
+	if (which == MOSAIC_ACKABLE)
+		r->promise = state;
+}
+
+void replica_watch_host(struct kit_replica *r)
+{
+	r->host.watermark = record_watermark;
+	r->host.promise = record_promise;
+}
+
+/* Returns the number of slaves whose logs contain the master's log up to `offset`. */
+static uint32_t count_copies(const struct kit_group *g, uint64_t offset)
+{
+	uint32_t n = 0;
+	for (uint32_t i = 1; i < GROUP_REPLICAS_MAX; i++)
+		n += replica_log_common(&g->replicas[0].log, &g->replicas[i].log) >= offset;
+	return n;
+}
+
+static void check_copies(const struct kit_group *g, const char *rule, const char *what,
+			 uint64_t offset)
+{
+	struct mosaic_replication_status status = replica_status(g->replicas);
+	uint32_t n = count_copies(g, offset);
+	if (n < status.wanted && !status.is_alone)
+		trial_breaks(rule,
+			     "%s is %" PRIu64 ", but the number of slaves that have the log up "
+			     "to that offset is %u, and the plugin requires %u",
+			     what, offset, n, status.wanted);
+}
+
+static void check_member(const struct kit_group *g, uint32_t index, uint64_t offset)
+{
+	const struct kit_replica *r = &g->replicas[g->members[index] - 1];
+	uint64_t copied = replica_log_common(&g->replicas[0].log, &r->log);
+	if (offset > copied)
+		trial_breaks("REPL-08",
+			     "the master published offset %" PRIu64 ", but a member of the "
+			     "in-sync set has the log only up to %" PRIu64, offset, copied);
+	if (g->incarnations[index] != r->port.incarnation && offset > r->earlier_end)
+		trial_breaks("REPL-09", "the master counted an acknowledgement of a restarted "
+					"slave for the slave's earlier incarnation");
+	if (!(r->port.store_caps & MOSAIC_STORE_CAP_CRASH) && offset > r->log.durable)
+		trial_breaks("REPL-12", "the master counted bytes that a slave had not synced, "
+					"although the slave's store lacks the capability CRASH");
+}
+
+static void check_master(struct kit_group *g)
+{
+	struct kit_replica *master = g->replicas;
+	if (!group_has_capability(g, MOSAIC_REPLICATION_CAP_ACKABLE))
+		return;
+	if (group_has_capability(g, MOSAIC_REPLICATION_CAP_VISIBLE) &&
+	    master->visible > master->ackable)
+		trial_breaks("REPL-02",
+			     "the master's VISIBLE (%" PRIu64 ") is above its ACKABLE "
+			     "(%" PRIu64 ")",
+			     master->visible, master->ackable);
+	if (master->ackable == master->checked)
+		return;
+	master->checked = master->ackable;
+	if (g->set.n == 0)
+		check_copies(g, "REPL-04", "ACKABLE", master->ackable);
+	else if (g->set.n < g->set.least)
+		trial_breaks("REPL-10", "the master published a watermark while the in-sync set "
+					"had fewer entries than `least`");
+	for (uint32_t i = 0; i < g->set.n; i++)
+		if (g->members[i] != master->port.replica)
+			check_member(g, i, master->ackable);
+}
+
+static void check_slave(const struct kit_group *g, struct kit_replica *slave)
+{
+	const struct kit_replica *master = g->replicas;
+	if (slave->visible <= slave->checked || slave->visible <= master->visible)
+		return;
+	slave->checked = slave->visible;
+	if (g->set.n > 0)
+		trial_breaks("REPL-08",
+			     "a slave's VISIBLE (%" PRIu64 ") is above its master's (%" PRIu64 ")",
+			     slave->visible, master->visible);
+	if (master->instance && slave->visible > master->ackable)
+		check_copies(g, "REPL-02", "a slave's VISIBLE", slave->visible);
+}
+
+void group_check(struct kit_group *g)
+{
+	trial_look(g->kit);
+	if (g->replicas[0].instance)
+		check_master(g);
+	if (group_has_capability(g, MOSAIC_REPLICATION_CAP_VISIBLE))
+		for (uint32_t i = 1; i < GROUP_REPLICAS_MAX; i++)
+			check_slave(g, &g->replicas[i]);
+}

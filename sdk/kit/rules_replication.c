@@ -1,0 +1,542 @@
+/*
+ * The rules of <mosaic/replication.h>. Each test creates the situation in which a rule matters.
+ * Most violations are then detected by replica_checks.c and replica_log.c.
+ */
+#include "replicas.h"
+#include <inttypes.h>
+
+#define PATIENCE_MS 30000 /* for something that must happen */
+#define QUIET_MS 1500     /* for something that must not happen */
+#define AT_ONCE_MS 5
+#define HEARTBEAT_MS (500 + 20) /* REPL-13, plus the delay of the simulated network */
+#define MEMORY_MAX (64u << 20)
+
+/* Skips the test unless the plugin declares the capability. */
+#define REQUIRE_CAPABILITY(t, name) require_capability(t, MOSAIC_REPLICATION_CAP_##name, #name)
+
+static void require_capability(const struct trial *t, uint64_t capability, const char *name)
+{
+	if (!(t->plugin->desc.caps & capability))
+		trial_skip("not applicable because the plugin lacks the capability %s", name);
+}
+
+/* ---- steps of a test ---- */
+
+static void finish(struct kit_group *g)
+{
+	group_stop(g);
+	trial_end(g->kit);
+}
+
+static void append(struct kit_group *g)
+{
+	group_append(g, 1 + mosaic_kit_draw(g->kit, 20000));
+}
+
+/* Starts the master. Returns the number of slaves that the plugin requires, but at least 1. */
+static uint32_t start_master(struct kit_group *g)
+{
+	replica_start(g->replicas);
+	uint32_t wanted = replica_status(g->replicas).wanted;
+	if (wanted > GROUP_REPLICAS_MAX - 2)
+		trial_skip("not tested because the plugin requires more than 15 slaves");
+	return wanted > 0 ? wanted : 1;
+}
+
+static void start_slaves(struct kit_group *g, uint32_t n)
+{
+	for (uint32_t i = 1; i <= n; i++)
+		replica_start(&g->replicas[i]);
+}
+
+static void await_copy(struct kit_group *g, uint32_t slave)
+{
+	const struct replica_log *source = &g->replicas[0].log, *copy = &g->replicas[slave].log;
+	for (uint32_t ms = 0; replica_log_common(source, copy) < source->end; ms++) {
+		if (ms == PATIENCE_MS)
+			trial_broken("after 30 simulated seconds, a slave had copied only %" PRIu64
+				     " of the master's %" PRIu64 " bytes",
+				     replica_log_common(source, copy), source->end);
+		group_run(g, 1);
+	}
+}
+
+static void await_value(struct kit_group *g, const uint64_t *watermark, const char *name)
+{
+	for (uint32_t ms = 0; *watermark < g->replicas[0].log.end; ms++) {
+		if (ms == PATIENCE_MS)
+			trial_broken("%s did not reach the log's end within 30 simulated seconds, "
+				     "although all required slaves were running", name);
+		group_run(g, 1);
+	}
+}
+
+/* Appends, and waits until slaves 1 to n have the bytes and the master has acknowledged them. */
+static void replicate(struct kit_group *g, uint32_t n)
+{
+	append(g);
+	for (uint32_t i = 1; i <= n; i++)
+		await_copy(g, i);
+	if (group_has_capability(g, MOSAIC_REPLICATION_CAP_ACKABLE))
+		await_value(g, &g->replicas[0].ackable, "ACKABLE");
+}
+
+static void append_and_watch(struct kit_group *g)
+{
+	append(g);
+	group_run(g, QUIET_MS);
+}
+
+static void isolate(struct kit_group *g, uint32_t slave)
+{
+	if (g->replicas[slave].n_conns == 0)
+		trial_skip("not tested because the slave does not connect through the port, so "
+			   "the kit cannot interrupt its connection");
+	g->replicas[slave].is_isolated = true;
+	replica_disconnect(&g->replicas[slave], false);
+	group_run(g, AT_ONCE_MS);
+}
+
+static void await_promise_kept(struct kit_group *g)
+{
+	for (uint32_t ms = 0; g->replicas[0].promise != MOSAIC_PROMISE_KEPT; ms++) {
+		if (ms == PATIENCE_MS)
+			trial_broken("the promise did not return to MOSAIC_PROMISE_KEPT, although "
+				     "enough slaves were in sync");
+		group_run(g, 1);
+	}
+}
+
+static void expect_not_now(const struct kit_group *g, const char *situation)
+{
+	if (g->replicas[0].promise != MOSAIC_PROMISE_NOT_NOW)
+		trial_broken("the promise for ACKABLE was not MOSAIC_PROMISE_NOT_NOW %s",
+			     situation);
+}
+
+/* Begins a new epoch at the end of the master's log. */
+static void begin_epoch(struct kit_group *g)
+{
+	struct kit_replica *master = g->replicas;
+	master->log.epochs[master->log.n_epochs++] =
+		(struct mosaic_epoch){ .start = master->log.end, .number = ++master->role.epoch };
+}
+
+static void add_member(struct kit_group *g, uint32_t index)
+{
+	g->members[g->set.n] = g->replicas[index].port.replica;
+	g->incarnations[g->set.n++] = g->replicas[index].port.incarnation;
+}
+
+/* Defines the in-sync set as the master and the present incarnations of slaves 1 to n. */
+static void define_set(struct kit_group *g, uint32_t n, uint32_t least)
+{
+	g->set.n = 0;
+	g->set.least = least;
+	for (uint32_t i = 0; i <= n; i++)
+		add_member(g, i);
+}
+
+/* Starts a master and one slave that form the in-sync set, and replicates some bytes. */
+static void start_pair(struct kit_group *g, const struct trial *t, bool has_crash_safe_store)
+{
+	REQUIRE_CAPABILITY(t, SET);
+	group_init(g, t, trial_kit(t));
+	if (!has_crash_safe_store)
+		g->replicas[1].port.store_caps &= ~MOSAIC_STORE_CAP_CRASH;
+	define_set(g, 1, 2);
+	start_master(g);
+	start_slaves(g, 1);
+	replicate(g, 1);
+}
+
+void life_of_replication(const struct trial *t, struct mosaic_kit *kit)
+{
+	struct kit_group g;
+	group_init(&g, t, kit);
+	g.tolerates_errors = true;
+	replica_start(g.replicas);
+	start_slaves(&g, 2);
+	for (int i = 0; i < 3; i++) {
+		append(&g);
+		group_run(&g, 50);
+	}
+	group_stop(&g);
+}
+
+/* ---- rules for every replication plugin ---- */
+
+static void watermarks_only_grow(const struct trial *t)
+{
+	struct kit_group g;
+	group_init(&g, t, trial_kit(t));
+	uint32_t n = start_master(&g) + 1;
+	start_slaves(&g, n);
+	for (int i = 0; i < 12; i++) {
+		append(&g);
+		group_run(&g, (uint32_t)mosaic_kit_draw(g.kit, 100));
+		replica_disconnect(&g.replicas[1 + mosaic_kit_draw(g.kit, n)], false);
+	}
+	replicate(&g, n);
+	finish(&g);
+}
+
+static void only_ackable_bytes_are_visible(const struct trial *t)
+{
+	struct kit_group g;
+	REQUIRE_CAPABILITY(t, VISIBLE);
+	group_init(&g, t, trial_kit(t));
+	uint32_t n = start_master(&g);
+	start_slaves(&g, n);
+	replicate(&g, n);
+	g.replicas[n].log.is_full = true;
+	append_and_watch(&g);
+	g.replicas[n].log.is_full = false;
+	for (uint32_t i = 0; i <= n; i++)
+		await_value(&g, &g.replicas[i].visible, "VISIBLE");
+	finish(&g);
+}
+
+static void missing_slaves_are_reported(const struct trial *t)
+{
+	struct kit_group g;
+	REQUIRE_CAPABILITY(t, ACKABLE);
+	group_init(&g, t, trial_kit(t));
+	uint32_t n = start_master(&g);
+	group_run(&g, AT_ONCE_MS);
+	struct mosaic_replication_status status = replica_status(g.replicas);
+	if (status.is_alone || status.wanted == 0)
+		trial_skip("not applicable because the plugin's options allow acknowledgements "
+			   "without slaves");
+	expect_not_now(&g, "before any slave had connected");
+	start_slaves(&g, n);
+	replicate(&g, n);
+	await_promise_kept(&g);
+	isolate(&g, n);
+	expect_not_now(&g, "after the connection of a required slave had closed");
+	g.replicas[n].is_isolated = false;
+	await_promise_kept(&g);
+	finish(&g);
+}
+
+/* Acknowledgements that the slaves sent in epoch 1 reach the master in epoch 2. */
+static void delay_acknowledgements_past_epoch(struct kit_group *g, uint32_t n)
+{
+	struct kit_replica *master = g->replicas;
+	group_run(g, 100);
+	master->holds_input = true;
+	append(g);
+	group_run(g, 100);
+	uint64_t before = master->ackable;
+	for (uint32_t i = 1; i <= n; i++)
+		g->replicas[i].is_isolated = true;
+	begin_epoch(g);
+	replica_change_role(master);
+	master->holds_input = false;
+	group_run(g, QUIET_MS);
+	if (master->ackable > before && !replica_status(master).is_alone)
+		trial_broken("the master counted an acknowledgement from a connection whose "
+			     "handshake had ended in an earlier epoch");
+}
+
+static void replicas_are_counted_once(const struct trial *t)
+{
+	struct kit_group g;
+	REQUIRE_CAPABILITY(t, ACKABLE);
+	group_init(&g, t, trial_kit(t));
+	uint32_t n = start_master(&g);
+	start_slaves(&g, n);
+	replicate(&g, n);
+	g.replicas[n].log.is_full = true;
+	append_and_watch(&g);
+	replica_disconnect(&g.replicas[1], true); /* the master keeps the old connection */
+	group_run(&g, QUIET_MS);
+	g.replicas[n].log.is_full = false;
+	replicate(&g, n);
+	delay_acknowledgements_past_epoch(&g, n);
+	finish(&g);
+}
+
+static void expect_reason(const struct kit_group *g, const struct kit_replica *slave)
+{
+	struct mosaic_replica row = { .struct_size = sizeof(row) };
+	if (g->ops->replica_at &&
+	    (g->ops->replica_at(slave->instance, 0, &row) != 0 || !row.why[0]))
+		trial_broken("a slave may not truncate its diverged log, but replica_at() reports "
+			     "no reason in `why`");
+}
+
+static void diverged_logs_are_truncated(const struct trial *t)
+{
+	struct kit_group g;
+	group_init(&g, t, trial_kit(t));
+	struct kit_replica *careful = &g.replicas[2];
+	append(&g);
+	for (uint32_t i = 1; i <= 2; i++) {
+		struct replica_log *log = &g.replicas[i].log;
+		*log = g.replicas[0].log;
+		log->promised = log->end;
+		log->durable = log->end += 1 + mosaic_kit_draw(g.kit, 20000);
+	}
+	careful->log.promised++;
+	begin_epoch(&g);
+	append(&g);
+	start_master(&g);
+	start_slaves(&g, 2);
+	await_copy(&g, 1);
+	group_run(&g, QUIET_MS);
+	expect_reason(&g, careful);
+	careful->role.flags |= MOSAIC_ROLE_MAY_FORGET;
+	replica_change_role(careful);
+	await_copy(&g, 2);
+	finish(&g);
+}
+
+static void epochs_precede_their_bytes(const struct trial *t)
+{
+	struct kit_group g;
+	group_init(&g, t, trial_kit(t));
+	append(&g);
+	begin_epoch(&g);
+	append(&g);
+	begin_epoch(&g); /* an epoch without bytes */
+	begin_epoch(&g);
+	append(&g);
+	start_master(&g);
+	start_slaves(&g, 1);
+	await_copy(&g, 1);
+	replica_stop(g.replicas);
+	begin_epoch(&g);
+	start_master(&g);
+	append(&g);
+	await_copy(&g, 1);
+	finish(&g);
+}
+
+static void memory_is_bounded(const struct trial *t)
+{
+	struct kit_group g;
+	group_init(&g, t, trial_kit(t));
+	start_master(&g);
+	start_slaves(&g, 2);
+	append(&g);
+	await_copy(&g, 1);
+	await_copy(&g, 2);
+	g.replicas[1].log.is_full = true;
+	g.replicas[2].holds_input = g.replicas[2].holds_output = true;
+	g.replicas[3].sends_garbage = g.replicas[3].log.is_full = true;
+	replica_start(&g.replicas[3]);
+	uint64_t before = mosaic_kit_bytes(g.kit);
+	for (uint32_t mib = 1; mib <= 1024; mib++) {
+		group_append(&g, 1u << 20);
+		group_run(&g, 1);
+		if (mosaic_kit_bytes(g.kit) + g.replicas[0].log.pinned_bytes > before + MEMORY_MAX)
+			trial_broken("the plugin allocated or pinned more than 64 MiB while its "
+				     "slaves fell %u MiB behind", mib);
+	}
+	finish(&g);
+}
+
+/* ---- rules for the capability SET ---- */
+
+static void every_member_is_awaited(const struct trial *t)
+{
+	struct kit_group g;
+	REQUIRE_CAPABILITY(t, SET);
+	group_init(&g, t, trial_kit(t));
+	define_set(&g, 2, 2);
+	append(&g);
+	start_master(&g);
+	start_slaves(&g, 1);
+	replica_start(&g.replicas[3]); /* not a member, so it cannot replace slave 2 */
+	append_and_watch(&g);
+	replica_start(&g.replicas[2]);
+	replicate(&g, 2);
+	isolate(&g, 2);
+	append_and_watch(&g);
+	define_set(&g, 1, 2);
+	group_require(&g);
+	replicate(&g, 1);
+	define_set(&g, 2, 2);
+	group_require(&g);
+	append_and_watch(&g);
+	finish(&g);
+}
+
+static void other_incarnations_do_not_count(const struct trial *t)
+{
+	struct kit_group g;
+	struct kit_replica *slave = &g.replicas[1];
+	start_pair(&g, t, true);
+	replica_stop(slave);
+	slave->earlier_end = slave->log.end;
+	slave->port.incarnation++;
+	replica_start(slave);
+	append(&g);
+	await_copy(&g, 1);
+	group_run(&g, QUIET_MS);
+	add_member(&g, 1);
+	group_require(&g);
+	append_and_watch(&g);
+	define_set(&g, 1, 2);
+	group_require(&g);
+	replicate(&g, 1);
+	finish(&g);
+}
+
+static void the_minimum_is_enforced(const struct trial *t)
+{
+	struct kit_group g;
+	start_pair(&g, t, true);
+	await_promise_kept(&g);
+	define_set(&g, 2, 3);
+	group_require(&g);
+	expect_not_now(&g, "while two members were in sync and `least` was 3");
+	replica_start(&g.replicas[2]);
+	replicate(&g, 2);
+	await_promise_kept(&g);
+	isolate(&g, 2);
+	expect_not_now(&g, "after one of three required members had disconnected");
+	define_set(&g, 1, 3);
+	group_require(&g);
+	append_and_watch(&g);
+	finish(&g);
+}
+
+/* The slave's role changes while bytes are in transit, or while the slave syncs them. */
+static void leave_master(const struct trial *t, bool is_syncing)
+{
+	struct kit_group g;
+	struct kit_replica *master = g.replicas, *slave = &g.replicas[1];
+	start_pair(&g, t, !is_syncing);
+	group_run(&g, 100);
+	uint64_t before = master->ackable;
+	slave->log.holds_syncs = is_syncing;
+	slave->holds_input = !is_syncing;
+	append(&g);
+	group_run(&g, 100);
+	slave->role.master = NULL;
+	replica_change_role(slave);
+	slave->log.holds_syncs = slave->holds_input = false;
+	group_run(&g, QUIET_MS);
+	if (master->ackable > before)
+		trial_broken("a slave acknowledged bytes to its earlier master after "
+			     "role_changed() had returned");
+	uint64_t end = slave->log.end;
+	slave->role.master = GROUP_MASTER_ADDRESS;
+	slave->role.epoch++;
+	replica_change_role(slave);
+	append_and_watch(&g);
+	if (master->ackable > before || slave->log.end > end)
+		trial_broken("a slave whose role has epoch 2 followed a master of epoch 1");
+	finish(&g);
+}
+
+static void earlier_masters_are_refused(const struct trial *t)
+{
+	leave_master(t, false);
+	leave_master(t, true);
+}
+
+static void acknowledged_bytes_survive(const struct trial *t)
+{
+	struct kit_group g;
+	start_pair(&g, t, false);
+	g.replicas[1].log.holds_syncs = true;
+	append_and_watch(&g);
+	g.replicas[1].log.holds_syncs = false;
+	replicate(&g, 1);
+	finish(&g);
+}
+
+static void failures_are_noticed_quickly(const struct trial *t)
+{
+	struct kit_group g;
+	struct kit_replica *master = g.replicas, *slave = &g.replicas[1];
+	start_pair(&g, t, true);
+	for (uint32_t ms = 0; ms < 3000; ms++) {
+		struct mosaic_replica row = { .struct_size = sizeof(row) };
+		group_run(&g, 1);
+		if (g.ops->replica_at(slave->instance, 0, &row) != 0 ||
+		    slave->host.now_ns(&slave->host) - row.level_ns > HEARTBEAT_MS * 1000000ull)
+			trial_broken("a slave's `level_ns` did not advance for more than 500 ms "
+				     "while its master was idle");
+	}
+	master->n_changes = slave->n_changes = 0;
+	isolate(&g, 1);
+	if (master->n_changes == 0 || slave->n_changes == 0)
+		trial_broken("the %s did not call port->changed() when its connection closed",
+			     master->n_changes == 0 ? "master" : "slave");
+	finish(&g);
+}
+
+const struct rule replication_rules[] = {
+	{ "REPL-01", "watermarks only grow and never pass the end of the log",
+	  "The watermark ACKABLE is the log offset up to which the broker may acknowledge sends. "
+	  "The watermark VISIBLE is the offset up to which consumers may read. Neither may "
+	  "decrease, because the broker cannot take back an acknowledgement or a delivery. Only a "
+	  "master publishes ACKABLE.",
+	  watermarks_only_grow },
+	{ "REPL-02", "consumers see only messages that may be acknowledged",
+	  "This rule applies with the capability VISIBLE. Neither a master nor a slave may publish "
+	  "VISIBLE for bytes that too few slaves have. A change of master could remove those "
+	  "bytes after a consumer has read them.",
+	  only_ackable_bytes_are_visible },
+	{ "REPL-03", "a master reports missing slaves immediately",
+	  "This rule applies with the capability ACKABLE. While too few slaves are connected, the "
+	  "master sets its promise to MOSAIC_PROMISE_NOT_NOW with host->promise(). The broker then "
+	  "refuses sends instead of letting them time out.",
+	  missing_slaves_are_reported },
+	{ "REPL-04", "acknowledgements count once per replica, and only in their epoch",
+	  "This rule applies with the capability ACKABLE. A slave that has two connections is "
+	  "still one copy. An epoch is the period in which one master writes the log. An "
+	  "acknowledgement counts only if the connection's handshake ended in the current epoch.",
+	  replicas_are_counted_once },
+	{ "REPL-05", "a slave truncates a diverged log, but keeps acknowledged messages",
+	  "The slave calls cut_to() with the offset at which its log and the master's log diverge. "
+	  "Bytes below the log's `promised` offset may have been acknowledged. The slave truncates "
+	  "those bytes only if its role has the flag MOSAIC_ROLE_MAY_FORGET. Otherwise the slave "
+	  "copies nothing and reports the reason through replica_at().",
+	  diverged_logs_are_truncated },
+	{ "REPL-06", "a slave records an epoch before it appends the epoch's bytes",
+	  "The slave waits until add_epoch() has completed. Replicas compare their lists of epochs "
+	  "to find where their logs diverge, so the list must be correct even after a crash.",
+	  epochs_precede_their_bytes },
+	{ "REPL-07", "a faulty slave costs its master a bounded amount of memory",
+	  "The kit appends 1 GiB to the master's log while one slave has a full log, one is "
+	  "unreachable and one sends invalid data. The memory that the plugin allocates from the "
+	  "host or pins in the log must grow by no more than 64 MiB.",
+	  memory_is_bounded },
+	{ "REPL-08", "watermarks wait for every member of the in-sync set",
+	  "REPL-08 to REPL-13 apply with the capability SET, which automatic failover needs. The "
+	  "in-sync set lists the replicas that can be elected as master, so each member must have "
+	  "every acknowledged message. The master also waits for disconnected members. A set takes "
+	  "effect in open() or before require() returns. A slave's VISIBLE never passes its "
+	  "master's VISIBLE.",
+	  every_member_is_awaited },
+	{ "REPL-09", "only the incarnation that the in-sync set names counts",
+	  "An incarnation is a number that changes at each start of a replica's process. A "
+	  "restarted replica may have lost bytes that it had acknowledged. If the set names two "
+	  "incarnations of one replica, the master waits for both.",
+	  other_incarnations_do_not_count },
+	{ "REPL-10", "a master refuses sends while too few members are in sync",
+	  "The promise is MOSAIC_PROMISE_NOT_NOW while fewer members than the set's `least` are in "
+	  "sync. The master counts as one member. While the set has fewer entries than `least`, "
+	  "the master publishes no watermark.",
+	  the_minimum_is_enforced },
+	{ "REPL-11", "a slave does not acknowledge to a replaced master",
+	  "After role_changed() has returned, the slave acknowledges nothing more to its earlier "
+	  "master. The slave also refuses a master whose epoch is below the epoch in the slave's "
+	  "role. Otherwise two masters could acknowledge sends at the same time.",
+	  earlier_masters_are_refused },
+	{ "REPL-12", "acknowledged bytes survive a kill of the slave's process",
+	  "A slave acknowledges only bytes that append() has accepted. If the slave's store lacks "
+	  "the capability CRASH, the slave also waits until sync() has made the bytes durable.",
+	  acknowledged_bytes_survive },
+	{ "REPL-13", "an idle master sends heartbeats, and closed connections are reported",
+	  "A slave receives data at least every 500 ms and records the time in `level_ns`. Master "
+	  "and slave both call port->changed() as soon as their connection closes. The broker uses "
+	  "both signals to detect a failed master.",
+	  failures_are_noticed_quickly },
+	{ NULL, NULL, NULL, NULL },
+};
