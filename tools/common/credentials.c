@@ -3,6 +3,7 @@
  * conf/tools.yml of Apache RocketMQ works too. Errors never quote a line: it may hold a secret.
  */
 #include "common/credentials.h"
+#include "base/decode.h"
 #include "base/err.h"
 #include <errno.h>
 #include <stdio.h>
@@ -12,7 +13,6 @@
 
 #define FILE_BYTES_MAX 32768
 #define BLANKS " \t"
-#define BYTE_ORDER_MARK "\xEF\xBB\xBF"
 
 const char *environment_value(const char *name)
 {
@@ -69,8 +69,6 @@ static bool parse_line(char *line, struct mosaic_credentials *c)
 static int parse_file(const char *path, char *text, struct mosaic_credentials *c,
 		      struct mosaic_error *err)
 {
-	if (strncmp(text, BYTE_ORDER_MARK, strlen(BYTE_ORDER_MARK)) == 0)
-		text += strlen(BYTE_ORDER_MARK);
 	for (unsigned number = 1; text; number++)
 		if (!parse_line(strsep(&text, "\n"), c))
 			return err_set(
@@ -85,34 +83,40 @@ static int parse_file(const char *path, char *text, struct mosaic_credentials *c
 	return 0;
 }
 
-static int read_file(const char *path, char text[FILE_BYTES_MAX + 1], struct mosaic_error *err)
+/* Appends the file's text to `text`, as UTF-8. */
+static int read_file(const char *path, struct buf *text, struct mosaic_error *err)
 {
+	struct decoder decoder = { .form = DECODE_BEGIN };
+	uint8_t bytes[FILE_BYTES_MAX + 1];
 	FILE *file = fopen(path, "re");
-	size_t len = file ? fread(text, 1, FILE_BYTES_MAX + 1, file) : 0;
+	size_t len = file ? fread(bytes, 1, sizeof(bytes), file) : 0;
 	int os = !file || ferror(file) ? errno : 0;
 	if (file)
 		(void)fclose(file);
+	const char *fault = decoder_feed(&decoder, slice(bytes, len), true, text);
+	explicit_bzero(bytes, len);
 	if (os != 0)
 		return err_set_os(err, MOSAIC_E_INVAL, os,
 				  "cannot read the credentials file %s (MOSAIC_CREDENTIALS)", path);
-	if (len > FILE_BYTES_MAX || memchr(text, '\0', len))
+	if (len > FILE_BYTES_MAX || fault || strlen(buf_cstr(text)) != text->len)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "the credentials file %s must be UTF-8 text of at most 32 KiB",
-			       path);
-	text[len] = '\0';
+			       "the credentials file %s must be UTF-8 text, or UTF-16 text with a "
+			       "byte-order mark, of at most 32 KiB", path);
 	return 0;
 }
 
 static int use_file(struct mosaic_client *client, const char *path, struct mosaic_error *err)
 {
 	struct mosaic_credentials c = { .struct_size = sizeof(c) };
-	char text[FILE_BYTES_MAX + 1] = "";
-	int rc = read_file(path, text, err);
+	struct buf text = BUF_INIT;
+	int rc = read_file(path, &text, err);
 	if (rc == 0)
-		rc = parse_file(path, text, &c, err);
+		rc = parse_file(path, (char *)text.data, &c, err);
 	if (rc == 0)
 		rc = mosaic_client_use_credentials(client, &c, err);
-	explicit_bzero(text, sizeof(text));
+	if (text.len > 0)
+		explicit_bzero(text.data, text.len);
+	buf_free(&text);
 	return rc;
 }
 
