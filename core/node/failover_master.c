@@ -156,7 +156,8 @@ static void adjust_fence(struct broker_service *n)
 		state = FENCE_HOLDS;
 	/* A consumer beyond the end of a queue may have read hidden messages, or a successor's. */
 	n->broker->config.self.is_unsure = state != FENCE_OPEN || !failover_has_coordinator(n) ||
-					   log_revealed(n->log) < f->opening_end;
+					   log_revealed(n->log) < f->opening_end ||
+					   failover_record(n)->n_in_sync < failover_minimum(n);
 	if (state != r->fence.state)
 		fence_set(&r->fence, state, &n->handler);
 }

@@ -69,6 +69,7 @@ static void take_down(struct storm *st, struct member *m, enum fault_class class
 	r->episode.n_restarts++;
 	r->episode.has_power_cut |= class == CLASS_POWER_CUT || class == CLASS_RESTORED_BACKUP;
 	r->episode.has_lost_disk |= class == CLASS_NEW_DISK;
+	r->episode.has_restored_backup |= class == CLASS_RESTORED_BACKUP;
 	st->has_new_disk |= class == CLASS_NEW_DISK;
 	if (class != CLASS_KILL && !(class == CLASS_POWER_CUT && r->cluster->config.flush_sync))
 		r->impaired = m;
