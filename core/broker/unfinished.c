@@ -18,15 +18,16 @@ static const struct {
 	const char *what, *todo;
 } looks[] = {
 	{ "kvStore/CURRENT", false, "popped messages in RocksDB",
-	  "they are not redelivered; run `mqadmin exportPopRecord` on the Apache RocketMQ broker" },
+	  "these messages are not redelivered; run `mqadmin exportPopRecord` on the Apache "
+	  "RocketMQ broker" },
 	{ "config/topics/CURRENT", true, "topics in RocksDB", TO_JSON },
 	{ "config/subscriptionGroups/CURRENT", false, "groups in RocksDB", TO_JSON },
 	{ "config/consumerOffsets/CURRENT", false, "offsets in RocksDB", TO_JSON },
 	{ "config/rdb/CURRENT", true, "topics, groups and offsets in RocksDB", TO_JSON },
 	{ "config/users/CURRENT", false, "access control users",
-	  "they are not enforced: every client has full access" },
+	  "these users are not enforced: every client has full access" },
 	{ "config/acls/CURRENT", false, "access control rules",
-	  "they are not enforced: every client has full access" },
+	  "these rules are not enforced: every client has full access" },
 };
 
 static void say_unfinished(const struct tables *tables, const char *what, int64_t n,
@@ -59,8 +60,8 @@ static const struct {
 	const char *what, *todo;
 } kinds[] = {
 	{ BATCH_QUEUE, "topics with batch queues (BatchCQ)",
-	  "their messages are not delivered and new messages are rejected: keep Apache RocketMQ "
-	  "running until they are consumed" },
+	  "the messages of these topics are not delivered and new messages are rejected: keep "
+	  "Apache RocketMQ running until the stored messages are consumed" },
 	{ "PRIORITY", "priority topics",
 	  "stored messages are delivered without regard to priority, and new priority messages are "
 	  "rejected" },
@@ -68,7 +69,7 @@ static const struct {
 	  "stored messages can be read from the parent topic, and new messages for lite topics are "
 	  "rejected" },
 	{ "COMPACTION", "compacted topics",
-	  "they are not compacted; normal retention applies" },
+	  "these topics are not compacted; normal retention applies" },
 };
 
 /* The next topic whose queues Apache's broker may have; NULL: that was all. */
@@ -125,7 +126,8 @@ static void say_kind(const struct tables *tables, const char *attribute, const c
 }
 
 #define LIGHT_WHAT "light queues (LMQ)"
-#define LIGHT_TODO "set the lightQueues option to load these queues and the offsets of their groups"
+#define LIGHT_TODO                                                                                 \
+	"set the 'lightQueues' option to load these queues and the offsets of their groups"
 
 static void say_light_queues(const struct tables *tables)
 {

@@ -58,7 +58,8 @@ static void holder_goes(const struct contest *c)
 	LOG_WARN(n->host, "silent_broker_replaced", "%s", c->why);
 	routes_peer_closed(&n->routes, c->holder);
 	peer_close(c->holder, false,
-		   "the broker did not respond and was replaced by another with the same identity");
+		   "the broker did not respond and was replaced by another broker with the same "
+		   "identity");
 	/* Nobody would take out again who is gone. */
 	if (peer_is_open(c->kept->req.ticket.peer))
 		c->handle(n, &c->kept->req);
@@ -109,7 +110,8 @@ void namesrv_contest(struct namesrv *n, const struct contest_claim *claim,
 			: NULL;
 	if (!kept) {
 		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
-			     "too many broker identity conflicts are being resolved, try again");
+			     "too many conflicts between brokers with the same name and id are "
+			     "being resolved; try again");
 		return;
 	}
 	struct contest *c = mem_alloc(sizeof(*c));

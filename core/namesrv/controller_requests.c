@@ -21,7 +21,7 @@ static bool need_record(struct coordinator_job *job, struct group_record *record
 		job_fail_unavailable(job);
 	else if (job->call.current_len == 0)
 		job_fail(job, RES_CONTROLLER_BROKER_METADATA_NOT_EXIST,
-			 "the coordinator has no record of the group \"%s\"", job->key);
+			 "the coordinator has no record of the replica group \"%s\"", job->key);
 	else if (group_record_decode(job_current(job), record, &err) != 0)
 		job_fail(job, RES_SYSTEM_ERROR, "%s", err.text);
 	else
@@ -50,7 +50,8 @@ static bool is_swapped(struct coordinator_job *job, job_step *decide)
 		decide(job);
 	else
 		job_fail(job, RES_RECORD_OUTCOME_UNKNOWN,
-			 "the coordinator did not confirm the change, which may still take effect");
+			 "the failover coordinator did not confirm the change, which may still "
+			 "take effect");
 	return false;
 }
 
@@ -140,7 +141,7 @@ void on_get_sync_state(void *service, struct request *req)
 		read_next_group(job);
 	else
 		job_fail(job, RES_CONTROLLER_INVALID_REQUEST,
-			 "the body must be a JSON array of broker names");
+			 "the request body must be a JSON array of broker names");
 }
 
 /* ---- CONTROLLER_ELECT_MASTER: a handover, which the brokers carry out ---- */
@@ -191,8 +192,9 @@ static void check_election(struct coordinator_job *job)
 		job_wait(job, ELECTION_POLL_NS, poll_election);
 	else
 		job_fail(job, RES_CONTROLLER_ELECT_MASTER_FAILED,
-			 "the handover to replica %lld was requested but is not complete; check "
-			 "the result with \"mqadmin getSyncStateSet\"", (long long)job->id);
+			 "the handover of the master role to replica %lld was requested but is not "
+			 "complete; check the result with \"mqadmin getSyncStateSet\"",
+			 (long long)job->id);
 }
 
 static void poll_election(struct coordinator_job *job)
@@ -220,8 +222,8 @@ static void request_handover(struct coordinator_job *job)
 			 job->key);
 	else if (!group_record_member(&record, job->id))
 		job_fail(job, RES_CONTROLLER_ELECT_MASTER_FAILED,
-			 "replica %lld is not in the in-sync set of \"%s\", so it may lack "
-			 "acknowledged messages", (long long)job->id, job->key);
+			 "replica %lld is not in the in-sync set of \"%s\", so the replica may "
+			 "lack acknowledged messages", (long long)job->id, job->key);
 	else if (!is_alive(job, job->id))
 		job_fail(job, RES_CONTROLLER_BROKER_NOT_ALIVE,
 			 "replica %lld of \"%s\" is not connected to this NameServer",
@@ -240,8 +242,8 @@ void on_elect_master(void *service, struct request *req)
 		job_read(job, request_handover);
 	else
 		job_fail(job, RES_CONTROLLER_INVALID_REQUEST,
-			 "\"brokerId\" must be the id of a replica, as \"mqadmin getSyncStateSet\" "
-			 "shows it");
+			 "\"brokerId\" must be the id of a replica, as listed by \"mqadmin "
+			 "getSyncStateSet\"");
 }
 
 /* ---- CLEAN_BROKER_DATA: removes replicas from the record, or deletes the record ---- */
@@ -314,7 +316,8 @@ static void clean_record(struct coordinator_job *job)
 		swap_record(job, &record, on_cleaned);
 	else
 		job_fail(job, RES_CONTROLLER_INVALID_CLEAN_BROKER_METADATA,
-			 "the record of \"%s\" has no replica with one of these ids", job->key);
+			 "the replica group \"%s\" has no replica with any of the requested broker "
+			 "ids", job->key);
 }
 
 void on_clean_broker_data(void *service, struct request *req)

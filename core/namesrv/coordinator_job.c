@@ -43,14 +43,15 @@ struct coordinator_job *job_begin(struct namesrv *n, struct request *req)
 		return NULL;
 	if (req && n->n_jobs >= COORDINATOR_MAX_JOBS) {
 		reply_remark(&req->ticket, RES_CONTROLLER_NOT_LEADER,
-			     "%d requests are already waiting for the coordinator; try again later",
+			     "%d requests are already waiting for the failover coordinator; try "
+			     "again later",
 			     COORDINATOR_MAX_JOBS);
 		return NULL;
 	}
 	struct kept_request *kept = req ? request_keep(req) : NULL;
 	if (req && (!kept || kept->bytes > MAX_REQUEST_BYTES)) {
 		reply_remark(&req->ticket, RES_CONTROLLER_INVALID_REQUEST,
-			     "a request to the coordinator may have at most %d bytes",
+			     "a request to the failover coordinator may have at most %d bytes",
 			     MAX_REQUEST_BYTES);
 		if (kept)
 			kept_request_free(kept);
@@ -136,7 +137,8 @@ static void check_result(struct coordinator_job *job)
 	if (job->call.current_len <= sizeof(job->current))
 		return;
 	LOG_ERROR(job->namesrv->host, "bad_plugin",
-		  "text=\"the plugin %s returned a value that is longer than its buffer\"",
+		  "text=\"the plugin %s returned a value that is longer than the buffer provided "
+		  "for the value\"",
 		  job->namesrv->coordinator.name);
 	job->call.req.status = MOSAIC_E_CORRUPT;
 	job->call.current_len = 0;

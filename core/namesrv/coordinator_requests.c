@@ -122,10 +122,12 @@ void on_set_coordinator_members(void *service, struct request *req)
 	uint32_t n_members = read_members(json_object_get(job->input, "members"), members);
 	if (!n->coordinator.ops->set_members)
 		job_fail(job, RES_CONTROLLER_INVALID_REQUEST,
-			 "the plugin \"%s\" has no members to set", n->coordinator.name);
+			 "the coordinator plugin \"%s\" does not support changing its members",
+			 n->coordinator.name);
 	else if (n_members == 0)
 		job_fail(job, RES_CONTROLLER_INVALID_REQUEST,
-			 "the body must list 1 to %d members with distinct ids and addresses",
+			 "the request body must list 1 to %d coordinator members with distinct ids "
+			 "and addresses",
 			 MOSAIC_COORDINATOR_MAX_MEMBERS);
 	else
 		job_set_members(job, members, n_members, respond_to_set_members);

@@ -266,7 +266,7 @@ static int load(struct kv *kv, struct mosaic_slice text, struct mosaic_error *er
 	json_t *spaces = json_object_get(root, "configTable");
 	if (!json_is_object(root) || (spaces && !json_is_object(spaces))) {
 		json_decref(root);
-		return err_set(err, MOSAIC_E_CORRUPT, "the KV config has no configTable");
+		return err_set(err, MOSAIC_E_CORRUPT, "the KV config has no \"configTable\" field");
 	}
 	json_object_foreach(spaces, ns, space) {
 		struct map *table = mem_alloc(sizeof(*table));

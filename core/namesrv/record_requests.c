@@ -80,7 +80,8 @@ static void respond_to_swap(struct coordinator_job *job)
 		break;
 	default:
 		job_fail(job, RES_RECORD_OUTCOME_UNKNOWN,
-			 "the coordinator did not confirm the change, which may still take effect");
+			 "the failover coordinator did not confirm the change, which may still "
+			 "take effect");
 	}
 }
 
@@ -97,8 +98,9 @@ void on_swap_record(void *service, struct request *req)
 	    (size_t)split > req->body.len || split > MOSAIC_COORDINATOR_MAX_VALUE_BYTES ||
 	    req->body.len - (size_t)split > MOSAIC_COORDINATOR_MAX_VALUE_BYTES) {
 		job_fail(job, RES_CONTROLLER_INVALID_REQUEST,
-			 "\"expectedBytes\" must divide the body into two records of at most %d "
-			 "bytes each", MOSAIC_COORDINATOR_MAX_VALUE_BYTES);
+			 "the request field \"expectedBytes\" must split the request body into the "
+			 "expected and the new record, of at most %d bytes each",
+			 MOSAIC_COORDINATOR_MAX_VALUE_BYTES);
 		return;
 	}
 	struct mosaic_slice value = { NULL, req->body.len - (size_t)split };

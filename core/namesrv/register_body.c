@@ -136,7 +136,7 @@ static int inflate_all(struct mosaic_slice in, uint8_t **out, size_t *out_len,
 		cap *= 2;
 	} while (zrc == Z_OK && z.avail_out == 0);
 	if (rc == 0 && zrc != Z_STREAM_END)
-		rc = err_set(err, MOSAIC_E_CORRUPT, "the compressed body is damaged");
+		rc = err_set(err, MOSAIC_E_CORRUPT, "the compressed registration body is damaged");
 	*out_len = z.total_out;
 	inflateEnd(&z);
 	if (rc != 0) {
@@ -177,7 +177,7 @@ static int decode_topic_line(struct register_body *body, struct mosaic_slice lin
 	    num_parse_i32(next_word(&line), &topic.write_queues) != 0 ||
 	    num_parse_i32(next_word(&line), &topic.perm) != 0)
 		return err_set(err, MOSAIC_E_CORRUPT,
-			       "a topic entry in the compressed body is malformed");
+			       "a topic entry in the compressed registration body is malformed");
 	return add_topic(body, &topic, err);
 }
 
@@ -185,7 +185,8 @@ static int decode_block_json(struct mosaic_slice *in, json_t **out, struct mosai
 {
 	struct mosaic_slice block;
 	if (!take_block(in, &block))
-		return err_set(err, MOSAIC_E_CORRUPT, "the compressed body is truncated");
+		return err_set(err, MOSAIC_E_CORRUPT, "the compressed registration body is "
+						      "truncated");
 	*out = json_read(block, err);
 	return *out ? 0 : MOSAIC_E_CORRUPT;
 }
@@ -226,17 +227,19 @@ static int decode_compressed(struct register_body *body, struct mosaic_slice byt
 	route_version_read(&body->version, json);
 	json_decref(json);
 	if (in.len < 4)
-		return err_set(err, MOSAIC_E_CORRUPT, "the compressed body is truncated");
+		return err_set(err, MOSAIC_E_CORRUPT, "the compressed registration body is "
+						      "truncated");
 	uint32_t n_topics = get_be32(in.ptr);
 	in = slice(in.ptr + 4, in.len - 4);
 	if (n_topics > in.len / 4)
-		return err_set(err, MOSAIC_E_CORRUPT, "the compressed body is too short for the %u "
-			       "topics that it declares",
+		return err_set(err, MOSAIC_E_CORRUPT, "the compressed registration body is too "
+						      "short for the %u topics that it declares",
 			       n_topics);
 	rc = alloc_topics(body, n_topics, err);
 	for (uint32_t i = 0; rc == 0 && i < n_topics; i++) {
 		if (!take_block(&in, &line))
-			rc = err_set(err, MOSAIC_E_CORRUPT, "the compressed body is truncated");
+			rc = err_set(err, MOSAIC_E_CORRUPT,
+				"the compressed registration body is truncated");
 		else
 			rc = decode_topic_line(body, line, err);
 	}

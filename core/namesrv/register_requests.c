@@ -94,8 +94,8 @@ static bool is_taken(struct namesrv *n, const struct contest_claim *claim)
 	const char *away = namesrv_place_kept(n, reg, claim->version);
 	if (!away)
 		return false;
-	snprintf(why, sizeof(why), "this identity is reserved for the broker at %s, which may be "
-				   "restarting; the reservation lasts %d seconds",
+	snprintf(why, sizeof(why), "this broker name and id are reserved for the broker at %s, "
+				   "which may be restarting; the reservation lasts %d seconds",
 				   away, PLACE_KEPT_SECONDS);
 	LOG_WARN(n->host, "place_kept", "broker=%.*s id=%lld address=%.*s kept_for=%s",
 		 SLICE_ARG(reg->name), (long long)reg->id, SLICE_ARG(reg->addr), away);

@@ -20,7 +20,7 @@ static int check_bounds(struct routes *r, const struct registration *reg, bool i
 	uint32_t n_new = 0;
 	if (is_new && map_count(&r->live) >= r->max_brokers)
 		return err_set(err, MOSAIC_E_LIMIT, "the NameServer has reached its limit of %u "
-			       "brokers (namesrv.maxBrokers)",
+						    "brokers (option \"namesrv.maxBrokers\")",
 			       r->max_brokers);
 	/* When all fit even if all are new, there is nothing to look up. */
 	if (body->n_topics <= r->max_topics - map_count(&r->topics))
@@ -31,7 +31,7 @@ static int check_bounds(struct routes *r, const struct registration *reg, bool i
 		return err_set(
 			err, MOSAIC_E_LIMIT,
 			"cannot register %u new topics of broker %.*s: the NameServer has %u of at "
-			"most %u (namesrv.maxTopics)",
+			"most %u (option \"namesrv.maxTopics\")",
 			n_new, SLICE_ARG(reg->name), map_count(&r->topics), r->max_topics);
 	return 0;
 }

@@ -186,8 +186,8 @@ void on_register_topic(void *service, struct request *req)
 			  map_count(&n->routes.topics), n->routes.max_topics);
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "cannot register the topic: the NameServer has %u of at most %u "
-			     "topics (namesrv.maxTopics), and a request may contain at most %d "
-			     "queueDatas",
+			     "topics (option \"namesrv.maxTopics\"), and a request may contain at "
+			     "most %d entries in \"queueDatas\"",
 			     map_count(&n->routes.topics), n->routes.max_topics, QUEUE_DATAS_MAX);
 	} else {
 		register_topic(n, topic, queues);

@@ -176,7 +176,7 @@ static void kept(struct mosaic_req *step)
 		LOG_ERROR(host_of(life), "slave_stays_behind",
 			  "upto=%" PRIu64 " text=\"this slave could not back up its diverged "
 			  "messages, so its commit log was not truncated and replication has "
-			  "stopped: free disk space and restart it\"", life->upto);
+			  "stopped: free disk space and restart this slave\"", life->upto);
 		(void)stops(life);
 		return;
 	}
@@ -196,8 +196,8 @@ static void cut_log(void *ctx, uint64_t upto, uint64_t own, const char *why)
 		return;
 	uint64_t end = log_end(life->service.log);
 	const char *text = own < end ? "this slave has messages that its master does not have: "
-				       "they are moved to the store's cut/ directory, and "
-				       "replication resumes"
+				       "these messages are moved to the store's cut/ directory, "
+				       "and replication resumes"
 				     : "this slave discards its commit log and replicates from the "
 				       "master again";
 	bool is_master = life->service.replication.part == PART_LEADS;

@@ -58,8 +58,9 @@ void candidate_wait_judge(struct broker_service *n)
 	} else if (is_silent && !r->candidate.is_logged) {
 		r->candidate.is_logged = true;
 		LOG_WARN(r->roster.host, "promotion_unfinished",
-			 "candidate=%s text=\"that slave went silent during its forced promotion, "
-			 "so this slave copies from no master until it responds. If it is lost for "
-			 "good, restart this slave\"", r->candidate.address);
+			 "candidate=%s text=\"the candidate slave stopped responding during its "
+			 "forced promotion, so this slave replicates from no master until the "
+			 "candidate responds. If the candidate is permanently lost, restart this "
+			 "slave\"", r->candidate.address);
 	}
 }

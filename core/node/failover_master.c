@@ -51,7 +51,7 @@ static void log_election(const struct broker_service *n)
 				 ? "this master was promoted by force, so it may lack acknowledged "
 				   "messages"
 				 : "all members of the in-sync set have restarted after a crash. "
-				   "This master has the longest commit log, but if all of them "
+				   "This master has the longest commit log, but if all members "
 				   "lost power, the last unsynced messages may be lost");
 }
 

@@ -41,15 +41,17 @@ void failover_watch_missing(struct broker_service *n)
 		if (failover_is_log_due(n, &f->missing_logged_ns))
 			LOG_WARN(failover_host(n), "group_record_restored",
 				 "version=%" PRId64 " text=\"the coordinator has lost the group "
-				 "record, so this broker writes back the latest copy\"",
+				 "record (the master and in-sync set of this replica group), so "
+				 "this broker writes back the latest copy\"",
 				 next.version);
 		failover_replace_missing(n, &next);
 	} else if (awaited && failover_now(n) - f->missing_ns >= 3 * FAILOVER_RECENT_NS &&
 		   failover_is_log_due(n, &f->missing_logged_ns)) {
 		LOG_WARN(failover_host(n), "group_record_missing",
-			 "waits_for=%s text=\"the coordinator has lost the group record, and that "
-			 "replica may know a later version: start a broker at that address. If the "
-			 "group has no master, mosaic promote %s --force overrides the wait\"",
+			 "waits_for=%s text=\"the coordinator has lost the group record, and the "
+			 "replica in 'waits_for' may have a later version of the record: start a "
+			 "broker at that address. If the group has no master, 'mosaic promote %s "
+			 "--force' overrides the wait\"",
 			 awaited->address, n->broker->config.self.name);
 	}
 }
@@ -90,9 +92,10 @@ static const char *why_seed_waits(const struct broker_service *n)
 	uint32_t acks = failover_minimum(n) - 1;
 	for (uint32_t i = 0; i < roll->n; i++) {
 		if (roll->others[i].has_record)
-			return "another replica remembers a record, and will restore it";
+			return "another replica has a copy of the group record, and will restore "
+			       "it";
 		if (roll->others[i].is_master)
-			return "another replica is the master: add failover to its configuration";
+			return "another replica is the master: add 'failover' to its configuration";
 		if (roll->others[i].outcome != QUESTION_ANSWERED && r->replica.loaded.end == 0)
 			return "this replica is empty, and another replica does not respond";
 	}

@@ -57,7 +57,7 @@ static void abandon(struct broker_service *n, int64_t successor, const char *rea
 	if (reason)
 		LOG_WARN(failover_host(n), "handover_rolled_back",
 			 "successor=%s reason=\"%s\" text=\"this broker remains the master: check "
-			 "the successor, then run mosaic promote again\"",
+			 "the successor, then run 'mosaic promote' again\"",
 			 entry ? entry->address : "unknown", reason);
 	if (f->resignation.paused_ns != 0 && n->broker->role == ROLE_WAITING)
 		broker_set_role(n->broker, ROLE_WAITING, ROLE_MASTER, BROKER_MASTER_ID);
@@ -69,7 +69,7 @@ static void pause_master(struct broker_service *n, const struct group_replica *s
 {
 	struct failover *f = failover_of(n);
 	LOG_INFO(failover_host(n), "handover_started",
-		 "successor=%s text=\"sends wait until the successor has taken over\"",
+		 "successor=%s text=\"sends wait until the successor has taken over as master\"",
 		 successor->address);
 	f->resignation.paused_ns = failover_now(n);
 	f->poll.wants_checksum = true;
@@ -85,7 +85,7 @@ static const char *successor_lacks(struct broker_service *n, const struct group_
 					      (uint32_t)(successor - failover_record(n)->replicas),
 					      successor->address, FAILOVER_URGENT_NS);
 	if (view.state != PEER_ANSWERED || view.report.is_broken)
-		return "the successor does not respond, or cannot write";
+		return "the successor does not respond, or cannot write its commit log";
 	if (log_gate(n->log)->ackable < log_end(n->log))
 		return "the in-sync set did not receive the last messages";
 	if (view.report.tables_checksum != failover_tables_checksum(n))
@@ -165,7 +165,7 @@ static int force_promotion(struct broker_service *n, struct mosaic_error *err)
 	if (w->state == MASTER_ALIVE && w->was_heard)
 		return err_set(err, MOSAIC_E_AGAIN,
 			       "this slave can still reach its master %s: stop that broker, or run "
-			       "mosaic promote from a host that can reach it",
+			       "\"mosaic promote\" from a host that can reach that broker",
 			       group_record_replica(record, w->master)
 				       ? group_record_replica(record, w->master)->address
 				       : "");
@@ -201,6 +201,7 @@ int failover_hand_over(struct broker_service *n, const char *successor, bool is_
 		return 0;
 	}
 	return err_set(err, MOSAIC_E_NOTFOUND,
-		       "%s is not in the group record: add \"failover\" to its configuration",
+		       "%s is not in the group record, which lists the replicas for automatic "
+		       "failover: add \"failover\" to its configuration",
 		       successor);
 }

@@ -25,8 +25,8 @@ static void enter_record(struct broker_service *n)
 	else if (membership_enter(&next, &self, views))
 		failover_swap(n, &next);
 	else if (next.n_replicas == GROUP_RECORD_MAX_REPLICAS)
-		why = "the group has the maximum number of replicas: start this broker at the "
-		      "address of a retired replica";
+		why = "the replica group has the maximum number of replicas: start this broker at "
+		      "the address of a retired replica";
 	if (why && failover_is_log_due(n, &failover_of(n)->entry_logged_ns))
 		LOG_ERROR(failover_host(n), "replica_not_entered", "reason=\"%s\"", why);
 }
@@ -163,9 +163,9 @@ static void log_wait(struct broker_service *n, struct election_result result)
 	    !failover_is_log_due(n, &w->logged_ns))
 		return;
 	LOG_WARN(failover_host(n), "group_has_no_master",
-		 "waits_for=%s reason=\"%s\" text=\"the group elects a master by itself when that "
-		 "changes. To override the wait, at the risk of losing acknowledged messages, run "
-		 "mosaic promote %s --force\"",
+		 "waits_for=%s reason=\"%s\" text=\"the replica group has no master, and elects "
+		 "one by itself when the given reason no longer applies. To override the wait, at "
+		 "the risk of losing acknowledged messages, run 'mosaic promote %s --force'\"",
 		 result.peer ? result.peer->address : "coordinator", result.reason, name);
 }
 
@@ -196,7 +196,8 @@ static void judge_election(struct broker_service *n, uint64_t period_ns)
 		stand(n, &e, result.step);
 		result.reason = failover_misses_record(n)
 					? "the coordinator has lost the group record"
-					: "the coordinator has not accepted the candidacy";
+					: "the coordinator has not accepted this replica's "
+					  "candidacy for master";
 	}
 	if (w->lost_ns != 0)
 		log_wait(n, result);

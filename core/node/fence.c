@@ -43,7 +43,8 @@ bool fence_passes(struct fence *f, struct request *req, bool needs_master)
 	if (f->state == FENCE_REFUSES || !hold(f, req))
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: this master is waiting for replicas that "
-			     "may have more messages, or may have been replaced");
+			     "may have more messages, or another broker may have replaced this "
+			     "master");
 	return false;
 }
 

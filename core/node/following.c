@@ -16,8 +16,8 @@ static const char *why_not_follow(const struct broker_service *n, const struct m
 	if (!master->is_classic)
 		return NULL; /* the plugins agree among themselves */
 	if (master->segment_bytes != log_segment_bytes(n->log))
-		return "the master has a different segment size: set store.segment to the master's "
-		       "mappedFileSizeCommitLog and start with an empty store";
+		return "the master has a different segment size: set 'store.segment' to the "
+		       "master's 'mappedFileSizeCommitLog' and start with an empty store";
 	return master->has_parted ? "the master's commit log is shorter than this slave's: start "
 		"the slave with an empty store" : NULL;
 }
@@ -147,7 +147,7 @@ static void make_id_unique(struct broker_service *n)
 	int64_t free_id = roster_free_id_other_than(&r->roster, id);
 	LOG_WARN(r->roster.host, "slave_takes_free_id",
 		 "was=%" PRId64 " id=%" PRId64 " text=\"another slave uses the configured broker "
-		 "id, so this slave uses a free one\"", id, free_id);
+		 "id, so this slave uses an unused id\"", id, free_id);
 	settings_set_id(n->broker->settings, free_id);
 	n->config.reopen(n->config.life_ctx);
 }

@@ -29,7 +29,7 @@ static void log_rollback(const struct broker_service *n, const char *reason)
 {
 	LOG_WARN(host_of(n), "handover_rolled_back",
 		 "successor=%s reason=\"%s\" text=\"this broker remains the master: check the "
-		 "successor, then run mosaic promote again\"",
+		 "successor, then run 'mosaic promote' again\"",
 		 n->replication.roster.handover.successor, reason);
 }
 
@@ -117,9 +117,11 @@ static void compare_metric(void *ctx, const char *name, int64_t own)
 		const char *name, *lacks;
 	} rows[] = { { "mosaicLogEpoch", "the successor did not receive the last messages" },
 		     { "mosaicLogEnd", "the successor did not receive the last messages" },
-		     { "mosaicTopicsChecksum", "the successor's topics differ" },
-		     { "mosaicGroupsChecksum", "the successor's consumer groups differ" },
-		     { "mosaicModesChecksum", "the successor's request modes differ" } };
+		     { "mosaicTopicsChecksum", "the successor's topics differ from the master's" },
+		     { "mosaicGroupsChecksum", "the successor's consumer groups differ from the "
+					       "master's" },
+		     { "mosaicModesChecksum", "the successor's request modes differ from the "
+					      "master's" } };
 	struct successor_check *c = ctx;
 	for (size_t i = 0; i < ARRAY_LEN(rows) && !c->lacks; i++)
 		if (strcmp(name, rows[i].name) == 0 &&
@@ -182,7 +184,8 @@ static int check_master(const struct broker_service *n, const char *successor,
 			       r->roster.handover.successor);
 	if (n->broker->role != ROLE_MASTER || r->is_cut_off || r->awaits_old_master)
 		return err_set(err, MOSAIC_E_AGAIN,
-			       "this master is not accepting messages yet; try again when it is");
+			       "this master is not accepting messages yet; try again when the "
+			       "master accepts messages");
 	if (!(n->config.store.plugin->desc.caps & (MOSAIC_STORE_CAP_SYNC | MOSAIC_STORE_CAP_CRASH)))
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
 			       "this broker's store would lose its contents in a role change");
@@ -196,7 +199,8 @@ static void pause_master(struct broker_service *n, const char *successor)
 	*handover = (struct handover){ .state = HANDOVER_PAUSED, .term = r->roster.log_term };
 	snprintf(handover->successor, sizeof(handover->successor), "%s", successor);
 	LOG_INFO(host_of(n), "handover_started",
-		 "successor=%s text=\"sends are rejected until the successor has taken over\"",
+		 "successor=%s text=\"sends are rejected until the successor has taken over as "
+		 "master\"",
 		 successor);
 	fence_set(&r->fence, FENCE_REFUSES, &n->handler);
 	broker_set_role(n->broker, ROLE_MASTER, ROLE_WAITING, BROKER_MASTER_ID);
@@ -246,7 +250,8 @@ static int accept_offer(struct broker_service *n, struct mosaic_error *err)
 		return err_set(err, MOSAIC_E_AGAIN, "a handover is already in progress");
 	if (copies_from_master(n))
 		return err_set(err, MOSAIC_E_AGAIN, "this slave is still connected to its master");
-	LOG_INFO(host_of(n), "handover_accepted", "text=\"this slave reopens as the master\"");
+	LOG_INFO(host_of(n), "handover_accepted", "text=\"this slave reopens its store to become "
+						  "the master\"");
 	change_role(n, HANDOVER_ACCEPTED);
 	return 0;
 }
@@ -259,7 +264,8 @@ int handing_over_request(void *service, const struct header *request, struct mos
 	struct broker_service *n = OBJECT_OF(service, broker_service, BROKER_SERVICE_MAGIC);
 	char address[HANDOVER_ADDRESS];
 	if (successor.len == 0 || successor.len >= sizeof(address))
-		return err_set(err, MOSAIC_E_INVAL, "successor must be the address of a slave");
+		return err_set(err, MOSAIC_E_INVAL, "the request field \"successor\" must be the "
+						    "address of a slave");
 	if (!n->config.reopen)
 		return err_set(err, MOSAIC_E_UNSUPPORTED, "this broker cannot change its role");
 	snprintf(address, sizeof(address), "%.*s", SLICE_ARG(successor));

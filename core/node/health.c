@@ -74,8 +74,8 @@ static void run_check(struct monitored *s, enum health_check check,
 	reason[0] = '\0';
 	if (watchdog_is_blocked(&s->thread->watchdog)) {
 		snprintf(reason, HEALTH_REASON_BYTES,
-			 "the core thread is blocked; the log event core_thread_blocked names the "
-			 "cause");
+			 "the core thread is blocked; the log event 'core_thread_blocked' names "
+			 "the cause");
 	} else if (check == CHECK_LIVE) {
 		return;
 	} else if (atomic_load(&s->monitor->is_stopping)) {

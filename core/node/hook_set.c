@@ -53,7 +53,8 @@ static void on_slow_close(struct mosaic_timer *timer)
 		if (set->slots[i].is_closing)
 			LOG_WARN(host, "plugin_is_silent",
 				 "waits_for=%s request=close seconds=%u text=\"the plugin has not "
-				 "completed this request; the server continues when it does\"",
+				 "completed this request; the server continues when the plugin "
+				 "completes it\"",
 				 set->hooks[i].name, set->slow_close_s);
 	set->slow_close_s += SLOW_CLOSE_AGAIN_S;
 	host->timer_start(host, timer, SLOW_CLOSE_AGAIN_S * SECOND_NS);
@@ -78,7 +79,9 @@ static void on_hook_closed(struct mosaic_req *req)
 {
 	struct hook_slot *slot = req->data;
 	if (!slot->is_closing) {
-		LOG_ERROR(slot->host, "bad_plugin", "text=\"the hook completed close() twice\"");
+		LOG_ERROR(slot->host, "bad_plugin", "text=\"the hook plugin reported the "
+						    "completion of close() twice, which is a bug "
+						    "in the plugin\"");
 		return;
 	}
 	slot->is_closing = false;

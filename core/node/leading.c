@@ -73,17 +73,19 @@ int64_t leading_give_way(struct broker_service *n, enum verdict verdict,
 		LOG_ERROR(roster->host, "not_promoted",
 			  "id=%" PRId64 " text=\"this broker reaches no other replica and no "
 			  "NameServer, so it remains a slave: restore its network connection and "
-			  "promote it again\"", id);
+			  "promote this broker again\"", id);
 	else if (verdict == VERDICT_STALE)
 		LOG_ERROR(roster->host, "not_promoted",
 			  "replica=%s id=%" PRId64 " text=\"that replica has newer messages and "
-			  "its commit log has diverged, so this broker remains a slave: "
-			  "promote that replica, or stop it to give up its messages\"",
+			  "its commit log has diverged, so this broker remains a slave: promote "
+			  "that replica, or stop that replica and accept the loss of its newer "
+			  "messages\"",
 			  who->address, id);
 	else
 		LOG_ERROR(roster->host, "not_promoted",
 			  "master=%s id=%" PRId64 " text=\"the current master is still running, so "
-			  "this broker remains a slave: use mosaic promote to switch their roles\"",
+			  "this broker remains a slave: use 'mosaic promote' to switch the roles "
+			  "of the two brokers\"",
 			  who->address, id);
 	settings_set_id(n->broker->settings, id);
 	return id;
@@ -116,7 +118,8 @@ static void serve(struct broker_service *n, enum verdict verdict)
 	if (is_cut_off && !r->is_cut_off)
 		LOG_ERROR(r->roster.host, "master_cut_off",
 			  "text=\"no slave and no NameServer is reachable, so a slave may have "
-			  "been promoted: sends are rejected until one of them responds\"");
+			  "been promoted: sends are rejected until a slave or a NameServer "
+			  "responds\"");
 	if (!is_cut_off && !is_paused && (r->is_cut_off || b->role == ROLE_WAITING))
 		LOG_INFO(r->roster.host, "master_in_touch", "text=\"sends are accepted again\"");
 	r->is_cut_off = is_cut_off;
@@ -139,8 +142,9 @@ static void log_waiting(const struct replication *r)
 	LOG_WARN(roster->host, "master_waits",
 		 "slaves=%s text=\"this master crashed, and an unreachable slave may hold "
 		 "acknowledged messages that are missing here: sends are rejected until that slave "
-		 "responds. If it is retired or permanently lost, start another slave with its id, "
-		 "or give its id to a running slave: mosaic admin set HOST:PORT brokerId=ID\"",
+		 "responds. If that slave is retired or permanently lost, start another slave with "
+		 "its id, or give its id to a running slave: 'mosaic admin set HOST:PORT "
+		 "brokerId=ID'\"",
 		 slaves.len > 0 ? buf_cstr(&slaves) : "any");
 	buf_free(&slaves);
 }
@@ -165,8 +169,8 @@ void leading_begin_restore(struct broker_service *n, const struct standing *slav
 	struct replication *r = &n->replication;
 	char *ha_address = registrar_ha_address(slave->address, slave->ha_port);
 	LOG_WARN(r->roster.host, "master_restores",
-		 "from=%s end=%" PRIu64 " upto=%" PRIu64 " text=\"a slave has %s that this "
-		 "master lacks: they are copied before clients are served\"",
+		 "from=%s end=%" PRIu64 " upto=%" PRIu64 " text=\"a slave has %s that this master "
+		 "lacks: this master copies the missing data before it serves clients\"",
 		 slave->address, r->replica.loaded.end, slave->end,
 		 slave->end > r->replica.loaded.end ? "messages" : "metadata files");
 	r->source = *slave;

@@ -36,7 +36,8 @@ int notify_send(const char *state, struct mosaic_error *err)
 			       "NOTIFY_SOCKET=%s is not a valid socket path", path);
 	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
-		return err_set_os(err, MOSAIC_E_IO, errno, "cannot create a socket for %s", path);
+		return err_set_os(err, MOSAIC_E_IO, errno,
+			"cannot create a socket to notify systemd at %s", path);
 	ssize_t n;
 	do
 		n = sendto(fd, state, strlen(state), MSG_NOSIGNAL, (struct sockaddr *)&address,

@@ -22,7 +22,8 @@ static const struct config_part broker_parts[] = {
 	  "promotes slaves",
 	  failover_options_check },
 	{ &repair_option_table, AT(broker.repair), "repair",
-	  "Repair of a damaged commit log from other replicas; needs a replication plugin", NULL },
+	  "Repair of a damaged commit log from other replicas. Repair needs a replication plugin",
+	  NULL },
 };
 
 static const struct config_part namesrv_parts[] = {

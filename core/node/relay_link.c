@@ -290,7 +290,8 @@ static void handshake_done(struct call *call)
 	if (l->state != LINK_HANDSHAKE)
 		return;
 	if (call->status != 0 || call->response->code != RES_SUCCESS) {
-		peer_close(l->master, false, "the master did not accept the link");
+		peer_close(l->master, false, "the master did not accept this slave's connection "
+					     "for relayed requests");
 		return;
 	}
 	LOG_DEBUG(l->relay->host, "relay_opened", "peer=%s master=%s", l->client->address.text,

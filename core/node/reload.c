@@ -89,7 +89,7 @@ void reload_start(struct reload *r)
 	int rc = host_of(r)->work(host_of(r), &r->reading);
 	if (rc != 0) {
 		problems_add(&r->problems, "",
-			     "cannot start a background task to read the file: %s",
+			     "cannot start a background task to read the configuration file: %s",
 			     status_text(rc));
 		refuse(r);
 	}

@@ -157,7 +157,8 @@ static void must_cut(void *ctx, uint64_t upto, uint64_t own, const char *why)
 	LOG_ERROR(n->config.endpoint.hosts->core, "slave_has_parted",
 		  "upto=%" PRIu64 " end=%" PRIu64 " why=\"%s\" text=\"this slave has messages that "
 		  "its master does not have, and replication has stopped. Back up its store if you "
-		  "need them, then start it with an empty store to replicate everything again\"",
+		  "need those messages, then start the slave with an empty store to replicate "
+		  "everything again\"",
 		  upto, log_end(n->log), why);
 }
 

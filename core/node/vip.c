@@ -9,8 +9,8 @@ static void left_out(const struct vip *v, const char *reason)
 {
 	char why[300];
 	LOG_INFO(v->config.endpoint->config.hosts->core, "vip_port_left_out",
-		 "broker=%s reason=%s text=\"not listening on the VIP channel port (the listening "
-		 "port minus 2), which clients older than 4.5 use\"",
+		 "broker=%s reason=%s text=\"the broker is not listening on the VIP channel port "
+		 "(the listening port minus 2), which clients older than 4.5 use\"",
 		 v->config.broker, host_log_quote(why, sizeof(why), reason));
 }
 
@@ -59,8 +59,8 @@ static void give_way(void *service, struct request *req)
 	}
 	if (v->config.endpoint->has_vip) {
 		LOG_INFO(v->config.endpoint->config.hosts->core, "vip_port_given_up",
-			 "broker=%s port=%u text=\"released the VIP channel port because another "
-			 "broker uses it as its main port\"",
+			 "broker=%s port=%u text=\"this broker released the VIP channel port "
+			 "because another broker uses that port as its main port\"",
 			 v->config.broker, endpoint_vip_port(v->config.endpoint));
 		settings_note_neighbour(v->config.settings, endpoint_vip_port(v->config.endpoint));
 	}
@@ -127,7 +127,7 @@ void vip_listen(struct vip *v)
 	if (!v->config.is_said && endpoint_vip_port(v->config.endpoint) != 0 &&
 	    settings_neighbour(v->config.settings) == endpoint_vip_port(v->config.endpoint)) {
 		left_out(v, "another broker used this port earlier: set \"vipPort\": true to "
-			 "listen on it anyway");
+			    "listen on the port anyway");
 		return;
 	}
 	int rc = endpoint_listen_vip(v->config.endpoint, &v->handler, &err);

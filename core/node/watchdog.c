@@ -105,8 +105,9 @@ static void report(struct watchdog *w, unsigned seconds)
 	int n = sample_stack(w);
 	describe_stack(w->frames, n, stack, sizeof(stack));
 	log_format(line,
-		   "blocked_in=%s seconds=%u stack=\"%s\" text=\"the thread serves no requests and "
-		   "cannot shut down until this call returns\"",
+		   "blocked_in=%s seconds=%u stack=\"%s\" text=\"the event loop thread is blocked: "
+		   "the thread serves no requests and cannot shut down until the blocking call "
+		   "returns\"",
 		   find_owner(w->frames, n), seconds, stack);
 	logger_write(w->logger, host_loop_wall_ms(), MOSAIC_LOG_ERROR, NULL, "core_thread_blocked",
 		     line);

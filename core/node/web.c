@@ -36,7 +36,8 @@ void web_reload(const struct web *web, const struct mosaic_host *host)
 	struct mosaic_error err = ERR_INIT;
 	if (web->server && web->module->reload(web->server, &err) != 0)
 		LOG_ERROR(host, "http_certificate_invalid",
-			  "reason=\"%s\" text=\"the HTTP listener keeps its current certificate\"",
+			  "reason=\"%s\" text=\"the new certificate cannot be used, so the HTTP "
+			  "listener keeps its current certificate\"",
 			  err.text);
 }
 

@@ -56,7 +56,8 @@ static bool commit(struct acl_call *c, const struct acl_user *draft)
 	    (!c->user && auth->managed.n_users == ACL_USERS_MAX))
 		return acl_error(c->parser.error, MOSAIC_E_LIMIT,
 				 "the managed users would exceed %d MiB or %d users; delete unused "
-				 "users or entries", DOCUMENT_BYTES_MAX >> 20, ACL_USERS_MAX);
+				 "users or policy entries",
+				 DOCUMENT_BYTES_MAX >> 20, ACL_USERS_MAX);
 	if (!draft)
 		acl_table_remove(&auth->managed, auth->host, c->user);
 	else if (!acl_table_put(&auth->managed, auth->host, draft))
@@ -135,7 +136,8 @@ static bool merge_entries(struct acl_call *c, const struct acl_user *added)
 	}
 	if (draft.n_entries > ACL_ENTRIES_MAX)
 		return acl_error(c->parser.error, MOSAIC_E_LIMIT,
-				 "the user would have more than %d entries", ACL_ENTRIES_MAX);
+				 "the user would have more than %d policy entries",
+				 ACL_ENTRIES_MAX);
 	return commit(c, &draft);
 }
 

@@ -19,7 +19,7 @@ static struct acl_position position(const struct acl_json *j)
 static bool syntax_error(struct acl_json *j, const char *text)
 {
 	if (*j->next == '\0')
-		text = "the text ends too early";
+		text = "the text ends before the JSON value is complete";
 	return acl_fail(j->parser, position(j), "invalid JSON: %s", text);
 }
 
@@ -176,5 +176,6 @@ const struct acl_node *acl_parse_json(struct acl_parser *p, struct mosaic_slice 
 	if (!root || !parse_value(&j, root, 0))
 		return NULL;
 	skip_space(&j);
-	return *j.next == '\0' || syntax_error(&j, "text follows the final bracket") ? root : NULL;
+	return *j.next == '\0' || syntax_error(&j, "unexpected text follows the final bracket of "
+						   "the JSON value") ? root : NULL;
 }

@@ -73,7 +73,8 @@ static bool read_alias(struct acl_yaml *y, struct acl_node *node)
 {
 	struct acl_position at = node->at;
 	if (++y->n_aliases > ALIASES_MAX)
-		return acl_fail(y->parser, at, "the file has more than %d aliases", ALIASES_MAX);
+		return acl_fail(y->parser, at, "the file has more than %d YAML aliases",
+					       ALIASES_MAX);
 	for (uint32_t i = y->n_anchors; i-- > 0;)
 		if (strcmp(y->anchors[i].name, (const char *)y->event.data.alias.anchor) == 0) {
 			*node = y->anchors[i].node;
@@ -96,7 +97,8 @@ static bool merge(struct acl_yaml *y, struct acl_node *object, struct acl_node *
 		  const struct acl_node *source)
 {
 	if (source->type != ACL_OBJECT)
-		return acl_fail(y->parser, source->at, "\"<<\" must refer to one mapping");
+		return acl_fail(y->parser, source->at, "the YAML merge key \"<<\" must refer to "
+						       "one mapping");
 	for (int is_merged = 0; is_merged < 2; is_merged++) /* explicit members take precedence */
 		for (const struct acl_node *m = source->children; m; m = m->next) {
 			if (m->is_merged != is_merged)
@@ -122,7 +124,7 @@ static bool read_member(struct acl_yaml *y, struct acl_node *object, struct acl_
 	if (!value)
 		return false;
 	if (key->type != ACL_STRING)
-		return acl_fail(y->parser, key->at, "a key must be a string");
+		return acl_fail(y->parser, key->at, "a YAML key must be a string");
 	if (strcmp(key->text, "<<") == 0)
 		return merge(y, object, tail, value);
 	value->key = key->text;
@@ -181,7 +183,7 @@ static struct acl_node *read_node(struct acl_yaml *y, uint32_t depth)
 	if (!is_read || !anchor)
 		return is_read ? node : NULL;
 	if (y->n_anchors == ANCHORS_MAX) {
-		acl_fail(p, node->at, "the file has more than %d anchors", ANCHORS_MAX);
+		acl_fail(p, node->at, "the file has more than %d YAML anchors", ANCHORS_MAX);
 		return NULL;
 	}
 	y->anchors[y->n_anchors++] = (struct acl_anchor){ anchor, *node, p->n_nodes - n_before };

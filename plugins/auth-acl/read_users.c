@@ -113,7 +113,7 @@ static bool read_entry(struct acl_parser *p, const struct acl_node *object, stru
 	    !acl_choice(p, m[DECISION], "Allow|Deny", &denies))
 		return false;
 	if (!m[RESOURCE] || !m[ACTIONS])
-		return acl_fail(p, object->at, "an entry needs \"resource\" and \"actions\"");
+		return acl_fail(p, object->at, "a policy entry needs \"resource\" and \"actions\"");
 	entry->denies = denies;
 	entry->line = object->at.line;
 	return acl_read_pattern(p, m[RESOURCE]->at, acl_slice(m[RESOURCE]->text),
@@ -147,7 +147,7 @@ bool acl_read_policies(struct acl_parser *p, const struct acl_node *policies,
 		if (!open_policy(p, object, &policy, &item, &count))
 			return false;
 	if (count > ACL_ENTRIES_MAX)
-		return acl_fail(p, policies->at, "a user has more than %d entries",
+		return acl_fail(p, policies->at, "a user has more than %d policy entries",
 				ACL_ENTRIES_MAX);
 	if (!(draft->entries = acl_parser_alloc(p, count * sizeof(*draft->entries))))
 		return false;
@@ -229,7 +229,7 @@ static bool read_definition(struct acl_parser *p, const struct acl_node *object,
 	    !apply_members(p, m, &draft) || !acl_read_policies(p, m[POLICIES], &draft))
 		return false;
 	return draft.name ? acl_define(p, object->at, &draft, table)
-			  : acl_fail(p, object->at, "a user needs \"username\"");
+			  : acl_fail(p, object->at, "a user needs the key \"username\"");
 }
 
 bool acl_read_users(struct acl_parser *p, struct mosaic_slice text, struct acl_table *table)
@@ -239,7 +239,7 @@ bool acl_read_users(struct acl_parser *p, struct mosaic_slice text, struct acl_t
 	    !acl_expect(p, users, ACL_ARRAY))
 		return false;
 	if (!users)
-		return acl_fail(p, root->at, "the top level needs the list \"users\"");
+		return acl_fail(p, root->at, "the top level of the file needs the list \"users\"");
 	for (const struct acl_node *object = users->children; object; object = object->next)
 		if (!read_definition(p, object, table))
 			return false;

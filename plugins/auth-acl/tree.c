@@ -97,7 +97,7 @@ bool acl_count_nodes(struct acl_parser *p, struct acl_position at, size_t n)
 {
 	p->n_nodes += n;
 	return p->n_nodes <= ACL_NODES_MAX ||
-	       acl_fail(p, at, "the text has more than %d values", ACL_NODES_MAX);
+	       acl_fail(p, at, "the JSON or YAML text has more than %d values", ACL_NODES_MAX);
 }
 
 struct acl_node *acl_node_create(struct acl_parser *p, enum acl_node_type type,

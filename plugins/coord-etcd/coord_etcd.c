@@ -15,9 +15,11 @@ static const struct mosaic_option options[] = {
 	{ "urls", MOSAIC_T_STRING, MOSAIC_O_REQUIRED, AT(urls), NULL, NULL, NULL, NULL,
 	  "Client URLs of the etcd members, separated by semicolons" },
 	{ "prefix", MOSAIC_T_STRING, 0, AT(prefix), "mosaic/", NULL, NULL, NULL,
-	  "Beginning of all keys in etcd. Each Mosaic cluster needs its own prefix" },
+	  "Prefix of all keys that Mosaic stores in etcd. Each Mosaic cluster needs its own "
+	  "prefix" },
 	{ "trust", MOSAIC_T_STRING, MOSAIC_O_PATH, AT(trust), NULL, NULL, NULL, NULL,
-	  "PEM file with the certificate authorities for https URLs, instead of the system's" },
+	  "PEM file with the certificate authorities for https URLs, instead of the system's "
+	  "certificate authorities" },
 	{ "certificate", MOSAIC_T_STRING, MOSAIC_O_PATH, AT(certificate), NULL, NULL, NULL, NULL,
 	  "PEM file with the client certificate, if etcd requires one" },
 	{ "key", MOSAIC_T_STRING, MOSAIC_O_PATH, AT(key), NULL, NULL, NULL, NULL,
@@ -192,5 +194,6 @@ static const struct mosaic_coordinator_ops ops = {
 
 MOSAIC_PLUGIN(MOSAIC_KIND_COORDINATOR, MOSAIC_OPTIONS(struct etcd_options, options),
 	      .name = "coord-etcd", .version = "0.1.0", .vendor = "Mosaic", .license = "Apache-2.0",
-	      .summary = "Stores the group records in an etcd cluster", .caps = MOSAIC_CAP_THREADS,
+	      .summary = "Stores the master and in-sync set of each replica group in an etcd "
+			 "cluster", .caps = MOSAIC_CAP_THREADS,
 	      .ops = &ops);

@@ -205,5 +205,6 @@ static const struct mosaic_coordinator_ops ops = {
 MOSAIC_PLUGIN(MOSAIC_KIND_COORDINATOR, MOSAIC_OPTIONS(struct raft_options, options),
 	      .name = "coord-raft", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "Replicates the group records among the NameServers with Raft",
+	      .summary = "Replicates the master and in-sync set of each replica group among the "
+			 "NameServers with Raft",
 	      .caps = MOSAIC_COORDINATOR_CAP_MEMBERS | MOSAIC_CAP_THREADS, .ops = &ops);

@@ -96,7 +96,8 @@ static bool persist(struct raft_engine *e, const struct raft_update *update)
 	    (has_snapshot && !store_snapshot(e, update)))
 		return fail(e, "save its state", strerror(ENOMEM));
 	return save(e) &&
-	       (!has_snapshot || load_snapshot(e) || fail(e, "load a snapshot", "it is invalid"));
+	       (!has_snapshot || load_snapshot(e) || fail(e, "load a snapshot",
+		       "the snapshot is invalid"));
 }
 
 /* Passes an event to libraft, and then the event that confirms the resulting save. Returns
@@ -142,7 +143,8 @@ static void apply_next(struct raft_engine *e)
 	if (!entry || !e->machine.apply(e->machine.ctx, e->applied, entry) ||
 	    (is_change && (!set_members(e, e->applied, bytes_of(entry->buf)) ||
 			   !decode_members(bytes_of(entry->buf), &event.configuration.conf))))
-		fail(e, "apply a log entry", "it is invalid, or memory is short");
+		fail(e, "apply a log entry", "the entry is invalid, or the process is out of "
+					     "memory");
 	else if (is_change)
 		step(e, event);
 }

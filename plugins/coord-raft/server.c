@@ -23,10 +23,10 @@ static struct mosaic_coordinator_member describe_member(const struct raft_server
 static const char *find_obstacle(const struct mosaic_coordinator *c, uint32_t flags, raft_id leader)
 {
 	if (!(flags & MOSAIC_MEMBER_VOTER))
-		return "this NameServer is not a voter";
+		return "this NameServer is not a voting member of the Raft cluster";
 	if (leader == 0)
-		return "no leader is elected; a majority of the voters must be running";
-	return c->has_caught_up ? NULL : "this NameServer is still applying the log";
+		return "no Raft leader is elected; a majority of the voters must be running";
+	return c->has_caught_up ? NULL : "this NameServer is still applying the Raft log";
 }
 
 /* Returns the leader's id, or 0. */

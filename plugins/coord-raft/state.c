@@ -229,7 +229,7 @@ int state_load(struct saved_state *state, int directory, const char *path,
 	errno = failure;
 	while (failure == ENOENT && state->id == 0)
 		if (getrandom(&state->id, sizeof(state->id), 0) < 0)
-			return fail(error, "draw a server id for", path);
+			return fail(error, "generate a server id for", path);
 	if (is_valid || failure == ENOENT)
 		return 0;
 	if (failure != 0)

@@ -21,7 +21,7 @@ static const struct mosaic_option options[] = {
 	{ "ignoreTrailingText", MOSAIC_T_BOOL, 0,
 	  offsetof(struct sql92_options, ignores_trailing_text), "false", NULL, NULL, NULL,
 	  "Ignores text after a complete condition, as Apache RocketMQ does, instead of rejecting "
-	  "it: \"a = 1 b = 2\" means \"a = 1\", and \"a LIKE 'x'\" matches nothing" },
+	  "the expression: \"a = 1 b = 2\" means \"a = 1\", and \"a LIKE 'x'\" matches nothing" },
 };
 
 struct mosaic_filter {
@@ -55,7 +55,7 @@ static int32_t sql_compile(struct mosaic_filter *filter, struct mosaic_compilati
 {
 	if (c->expression.len > EXPRESSION_MAX) {
 		snprintf(error->text, sizeof(error->text),
-			 "the condition has %zu bytes, but at most %d are allowed",
+			 "the SQL92 condition has %zu bytes, but at most %d are allowed",
 			 c->expression.len,
 			 EXPRESSION_MAX);
 		return error->code = MOSAIC_E_LIMIT;

@@ -266,7 +266,7 @@ static void parse_between(struct parser *p, struct operand left, bool is_not)
 	advance(p);
 	struct operand low = parse_unary(p);
 	need_number(p, low);
-	expect(p, T_AND, "expected the AND of BETWEEN");
+	expect(p, T_AND, "expected AND between the two bounds of BETWEEN");
 	struct operand high = parse_unary(p);
 	need_number(p, high);
 	if (!is_not && low.kind == NUMBER && high.kind == NUMBER)
@@ -375,7 +375,7 @@ int32_t sql_parse(struct mosaic_selector *program, struct mosaic_slice text,
 	struct operand whole = parse_or(&p);
 	if (!ignores_trailing_text)
 		expect(&p, T_END, "expected a comparison, AND, OR or the end; LIKE and arithmetic "
-		       "are not supported (see the option ignoreTrailingText)");
+				  "are not supported (see the option \"ignoreTrailingText\")");
 	need_condition(&p, whole);
 	return p.has_failed ? MOSAIC_E_INVAL : 0;
 }

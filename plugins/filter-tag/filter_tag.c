@@ -45,7 +45,7 @@ static int32_t tag_compile(struct mosaic_filter *filter, struct mosaic_compilati
 	/* Separators alone are refused; blanks between them are tags that nothing matches. */
 	if (n == 0 && !memchr(text.ptr, ' ', text.len)) {
 		snprintf(error->text, sizeof(error->text),
-			 "the expression has no tag: write tags as \"a || b\"");
+			 "the tag expression has no tag: write tags as \"a || b\"");
 		return error->code = MOSAIC_E_INVAL;
 	}
 	c->bytes = n * sizeof(*tags) + text.len;
@@ -95,5 +95,6 @@ static const struct mosaic_filter_ops ops = {
 
 MOSAIC_PLUGIN(MOSAIC_KIND_FILTER, .name = "filter-tag", .version = "0.1.0", .vendor = "Mosaic",
 	      .license = "Apache-2.0",
-	      .summary = "Filters messages by tag, without reading them from the commit log",
+	      .summary = "Filters messages by tag, without reading the messages from the commit "
+			 "log",
 	      .ops = &ops);

@@ -30,7 +30,8 @@ static const struct mosaic_option options[] = {
 	  "Minimum amount of unsynced data that triggers a sync at the next check" },
 	{ "thorough", MOSAIC_T_DURATION, MOSAIC_O_EXPOSURE,
 	  offsetof(struct flush_async_options, thorough_ns), "10s", "1ms", "1h", NULL,
-	  "Maximum time that a message stays unsynced, even if less than minBytes is pending" },
+	  "Maximum time that a message stays unsynced, even if less than \"minBytes\" of data is "
+	  "pending" },
 };
 
 /* Sleeps for an interval, or for less when the oldest byte is due before. */

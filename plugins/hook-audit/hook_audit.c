@@ -31,12 +31,13 @@ static const struct mosaic_option options[] = {
 	{ "file", MOSAIC_T_STRING, MOSAIC_O_PATH, offsetof(struct audit_options, file), "audit.log",
 	  NULL, NULL, NULL, "File to which the audit records are appended" },
 	{ "reads", MOSAIC_T_BOOL, 0, offsetof(struct audit_options, records_reads), "false", NULL,
-	  NULL, NULL, "Also record administrative requests that only read" },
+	  NULL, NULL, "Also records read-only administrative requests" },
 	{ "buffer", MOSAIC_T_SIZE, 0, offsetof(struct audit_options, buffer_bytes), "4MiB", "4KiB",
 	  "1GiB", NULL, "Memory for records that have not been written to the file yet" },
 	{ "whenFull", MOSAIC_T_CHOICE, 0, offsetof(struct audit_options, when_full), "refuse", NULL,
 	  NULL, "refuse|drop",
-	  "Whether a change is refused or runs without a record while the buffer is full" },
+	  "Determines whether an administrative change is refused, or runs without an audit "
+	  "record, while the buffer of audit records is full" },
 };
 
 struct mosaic_hook {
@@ -114,8 +115,8 @@ static int32_t before(struct mosaic_hook *audit, struct mosaic_request *request)
 	if (request->state || !is_change || audit->options->when_full == FULL_DROP)
 		return MOSAIC_PASS;
 	snprintf(request->remark, sizeof(request->remark),
-		 "the change was refused because the audit file cannot be written fast enough, or "
-		 "at all; see the server's log");
+		 "the change was refused because the audit file cannot be written, or cannot be "
+		 "written fast enough; see the server's log");
 	return MOSAIC_REFUSE_BUSY;
 }
 

@@ -33,8 +33,8 @@ struct quota_options {
 #define AT(member) offsetof(struct quota_options, member)
 static const struct mosaic_option options[] = {
 	{ "per", MOSAIC_T_CHOICE, 0, AT(per), "user", NULL, NULL, "user|topic|group|address|broker",
-	  "What gets a quota of its own: each user, topic, group or client IP address, or the "
-	  "whole broker" },
+	  "Scope of the quota: a separate quota applies to each user, topic, group or client IP "
+	  "address, or one quota applies to the whole broker" },
 	{ "match", MOSAIC_T_STRING, 0, AT(match), "*", NULL, NULL, NULL,
 	  "Shell pattern for the users, topics, groups or addresses to which the quota applies" },
 	{ "direction", MOSAIC_T_CHOICE, 0, AT(direction), "send", NULL, NULL, "send|receive",
@@ -44,10 +44,11 @@ static const struct mosaic_option options[] = {
 	{ "bytes", MOSAIC_T_SIZE, 0, AT(bytes), "0", "0", "64GiB", NULL,
 	  "Maximum number of bytes per second; 0 means no limit" },
 	{ "burst", MOSAIC_T_DURATION, 0, AT(burst_ns), "1s", "1ms", "1h", NULL,
-	  "Time for which an idle client can save up its quota and then use it at once" },
+	  "Maximum time for which an idle client accumulates unused quota, which the client can "
+	  "then use in one burst" },
 	{ "maxNames", MOSAIC_T_INT, 0, AT(max_names), "10000", "1", "1000000", NULL,
-	  "Number of simultaneously active names that are tracked separately; further names may "
-	  "share one quota" },
+	  "Number of simultaneously active users, topics, groups or addresses that are tracked "
+	  "separately; any further ones may share one quota" },
 };
 
 static const char *const scope_names[] = { "user", "topic", "group", "address", "broker" };

@@ -11,7 +11,8 @@ struct repl_async_options {
 static const struct mosaic_option options[] = {
 	{ "silence", MOSAIC_T_DURATION, 0, offsetof(struct repl_async_options, silence_ns), "5s",
 	  "500ms", "10m", NULL,
-	  "Time without any data from a replica after which it is considered disconnected" },
+	  "Time without any data from a replica after which the replica is considered "
+	  "disconnected" },
 };
 
 static int32_t async_create(const struct mosaic_host *host, const void *opts,

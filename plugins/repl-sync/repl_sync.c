@@ -17,24 +17,26 @@ struct repl_sync_options {
 
 static const struct mosaic_option options[] = {
 	{ "acks", MOSAIC_T_INT, 0, AT(acks), "1", "1", "15", NULL,
-	  "Number of slaves that must have a message before it is acknowledged. To wait for none, "
-	  "use repl-async" },
+	  "Number of slaves that must have a message before the message is acknowledged. To wait "
+	  "for no slave, use the plugin \"repl-async\"" },
 	{ "level", MOSAIC_T_CHOICE, 0, AT(level), "received", NULL, NULL, "received|durable",
 	  "Determines when a slave counts as having a message. \"received\" (in the slave's log) "
 	  "protects against the loss of one machine; \"durable\" (synced to the slave's disk) also "
 	  "protects against a power failure of all machines" },
 	{ "withoutSlaves", MOSAIC_T_CHOICE, MOSAIC_O_EXPOSURE, AT(without), "refuse", NULL, NULL,
 	  "refuse|go-on",
-	  "Determines what happens when fewer slaves are in sync than the option acks requires: "
-	  "\"refuse\" rejects sends; \"go-on\" acknowledges them without waiting for replication" },
+	  "Determines what happens when fewer slaves are in sync than the option \"acks\" "
+	  "requires: \"refuse\" rejects sends; \"go-on\" acknowledges sends without waiting for "
+	  "replication" },
 	{ "timeout", MOSAIC_T_DURATION, 0, AT(timeout_ns), "2500ms", "10ms", "1m", NULL,
 	  "Maximum time a send waits for slave acknowledgements before the broker responds with "
 	  "FLUSH_SLAVE_TIMEOUT. Java clients time out after 3s" },
 	{ "lag", MOSAIC_T_SIZE, 0, AT(lag), "256MiB", "64KiB", "1TiB", NULL,
 	  "Maximum replication lag. A slave that is further behind does not count toward the "
-	  "option acks until it has caught up" },
+	  "option \"acks\" until the slave has caught up" },
 	{ "silence", MOSAIC_T_DURATION, 0, AT(silence_ns), "5s", "500ms", "10m", NULL,
-	  "Time without any data from a replica after which it is considered disconnected" },
+	  "Time without any data from a replica after which the replica is considered "
+	  "disconnected" },
 };
 
 static int32_t sync_create(const struct mosaic_host *host, const void *opts,

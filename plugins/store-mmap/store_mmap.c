@@ -52,8 +52,8 @@ static int32_t mmap_check(struct log_stream *log)
 	if (rc != 0)
 		store_log(log->stream.store, MOSAIC_LOG_WARN, "mincore_forbidden",
 			  "reason=\"%s\" text=\"the mincore system call is blocked, so reads go "
-			  "through a worker thread and are slower: allow it, for example with "
-			  "SystemCallFilter=mincore in the systemd unit\"",
+			  "through a worker thread and are slower: allow the call, for example "
+			  "with SystemCallFilter=mincore in the systemd unit\"",
 			  strerror(rc));
 	return 0;
 }

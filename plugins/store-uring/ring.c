@@ -73,15 +73,16 @@ int ring_try(bool sqpoll)
 const char *ring_refusal(int os_errno, bool sqpoll)
 {
 	switch (os_errno) {
-	case ENOSYS: return "this kernel does not support it";
+	case ENOSYS: return "this kernel does not support io_uring";
 	case EOPNOTSUPP: return "this kernel is too old; file reads and writes need Linux 5.6";
 	case EPERM:
 	case EACCES:
 		if (sqpoll)
-			return "it is blocked on this system, or \"sqpoll\" is not permitted: "
-			       "before Linux 5.13, sqpoll needs CAP_SYS_NICE or CAP_SYS_ADMIN";
-		return "it is blocked by sysctl kernel.io_uring_disabled or by the seccomp profile "
-		       "of the container or service";
+			return "io_uring is blocked on this system, or \"sqpoll\" is not "
+			       "permitted: before Linux 5.13, sqpoll needs CAP_SYS_NICE or "
+			       "CAP_SYS_ADMIN";
+		return "io_uring is blocked by sysctl kernel.io_uring_disabled or by the seccomp "
+		       "profile of the container or service";
 	case ENOMEM: return "the limit of locked memory (ulimit -l) is too low";
 	default: return strerror(os_errno);
 	}
@@ -152,8 +153,8 @@ int ring_start(struct ring *ring, bool sqpoll)
 	ring->has_buffer = rc == 0;
 	if (rc != 0)
 		store_log(ring->store, MOSAIC_LOG_WARN, "ring_unregistered",
-			  "cannot register %zu bytes of buffers: %s: writes are slightly slower; "
-			  "raise the limit of locked memory (ulimit -l)",
+			  "cannot register %zu bytes of buffers with io_uring: %s: writes are "
+			  "slightly slower; raise the limit of locked memory (ulimit -l)",
 			  ring->buffer_bytes, strerror(-rc));
 	/* With the lock of the directory: when this process is killed, the kernel may go on with
 	 * its last writes for a while, and nobody else is to read the log's end before that. */

@@ -30,7 +30,7 @@ static void warn_of_expiry(struct tls *tls)
 	char expires[32];
 	format_time(expires, sizeof(expires), tls->credentials.expires_s);
 	tcp_log(tls->transport, MOSAIC_LOG_WARN, "tls_certificate_expires",
-		"expires=%s text=\"the TLS certificate %s: replace its file\"", expires,
+		"expires=%s text=\"the TLS certificate %s: replace the certificate file\"", expires,
 		left_s > 0 ? "expires within seven days" : "has expired");
 }
 
@@ -56,7 +56,8 @@ static void report_failure(struct tls *tls)
 		if (*at == '"' || *at == '\\') /* a path must not end the quoted log field */
 			*at = '?';
 	tcp_log(tls->transport, MOSAIC_LOG_ERROR, "tls_reload_failed",
-		"text=\"the previous TLS files stay in use: %.440s\"", text);
+		"text=\"the changed TLS files cannot be loaded, so the previous TLS files stay in "
+		"use: %.440s\"", text);
 }
 
 static void schedule(struct tls *tls)

@@ -104,7 +104,7 @@ static void a_forbidden_io_uring_is_said_and_nothing_is_touched(void **state)
 {
 	(void)state;
 	assert_forbidden(EPERM, "kernel.io_uring_disabled");
-	assert_forbidden(ENOSYS, "this kernel does not support it");
+	assert_forbidden(ENOSYS, "this kernel does not support io_uring");
 }
 
 static void a_file_system_without_o_direct_is_said(void **state)

@@ -16,7 +16,8 @@ void registrar_on_contest(void *registrar, struct request *req)
 		LOG_ERROR(t->host, "place_contested",
 			  "broker=%s id=%lld address=%s by=%s text=\"another broker is trying to "
 			  "register with this broker's name and id, or its address: stop the "
-			  "duplicate, or give it a unique name and address\"", t->self->name,
+			  "duplicate, or give the duplicate a unique name and address\"",
+			  t->self->name,
 			  (long long)t->self->broker_id, t->self->address,
 			  host_log_quote(quoted, sizeof(quoted), address));
 	}

@@ -37,10 +37,12 @@ static void rival_end(struct nameserver *ns, bool lives)
 	if (lives) {
 		rival_lives(r, slice_str(ns->rival));
 		snprintf(why, sizeof(why),
-			 "a running broker at %s is registered with this identity", ns->rival);
+			 "a running broker at %s is registered with the same broker name and id, "
+			 "or the same address", ns->rival);
 	} else if (rival_may_return(r)) {
-		snprintf(why, sizeof(why), "this identity is reserved for the broker at %s, which "
-					   "may be restarting; the reservation lasts %d seconds",
+		snprintf(why, sizeof(why), "this broker name and id are reserved for the broker at "
+					   "%s, which may be restarting; the reservation lasts %d "
+					   "seconds",
 					   r->rival, PLACE_KEPT_SECONDS);
 	} else {
 		ns->looked(ns, NULL);

@@ -48,7 +48,7 @@ static void file_loaded(struct mosaic_req *req)
 	if (why) {
 		s->is_void = true;
 		LOG_WARN(s->host, "state_not_loaded",
-			 "name=%s text=\"%s; the state is rebuilt from the commit "
+			 "name=%s text=\"%s; the contents of this file are rebuilt from the commit "
 			 "log\"", s->doc.name,
 			 why);
 	}

@@ -21,7 +21,7 @@ static void tell_damage(struct state *s)
 	if (!s->is_astray)
 		LOG_WARN(s->host, "replay_skips",
 			 "name=%s at=%" PRIu64 " text=\"skipped a damaged record during replay: an "
-			 "operation that it marked as complete may be repeated\"",
+			 "operation that the record marked as complete may be repeated\"",
 			 s->ops->document, s->at);
 	s->is_astray = true;
 }

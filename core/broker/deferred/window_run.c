@@ -156,7 +156,8 @@ static void rest(struct window *w)
 	window_readers_rest(w);
 	if (w->n_lost > 0)
 		LOG_WARN(w->host, "waiting_messages_lost",
-			 "topic=%s messages=%" PRIu64 " reason=\"their records are damaged\"",
+			 "topic=%s messages=%" PRIu64 " reason=\"the commit log records of these "
+			 "pending messages are damaged\"",
 			 w->ops->topic, w->n_lost);
 	w->n_lost = 0;
 }

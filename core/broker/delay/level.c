@@ -117,7 +117,8 @@ static bool level_target(struct level *l, const struct message *m)
 	const struct topic *topic = level_topic(l, m);
 	if (!topic || is_topic_deleted(l, m)) {
 		LOG_WARN(l->f.host, "delayed_message_skipped",
-			 "offset=%lld topic=%.*s reason=\"its topic no longer exists\"",
+			 "offset=%lld topic=%.*s reason=\"the topic of the delayed message no "
+			 "longer exists\"",
 			 (long long)m->phys_offset,
 			 SLICE_ARG(props_find(m->props, PROP_REAL_TOPIC)));
 		return false;
@@ -274,7 +275,8 @@ static void level_lost(struct follower *f)
 	LOG_WARN(f->host, "delayed_message_lost",
 		 "level=%d messages=%llu first_offset=%llu reason=\"%s\"", f->queue->queue_id + 1,
 		 (unsigned long long)f->n_lost, (unsigned long long)f->lost_at,
-		 f->lost_why == MOSAIC_E_NOTFOUND ? "they are no longer in the commit log"
+		 f->lost_why == MOSAIC_E_NOTFOUND ? "the delayed messages are no longer in the "
+						    "commit log"
 						  : status_text(f->lost_why));
 }
 

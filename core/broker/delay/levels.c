@@ -50,7 +50,7 @@ static struct send_result levels_take(void *ctx, struct message *m, struct props
 	if (!fits_disk_share(s, m))
 		return send_refused(RES_SYSTEM_BUSY,
 				    "pending delayed messages and retries have reached their disk "
-				    "limit (maxDelayedDiskPercent)");
+				    "limit (option \"maxDelayedDiskPercent\")");
 	uint32_t n = num_format_i64(s->queue_text, m->queue_id);
 	int rc = props_edit_put(props, slice_str(PROP_REAL_TOPIC), m->topic);
 	if (rc == 0)

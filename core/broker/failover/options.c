@@ -6,13 +6,13 @@
 
 static const struct mosaic_option rows[] = {
 	{ "timeout", MOSAIC_T_DURATION, 0, AT(timeout_ns), "2s", "1s", "5m", NULL,
-	  "Time after which a silent master is replaced, and after which a slave that lacks a "
-	  "message leaves the in-sync set. Keep it below the timeout of the replication plugin, so "
-	  "that a silent slave fails no send" },
+	  "Time after which an unresponsive master is replaced, and after which a slave that lacks "
+	  "a message leaves the in-sync set. Keep this time below the timeout of the replication "
+	  "plugin, so that an unresponsive slave does not make sends fail" },
 	{ "groupAddress", MOSAIC_T_STRING, 0, AT(group_address), NULL, NULL, NULL, NULL,
-	  "Address (host:port) that routes give for the master, such as a virtual IP or a load "
-	  "balancer. It may lead to any running replica. By default, routes give the master's own "
-	  "address" },
+	  "Address (host:port) that clients receive in topic routes as the master's address, such "
+	  "as a virtual IP or a load balancer. The address may lead to any running replica. By "
+	  "default, topic routes contain the master's own address" },
 };
 
 const struct option_table failover_option_table = OPTION_TABLE(rows);

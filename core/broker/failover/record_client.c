@@ -94,7 +94,8 @@ static void read_ended(struct question *q, enum question_outcome outcome)
 	const struct header *response = q->call.response;
 	take_opinion(s, response);
 	if (response->code == RES_REQUEST_CODE_NOT_SUPPORTED)
-		snprintf(c->problem, sizeof(c->problem), "the NameServer %s has no coordinator",
+		snprintf(c->problem, sizeof(c->problem),
+			"the NameServer %s has no coordinator plugin",
 			 q->address);
 	else if (response->code != RES_SUCCESS)
 		snprintf(c->problem, sizeof(c->problem), "%s: %.*s", q->address,

@@ -203,7 +203,7 @@ static void tables_installed(struct table_install *install, int status)
 		return;
 	if (status != 0) {
 		char why[128];
-		snprintf(why, sizeof(why), "the table copy cannot be saved: %s",
+		snprintf(why, sizeof(why), "the copy of the master's metadata cannot be saved: %s",
 			 status_text(status));
 		round_failed(s, why);
 		return;

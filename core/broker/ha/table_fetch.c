@@ -39,7 +39,7 @@ static void take_page(struct table_fetch *f, const struct call *call)
 	else if (table_copy_read(&f->copy, buf_slice(&f->bytes)))
 		f->done(f, TABLE_FETCH_DONE);
 	else
-		fail(f, slice_str("the table copy is invalid"));
+		fail(f, slice_str("the copy of the master's metadata table is invalid"));
 }
 
 static void page_answered(struct question *q, enum question_outcome outcome)

@@ -90,7 +90,8 @@ static void answer_page(struct table_server *s, const struct request *req, int64
 	struct served_copy *copy = id != 0 ? find_copy(s, id) : NULL;
 	int64_t from;
 	if (!copy)
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "the table copy has expired");
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			"the requested snapshot of the metadata table has expired");
 	else if (header_i64(&req->header, "from", &from) != 0 || (uint64_t)from >= copy->bytes.len)
 		reply_missing(&req->ticket, "from");
 	else
@@ -110,7 +111,8 @@ static bool withholds_tables(struct table_server *s)
 		return true;
 	LOG_WARN(t->host, "metadata_not_restored",
 		 "text=\"this master has lost a metadata file, and no slave has the same commit "
-		 "log: check the topics, consumer groups and consumer offsets\"");
+		 "log, so the file cannot be restored from a slave: check the topics, consumer "
+		 "groups and consumer offsets\"");
 	changes_forget_lost_tables(t->changes);
 	return false;
 }
@@ -123,7 +125,7 @@ static const char *why_refused(struct table_server *s, const struct table_reques
 	if (!r->is_restore && !s->tables->changes->is_master)
 		return "this broker is not the master";
 	if (!replica_may_serve_tables(s->replica, r->tip))
-		return "this broker's commit log does not contain the requester's";
+		return "this broker's commit log does not contain the requester's commit log";
 	if (!r->is_restore && withholds_tables(s))
 		return "this master has lost a metadata file and tries to restore it from a slave";
 	return NULL;
@@ -146,7 +148,8 @@ void table_server_answer(struct table_server *s, const struct request *req)
 	} else if (why) {
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, "%s", why);
 	} else if (!copy) {
-		reply_remark(&req->ticket, RES_SYSTEM_BUSY, "too many table copies in progress");
+		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
+			"too many transfers of metadata tables to other replicas are in progress");
 	} else {
 		if (!r.is_restore)
 			changes_start_recording(s->tables->changes);

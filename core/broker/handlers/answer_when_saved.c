@@ -85,7 +85,8 @@ bool answer_if_changes_full(const struct control *c, const struct request *req)
 	if (!changes_are_full(c->tables.changes))
 		return false;
 	reply_remark(&req->ticket, RES_SYSTEM_BUSY,
-		     "too many metadata changes wait for space in the commit log (maxParkedBytes); "
-		     "only deletions are accepted until there is space");
+		     "too many metadata changes wait for space in the commit log (option "
+		     "\"maxParkedBytes\"); only deletions are accepted until the commit log has "
+		     "space");
 	return true;
 }

@@ -132,7 +132,7 @@ void admin_on_update_config(void *control, struct request *req)
 		if (change.is_id_pinned && slice_is(name, "brokerId"))
 			reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 				     "nothing was changed: automatic failover assigns the broker "
-				     "ids; use mosaic promote to choose another master");
+				     "ids; use \"mosaic promote\" to choose another master");
 		else
 			reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 				     "nothing was changed: \"%.*s\" is not a valid value for %.*s",

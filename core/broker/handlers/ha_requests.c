@@ -215,7 +215,9 @@ void ha_on_relay(void *control, struct request *req)
 	struct mosaic_address client = { 0 };
 	(void)control;
 	if (peer->is_relayed) {
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "this connection is already relayed");
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			"a slave already relays the requests of this connection, so they cannot be "
+			"relayed again");
 	} else if (!parse_client_address(header_str(&req->header, "clientAddress"), &client)) {
 		reply_missing(&req->ticket, "clientAddress");
 	} else {

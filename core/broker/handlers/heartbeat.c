@@ -93,7 +93,8 @@ static const char *sub_refusal(const struct consumer_group *g, struct mosaic_sli
 	if (topic.len > TOPIC_SUBSCRIBED_MAX)
 		return "the topic name is longer than " TEXT_OF(TOPIC_SUBSCRIBED_MAX) " bytes";
 	if (expression.len > EXPRESSION_MAX)
-		return "subString is longer than " TEXT_OF(EXPRESSION_MAX) " bytes";
+		return "the subscription expression \"subString\" is longer "
+		       "than " TEXT_OF(EXPRESSION_MAX) " bytes";
 	if (map_count(&g->subscriptions) >= CLIENT_SUBSCRIPTIONS_MAX &&
 	    !consumer_group_subscription(g, topic))
 		return "a group can subscribe to at most " TEXT_OF(CLIENT_SUBSCRIPTIONS_MAX)

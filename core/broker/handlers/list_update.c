@@ -31,15 +31,16 @@ enum sliced_result list_update_step(struct sliced *s, const struct list_kind *ki
 	json_t *list = json_object_get(u->body.root, kind->member);
 	if (!json_is_array(list) || json_array_size(list) > ENTRIES_MAX) {
 		reply_remark(&s->req->ticket, RES_SYSTEM_ERROR,
-			     "the request body must contain a %s of at most %d %s", kind->member,
-			     ENTRIES_MAX, kind->noun);
+			     "the request body must contain the list \"%s\" with at most %d %s",
+			     kind->member, ENTRIES_MAX, kind->noun);
 		return SLICED_ANSWERED;
 	}
 	const struct identity *self = s->control->tables.self;
 	if (self->is_slave || identity_is_fenced(self)) { /* since the request was admitted */
 		reply_remark(&s->req->ticket, RES_SERVICE_NOT_AVAILABLE,
-			     "service not available now: the broker is changing its role, and %zu "
-			     "%s of the list were applied", u->n_applied, kind->noun);
+			     "service not available now: the broker is changing its role, and only "
+			     "%zu %s of the list in the request were applied",
+			     u->n_applied, kind->noun);
 		return SLICED_ANSWERED;
 	}
 	if (kind->check && u->n_checked < json_array_size(list))

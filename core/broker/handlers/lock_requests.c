@@ -21,9 +21,10 @@ static bool read_client(const struct request *req, const json_t *body, struct mo
 	*client_id = json_get_str(body, "clientId");
 	if (group->len == 0 || group->len > LOCK_NAME_MAX || client_id->len == 0)
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "consumerGroup or clientId is missing");
+			     "the request field \"consumerGroup\" or \"clientId\" is missing");
 	else if (client_id->len > CLIENT_ID_MAX) /* each lock keeps a copy of it */
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "clientId is longer than %d bytes",
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			"the request field \"clientId\" is longer than %d bytes",
 			     CLIENT_ID_MAX);
 	else
 		return true;

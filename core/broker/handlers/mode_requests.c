@@ -21,7 +21,8 @@ static void set_mode(struct control *c, const struct request *req, const json_t 
 	if (!name.ptr || !of.ptr) {
 		reply_missing(to, name.ptr ? "consumerGroup" : "topic");
 	} else if (how.ptr && !mode.pops && !slice_is(how, "PULL")) {
-		reply_remark(to, RES_INVALID_PARAMETER, "mode must be PULL or POP");
+		reply_remark(to, RES_INVALID_PARAMETER, "the request field \"mode\" must be "
+							"\"PULL\" or \"POP\"");
 	} else if (mode.pops && !pops_options(c->pops)->is_enabled) {
 		reply_remark(to, RES_NO_PERMISSION, POP_IS_OFF);
 	} else if (slice_has_prefix(name, RETRY_PREFIX)) {

@@ -204,7 +204,8 @@ void offset_on_update(void *control, struct request *req)
 		reply_remark(&req->ticket, RES_SUCCESS, "Offset has been previously reset");
 	else if (commit_of_earlier_life(c, *topic, *group, queue_id, offset))
 		reply_remark(&req->ticket, RES_SUCCESS,
-			     "Offset ignored: it refers to messages that the queue no longer has");
+			     "Offset ignored: the committed offset refers to messages that the "
+			     "queue no longer has");
 	else {
 		offsets_commit(c->tables.offsets, *topic, *group, queue_id, offset);
 		reply_code(&req->ticket, RES_SUCCESS);

@@ -119,8 +119,8 @@ static bool is_aborted(const struct slicer *slicer, const struct sliced_job *job
 			     "service not available now: the broker is stopping");
 	} else if (job->s.n_restarts > RESTARTS_MAX) {
 		reply_remark(to, RES_SYSTEM_BUSY,
-			     "the metadata table changed too often while it was being read: try "
-			     "again");
+			     "the metadata table changed too often while the broker was building "
+			     "the response: try again");
 	} else if (own > COPY_BYTES_MAX && own >= fair_share(BODY_BYTES_MAX, slicer->body_bytes)) {
 		reply_remark(to, RES_SYSTEM_BUSY,
 			     "the responses in progress exceed %u MiB: request less data at a time",

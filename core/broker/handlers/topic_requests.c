@@ -69,7 +69,8 @@ static int32_t apply_settings(struct control *c, struct mosaic_slice name, struc
 		return code;
 	if (topic && topic->mapping && !s->mapping && s->read_queues < topic->read_queues) {
 		buf_printf(remark, "%s is a static topic and needs its %d queues on this broker "
-			   "for its logical queues: use mqadmin remappingStaticTopic",
+				   "for its logical queues: to change the queues, use \"mqadmin "
+				   "remappingStaticTopic\"",
 			   topic->name, topic->read_queues);
 		return RES_INVALID_PARAMETER;
 	}
@@ -84,7 +85,8 @@ static int32_t apply_settings(struct control *c, struct mosaic_slice name, struc
 	}
 	s->attributes = attributes;
 	if (!topics_set(c->tables.topics, name, s)) {
-		buf_printf(remark, "cannot create the topic: the broker has reached maxTopics (%u)",
+		buf_printf(remark, "cannot create the topic: the broker has reached the limit "
+				   "\"maxTopics\" (%u)",
 			   c->tables.limits->max_topics);
 		code = RES_SYSTEM_ERROR;
 	}
@@ -261,7 +263,7 @@ static bool is_elsewhere(const struct control *c, struct mosaic_slice name, stru
 	if (!topic || !topic->is_elsewhere)
 		return false;
 	buf_printf(remark, "topic[%s] has batch consume queues (BatchCQ), which Mosaic does not "
-		   "support: delete it with the Apache RocketMQ broker",
+			   "support: delete the topic with the Apache RocketMQ broker",
 		   topic->name);
 	return true;
 }

@@ -136,10 +136,9 @@ static void tell_refused(struct holds *holds, const struct peer *peer)
 	if (holds->told_refused > 0 && now - holds->told_ns < TELL_NS)
 		return;
 	LOG_WARN(holds->host, "pulls_not_held",
-		 "held=%u bytes=%llu refused=%llu peer=%s "
-		 "text=\"the limit for suspended long-polling "
-		 "pulls is reached, so some consumers receive messages a few seconds late. Raise "
-		 "maxHeldBytes or maxHeldPulls\"",
+		 "held=%u bytes=%llu refused=%llu peer=%s text=\"the limit for suspended "
+		 "long-polling pulls is reached, so some consumers receive messages a few seconds "
+		 "late. Raise the option 'maxHeldBytes' or 'maxHeldPulls'\"",
 		 s->count, (unsigned long long)s->bytes,
 		 (unsigned long long)(s->refused - holds->told_refused), peer->address.text);
 	holds->told_refused = s->refused;

@@ -8,19 +8,20 @@ static const struct mosaic_option options[] = {
 	  "Maximum size of a message body" },
 	{ "checkWritePermission", MOSAIC_T_BOOL, VALUE_RELOAD, AT(checks_permission), "false", NULL,
 	  NULL, NULL,
-	  "Rejects a send if the topic or the broker lacks write permission. If false, only "
-	  "producers enforce the permission, from the route, as with Apache RocketMQ" },
+	  "Rejects a send if the topic or the broker lacks write permission. If false, the broker "
+	  "does not check the permission, and only producers check it in the topic route, as with "
+	  "Apache RocketMQ" },
 	{ "checkMessageType", MOSAIC_T_BOOL, VALUE_RELOAD, AT(checks_type), "false", NULL, NULL,
 	  NULL,
-	  "Rejects a message whose type differs from the topic's message.type attribute, as the "
-	  "Apache RocketMQ proxy does" },
+	  "Rejects a message whose type differs from the topic's \"message.type\" attribute, as "
+	  "the Apache RocketMQ proxy does" },
 	{ "slaveRead", MOSAIC_T_BOOL, VALUE_RELOAD, AT(slave_read), "false", NULL, NULL, NULL,
-	  "Redirects a consumer to a slave if its backlog exceeds 40 % of the machine's memory. "
-	  "Must be set on both master and slave (slaveReadEnable)" },
+	  "Redirects a consumer to a slave if the consumer's backlog exceeds 40 % of the machine's "
+	  "memory. This option must be set on both master and slave (slaveReadEnable)" },
 	{ "maxHeldBytes", MOSAIC_T_SIZE, VALUE_RELOAD, AT(max_held_bytes), "256MiB", "1MiB",
 	  "16GiB", NULL,
-	  "Maximum memory for suspended long-polling pulls, which use about 1 KiB each. Above it, "
-	  "consumers are asked to retry and receive messages a few seconds late" },
+	  "Maximum memory for suspended long-polling pulls, which use about 1 KiB each. Above this "
+	  "limit, consumers are asked to retry and receive messages a few seconds late" },
 	{ "maxHeldPulls", VALUE_INT32, VALUE_RELOAD, AT(max_held_pulls), "0", "0", "10000000", NULL,
 	  "Maximum number of suspended long-polling pulls. 0 means no limit" },
 	{ "maxParkedSends", VALUE_INT32, VALUE_RELOAD, AT(max_parked_sends), "10000", "1",
@@ -28,8 +29,8 @@ static const struct mosaic_option options[] = {
 	  "Maximum number of sends that wait until the commit log can accept them" },
 	{ "maxParkedBytes", MOSAIC_T_SIZE, VALUE_RELOAD, AT(max_parked_bytes), "64MiB", "1MiB",
 	  "16GiB", NULL,
-	  "Maximum total size of the sends that wait for the commit log. Also limits the size of "
-	  "responses that wait for a flush or for slaves" },
+	  "Maximum total size of the sends that wait for the commit log. This option also limits "
+	  "the size of responses that wait for a flush or for slaves" },
 	{ "maxWaitingAcks", VALUE_INT32, VALUE_RELOAD, AT(max_waiting_acks), "100000", "1",
 	  "10000000", NULL,
 	  "Maximum number of responses that wait for a flush or for slaves. Further sends are "

@@ -93,8 +93,9 @@ static void pull_hold(const struct pull *p)
 			     .ctx = p->pulls };
 	if (!holds_add(p->pulls->holds, p->req, &hold))
 		reply_remark(&p->req->ticket, RES_SYSTEM_BUSY,
-			     "no new message, and too many pulls are already suspended "
-			     "(maxHeldBytes, maxHeldPulls): retry in a few seconds");
+			     "the queue has no new message, and too many pulls are already "
+			     "suspended (options \"maxHeldBytes\", \"maxHeldPulls\"): retry in a "
+			     "few seconds");
 }
 
 /* ---- running ---- */
@@ -218,8 +219,8 @@ static void pull_warmed(struct gather *g, int32_t status)
 	pull_work_give_back(w);
 	if (turn.tries > COLD_TRIES)
 		reply_remark(&kept->req.ticket, RES_SYSTEM_BUSY,
-			     "the messages were evicted from memory before they could be sent: try "
-			     "again");
+			     "the messages were evicted from memory before the messages could be "
+			     "sent: try again");
 	else if (status == 0)
 		pull_again(pulls, &kept->req, turn);
 	else

@@ -138,8 +138,8 @@ static bool pull_check(struct pull *p)
 	if (!p->group_config && map_count(&t->groups->table) >= t->limits->max_groups) {
 		reply_remark(
 			to, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
-			"cannot create subscription group [%.*s]: the broker has reached maxGroups "
-			"(%u)",
+			"cannot create subscription group [%.*s]: the broker has reached the limit "
+			"\"maxGroups\" (%u)",
 			SLICE_ARG(p->group), t->limits->max_groups);
 		return false;
 	}

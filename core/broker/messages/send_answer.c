@@ -212,8 +212,8 @@ static void send_acked(struct gate_wait *gate, enum gate_result result)
 			 result == GATE_KEPT ? g->durable + g->ackable : UINT64_MAX);
 	if (UNLIKELY(result != GATE_KEPT))
 		meter_log_refusal(&w->to, sends_gate_code(result),
-				  slice_str("the message is stored, but its sync or replication is "
-					    "not confirmed"));
+				  slice_str("the message is stored, but its flush to disk or its "
+					    "replication is not confirmed"));
 	meter_final_wait(&w->to, cause_of_wait(g, result), gate->since_ns,
 			 w->sends->tables.stats->kept_ns);
 	struct sent sent = { .queue_id = w->queue_id,

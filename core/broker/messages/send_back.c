@@ -254,7 +254,8 @@ static bool back_may_retry(struct sends *sends, const struct group *group,
 	}
 	if (!retry) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "topic[%s%s] not exist: the broker has reached maxTopics (%u)",
+			     "topic[%s%s] not exist: the broker has reached the limit "
+			     "\"maxTopics\" (%u)",
 			     RETRY_PREFIX, group->name, sends->tables.limits->max_topics);
 		return false;
 	}

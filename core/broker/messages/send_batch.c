@@ -24,7 +24,7 @@ static const char *batch_check(const struct sends *sends, struct mosaic_slice bo
 	*bytes = 0;
 	if (body.len > sends->limits->max_message_bytes)
 		return "the message is illegal, the batch is larger than the maximum message size "
-		       "(maxMessage)";
+		       "(option \"maxMessage\")";
 	while ((rc = batch_next(&at, end, &item)) == 1) {
 		m->body = item.body;
 		m->props = slice(NULL, item_props_len(&item, props_len));
@@ -106,7 +106,7 @@ bool send_append_batch(struct sends *sends, struct send *s, struct props_edit *e
 	if (rc == MOSAIC_E_LIMIT) {
 		SEND_REFUSE(to, RES_MESSAGE_ILLEGAL,
 			    "the message is illegal, the batch needs %llu bytes in the commit log, "
-			    "but a segment holds only %llu (store.segment)",
+			    "but a segment holds only %llu (option \"store.segment\")",
 			    (unsigned long long)bytes,
 			    (unsigned long long)log_segment_bytes(sends->tables.log));
 		return true;

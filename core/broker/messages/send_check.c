@@ -118,7 +118,7 @@ static bool send_check_retry(struct sends *sends, struct send *s)
 	if (!s->to) {
 		send_refuse(&s->req->ticket, RES_SYSTEM_ERROR,
 			    "cannot create the dead-letter topic: the broker has too many topics "
-			    "(maxTopics)");
+			    "(option \"maxTopics\")");
 		return false;
 	}
 	return true;
@@ -243,7 +243,8 @@ bool send_check(struct sends *sends, struct send *s)
 	}
 	if (!s->to && map_count(&sends->tables.topics->table) >= sends->tables.limits->max_topics) {
 		SEND_REFUSE(to, RES_TOPIC_NOT_EXIST,
-			    "cannot create topic[%.*s]: the broker has reached maxTopics (%u)",
+			    "cannot create topic[%.*s]: the broker has reached the limit "
+			    "\"maxTopics\" (%u)",
 			    SLICE_ARG(s->topic), sends->tables.limits->max_topics);
 		return false;
 	}

@@ -7,17 +7,17 @@ const char *sends_why_refused(const struct sends *s)
 	if (log_is_broken(log))
 		return log_why(log, MOSAIC_E_FATAL);
 	if (log_retention(log)->is_full)
-		return "disk usage is above retention.diskStop";
+		return "disk usage is above the limit 'retention.diskStop'";
 	if (log_is_out_of_space(log))
 		return "the last write failed because the disk is full";
 	if (s->tables.self->broker_id != BROKER_MASTER_ID)
 		return NULL;
 	if (identity_is_fenced(s->tables.self))
-		return "the master is waiting for replicas that may have more messages, or may "
-		       "have been replaced";
+		return "the master is waiting for replicas that may have more messages, or another "
+		       "broker may have replaced the master";
 	if (gate_lacks_slaves(log_gate(log)))
-		return "fewer slaves are in sync than broker.replication requires (acks)";
+		return "fewer slaves are in sync than the replication option 'acks' requires";
 	if (!(s->tables.limits->permission & PERM_WRITE))
-		return "the broker's permission (brokerPermission) does not allow writing";
+		return "the broker's permission (option 'brokerPermission') does not allow writing";
 	return NULL;
 }

@@ -57,7 +57,8 @@ bool send_check_light(struct sends *sends, const struct send *s)
 		if (++n <= LIGHT_QUEUES_MAX && (!is_light_queue(name) || light_name_is_legal(name)))
 			continue;
 		SEND_REFUSE(&s->req->ticket, RES_MESSAGE_ILLEGAL,
-			    "the message is illegal, check name %u in " PROP_LIGHT_QUEUES
+			    "the message is illegal, check name number %u in the "
+			    "property " PROP_LIGHT_QUEUES
 			    ": at most %d names are allowed, each up to 255 bytes of printable "
 			    "text without /\\@\"",
 			    n, LIGHT_QUEUES_MAX);
@@ -74,7 +75,8 @@ bool send_check_light(struct sends *sends, const struct send *s)
 		if (!is_light_queue(name) || topics_add_light(sends->tables.topics, name))
 			continue;
 		SEND_REFUSE(&s->req->ticket, RES_SYSTEM_ERROR,
-			    "cannot create light queue %.*s: the broker has reached maxTopics (%u)",
+			    "cannot create light queue %.*s: the broker has reached the limit "
+			    "\"maxTopics\" (%u)",
 			    SLICE_ARG(name), sends->tables.limits->max_topics);
 		return false;
 	}

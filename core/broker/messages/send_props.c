@@ -82,14 +82,14 @@ const char *send_forbids(const struct send *s, const struct props_edit *edit, in
 	struct mosaic_slice text = props_edit_get(edit, &prop_key_delay);
 	*code = RES_SYSTEM_ERROR;
 	if (text.ptr && num_parse_i32(text, &level) != 0)
-		return "the DELAY property is not a number";
+		return "the message property \"DELAY\" is not a number";
 	*code = RES_MESSAGE_ILLEGAL;
 	if ((s->sys_flag & MESSAGE_INNER_BATCH) ||
 	    (!s->batch && props_edit_find(edit, PROP_INNER_NUM).ptr))
 		return "the message is illegal, the topic does not accept inner batches";
 	if (has_false_step(s, edit))
-		return "the message is illegal, its sysFlag marks it as rolled back, or as "
-		       "prepared without the TRAN_MSG property";
+		return "the message is illegal, its \"sysFlag\" field marks the message as rolled "
+		       "back, or as prepared without the \"TRAN_MSG\" property";
 	if (s->batch && num_parse_bool(props_edit_get(edit, &prop_key_tran_msg)))
 		return "the message is illegal, a batch cannot be transactional";
 	if (s->batch && (level > 0 || wants_timer(edit)))

@@ -99,7 +99,7 @@ static void log_skipped(const struct tables *t, int64_t index)
 {
 	LOG_WARN(t->host, "metadata_record_skipped",
 		 "index=%" PRId64 " text=\"a metadata change in the commit log is damaged or "
-		 "invalid; a slave fetches the affected table from its master\"", index);
+		 "invalid; a slave fetches the affected metadata table from its master\"", index);
 }
 
 void change_apply_record(struct tables *t, const struct message *m)

@@ -49,7 +49,7 @@ static void expire_silent(struct clients *c, struct list *members, const char *g
 		LOG_WARN(c->host, "client_expired", "client=%s group=%s peer=%s",
 			 host_log_quote(client, sizeof(client), m->client_id),
 			 host_log_quote(name, sizeof(name), group), m->peer->address.text);
-		peer_close(m->peer, false, "no heartbeat for 120 s");
+		peer_close(m->peer, false, "the client sent no heartbeat for 120 s");
 	}
 }
 

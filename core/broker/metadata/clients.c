@@ -196,7 +196,7 @@ static const char *member_refusal(const struct clients *c, const struct client_i
 	if (group.len > GROUP_NAME_CONNECTED_MAX)
 		return "the group name is longer than " TEXT_OF(GROUP_NAME_CONNECTED_MAX) " bytes";
 	if (client->client_id.len > CLIENT_ID_MAX)
-		return "clientID is longer than " TEXT_OF(CLIENT_ID_MAX) " bytes";
+		return "the field \"clientID\" is longer than " TEXT_OF(CLIENT_ID_MAX) " bytes";
 	if (on && on->n_members >= CLIENT_GROUPS_MAX)
 		return "a connection can join at "
 		       "most " TEXT_OF(CLIENT_GROUPS_MAX) " groups";

@@ -80,7 +80,7 @@ static int ask_filter(const struct served_type *t, struct mosaic_compilation *c,
 		      struct mosaic_error *err)
 {
 	if (c->expression.len == 0)
-		return err_set(err, MOSAIC_E_INVAL, "the expression is empty");
+		return err_set(err, MOSAIC_E_INVAL, "the filter expression is empty");
 	if (t->bytes - t->unused_bytes >= USED_BYTES_MAX)
 		return err_set(err, MOSAIC_E_LIMIT,
 			       "the filter expressions in use have reached the limit of %u MiB: "

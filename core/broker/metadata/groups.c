@@ -142,7 +142,8 @@ int groups_set(struct groups *g, const json_t *config, struct group **out, struc
 			       "^[%%|a-zA-Z0-9_-]+$", GROUP_NAME_LOADED_MAX);
 	if (!group && map_count(&g->table) >= g->limits->max_groups)
 		return err_set(err, MOSAIC_E_LIMIT,
-			       "cannot create the group: the broker has reached maxGroups (%u)",
+			       "cannot create the group: the broker has reached the limit "
+			       "\"maxGroups\" (%u)",
 			       g->limits->max_groups);
 	json_t *attributes = attributes_of(group);
 	int rc = attributes_alter(group_attributes, !group, attributes,

@@ -160,7 +160,8 @@ static void log_refusal(struct locks *l, struct mosaic_slice group, struct lock_
 		g->logged_ns = now_ns;
 	LOG_WARN(l->host, "lock_limit_reached",
 		 "group=%.*s own=%u total=%u limit=%d text=\"this consumer group gets no new queue "
-		 "locks until fewer are held\"",
+		 "locks until some locks are released, because the limit of queue locks is "
+		 "reached\"",
 		 SLICE_ARG(group), g ? map_count(&g->queues) : 0, l->n_locks, LOCKS_MAX);
 }
 

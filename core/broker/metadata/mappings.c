@@ -118,20 +118,21 @@ static int check_queues(const json_t *mapping, int32_t n_queues, struct mosaic_e
 	const char *key;
 	json_t *pieces;
 	if (total < 1 || total > TOPIC_QUEUES_MAX)
-		return err_set(err, MOSAIC_E_INVAL, "totalQueues must be between 1 and %d",
+		return err_set(err, MOSAIC_E_INVAL, "the field \"totalQueues\" of the static topic "
+						    "mapping must be between 1 and %d",
 			       TOPIC_QUEUES_MAX);
 	json_object_foreach(hosted(mapping), key, pieces) {
 		if (!are_in_order(pieces))
 			return err_set(err, MOSAIC_E_INVAL,
-				       "logical queue %s must have 1 to %d items, each with bname, "
-				       "queueId, and a higher gen and logicOffset than the "
-				       "previous item",
+				       "logical queue %s must have 1 to %d mapping items, each "
+				       "with \"bname\", \"queueId\", and a higher \"gen\" and "
+				       "\"logicOffset\" than the previous item",
 				       key, PIECES_MAX);
 		if (logical_id(key) < 0 || logical_id(key) >= total ||
 		    !take_queues(mapping, pieces, n_queues, taken))
 			return err_set(err, MOSAIC_E_INVAL,
-				       "logical queue %s must have an id below totalQueues and map "
-				       "to one of the topic's %d queues that no other logical "
+				       "logical queue %s must have an id below \"totalQueues\" and "
+				       "map to one of the topic's %d queues that no other logical "
 				       "queue uses", key, n_queues);
 	}
 	return 0;
@@ -165,7 +166,7 @@ static int check_successor(const json_t *old, json_t *mapping, struct mosaic_err
 			json_object_set(hosted(mapping), key, had);
 		else if (own_queue(old, had) >= 0 && !has_piece(pieces, last_piece(had)))
 			return err_set(err, MOSAIC_E_INVAL,
-				       "logical queue %s must keep the item that holds its "
+				       "logical queue %s must keep the mapping item that holds its "
 				       "messages on this broker",
 				       key);
 	}
@@ -177,7 +178,8 @@ int mapping_check(const struct topics *t, const struct topic *topic, json_t *map
 {
 	if (!slice_is(json_get_str(mapping, "bname"), t->self->name))
 		return err_set(err, MOSAIC_E_INVAL,
-			       "the mapping's bname does not match this broker (%s)",
+			       "the broker name (\"bname\") in the static topic mapping does not "
+			       "match this broker (%s)",
 			       t->self->name);
 	int rc = check_queues(mapping, n_queues, err);
 	if (rc == 0 && topic && topic->mapping && !is_forced)

@@ -8,11 +8,12 @@ static const struct mosaic_option options[] = {
 	{ "autoCreateGroup", MOSAIC_T_BOOL, VALUE_LIVE, AT(auto_create_group), "true", NULL, NULL,
 	  NULL, "Creates a consumer group automatically when a consumer first uses it" },
 	{ "traceTopic", MOSAIC_T_BOOL, 0, AT(has_trace_topic), "false", NULL, NULL, NULL,
-	  "Creates the topic to which clients write message traces, even if autoCreateTopic is "
+	  "Creates the topic to which clients write message traces, even if \"autoCreateTopic\" is "
 	  "false" },
 	{ "lightQueues", MOSAIC_T_BOOL, 0, AT(has_light_queues), "false", NULL, NULL, NULL,
-	  "Also adds a message to the light queues (%LMQ%) that it names. Must be the same on "
-	  "master and slaves (enableLmq with enableMultiDispatch)" },
+	  "Also adds a message to the light message queues (%LMQ%) that the message's properties "
+	  "name. The value must be the same on master and slaves (enableLmq with "
+	  "enableMultiDispatch)" },
 	{ "topicQueues", VALUE_INT32, VALUE_LIVE, AT(default_queues), "8", "1", "65536", NULL,
 	  "Number of queues of an automatically created topic, unless the producer requests fewer "
 	  "(defaultTopicQueueNums)" },

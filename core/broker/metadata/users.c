@@ -64,7 +64,8 @@ static int load(void *table, struct mosaic_slice text, struct mosaic_error *err)
 	json_t *root = json_read(text, NULL);
 	int rc = root ? replace(table, root) : MOSAIC_E_CORRUPT;
 	json_decref(root);
-	return rc >= 0 ? 0 : err_set(err, rc, "the file is not a valid document of users");
+	return rc >= 0 ? 0 : err_set(err, rc, "the file is not a valid list of access control "
+					      "users");
 }
 
 static void save(void *table, struct buf *out)

@@ -61,7 +61,8 @@ static bool read_receipt(struct pops *pops, const struct request *req, struct en
 		return false;
 	if (receipt_parse(header_str(&req->header, "extraInfo"), receipt) != 0) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "extraInfo is not the complete receipt handle of a popped message");
+			     "the request field \"extraInfo\" is not the complete receipt handle "
+			     "of a popped message");
 		return false;
 	}
 	bool is_ours = strcmp(receipt->broker, pops->tables.self->name) == 0;
@@ -177,11 +178,12 @@ static void add_batch(struct pops *pops, const struct request *req, const json_t
 		reply_code(&req->ticket, RES_NO_MESSAGE);
 	} else if (n_good < n) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "acks[%zu] is malformed: no message was acknowledged", n_good);
+			     "the request entry acks[%zu] is malformed: no message was "
+			     "acknowledged", n_good);
 	} else if (n_messages > BATCH_MESSAGES_MAX) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "the batch names %zu messages, but the limit is %d: no message was "
-			     "acknowledged, split the batch",
+			     "the batch acknowledgement lists %zu messages, but the limit is %d: "
+			     "no message was acknowledged; split the batch",
 			     n_messages, BATCH_MESSAGES_MAX);
 	} else {
 		for (size_t i = 0; is_ours && read_batch_ack(json_array_get(acks, i), &b); i++)

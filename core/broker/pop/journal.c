@@ -82,8 +82,8 @@ bool journal_admits(struct journal *j, const struct ticket *to)
 	else if (!peer_share_admits(&j->waits, to->peer, wait_limit(j)) ||
 		 j->bytes >= j->limits->max_parked_bytes)
 		reply_remark(to, RES_SYSTEM_BUSY,
-			     "too many responses are waiting for a flush or for slaves "
-			     "(maxWaitingAcks, maxParkedBytes): try again");
+			     "too many responses are waiting for a flush or for slaves (options "
+			     "\"maxWaitingAcks\", \"maxParkedBytes\"): try again");
 	else
 		return true;
 	return false;

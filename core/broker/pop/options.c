@@ -7,12 +7,12 @@ static const struct mosaic_option options[] = {
 	  "Enables pop consumption. If false, pop requests are rejected and groups are assigned "
 	  "pull mode" },
 	{ "byDefault", MOSAIC_T_BOOL, 0, AT(is_default), "false", NULL, NULL, NULL,
-	  "Assigns pop mode to groups that use broker-side queue assignment, unless setConsumeMode "
-	  "specifies another mode" },
+	  "Assigns pop mode to groups that use broker-side queue assignment, unless \"mqadmin "
+	  "setConsumeMode\" specifies another mode" },
 	{ "maxUnacked", VALUE_INT32, 0, AT(max_leases), "1000000", "1", "10000000", NULL,
 	  "Maximum number of popped, unacknowledged messages, which use 60 to 170 bytes of memory "
-	  "each. One group can hold at most half of them. A group at its limit receives only "
-	  "messages whose invisible time has expired" },
+	  "each. One group can hold at most half of this number. A group at its limit receives "
+	  "only messages whose invisible time has expired" },
 	{ "maxUnackedPerGroup", VALUE_INT32, 0, AT(max_group_leases), "250000", "1", "10000000",
 	  NULL, "Maximum number of popped, unacknowledged messages per group and topic" },
 };

@@ -31,8 +31,8 @@ static bool is_stalled(const struct outbox_conn *c, uint64_t duration_ns)
 static void log_stalled(const struct outbox_conn *c, const char *action)
 {
 	peer_warn(c->peer, "pop_responses_unread",
-		  "peer=%s bytes=%llu action=%s text=\"the client does not read its pop "
-		  "responses, which count toward maxParkedBytes\"",
+		  "peer=%s bytes=%llu action=%s text=\"the client does not read its pop responses, "
+		  "which count toward the limit 'maxParkedBytes'\"",
 		  c->peer->address.text, (unsigned long long)c->bytes, action);
 }
 

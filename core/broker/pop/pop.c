@@ -60,8 +60,8 @@ static bool pop_refuse_unread(struct pop *p, enum outbox_verdict verdict)
 		return false;
 	}
 	reply_remark(&p->req->ticket, RES_SYSTEM_BUSY,
-		     "too many pop responses are unsent (maxParkedBytes): read the earlier "
-		     "responses and try again");
+		     "too many pop responses are unsent (option \"maxParkedBytes\"): read the "
+		     "earlier responses and try again");
 	return true;
 }
 
@@ -151,8 +151,8 @@ static void pop_warmed(struct gather *g, int32_t status)
 			     "the store cannot read the message: %s", status_text(status));
 	} else if (req && read->turn.tries > COLD_TRIES) {
 		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
-			     "the messages were evicted from memory before they could be sent: try "
-			     "again");
+			     "the messages were evicted from memory before the messages could be "
+			     "sent: try again");
 	} else if (req) {
 		pop_run(read->pops, req, read->turn);
 		log_run_end(read->pops->tables.log);

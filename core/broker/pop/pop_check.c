@@ -102,7 +102,8 @@ static bool check_group(const struct tables *t, const struct ticket *to, const s
 	if (!group)
 		reply_remark(to, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
 			     "subscription group [%.*s] does not exist and was not created: check "
-			     "the group name, autoCreateGroup and maxGroups",
+			     "the group name, and the options \"autoCreateGroup\" and "
+			     "\"maxGroups\"",
 			     SLICE_ARG(key->group));
 	else if (!group->consume_enable || groups_is_forbidden(t->groups, key->group, key->topic))
 		reply_remark(to, RES_NO_PERMISSION, "subscription group no permission, %s",

@@ -29,7 +29,7 @@ struct pops_config {
 struct pops *pops_create(const struct pops_config *config);
 void pops_destroy(struct pops *p); /* after the log has closed */
 const struct pop_options *pops_options(const struct pops *p);
-#define POP_IS_OFF "pop is disabled on this broker (pop.enabled)"
+#define POP_IS_OFF "pop is disabled on this broker (option \"pop.enabled\")"
 /* The acks of a burst become one record, and polls for its messages run. Before burst_end(). */
 void pops_burst_end(struct pops *p);
 

@@ -4,8 +4,8 @@
 
 static const struct mosaic_option options[] = {
 	{ "maxWait", MOSAIC_T_DURATION, 0, AT(max_wait_ns), "30s", "0s", "1h", NULL,
-	  "Maximum time for which a master waits for the repair of a damaged message before it "
-	  "skips the message" },
+	  "Maximum time for which a master waits for the repair of a damaged message before the "
+	  "master skips the message" },
 	{ "scrubInterval", MOSAIC_T_DURATION, 0, AT(scrub_interval_ns), "24h", "0s", "8760h", NULL,
 	  "Time between two background checks of the whole commit log. 0s disables these checks" },
 	{ "scrubRate", MOSAIC_T_SIZE, 0, AT(scrub_rate), "16MiB", "64KiB", "16GiB", NULL,

@@ -141,7 +141,7 @@ static void on_unchanged(struct repairer *r, struct damage_site *site, uint64_t 
 	} else if (site->kind == DAMAGE_MISMATCH && !site->was_rewritten) {
 		fail_attempt(r, site, true,
 			     "the commit log is intact here, so a consume-queue entry is damaged; "
-			     "stop the broker and run mosaic store repair");
+			     "stop the broker and run 'mosaic store repair'");
 		site->next_try_ns = UINT64_MAX;
 		return;
 	} else {

@@ -8,7 +8,7 @@ static const struct mosaic_option options[] = {
 	  "rejected" },
 	{ "maxBytes", MOSAIC_T_SIZE, 0, AT(max_bytes), "64MiB", "1MiB", "16GiB", NULL,
 	  "Maximum memory for replies that the requesting clients have not yet confirmed. One "
-	  "client can use a fifth of it. Further replies are rejected with SYSTEM_BUSY" },
+	  "client can use a fifth of this memory. Further replies are rejected with SYSTEM_BUSY" },
 };
 
 const struct option_table reply_option_table = OPTION_TABLE(options);

@@ -124,8 +124,9 @@ static void log_limit(struct replies *r)
 	}
 	id.len = id.len < LOGGED_ID_MAX ? id.len : LOGGED_ID_MAX;
 	LOG_WARN(r->tables.host, "reply_limit_reached",
-		 "client=%.*s bytes=%llu text=\"the requester does not confirm its replies, so "
-		 "further replies are rejected (replies.maxBytes)\"",
+		 "client=%.*s bytes=%llu text=\"the client that sent the requests does not confirm "
+		 "the reply messages, so further replies are rejected (option "
+		 "'replies.maxBytes')\"",
 		 SLICE_ARG(id), (unsigned long long)bytes);
 }
 
@@ -142,8 +143,8 @@ static struct reply_push *push_create(struct replies *r, const struct request *r
 	if (!kept) {
 		log_limit(r);
 		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
-			     "too many replies are waiting for confirmation by %s "
-			     "(replies.maxBytes)",
+			     "too many replies are waiting for confirmation by %s (option "
+			     "\"replies.maxBytes\")",
 			     requester ? "this requester" : "their requesters");
 		free(id);
 		return NULL;
@@ -168,7 +169,8 @@ void replies_on_send(void *replies, struct request *req)
 	struct message m;
 	if (!r->options->is_enabled) {
 		reply_remark(&req->ticket, RES_REQUEST_CODE_NOT_SUPPORTED,
-			     "request-reply is disabled on this broker (replies.enabled)");
+			     "request-reply is disabled on this broker (option "
+			     "\"replies.enabled\")");
 		return;
 	}
 	if (!sends_read_one(r->sends, req, &m))

@@ -36,7 +36,7 @@ static void serve(void *moved, const struct topic *topic, int32_t logical_queue,
 	if (!w)
 		reply_remark(&req->ticket, RES_SYSTEM_BUSY,
 			     "too many requests for remapped static topic queues are in progress "
-			     "(maxHeldBytes)");
+			     "(option \"maxHeldBytes\")");
 	else if (!m->is_running)
 		refuse_stopping(w);
 	else if (!header_can_be_copied(&req->header))

@@ -33,7 +33,7 @@ void walk_find_group(struct piece_walk *w, void (*found)(struct piece_walk *w))
 static void tell_group(struct piece_walk *w)
 {
 	if (w->offset == NO_OFFSET)
-		walk_fail(w, RES_QUERY_NOT_FOUND, "the group has no offset");
+		walk_fail(w, RES_QUERY_NOT_FOUND, "the consumer group has no committed offset");
 	else
 		walk_tell_offset(w, w->offset);
 }
@@ -81,7 +81,8 @@ static void commit_piece(struct piece_walk *w)
 void walk_commit(struct piece_walk *w)
 {
 	if (header_i64(&w->kept->req.header, "commitOffset", &w->offset) != 0) {
-		walk_fail(w, RES_INVALID_PARAMETER, "commitOffset is not a number");
+		walk_fail(w, RES_INVALID_PARAMETER, "the request field \"commitOffset\" is not a "
+						    "number");
 		return;
 	}
 	walk_go_to(w, w->n_pieces - 1);

@@ -38,7 +38,8 @@ static struct send_result refuse_time(struct timers *t)
 	buf_clear(&t->text);
 	buf_printf(&t->text,
 		   "timer message illegal: the delivery time must be a number and at most "
-		   "%" PRIu64 "ms in the future (timers.maxDelay)", t->options->max_delay_ms);
+		   "%" PRIu64 "ms in the future (option \"timers.maxDelay\")",
+		   t->options->max_delay_ms);
 	return send_refused(RES_MESSAGE_ILLEGAL, buf_cstr(&t->text));
 }
 
@@ -77,12 +78,13 @@ static struct send_result admit(struct timers *t, const struct message *m,
 	if (!is_recall && !timers_admit_message(t, m->topic))
 		return send_refused(RES_SYSTEM_ERROR,
 				    "timer message is under flow control: too many timer messages "
-				    "are pending (timers.maxPending)");
+				    "are pending (option \"timers.maxPending\")");
 	if (!(is_recall ? timers_admit_recall(t, m->topic, bytes)
 			: backlog_admits(t->backlog, &disk)))
 		return send_refused(RES_SYSTEM_ERROR,
 				    "timer message is under flow control: pending timer messages "
-				    "have reached their disk limit (timers.maxDiskPercent)");
+				    "have reached their disk limit (option "
+				    "\"timers.maxDiskPercent\")");
 	return send_status(0);
 }
 

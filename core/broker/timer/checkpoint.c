@@ -87,8 +87,8 @@ void timers_opened(void *timers, bool has_document)
 	if (!t->is_from_apache || state_queue(state)->max_offset < t->apache.id)
 		return;
 	LOG_INFO(t->tables.host, "timers_of_apache",
-		 "records=%lld text=\"reading timer records written by Apache RocketMQ first; "
-		 "messages that are still pending will be delivered\"",
+		 "records=%lld text=\"the broker first reads the timer records that Apache "
+		 "RocketMQ wrote; messages that are still pending will be delivered\"",
 		 (long long)window_count(t->window));
 	if (!has_document)
 		state_skip_log(state);
@@ -115,7 +115,8 @@ void timers_on_checkpoint(void *timers, struct request *req)
 		reply_body(&req->ticket, RES_SUCCESS, buf_slice(&t->text));
 	else
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "no timer checkpoint: this broker is a slave, or has just started");
+			     "there is no timer checkpoint: this broker is a slave, or has just "
+			     "started");
 }
 
 /* Apache's slaves ask. Timers are not counted by topic here: that would cost a read of each. */

@@ -184,7 +184,7 @@ static int deliver(struct timers *t, const struct timer *x)
 	struct topic *topic = topics_find(t->tables.topics, x->topic);
 	if (!topic || topic->is_elsewhere || topic_queue_count(topic) == 0 ||
 	    slice_is(x->topic, TIMER_TOPIC))
-		return skip(t, x, "its topic does not exist or does not accept messages");
+		return skip(t, x, "the message's topic does not exist or does not accept messages");
 	int32_t queue_id = choose_queue(t, x, topic);
 	buf_clear(&t->text);
 	buf_append_slice(&t->text, x->m->props);
@@ -258,13 +258,13 @@ static int deliver_once(struct timers *t, const struct timer *x)
 static int serve(struct timers *t, const struct timer *x, struct window_turn *turn)
 {
 	if (x->tags_code == 0 || !x->topic.ptr)
-		return skip(t, x, "it has no delivery time or no topic");
+		return skip(t, x, "the message has no delivery time or no topic");
 	if (has_apache_delivered(t, x->id, x->tags_code)) {
 		window_done(t->window, x->id);
 		return 0;
 	}
 	if (topics_was_deleted(t->tables.topics, x->topic, (uint64_t)x->m->phys_offset))
-		return skip(t, x, "its topic was deleted");
+		return skip(t, x, "the message's topic was deleted");
 	if (!x->recalls.ptr && timers_was_forwarded(t, x->m, x->slot_ms))
 		return window_drop(t->window, x->id);
 	if (t->forward && timers_retry_ms(t, x->id) > window_now_ms(t->window)) {
@@ -288,8 +288,8 @@ static void tell_handed_over(struct timers *t)
 	t->hand_over_below = 0;
 	LOG_WARN(t->tables.host, "timers_handed_over",
 		 "pending=%" PRId64 " text=\"pending timer messages are ready for Apache RocketMQ "
-		 "and are no longer delivered here: stop this broker, delete timerwheel and "
-		 "timerlog in its store, and start the Apache RocketMQ broker\"",
+		 "and are no longer delivered here: stop this broker, delete 'timerwheel' and "
+		 "'timerlog' in its store, and start the Apache RocketMQ broker\"",
 		 window_count(t->window));
 }
 
@@ -299,7 +299,7 @@ int timers_act(void *timers, struct window_turn *turn)
 	struct timer x = read_timer(turn);
 	int rc = serve(t, &x, turn);
 	if (rc == MOSAIC_E_LIMIT)
-		rc = skip(t, &x, "it is larger than a commit log segment");
+		rc = skip(t, &x, "the message is larger than a commit log segment");
 	if (!window_is_open(t->window, x.id))
 		backlog_remove(t->backlog, x.m, x.tags_code);
 	if (x.recalls.ptr && !window_is_open(t->window, x.id))

@@ -27,8 +27,8 @@ static void recall_kept(struct gate_wait *gate, enum gate_result result)
 	struct reply reply;
 	if (result != GATE_KEPT) {
 		reply_remark(&r->to, sends_gate_code(result),
-			     "the recall was written but is not yet flushed or replicated: send it "
-			     "again");
+			     "the recall of the timer message was written but is not yet flushed "
+			     "or replicated: send the recall request again");
 	} else if (reply_begin(&reply, &r->to, RES_SUCCESS,
 			       REPLY_ROOM + (uint32_t)HEADER_FIELD_ROOM(0, r->key_len), 0)) {
 		header_put(&reply.w, "msgId", slice(r->key, r->key_len));
@@ -138,8 +138,8 @@ static void recall(struct timers *t, const struct request *req, struct mosaic_sl
 	int rc = is_busy ? MOSAIC_E_AGAIN : append_once(t, handle, &h, slot_ms, &end);
 	if (rc == MOSAIC_E_INVAL) {
 		reply_remark(to, RES_SYSTEM_BUSY,
-			     "recall failed, pending recalls have reached their limit "
-			     "(timers.maxDiskPercent, timers.maxPending)");
+			     "recall failed, pending recalls have reached their limit (options "
+			     "\"timers.maxDiskPercent\", \"timers.maxPending\")");
 		return;
 	}
 	if (rc == 0) {

@@ -65,7 +65,7 @@ static struct send_result decide(struct transactions *t, const struct request *r
 	if (late_is_repeat(t, id, is_commit))
 		return send_status(0);
 	if (is_commit && half_is_orphan(t, named)) {
-		inbox_log_lost_commit(req, "its topic was deleted");
+		inbox_log_lost_commit(req, "the message's topic was deleted");
 		return send_status(MOSAIC_E_NOTFOUND);
 	}
 	int rc = window_is_open(t->window, id) ? 0 : late_reopen(t, named, &half.queue_offset);
@@ -139,5 +139,7 @@ void transactions_on_end(void *transactions, struct request *req)
 	else if (verdict == 0) /* the producer does not know yet */
 		reply_code(&req->ticket, RES_SUCCESS);
 	else
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "commitOrRollback must be 0, 8 or 12");
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			"the request field \"commitOrRollback\" must be 0, 8 or 12 (unknown, "
+			"commit or rollback)");
 }

@@ -32,15 +32,16 @@ struct send_result half_admit(struct transactions *t, struct mosaic_slice group,
 					"transactions.maxDiskPercent" };
 	if (!t->options->is_enabled)
 		return send_refused(RES_NO_PERMISSION,
-				    "sending transaction message is forbidden "
-				    "(transactions.enabled)");
+				    "sending transaction message is forbidden (option "
+				    "\"transactions.enabled\")");
 	if (!backlog_admits(t->backlog, &count))
 		return send_refused(RES_SYSTEM_BUSY,
-				    "too many transactions are open (transactions.maxOpen)");
+				    "too many transactions are open (option "
+				    "\"transactions.maxOpen\")");
 	if (!backlog_admits(t->backlog, &disk))
 		return send_refused(RES_SYSTEM_BUSY,
-				    "open transactions have reached their disk limit "
-				    "(transactions.maxDiskPercent)");
+				    "open transactions have reached their disk limit (option "
+				    "\"transactions.maxDiskPercent\")");
 	return send_status(0);
 }
 
@@ -57,7 +58,8 @@ static bool has_delivery_time(const struct props_edit *props)
 static const char *fault_of(const struct props_edit *props)
 {
 	if (!props_edit_find(props, PROP_PRODUCER_GROUP).ptr)
-		return "the message is illegal, a transactional message needs the PGROUP property";
+		return "the message is illegal, a transactional message needs the \"PGROUP\" "
+		       "property";
 	if (sends_delay_level(props) > 0 || has_delivery_time(props))
 		return "the message is illegal, a transactional message cannot be delayed";
 	return NULL;

@@ -36,10 +36,9 @@ void inbox_log_lost_commit(const struct request *req, const char *reason)
 		return;
 	struct mosaic_slice group = header_str(h, "producerGroup");
 	peer_warn(req->ticket.peer, "commit_not_applied",
-		  "group=%.*s offset=%lld reason=\"%s\" text=\"this commit published no message. "
-		  "If the broker abandoned the transaction, find it "
-		  "in " TOPIC_GIVEN_UP " and run mosaic "
-		  "admin resume\"",
+		  "group=%.*s offset=%lld reason=\"%s\" text=\"this transaction commit delivered "
+		  "no message to consumers. If the broker abandoned the transaction, find the half "
+		  "message in the topic " TOPIC_GIVEN_UP " and run 'mosaic admin resume'\"",
 		  SLICE_ARG(group), (long long)offset, reason);
 }
 

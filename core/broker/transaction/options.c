@@ -4,11 +4,11 @@
 
 static const struct mosaic_option options[] = {
 	{ "enabled", MOSAIC_T_BOOL, VALUE_RELOAD, AT(is_enabled), "true", NULL, NULL, NULL,
-	  "Accepts transactional (half) messages. If false, new ones are rejected and open "
-	  "transactions can still end" },
+	  "Accepts transactional (half) messages. If false, new half messages are rejected and "
+	  "open transactions can still end" },
 	{ "firstCheck", VALUE_MS, VALUE_LIVE, AT(first_check_ms), "6s", "0s", "24h", NULL,
-	  "Age of a half message at which the broker first checks its state with a producer "
-	  "(transactionTimeOut)" },
+	  "Age of a half message at which the broker first checks the transaction's state with a "
+	  "producer (transactionTimeOut)" },
 	{ "checkInterval", VALUE_MS, VALUE_LIVE, AT(check_interval_ms), "30s", "10ms", "24h", NULL,
 	  "Time between further checks of a half message (transactionCheckInterval)" },
 	{ "maxChecks", VALUE_INT32, VALUE_LIVE, AT(max_checks), "15", "1", "1000000", NULL,
@@ -20,8 +20,8 @@ static const struct mosaic_option options[] = {
 	  "Maximum number of open transactions. At the limit, new half messages are rejected with "
 	  "SYSTEM_BUSY for the producer groups that have many open transactions" },
 	{ "maxDiskPercent", MOSAIC_T_INT, VALUE_RELOAD, AT(max_disk_percent), "10", "1", "100",
-	  NULL, "Maximum percentage of the disk that open half messages may use, because retention "
-	  "does not delete them" },
+	  NULL, "Maximum percentage of the disk that open half messages may use. The limit exists "
+		"because retention does not delete open half messages" },
 };
 
 const struct option_table transaction_option_table = OPTION_TABLE(options);

@@ -45,7 +45,8 @@ void transactions_on_resume(void *transactions, struct request *req)
 		inbox_add(t, req, phys_offset, resume);
 	else
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
-			     "msgId must be an offset message id assigned by the broker");
+			     "the request field \"msgId\" must be an offset message id assigned by "
+			     "the broker");
 }
 
 /* ---- which ones were resumed ---- */

@@ -140,8 +140,9 @@ static int32_t ask_about_messages(struct hook_chain *chain, const struct hook *h
 	messages_begin(&m, req, *chain->config.max_body_bytes, &chain->scratch);
 	/* Every message of a batch gets a copy of the batch's own properties. */
 	if (m.header_props.len * view->n_messages > BATCH_PROPS_BYTES_MAX)
-		return refuse_message(view, "the batch has too many messages for the size of its "
-					    "shared properties; send smaller batches");
+		return refuse_message(view, "the batch has too many messages for the size of the "
+					    "properties that all its messages share; send smaller "
+					    "batches");
 	while (verdict == MOSAIC_PASS && m.status == 0 && messages_next(&m))
 		verdict = hook->ops->message(hook->instance, view, &m.current);
 	messages_end(&m);
@@ -149,7 +150,7 @@ static int32_t ask_about_messages(struct hook_chain *chain, const struct hook *h
 		return verdict;
 	return refuse_message(view, m.status == MOSAIC_E_LIMIT
 					    ? "the decompressed message body exceeds the broker's "
-					      "maximum message size (maxMessage)"
+					      "maximum message size (option \"maxMessage\")"
 					    : "the message body is marked as compressed, but "
 					      "cannot be decompressed");
 }

@@ -62,7 +62,7 @@ static bool is_unfit(const struct call *call)
 static void break_repeatable(struct peer *peer)
 {
 	if (list_empty(&peer->calls))
-		peer_close(peer, false, "replaced by another connection");
+		peer_close(peer, false, "the connection was replaced by another connection");
 	LIST_FOR(it, &peer->calls) {
 		struct call *call = LIST_ENTRY(it, struct call, link);
 		if (!call->may_repeat || call->status != 0)

@@ -192,7 +192,8 @@ int group_record_decode(struct mosaic_slice text, struct group_record *out,
 	json_decref(root);
 	if (invalid)
 		return err_set(err, MOSAIC_E_CORRUPT,
-			       "the member \"%s\" of the group record is missing or invalid",
+			       "the field \"%s\" of the failover group record is missing or "
+			       "invalid",
 			       invalid);
 	return 0;
 }

@@ -4,6 +4,7 @@
 
 /* Accompanies QUERY_NOT_FOUND, the code that clients expect from a broker without a key index. */
 #define REMARK_NO_INDEX                                                                            \
-	"this broker has no key index: \"index\" is off, or its store plugin does not support one"
+	"this broker has no key index: the option \"index\" is off, or its store plugin does not " \
+	"support one"
 
 #endif

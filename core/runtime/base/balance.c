@@ -25,8 +25,8 @@ static uint32_t checked(struct chooser *c, uint32_t index, uint64_t sequence, ui
 {
 	if (LIKELY(index < n_queues))
 		return index;
-	tell(c, "it chose queue %u of %u for a message, which is out of range: using round robin "
-	     "instead", index,
+	tell(c, "the balance plugin chose queue %u of %u for a message, which is out of range: "
+		"round robin is used instead", index,
 	     n_queues);
 	return (uint32_t)(sequence % n_queues);
 }
@@ -90,8 +90,8 @@ int chooser_share(struct chooser *c, const struct mosaic_sharing *sharing, uint3
 		if (LIKELY(owners[i] < sharing->n_members))
 			continue;
 		tell(c,
-		     "it assigned queue %d of topic %s on broker %s to no consumer: the topic's "
-		     "queues are divided evenly instead",
+		     "the balance plugin assigned queue %d of topic %s on broker %s to no "
+		     "consumer: the topic's queues are divided evenly instead",
 		     (int)q->id, q->topic, q->broker);
 		share_evenly(sharing->n_queues, sharing->n_members, owners);
 		break;

@@ -19,7 +19,8 @@ static const char *take_utf16(struct decoder *d, struct mosaic_slice in, bool is
 			break;
 		uint32_t low = is_pair ? unit_at(d, in.ptr + at + 2) : 0;
 		if ((c >= 0xdc00 && c < 0xe000) || (is_pair && (low < 0xdc00 || low >= 0xe000)))
-			return "it starts as UTF-16 but contains invalid UTF-16: save it as UTF-8";
+			return "the file starts as UTF-16 but contains invalid UTF-16: save it as "
+			       "UTF-8";
 		c = is_pair ? 0x10000 + ((c - 0xd800) << 10) + (low - 0xdc00) : c;
 		out->len += utf8_put(buf_room(out, 4), c);
 		at += is_pair ? 4 : 2;
@@ -27,7 +28,7 @@ static const char *take_utf16(struct decoder *d, struct mosaic_slice in, bool is
 	d->n_held = in.len - at;
 	if (d->n_held > 0)
 		memcpy(d->held, in.ptr + at, d->n_held);
-	return is_end && d->n_held > 0 ? "it is UTF-16 and ends in the middle of a "
+	return is_end && d->n_held > 0 ? "the file is UTF-16 and ends in the middle of a "
 					 "character" : NULL;
 }
 
@@ -52,7 +53,7 @@ static const char *begin(struct decoder *d, struct mosaic_slice *in)
 {
 	size_t mark = 2;
 	if (begins_with(*in, "\xff\xfe\0\0", 4) || begins_with(*in, "\0\0\xfe\xff", 4))
-		return "it is UTF-32: save it as UTF-8";
+		return "the file is UTF-32: save it as UTF-8";
 	if (begins_with(*in, "\xff\xfe", 2)) {
 		d->form = DECODE_UTF16_LE;
 	} else if (begins_with(*in, "\xfe\xff", 2)) {
@@ -62,7 +63,8 @@ static const char *begin(struct decoder *d, struct mosaic_slice *in)
 		mark = begins_with(*in, "\xef\xbb\xbf", 3) ? 3 : 0;
 		const uint8_t *p = in->ptr;
 		if (in->len >= 4 && !p[0] != !p[1] && !p[0] == !p[2] && !p[1] == !p[3])
-			return "it looks like UTF-16 without a byte-order mark: save it as UTF-8";
+			return "the file looks like UTF-16 without a byte-order mark: save it as "
+			       "UTF-8";
 	}
 	*in = slice(in->ptr + mark, in->len - mark);
 	return NULL;

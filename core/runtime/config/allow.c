@@ -15,7 +15,7 @@ static int sum_of(const char *file, char sum[SUM_DIGITS], struct mosaic_error *e
 	struct sha256_ctx hash;
 	struct stat st;
 	if (stat(file, &st) == 0 && !S_ISREG(st.st_mode)) /* a pipe or a device has no end */
-		return err_set(err, MOSAIC_E_INVAL, "%s: is not a regular file", file);
+		return err_set(err, MOSAIC_E_INVAL, "%s: the path is not a regular file", file);
 	FILE *f = fopen(file, "rbe");
 	if (!f)
 		return err_set_os(err, MOSAIC_E_IO, errno, "%s", file);
@@ -40,7 +40,8 @@ static int admit(void *ctx, const char *file, struct mosaic_error *err)
 		if (strncasecmp(sums->items[i], sum, SUM_DIGITS) == 0)
 			return 0;
 	return err_set(err, MOSAIC_E_DENIED,
-		       "%s is not allowed: if you trust this file, add \"%s\" to plugins.sha256",
+		       "%s is not allowed: if you trust this file, add \"%s\" to the option "
+		       "\"plugins.sha256\"",
 		       file, sum);
 }
 

@@ -26,7 +26,7 @@ static void load_namesrv(struct load *l, const json_t *object)
 				 "namesrv");
 	if (json_object_get(transport, "listen"))
 		problems_add(l->problems, "namesrv.transport.listen",
-			     "is not allowed here: set namesrv.listen instead");
+			     "is not allowed here: set \"namesrv.listen\" instead");
 	load_slot(l, &ns->transport, MOSAIC_TRANSPORT, true, transport, core_keys,
 		  "namesrv.transport");
 	load_pass_listen(&ns->transport, ns->listen);

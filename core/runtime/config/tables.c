@@ -7,9 +7,10 @@
 
 static const struct mosaic_option top[] = {
 	{ "roles", VALUE_LIST, 0, TOP(roles), NULL, NULL, NULL, "namesrv|broker",
-	  "Services that this process runs. By default, those that have a section in the file, or "
-	  "both if neither has one" },
-	{ "plugins", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Where plugins are loaded from" },
+	  "Services that this process runs. By default, the process runs each service (NameServer, "
+	  "broker) that has a section in the file, or both services if neither has a section" },
+	{ "plugins", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
+		"Directories from which plugins are loaded, and checksums of the allowed plugins" },
 	{ "log", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Logging" },
 	{ "http", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "HTTP listener for metrics, health checks and the web console. Without this section, the "
@@ -20,13 +21,13 @@ static const struct mosaic_option top[] = {
 	{ "broker", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL, "Broker settings" },
 	{ "brokers", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Array of brokers that run in this process, each with its own event loop thread and "
-	  "commit log. Use it instead of broker" },
+	  "commit log. Use this option instead of \"broker\"" },
 };
 
 static const struct mosaic_option plugins[] = {
 	{ "path", VALUE_LIST, 0, TOP(plugin_path), NULL, NULL, NULL, NULL,
-	  "Directories that are searched for plugins, in order, before the directories plugins and "
-	  "../lib/mosaic/plugins next to the program" },
+	  "Directories that are searched for plugins, in order, before the directories \"plugins\" "
+	  "and \"../lib/mosaic/plugins\" next to the program" },
 	{ "sha256", VALUE_LIST, 0, TOP(plugin_sums), NULL, NULL, NULL, NULL,
 	  "If set, only plugins with one of these SHA-256 checksums are loaded, including Mosaic's "
 	  "own. Each entry is a line of sha256sum output; the file name is optional" },
@@ -58,7 +59,7 @@ static const struct mosaic_option http[] = {
 	  "Allows the web console to change the cluster when access control is not configured" },
 	{ "seriesLimit", MOSAIC_T_INT, 0, HTTP(series_limit), "20000", "0", "1000000", NULL,
 	  "Maximum number of series that each broker exports for one per-topic or per-group "
-	  "metric. Further topics and groups are added up under the label value _other" },
+	  "metric. Further topics and groups are added up under the label value \"_other\"" },
 };
 
 static const struct mosaic_option namesrv[] = {
@@ -71,9 +72,11 @@ static const struct mosaic_option namesrv[] = {
 	{ "transport", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Plugin that handles network connections" },
 	{ "coordinator", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Plugin that stores the group records for automatic failover" },
+	  "Plugin that stores the master and in-sync set of each replica group for automatic "
+	  "failover" },
 	{ "hooks", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Array of hook plugins, which see each request in this order and may refuse it" },
+	  "Array of hook plugins, which see each request in this order and may refuse the "
+	  "request" },
 };
 
 static const struct mosaic_option broker[] = {
@@ -82,17 +85,18 @@ static const struct mosaic_option broker[] = {
 	{ "name", MOSAIC_T_STRING, 0, BR(name), "broker-a", NULL, NULL, NULL,
 	  "Broker name, shared by a master and its slaves" },
 	{ "role", MOSAIC_T_CHOICE, 0, BR(is_slave), "master", NULL, NULL, "master|slave",
-	  "A master accepts messages; a slave replicates them from its master" },
+	  "Role of the broker. A master accepts messages; a slave replicates the messages from its "
+	  "master" },
 	{ "id", MOSAIC_T_INT, 0, BR(id), "0", "0", "1000000", NULL,
 	  "Broker id: 0 for a master, 1 or higher for a slave" },
 	{ "address", MOSAIC_T_STRING, 0, BR(address_option), NULL, NULL, NULL, NULL,
-	  "Address advertised to clients: an IP address, or \"ip:port\" if they must use another "
-	  "port. By default, the listening address or this machine's first IP address" },
+	  "Address advertised to clients: an IP address, or \"ip:port\" if clients must use "
+	  "another port. By default, the listening address or this machine's first IP address" },
 	{ "vipPort", MOSAIC_T_BOOL, 0, BR(vip_port), "true", NULL, NULL, NULL,
-	  "Also listens on the VIP channel port (the listening port minus 2) if it is free. An "
-	  "Apache RocketMQ slave needs this port to copy its master's topics. Java clients older "
-	  "than 4.5 and the RocketMQ dashboard also use it. Unless this option is set explicitly, "
-	  "the broker stops using the port once another broker has claimed it" },
+	  "Also listens on the VIP channel port (the listening port minus 2) if that port is free. "
+	  "An Apache RocketMQ slave needs this port to copy its master's topics. Java clients "
+	  "older than 4.5 and the RocketMQ dashboard also use this port. Unless this option is set "
+	  "explicitly, the broker stops using the port once another broker has claimed it" },
 	{ "namesrv", VALUE_LIST, 0, BR(namesrv), NULL, NULL, NULL, NULL,
 	  "NameServers to register with, or [] for none. By default, the NameServer in this "
 	  "process, or else 127.0.0.1:9876" },
@@ -100,18 +104,19 @@ static const struct mosaic_option broker[] = {
 	  "Plugin that handles network connections" },
 	{ "store", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Plugin that stores messages and metadata. The key \"fallback\" in this section names a "
-	  "store plugin to use if the first cannot run on this machine" },
+	  "store plugin to use if the configured plugin cannot run on this machine" },
 	{ "flush", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Plugin that decides when the commit log is synced to disk" },
 	{ "replication", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Plugin that replicates the commit log from a master to its slaves. Configure it on the "
-	  "master and on each slave" },
+	  "Plugin that replicates the commit log from a master to its slaves. Configure the plugin "
+	  "on the master and on each slave" },
 	{ "balance", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Plugin that selects a queue for messages that do not specify one" },
+	  "Plugin that selects a queue for messages that do not specify a queue" },
 	{ "filters", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
 	  "Array of plugins that filter messages for consumers, one per expression type" },
 	{ "hooks", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Array of hook plugins, which see each request in this order and may refuse it" },
+	  "Array of hook plugins, which see each request in this order and may refuse the "
+	  "request" },
 };
 
 static const struct mosaic_option transport[] = {

@@ -30,41 +30,46 @@ static int check_versions(const struct mosaic_plugin *p, const char *file, struc
 {
 	if (!is_taken(p->abi_major, MOSAIC_ABI_MAJOR, p->abi_minor_needed, LAST_0))
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
-			       "%s: built for plugin ABI %u.%u, this host has %d.%d: the major "
-			       "versions differ", file, p->abi_major, p->abi_minor,
+			       "%s: the plugin was built for plugin ABI %u.%u, this host has "
+			       "%d.%d: the major versions differ", file, p->abi_major, p->abi_minor,
 			       MOSAIC_ABI_MAJOR, MOSAIC_ABI_MINOR);
 	if (p->struct_size < DESC_BYTES_0_1)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: its descriptor has %u bytes, but at least %zu are "
+			       "%s: the plugin's descriptor has %u bytes, but at least %zu are "
 			       "required", file,
 			       p->struct_size, DESC_BYTES_0_1);
 	if (p->abi_major != 0 && p->abi_minor_needed > MOSAIC_ABI_MINOR)
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
-			       "%s: needs a host with plugin ABI %u.%u, this one has %d.%d", file,
+			       "%s: the plugin needs a host with plugin ABI %u.%u, this one has "
+			       "%d.%d", file,
 			       p->abi_major, p->abi_minor_needed, MOSAIC_ABI_MAJOR,
 			       MOSAIC_ABI_MINOR);
 	const struct kind *kind = kind_of(p->kind);
 	if (!kind)
-		return err_set(err, MOSAIC_E_UNSUPPORTED, "%s: has plugin kind %u, which this "
-			       "version of Mosaic does not support",
+		return err_set(err, MOSAIC_E_UNSUPPORTED,
+			"%s: the file has plugin kind %u, which this version of Mosaic does not "
+			"support",
 			       file, p->kind);
 	if (!is_taken(p->kind_major, kind->major, p->kind_minor_needed, kind->last_0))
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
-			       "%s: built for %s interface %u.%u, this host has %u.%u: the major "
-			       "versions differ", file, kind->name, p->kind_major, p->kind_minor,
+			       "%s: the plugin was built for %s interface %u.%u, this host has "
+			       "%u.%u: the major versions differ",
+			       file, kind->name, p->kind_major, p->kind_minor,
 			       kind->major, kind->minor);
 	if (p->kind_major == kind->major && p->kind_minor_needed > kind->minor)
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
-			       "%s: needs a host with %s interface %u.%u, this one has %u.%u", file,
+			       "%s: the plugin needs a host with %s interface %u.%u, this one has "
+			       "%u.%u", file,
 			       kind->name, p->kind_major, p->kind_minor_needed, kind->major,
 			       kind->minor);
 	if (p->struct_size >= sizeof(*p) && p->n_needs > 0 && (!p->needs || p->n_needs > NEEDS_MAX))
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: its table of requirements is invalid (%u entries)",
+			       "%s: the plugin's table of requirements is invalid (%u entries)",
 			       file, p->n_needs);
 	if (p->flags != 0)
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
-			       "%s: sets flags that this host does not know (0x%x)", file,
+			       "%s: the plugin sets flags that this host does not know (0x%x)",
+			       file,
 			       p->flags);
 	return 0;
 }
@@ -81,11 +86,12 @@ static int check_identity(const struct mosaic_plugin *p, const char *file, const
 
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
 		if (!texts[i].value || texts[i].value[0] == '\0')
-			return err_set(err, MOSAIC_E_INVAL, "%s: its descriptor has no %s", file,
+			return err_set(err, MOSAIC_E_INVAL,
+				"%s: the plugin's descriptor has no %s", file,
 				       texts[i].what);
 	if (name && strcmp(name, p->name) != 0)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: declares the name \"%s\", so its file must be named "
+			       "%s: the plugin declares the name \"%s\", so its file must be named "
 			       "%s.so", file,
 			       p->name, p->name);
 	return 0;
@@ -101,7 +107,8 @@ static bool has(const struct loaded_plugin *plugin, const struct kind_member *me
 static int lacks(const char *file, const struct kind *kind, const struct kind_member *member,
 		 struct mosaic_error *err)
 {
-	return err_set(err, MOSAIC_E_INVAL, "%s: lacks the operation %s, which every %s needs",
+	return err_set(err, MOSAIC_E_INVAL, "%s: the plugin lacks the operation %s, which every %s "
+					    "needs",
 		       file, member->name, kind->name);
 }
 
@@ -126,11 +133,12 @@ static int copy_ops(struct loaded_plugin *out, const char *file, struct mosaic_e
 	uint8_t *ours = (uint8_t *)&out->ops;
 	uint32_t bytes;
 	if (!out->desc.ops)
-		return err_set(err, MOSAIC_E_INVAL, "%s: has no table of operations", file);
+		return err_set(err, MOSAIC_E_INVAL, "%s: the plugin has no table of operations",
+						    file);
 	memcpy(&bytes, out->desc.ops, sizeof(bytes));
 	if (bytes == 0)
-		return err_set(err, MOSAIC_E_INVAL, "%s: its table of operations has no size: set "
-			       ".struct_size = sizeof(ops)", file);
+		return err_set(err, MOSAIC_E_INVAL, "%s: the plugin's table of operations has no "
+						    "size: set .struct_size = sizeof(ops)", file);
 	memset(&out->ops, 0, sizeof(out->ops));
 	memcpy(ours, out->desc.ops, bytes < kind->ops_bytes ? bytes : kind->ops_bytes);
 	for (uint32_t i = 0; i < kind->n_members; i++)

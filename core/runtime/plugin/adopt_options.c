@@ -23,9 +23,11 @@ static int check_option(const struct mosaic_plugin *p, const struct mosaic_optio
 {
 	size_t bytes = value_bytes(o->type);
 	if (!o->name || o->name[0] == '\0')
-		return err_set(err, MOSAIC_E_INVAL, "%s: an option has no name", file);
+		return err_set(err, MOSAIC_E_INVAL, "%s: an option of the plugin has no name",
+						    file);
 	if (strcmp(o->name, "plugin") == 0)
-		return err_set(err, MOSAIC_E_INVAL, "%s: no option may be called \"plugin\"", file);
+		return err_set(err, MOSAIC_E_INVAL, "%s: no option of a plugin may be called "
+						    "\"plugin\"", file);
 	if (bytes == 0)
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
 			       "%s: option %s has type %u, which this version of Mosaic does not "
@@ -91,8 +93,8 @@ int plugin_adopt_options(struct loaded_plugin *plugin, const char *file, struct 
 	if (!p->options || p->n_options > OPTIONS_MAX || p->options_size > OPTIONS_BYTES_MAX ||
 	    bytes < ROW_BYTES || bytes > ROW_BYTES_MAX || bytes % sizeof(void *) != 0)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: its option table is invalid (%u rows of %zu bytes for %u bytes "
-			       "of options)",
+			       "%s: the plugin's option table is invalid (%u rows of %zu bytes for "
+			       "%u bytes of options)",
 			       file, p->n_options, bytes, p->options_size);
 	fit_rows(plugin, bytes);
 	for (uint32_t i = 0; i < p->n_options; i++) {

@@ -196,7 +196,8 @@ void compose_check_failover(const struct composition *c, const char *where,
 	if (!is_there(c->replication)) {
 		problems_add(problems, where,
 			     "automatic failover needs a replication plugin with the capability "
-			     "SET: add a synchronous one in \"replication\"");
+			     "SET (support for an in-sync set): add a synchronous plugin in "
+			     "\"replication\"");
 		return;
 	}
 	const struct loaded_plugin *plugin = c->replication->plugin;
@@ -204,7 +205,8 @@ void compose_check_failover(const struct composition *c, const char *where,
 	if (!offers(c->replication, MOSAIC_REPLICATION_CAP_SET))
 		problems_add(problems, where,
 			     "automatic failover needs a replication plugin with the capability "
-			     "SET, and %s does not have it: choose a synchronous plugin",
+			     "SET (support for an in-sync set), and %s does not have it: choose a "
+			     "synchronous plugin",
 			     plugin->desc.name);
 	else if (!offers(c->replication, MOSAIC_REPLICATION_CAP_ACKABLE) ||
 		 !offers(c->replication, MOSAIC_REPLICATION_CAP_VISIBLE) || !ops->status ||

@@ -75,7 +75,7 @@ static void look(struct mosaic_timer *timer)
 		e->was_named = true;
 		LOG_WARN(g->host, "plugin_is_silent",
 			 "waits_for=%s request=%s seconds=%u text=\"the plugin has not completed "
-			 "this request; the broker continues when it does\"",
+			 "this request; the broker continues when the plugin completes it\"",
 			 e->who->desc.name, e->what, (unsigned)((now - e->since_ns) / SECOND_NS));
 	}
 	if (!list_empty(&g->asked))
@@ -268,7 +268,8 @@ static bool zero_means_pending(struct errand *e, const struct mosaic_req *copy)
 	g->zero_means_pending = true;
 	LOG_INFO(g->host, "plugin_returns_zero",
 		 "name=%s request=%s text=\"the plugin returns 0 for requests that it completes "
-		 "later, as in ABI 0. This is supported, but it should return MOSAIC_PENDING\"",
+		 "later, as in ABI 0. This is supported, but the plugin should return "
+		 "MOSAIC_PENDING\"",
 		 e->who->desc.name, e->what);
 	return true;
 }

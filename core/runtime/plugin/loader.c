@@ -72,11 +72,11 @@ static int check_place(const char *file, struct stat *st, struct mosaic_error *e
 		rc = err_set_os(err, errno == ENOENT ? MOSAIC_E_NOTFOUND : MOSAIC_E_IO, errno, "%s",
 				file);
 	else if (!S_ISREG(st->st_mode))
-		rc = err_set(err, MOSAIC_E_INVAL, "%s: is not a regular file", file);
+		rc = err_set(err, MOSAIC_E_INVAL, "%s: the path is not a regular file", file);
 	else if ((st->st_mode & S_IWOTH) != 0)
 		rc = err_set(err, MOSAIC_E_INVAL,
-			     "%s: not loaded because the file is world-writable: run chmod o-w on "
-			     "it", file);
+			     "%s: not loaded because the file is world-writable: run \"chmod o-w\" "
+			     "on the file", file);
 	else if (stat(folder[0] ? folder : "/", &dir) != 0)
 		rc = err_set_os(err, MOSAIC_E_IO, errno, "%s", folder);
 	else if ((dir.st_mode & S_IWOTH) != 0)
@@ -119,12 +119,13 @@ static int check_complete(const char *file, const struct stat *st, struct mosaic
 	close(fd);
 	if (needed == 0)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: is not a shared object for this machine's architecture",
+			       "%s: the file is not a shared object for this machine's "
+			       "architecture",
 			       file);
 	if (needed > (uint64_t)st->st_size)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: is truncated: it has %lld bytes, fewer than its ELF headers "
-			       "specify",
+			       "%s: the file is truncated: it has %lld bytes, fewer than its ELF "
+			       "headers specify",
 			       file, (long long)st->st_size);
 	return 0;
 }
@@ -133,7 +134,8 @@ int loader_check(const char *file, struct mosaic_error *err)
 {
 	struct stat st;
 	if (file[0] != '/')
-		return err_set(err, MOSAIC_E_INVAL, "%s: is not an absolute path", file);
+		return err_set(err, MOSAIC_E_INVAL, "%s: the plugin path is not an absolute path",
+						    file);
 	int rc = check_place(file, &st, err);
 	return rc == 0 ? check_complete(file, &st, err) : rc;
 }
@@ -150,13 +152,14 @@ int loader_open(const char *file, const struct mosaic_plugin **out, struct mosai
 	lt_dlhandle handle = lt_dlopen(file);
 	if (!handle) {
 		why = dlerror();
-		return err_set(err, MOSAIC_E_INVAL, "%s: cannot be loaded: %s", file,
+		return err_set(err, MOSAIC_E_INVAL, "%s: the plugin cannot be loaded: %s", file,
 			       why ? why : lt_dlerror());
 	}
 	lt_dlmakeresident(handle);
 	*out = lt_dlsym(handle, "mosaic_plugin");
 	if (!*out)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s: is not a plugin: it does not export mosaic_plugin", file);
+			       "%s: the file is not a plugin: it does not export mosaic_plugin",
+			       file);
 	return 0;
 }

@@ -109,10 +109,12 @@ int probe_run(const char *what, probe_fn fn, void *ctx, struct buf *out, struct 
 	struct buf in = BUF_INIT;
 	int ends[2], rc;
 	if (pipe2(ends, O_CLOEXEC) != 0)
-		return err_set_os(err, MOSAIC_E_IO, errno, "cannot create a pipe");
+		return err_set_os(err, MOSAIC_E_IO, errno,
+			"cannot create a pipe for the process that test-loads plugins");
 	pid_t pid = fork();
 	if (pid < 0) {
-		rc = err_set_os(err, MOSAIC_E_IO, errno, "cannot start a process");
+		rc = err_set_os(err, MOSAIC_E_IO, errno,
+			"cannot start a process to test-load plugins");
 		close(ends[0]);
 		close(ends[1]);
 		return rc;

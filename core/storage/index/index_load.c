@@ -105,7 +105,7 @@ static void look_at_files(struct index *ix)
 		ix->ops->stream_info(file->stream, &info);
 		if (info.end != index_bytes(&ix->shape)) {
 			forget_from(ix, ix->step_at,
-				    "the file size does not match the configuration");
+				    "the index file size does not match the configuration");
 			break;
 		}
 		int rc = cursor_get(&ix->cursor, file->stream, 0, INDEX_HEADER_BYTES,
@@ -117,7 +117,7 @@ static void look_at_files(struct index *ix)
 		bool is_last = ix->step_at + 1 == ix->n_files;
 		if (!is_believed(ix, file) ||
 		    (!is_last && file->header.count < ix->shape.entries)) {
-			forget_from(ix, ix->step_at, "the file may be incomplete");
+			forget_from(ix, ix->step_at, "the index file may be incomplete");
 			break;
 		}
 	}
@@ -145,7 +145,7 @@ static void confirm_last(struct index *ix)
 			return;
 		if (rc != 0 || m.phys_offset < 0 || m.store_ms != file->header.end_ms) {
 			forget_from(ix, ix->n_files - 1,
-				    "the file belongs to a different commit log");
+				    "the index file belongs to a different commit log");
 			next_step(ix, confirm_last);
 			return;
 		}
@@ -283,7 +283,7 @@ static void load_again(struct index *ix)
 	if (ix->is_rebuilt) {
 		ix->tail = NULL;
 		ix->state = INDEX_LOOKING;
-		forget_from(ix, ix->n_files - 1, "the file has damaged entries");
+		forget_from(ix, ix->n_files - 1, "the index file has damaged entries");
 		next_step(ix, confirm_last);
 		return;
 	}

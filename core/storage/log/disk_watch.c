@@ -23,8 +23,8 @@ void disk_watch_take(struct retention *r, const struct mosaic_space *space)
 		       r->used_percent > (uint64_t)r->config.stop_percent;
 	if (is_full != r->is_full && is_full)
 		LOG_ERROR(r->log->host, "disk_full",
-			  "used=%u%% limit=%" PRId64 "%% text=\"disk usage is above "
-			  "retention.diskStop: sends are rejected until space is freed\"",
+			  "used=%u%% limit=%" PRId64 "%% text=\"disk usage is above the limit "
+			  "'retention.diskStop': sends are rejected until space is freed\"",
 			  r->used_percent, r->config.stop_percent);
 	else if (is_full != r->is_full)
 		LOG_INFO(r->log->host, "disk_ok", "used=%u%% text=\"sends are accepted again\"",

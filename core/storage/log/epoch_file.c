@@ -63,7 +63,8 @@ static void epochs_loaded(struct mosaic_req *req)
 	}
 	if (rc == MOSAIC_E_CORRUPT && !f->is_backup) {
 		LOG_WARN(host_of(f), "document_damaged", "name=" EPOCH_DOC
-			 " reason=\"%s\" text=\"using the backup of this file\"", f->err.text);
+			 " reason=\"%s\" text=\"the epoch file cannot be used, so the broker uses "
+			 "its backup\"", f->err.text);
 		f->is_backup = true;
 		load(f);
 		return;
@@ -150,8 +151,8 @@ void epoch_file_add(struct epoch_file *f, uint32_t number, uint64_t start, struc
 	(void)epochs_trim(&f->next, log_begin(f->log));
 	int rc = epochs_add(&f->next, number, start);
 	if (rc != 0) {
-		ended(f, err_set(&f->err, rc, "epoch %u at offset %" PRIu64 " cannot follow the "
-				 "last recorded epoch",
+		ended(f, err_set(&f->err, rc, "replication epoch %u at commit log offset "
+					      "%" PRIu64 " cannot follow the last recorded epoch",
 				 number, start));
 		return;
 	}

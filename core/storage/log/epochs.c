@@ -66,17 +66,19 @@ static int parse(struct epochs *e, struct mosaic_slice text, struct mosaic_error
 	struct mosaic_slice line;
 	if (!take_number(&text, &n) || !take_number(&text, &crc))
 		return err_set(err, MOSAIC_E_CORRUPT,
-			       "the file must begin with the number of epochs and a checksum");
+			       "the epoch file must begin with the number of epochs and a "
+			       "checksum");
 	if (crc != (int64_t)(hash_crc32(text.ptr, text.len) & INT32_MAX))
-		return err_set(err, MOSAIC_E_CORRUPT, "the checksum does not match the epochs");
+		return err_set(err, MOSAIC_E_CORRUPT, "the checksum in the epoch file does not "
+						      "match the listed epochs");
 	while (take_line(&text, &line))
 		if (!take_epoch(e, line))
 			return err_set(err, MOSAIC_E_CORRUPT,
 				       "\"%.*s\" is not a valid epoch, or is out of order",
 				       SLICE_ARG(line));
 	if (text.len > 0 || n != e->n)
-		return err_set(err, MOSAIC_E_CORRUPT, "the file has %u epochs, but its header "
-			       "specifies %" PRId64, e->n, n);
+		return err_set(err, MOSAIC_E_CORRUPT, "the epoch file has %u epochs, but its "
+						      "header specifies %" PRId64, e->n, n);
 	return 0;
 }
 

@@ -7,27 +7,27 @@
 
 static const struct mosaic_option of_retention[] = {
 	{ "time", VALUE_MS, VALUE_LIVE, RE(time_ms), "72h", "0s", NULL, NULL,
-	  "Deletes a segment this long after its last write, during the hours in \"at\" "
-	  "(fileReservedTime). 0s disables deletion by age" },
+	  "Deletes a commit log segment when this time has passed since its last write, during the "
+	  "hours given by the option \"at\" (fileReservedTime). 0s disables deletion by age" },
 	{ "at", MOSAIC_T_STRING, VALUE_LIVE, RE(at), "04", NULL, NULL, NULL,
 	  "Hours of the day, in local time, at which expired segments are deleted, such as \"04\" "
 	  "or \"02;14\" (deleteWhen). \"*\" means any time" },
 	{ "size", MOSAIC_T_SIZE, VALUE_RELOAD, RE(size_bytes), "0", NULL, NULL, NULL,
-	  "Maximum size of the commit log. Above it, the oldest segments are deleted regardless of "
-	  "age. 0 means no limit" },
+	  "Maximum size of the commit log. Above this size, the oldest segments are deleted "
+	  "regardless of age. 0 means no limit" },
 	{ "diskClean", MOSAIC_T_INT, VALUE_LIVE, RE(clean_percent), "75", "0", "99", NULL,
 	  "Disk usage in percent above which expired segments are deleted at any hour "
-	  "(diskMaxUsedSpaceRatio). 0 disables this" },
+	  "(diskMaxUsedSpaceRatio). 0 disables this rule" },
 	{ "diskForce", MOSAIC_T_INT, VALUE_LIVE, RE(force_percent), "85", "0", "99", NULL,
 	  "Disk usage in percent above which the oldest segments are deleted regardless of age "
-	  "(diskSpaceCleanForciblyRatio). 0 disables this" },
+	  "(diskSpaceCleanForciblyRatio). 0 disables this rule" },
 	{ "diskStop", MOSAIC_T_INT, VALUE_LIVE, RE(stop_percent), "90", "0", "99", NULL,
 	  "Disk usage in percent above which sends are rejected (diskSpaceWarningLevelRatio). 0 "
-	  "disables this" },
+	  "disables this rule" },
 	{ "keepUnconsumed", MOSAIC_T_BOOL, VALUE_RELOAD, RE(keep_unconsumed), "false", NULL, NULL,
 	  NULL,
 	  "Keeps a segment until every group with committed offsets for a topic has consumed that "
-	  "topic's messages in it. This overrides all other retention rules" },
+	  "topic's messages in the segment. This option overrides all other retention rules" },
 	{ "interval", MOSAIC_T_DURATION, 0, RE(interval_ns), "10s", "100ms", "1h", NULL,
 	  "Time between retention checks (cleanResourceInterval). The first check runs six "
 	  "intervals after startup" },

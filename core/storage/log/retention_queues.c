@@ -172,7 +172,8 @@ static enum retention_result hold_for(struct retention *r, struct queue *q)
 		return end_held(r, q, "the topic has a longer retention time");
 	if (by_group && unit.phys_offset < r->next)
 		return end_held(r, q,
-				by_delay ? "it holds delayed messages that are still pending"
+				by_delay ? "the segment holds delayed messages that are still "
+					   "pending"
 					 : "a consumer group has not consumed its messages");
 	return RETENTION_DONE;
 }
@@ -200,7 +201,8 @@ enum retention_result retention_ask(struct retention *r)
 		return RETENTION_WAITS;
 	}
 	const struct queue *q = queues_find(r->queues, slice_str(topic), 0);
-	return q ? end_held(r, q, "it holds messages that are still pending") : RETENTION_ENDS;
+	return q ? end_held(r, q, "the segment holds messages that are still "
+				  "pending") : RETENTION_ENDS;
 }
 
 /* ---- the queues follow ---- */

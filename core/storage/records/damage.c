@@ -46,7 +46,8 @@ bool damage_found(struct commit_log *log, struct mosaic_slice topic, int32_t que
 		  log->is_copy
 			  ? "Consumers that read from this slave stop at this message until it is "
 			    "repaired from another replica"
-			  : "It is skipped; run mosaic store verify to find other damage");
+			  : "The message is skipped; run 'mosaic store verify' to find other "
+			    "damage");
 	d->told = d->n;
 	d->told_ns = now;
 	return false;

@@ -36,16 +36,21 @@ static void tell_lost(const struct recovery *r)
 	uint64_t bytes = known > log->end ? known - log->end : 0;
 	if (was_durable)
 		LOG_ERROR(log->host, "log_lost", "end=%" PRIu64 " missing_bytes=%" PRIu64 " "
-			  "missing_messages=%" PRIu64 " newest_ms=%" PRId64 " "
-			  "durable_ms=%" PRId64 " text=\"the commit log ends before messages that "
-			  "the checkpoint records as flushed: the disk lost them or files were "
-			  "removed. The missing amounts are lower bounds from the consume queues\"",
+						 "missing_messages=%" PRIu64 " "
+						 "newest_ms=%" PRId64 " durable_ms=%" PRId64 " "
+						 "text=\"the commit log ends before messages that "
+						 "the checkpoint records as flushed: the disk lost "
+						 "the messages or files were removed. The reported "
+						 "numbers of missing bytes and messages are lower "
+						 "bounds, derived from the consume queues\"",
 			  log->end, bytes, r->units.n_cut, r->scan.latest_ms, physic_ms);
 	else if (r->units.n_cut > 0)
 		LOG_WARN(log->host, "log_shorter", "end=%" PRIu64 " missing_bytes=%" PRIu64 " "
-			 "missing_messages=%" PRIu64 " text=\"the consume queues refer to messages "
-			 "beyond the end of the commit log. The checkpoint does not record them as "
-			 "flushed; if any were acknowledged as durable, the disk lost them\"",
+						   "missing_messages=%" PRIu64 " text=\"the "
+						   "consume queues refer to messages beyond the "
+						   "end of the commit log. The checkpoint does not "
+						   "record these messages as flushed; if any were "
+						   "acknowledged as durable, the disk lost them\"",
 			 log->end, bytes, r->units.n_cut);
 }
 

@@ -75,7 +75,7 @@ static void take_for_killed(struct recovery *r)
 {
 	LOG_WARN(r->log->host, "recovery_after_kill",
 		 "at=%" PRIu64 " text=\"the commit log was not closed cleanly although the 'abort' "
-		 "file is absent; running crash recovery\"", r->scan.at);
+		 "file is absent; the broker runs crash recovery\"", r->scan.at);
 	r->found.was_clean = 0;
 	r->start.is_crash = true;
 	choose_start(r);
@@ -118,8 +118,8 @@ static bool is_end_elsewhere(const struct recovery *r)
 		"the consume queues refer to commit log offsets up to %" PRIu64 ", but the files "
 		"in the store's 'commitlog' directory end at %" PRIu64 ". If more files are "
 		"elsewhere (storePathCommitLog), list all directories in the store option "
-		"\"commitLog\". If they are lost, remove the file 'checkpoint' to start without "
-		"them. Nothing was changed", max_phys, files_end);
+		"\"commitLog\". If the files are lost, remove the file 'checkpoint' to start "
+		"without them. Nothing was changed", max_phys, files_end);
 	return true;
 }
 

@@ -158,16 +158,18 @@ static void judge_hole(struct recovery *r)
 		return;
 	if (looks_lost) {
 		LOG_WARN(r->log->host, "log_torn", "at=%" PRIu64 " next=%" PRIu64 " text=\"this "
-			 "range was never written, because of a power or disk failure. The records "
-			 "after it were not yet guaranteed durable and are also discarded\"",
+						   "range of the commit log was never written, "
+						   "because of a power or disk failure. The "
+						   "records after the range were not yet "
+						   "guaranteed durable and are also discarded\"",
 			 r->scan.at, h->next);
 		ends_here(r);
 		return;
 	}
 	LOG_ERROR(r->log->host, "log_damaged",
-		  "at=%" PRIu64 " bytes=%" PRIu64 " text=\"skipped a corrupt range of the commit "
-		  "log; the records after it are intact. Run mosaic store verify to see which "
-		  "messages are affected\"", r->scan.at, h->next - r->scan.at);
+		  "at=%" PRIu64 " bytes=%" PRIu64 " text=\"recovery skipped a corrupt range of the "
+		  "commit log; the records after the range are intact. Run 'mosaic store verify' "
+		  "to see which messages are affected\"", r->scan.at, h->next - r->scan.at);
 	uint64_t len = h->next - r->scan.at, left = commit_log_segment_left(r->log, r->scan.at);
 	damage_report(r->log, r->scan.at, len < left ? len : left, DAMAGE_CORRUPT);
 	r->scan.damaged_bytes += h->next - r->scan.at;

@@ -148,13 +148,14 @@ static bool find_route(const struct http_settings *settings, struct http_exchang
 			}
 		}
 	if (allowed == 0) {
-		http_set_text(&x->response, 404, "this path does not exist");
+		http_set_text(&x->response, 404, "the requested URL path does not exist");
 		return false;
 	}
 	const char *methods = allowed == HTTP_POST  ? "POST"
 			      : allowed == HTTP_GET ? "GET, HEAD"
 						    : "GET, HEAD, POST";
-	http_set_text(&x->response, 405, "this path accepts only these methods: %s", methods);
+	http_set_text(&x->response, 405, "the requested URL path accepts only these methods: %s",
+					 methods);
 	http_add_header(&x->response, "Allow", methods);
 	return false;
 }

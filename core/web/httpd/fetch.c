@@ -113,7 +113,7 @@ static int exchange_bytes(struct fetch_connection *c, const struct http_fetch *f
 		return status;
 	return err_set(err, MOSAIC_E_CLOSED,
 		       "%s sent no HTTP response: check that --url has the port of "
-		       "\"http.listen\", and that it begins with https if the listener has a "
+		       "\"http.listen\", and that the URL begins with https if the listener has a "
 		       "certificate",
 		       f->address);
 }

@@ -181,7 +181,7 @@ static void look_for_delay(struct mosaic_replication *r, uint64_t now)
 		 "address=%s end=%llu why=\"%s\" text=\"this slave has been behind its master for "
 		 "a minute\"",
 		 r->address, (unsigned long long)r->end,
-		 f->master.why[0] ? f->master.why : "it is still catching up");
+		 f->master.why[0] ? f->master.why : "the slave is still catching up");
 }
 
 void repl_follower_tick(struct mosaic_replication *r, uint64_t now)

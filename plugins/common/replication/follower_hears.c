@@ -21,9 +21,9 @@ static void greet_classic(struct repl_link *l)
 	l->state = REPL_LINK_COPYING;
 	if (log.n_epochs > 0) {
 		repl_master_fails(r, MOSAIC_REPLICA_STUCK,
-				  "this commit log has epochs, which an Apache RocketMQ master "
-				  "does not support: start with an empty store to replicate from "
-				  "it");
+				  "this commit log has replication epochs, which an Apache "
+				  "RocketMQ master does not support: start with an empty store to "
+				  "replicate from that master");
 		return;
 	}
 	r->end = log.end > 0 ? log.end : r->master_begin;
@@ -64,7 +64,8 @@ void repl_link_greet(struct repl_link *l)
 	if (room)
 		r->port->commit(l->conn, repl_put_hello(room, &hello));
 	else
-		repl_master_fails(r, MOSAIC_REPLICA_AWAY, "no buffer space for the handshake");
+		repl_master_fails(r, MOSAIC_REPLICA_AWAY,
+			"the connection has no buffer space for the handshake");
 }
 
 static const char *objection(const struct mosaic_replication *r, const struct repl_welcome *w)

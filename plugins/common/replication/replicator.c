@@ -134,7 +134,8 @@ int32_t repl_open(struct mosaic_replication *r, const struct mosaic_replication_
 	r->listener = (struct mosaic_listen){ .user = r, .accepted = repl_sender_accept };
 	if (rc != 0) {
 		error->code = rc;
-		snprintf(error->text, sizeof(error->text), "unknown role %u with flags %u",
+		snprintf(error->text, sizeof(error->text),
+			"the replication plugin was given the unknown role %u with flags %u",
 			 role->role, role->flags);
 		return rc;
 	}

@@ -28,14 +28,15 @@ static const char *objection(const struct repl_sender *s, const struct repl_hell
 {
 	const struct mosaic_replication_port *port = s->r->port;
 	if (strcmp(hello->group, port->group) != 0)
-		return "the master has a different broker name: check brokerName and the address";
+		return "the master has a different broker name: check the broker name and the "
+		       "master's address";
 	if (hello->replica == 0 || hello->replica >= REPL_MACHINE)
 		return "a replica id must be between 1 and 2^63";
 	if (hello->replica == port->replica)
-		return "two replicas have the same id: give each a unique id";
+		return "two replicas have the same id: give each replica a unique id";
 	if (hello->segment_bytes != log->segment_bytes)
 		return "the two commit logs have different segment sizes: set the same "
-		       "store.segment on both";
+		       "'store.segment' on both brokers";
 	if (s->r->role == MOSAIC_ROLE_MASTER && hello->epoch > s->r->epoch)
 		return "this broker is no longer the master: a newer master exists";
 	return NULL;
@@ -77,10 +78,11 @@ static void greet(struct repl_sender *s, const struct repl_hello *hello)
 		why = "too many replicas have this broker name";
 	if (!why && !takes_place(s, peer))
 		why = "a replica with this id is already connected from another machine: give each "
-			"a unique id";
+		      "replica a unique id";
 	uint8_t *room = why ? NULL : r->port->reserve(s->conn, REPL_WELCOME_MOST);
 	if (!room) {
-		refuse(s, why ? why : "no buffer space for the handshake response");
+		refuse(s, why ? why : "the connection has no buffer space for the handshake "
+				      "response");
 		return;
 	}
 	struct repl_welcome welcome = {
@@ -139,10 +141,12 @@ static void on_have(struct repl_sender *s, const struct repl_have *have)
 	if (have->epoch != s->r->epoch || !is_possible(s, have)) {
 		repl_log(s->r, MOSAIC_LOG_ERROR, "replica_wrong",
 			 "address=%s received=%llu sent=%llu end=%llu epoch=%u: the slave's commit "
-			 "log is not a copy of this one; restart the slave with an empty store",
+			 "log is not a copy of this broker's commit log; restart the slave with an "
+			 "empty store",
 			 s->address.text, (unsigned long long)have->received,
 			 (unsigned long long)s->at, (unsigned long long)s->r->end, have->epoch);
-		repl_sender_end(s, "the slave's commit log is not a copy of this one");
+		repl_sender_end(s, "the slave's commit log is not a copy of the master's commit "
+				   "log");
 		return;
 	}
 	if (s->state == REPL_SENDER_MEETING) {

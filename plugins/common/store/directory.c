@@ -50,8 +50,8 @@ static int32_t find_dir(struct mosaic_store *store)
 		if (rc != 0)
 			return store_refuse(
 				store, MOSAIC_E_IO, rc,
-				"cannot create the directory %s: %s: create it, or set \"dir\" to "
-				"another directory",
+				"cannot create the directory %s: %s: create the directory "
+				"yourself, or set \"dir\" to another directory",
 				dir, strerror(rc));
 		store->dir_fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	}
@@ -130,7 +130,7 @@ static int32_t take_lock(struct mosaic_store *store)
 		read_owner(store, owner);
 	return store_refuse(store, MOSAIC_E_IO, os_errno,
 			    "%s is in use by process %s: stop that broker, or set a different "
-			    "\"dir\" for this one",
+			    "\"dir\" for this broker",
 			    dir, owner[0] ? owner : "(unknown; run fuser on the store's lock "
 						    "file)");
 }

@@ -29,10 +29,10 @@ static int32_t check_segment(struct mosaic_store *store, const char *path, int f
 		return 1;
 	}
 	return store_refuse(store, MOSAIC_E_CORRUPT, 0,
-			    "%s/%s has %" PRIu64 " bytes, but \"segment\" is %" PRIu64 ": set "
-			    "\"segment\" to the size with which this store was written "
-			    "(mappedFileSizeCommitLog), or restore the file (extending it with "
-			    "truncate -s keeps its data)",
+			    "%s/%s has %" PRIu64 " bytes, but the option \"segment\" is "
+			    "%" PRIu64 ": set \"segment\" to the size with which this store was "
+			    "written (mappedFileSizeCommitLog), or restore the file (extending the "
+			    "file with \"truncate -s\" keeps its data)",
 			    store->options.dir, path, (uint64_t)st.st_size,
 			    store->options.segment_bytes);
 }

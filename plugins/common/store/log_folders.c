@@ -101,8 +101,9 @@ static int32_t check_links(struct mosaic_store *store)
 		if (faccessat(store->dir_fd, link, F_OK, 0) != 0)
 			status = store_refuse(store, MOSAIC_E_IO, errno,
 					      "the symbolic link %s/%s is broken: mount its disk, "
-					      "or list its directory in \"commitLog\". If the file "
-					      "is lost, delete the link", store->options.dir, link);
+					      "or list the directory of the link's target in "
+					      "\"commitLog\". If the file is lost, delete the link",
+					      store->options.dir, link);
 	}
 	free(starts.at);
 	return status;
@@ -132,7 +133,7 @@ static int32_t open_folder(struct mosaic_store *store, const char *name, size_t 
 	if (flock(fd, LOCK_EX | LOCK_NB) != 0 && errno == EWOULDBLOCK)
 		return store_refuse(store, MOSAIC_E_IO, errno,
 				    "the \"commitLog\" directory %s is listed twice or in use by "
-				    "another broker: give each broker its own", path);
+				    "another broker: give each broker its own directory", path);
 	return 0;
 }
 

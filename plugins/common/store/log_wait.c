@@ -168,7 +168,8 @@ void clog_make_failed(struct log_stream *log, const struct job *job, uint64_t st
 	}
 	if (!log->is_full)
 		store_log(store, MOSAIC_LOG_WARN, "disk_full",
-			  "no disk space for the segment at %" PRIu64 " of %s/" LOG_FOLDER, start,
+			  "there is no disk space for the segment at offset %" PRIu64 " of "
+			  "%s/" LOG_FOLDER, start,
 			  store->options.dir);
 	log->is_full = true;
 	clog_tell_room(log, 0);

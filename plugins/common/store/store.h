@@ -272,7 +272,8 @@ int32_t doc_save(struct mosaic_store *store, struct mosaic_doc *doc);
 		  NULL,                                                                            \
 		  NULL,                                                                            \
 		  "Directory of the commit log, or several separated by commas "                   \
-		  "(storePathCommitLog). By default, commitlog inside dir" },                      \
+		  "(storePathCommitLog). By default, the directory \"commitlog\" inside "          \
+		  "\"dir\"" },                                                                     \
 		{ "segment",                                                                       \
 		  MOSAIC_T_SIZE,                                                                   \
 		  0,                                                                               \

@@ -26,7 +26,8 @@
 	  "Maximum number of open connections, incoming and outgoing together. Further " \
 	  "connections are rejected" }, \
 	{ "highPending", MOSAIC_T_SIZE, 0, TCP_AT(high_pending), "1MiB", "4KiB", "1GiB", NULL, \
-	  "Unsent output of a connection above which reading from that peer pauses" }, \
+	  "Amount of unsent output on a connection above which the transport pauses reading from " \
+	  "that peer" },                                                                           \
 	{ "maxPending", MOSAIC_T_SIZE, 0, TCP_AT(max_pending), "64MiB", "64KiB", "2GiB", NULL, \
 	  "Maximum unsent output of a connection. Further output is rejected" }, \
 	{ "maxFrameMemory", MOSAIC_T_SIZE, 0, TCP_AT(max_frame_memory), "256MiB", "1MiB", NULL, \

@@ -185,7 +185,7 @@ int32_t tcp_connect_with(struct mosaic_transport *t, struct mosaic_connect *api,
 				 api->address ? api->address : "");
 	if (t->n_conns >= (uint64_t)t->options.max_connections)
 		return tcp_error(api->error, MOSAIC_E_LIMIT, 0,
-				 "the connection limit is reached (maxConnections)");
+				 "the connection limit is reached (option 'maxConnections')");
 	struct tcp_dial *d = tcp_alloc(t, sizeof(*d));
 	if (!d)
 		return tcp_error(api->error, MOSAIC_E_NOMEM, 0, "out of memory for a connection");

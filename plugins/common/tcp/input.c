@@ -36,7 +36,7 @@ static void out_of_memory(struct mosaic_conn *c)
 	struct mosaic_transport *t = c->transport;
 	tcp_log_limited(t, MOSAIC_LOG_WARN, "frame_memory_full",
 			"peer=%s bytes=%llu text=\"connection closed: the memory for partially "
-			"received frames is exhausted (maxFrameMemory)\"", c->peer.text,
+			"received frames is exhausted (option 'maxFrameMemory')\"", c->peer.text,
 			(unsigned long long)t->frame_room.used);
 	tcp_conn_end(c, MOSAIC_E_LIMIT, "out of memory for partial frames");
 }
@@ -116,7 +116,7 @@ static bool select_protocol(struct mosaic_conn *c, uint8_t first)
 	} else if (first == TLS_HANDSHAKE) {
 		tcp_log_limited(t, MOSAIC_LOG_WARN, "tls_not_configured",
 				"peer=%s text=\"connection closed: the peer uses TLS, which needs "
-				"the plugin transport-tls\"",
+				"the plugin 'transport-tls'\"",
 				c->peer.text);
 		tcp_conn_end(c, MOSAIC_E_UNSUPPORTED, "TLS is not configured");
 	} else if (c->requires_layer) {

@@ -33,8 +33,9 @@ static bool is_for_files(int fd)
 static void tell_out(struct mosaic_transport *t)
 {
 	tcp_log_limited(t, MOSAIC_LOG_ERROR, "descriptors_out",
-			"connections=%u text=\"out of file descriptors, so new connections are "
-			"rejected: raise LimitNOFILE\"",
+			"connections=%u text=\"the process is out of file descriptors, so new "
+			"connections are rejected: raise the open file limit ('LimitNOFILE' in "
+			"systemd)\"",
 			t->n_conns);
 }
 
@@ -45,8 +46,8 @@ static void admit(struct tcp_listener *l, int fd, const struct sockaddr *from)
 	tcp_address_set(&peer, from);
 	if (t->n_conns >= (uint64_t)t->options.max_connections) {
 		tcp_log_limited(t, MOSAIC_LOG_WARN, "connections_full",
-				"peer=%s maxConnections=%lld text=\"connection rejected: the limit "
-				"is reached\"", peer.text,
+				"peer=%s maxConnections=%lld text=\"connection rejected: the "
+				"connection limit is reached\"", peer.text,
 				(long long)t->options.max_connections);
 		close(fd);
 		return;

@@ -32,13 +32,15 @@ int32_t tcp_conn_options_copy(const struct mosaic_transport *t,
 	if (!MOSAIC_HAS(struct mosaic_conn_options, options, server_name) ||
 	    (options->flags & ~KNOWN_FLAGS) != 0)
 		return tcp_error(error, MOSAIC_E_UNSUPPORTED, 0,
-				 "the connection options have an unknown flag or a wrong size");
+				 "the connection options have an unknown flag or a wrong struct "
+				 "size");
 	if ((options->flags & MOSAIC_OPTION_REQUIRE_ENCRYPTION) && !t->layer)
 		return tcp_error(error, MOSAIC_E_UNSUPPORTED, 0,
 				 "encryption is required: use the plugin transport-tls");
 	if (!encode_alpn(options->alpn, out))
 		return tcp_error(error, MOSAIC_E_INVAL, 0,
-				 "each ALPN name must have 1 to 31 bytes, and the list at most 63");
+				 "each ALPN name must have 1 to 31 bytes, and the list at most 63 "
+				 "bytes");
 	const char *name = options->server_name;
 	if (name && (name[0] == '\0' || name[0] == '.' || strlen(name) >= sizeof(out->server_name)))
 		return tcp_error(error, MOSAIC_E_INVAL, 0,

@@ -113,7 +113,8 @@ int32_t tcp_create(const struct mosaic_host *host, const void *opts, struct mosa
 				 "this host does not provide the extension " MOSAIC_EXT_LIBUV);
 	if (ext->uv_version >> 16 != UV_VERSION_MAJOR)
 		return tcp_error(error, MOSAIC_E_UNSUPPORTED, 0,
-				 "the host has libuv %u, this plugin was built with %u",
+				 "Mosaic uses libuv version %u, but this plugin was built with "
+				 "libuv version %u",
 				 ext->uv_version >> 16, (unsigned)UV_VERSION_MAJOR);
 	struct mosaic_transport *t = host->alloc(host, sizeof(*t));
 	if (!t)

@@ -102,12 +102,12 @@ static void a_queue_that_is_left_to_nobody_is_shared_all_the_same(void **state)
 	struct chooser c = chooser(&counting);
 	assert_int_equal(share(&c, owners, NULL), 0);
 	assert_memory_equal(owners, even, sizeof(even));
-	assert_non_null(strstr(said, "bad_plugin plugin=lb-wrong text=\"it assigned queue 4 of "
-			       "topic T on broker B to no consumer"));
+	assert_non_null(strstr(said, "bad_plugin plugin=lb-wrong text=\"the balance plugin "
+			       "assigned queue 4 of topic T on broker B to no consumer"));
 	c = chooser(&seeing);
 	assert_int_equal(share(&c, owners, NULL), 0);
 	assert_memory_equal(owners, even, sizeof(even));
-	assert_non_null(strstr(said, "it assigned queue 2 of topic T"));
+	assert_non_null(strstr(said, "the balance plugin assigned queue 2 of topic T"));
 	assert_int_equal(share(&c, owners, NULL), 0);
 	assert_int_equal(n_said, 1);
 }
@@ -124,7 +124,8 @@ static void a_message_never_goes_to_a_queue_that_there_is_not(void **state)
 	assert_int_equal(chooser_pick(&c, key, 9, 4), 1);
 	assert_int_equal(chooser_pick(&c, key, 10, 4), 2);
 	assert_int_equal(n_said, 1);
-	assert_non_null(strstr(said, "plugin=lb-wrong text=\"it chose queue 4 of 4"));
+	assert_non_null(strstr(said, "plugin=lb-wrong text=\"the balance plugin chose "
+			       "queue 4 of 4"));
 	c = chooser(&seeing);
 	assert_true(chooser_sees(&c));
 	assert_int_equal(chooser_choose(&c, &(struct mosaic_choice){ .n_queues = 4, .sequence = 7 },

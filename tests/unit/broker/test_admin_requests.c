@@ -484,7 +484,7 @@ static void runtime_info_says_why_sends_are_refused(void **state)
 	rig_send(&r, c, "T", 0, "", "x");
 	assert_read_only(&r, c, "");
 	r.log->retention.is_full = true;
-	assert_read_only(&r, c, "disk usage is above retention.diskStop");
+	assert_read_only(&r, c, "disk usage is above the limit 'retention.diskStop'");
 	r.log->retention.is_full = false;
 	err_set(&err, MOSAIC_E_IO, "fsync of the log failed: EIO");
 	log_fail(r.log, &err);

@@ -464,7 +464,8 @@ static void a_log_that_is_full_of_timers_is_not_copied_round_and_round(void **st
 	after(60000, "");
 	assert_in_range(log_end(w.r.log), 2 * bytes, 3 * bytes);
 	assert_int_equal(pending(), 1000);
-	assert_true(fake_host_logged(&w.r.host, "it holds messages that are still pending"));
+	assert_true(fake_host_logged(&w.r.host,
+				     "the segment holds messages that are still pending"));
 }
 
 /* Of 10 KB each, until they are refused. */

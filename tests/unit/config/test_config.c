@@ -371,7 +371,7 @@ static void shapes_that_make_no_sense_are_refused(void **state)
 			"c.json:1: broker: is configured, but \"roles\" does not include it\n");
 	assert_problems(f, "{ \"namesrv\": { \"transport\": { \"listen\": \"0.0.0.0:1\" } } }",
 			"c.json:1: namesrv.transport.listen: is not allowed here: set "
-			"namesrv.listen instead\n");
+			"\"namesrv.listen\" instead\n");
 	assert_problems(f, "{ \"broker\": { \"name\": \"a b\", \"id\": 1 } }",
 			"c.json:1: broker.name: must be 1 to 127 letters, digits and any of -_.%|, "
 			"not \"a b\"\n"

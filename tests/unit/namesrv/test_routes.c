@@ -297,7 +297,8 @@ static void bounds_of_brokers_and_topics_are_told_and_change_nothing(void **stat
 	struct fake_frame frame = REG(&f, .name = "b2", .addr = "h:10", .topics = "T8 T9");
 	assert_int_equal(frame.header.code, RES_SYSTEM_ERROR);
 	assert_text(frame.header.remark,
-		    "the NameServer has reached its limit of 10 brokers (namesrv.maxBrokers)");
+		    "the NameServer has reached its limit of 10 brokers "
+		    "(option \"namesrv.maxBrokers\")");
 	assert_int_equal(route_code(&f, "T8"), RES_TOPIC_NOT_EXIST);
 	for (int i = 0; i < 19999; i++)
 		buf_printf(&topics, "X%d ", i);
@@ -305,7 +306,7 @@ static void bounds_of_brokers_and_topics_are_told_and_change_nothing(void **stat
 	assert_int_equal(frame.header.code, RES_SYSTEM_ERROR);
 	assert_text(frame.header.remark,
 		    "cannot register 19999 new topics of broker b1: the NameServer has 2 of at "
-		    "most 20000 (namesrv.maxTopics)");
+		    "most 20000 (option \"namesrv.maxTopics\")");
 	assert_int_equal(route_code(&f, "X1"), RES_TOPIC_NOT_EXIST);
 	assert_true(fake_host_logged(&f.host, "warn registration_refused"));
 	buf_free(&topics);

@@ -139,7 +139,7 @@ static void rows_of_options_may_be_longer(void **state)
 	plugin_instance_free(&place);
 	plugin_release(&loaded);
 	plugin.option_bytes = 56;
-	assert_refused(&plugin, "its option table is invalid (2 rows of 56 bytes");
+	assert_refused(&plugin, "the plugin's option table is invalid (2 rows of 56 bytes");
 }
 
 static void either_pair_of_a_balancer_must_be_whole(void **state)
@@ -169,7 +169,7 @@ static void a_table_of_needs_is_looked_at(void **state)
 	(void)state;
 	plugin.struct_size = sizeof(plugin);
 	plugin.n_needs = 1;
-	assert_refused(&plugin, "its table of requirements is invalid");
+	assert_refused(&plugin, "the plugin's table of requirements is invalid");
 }
 
 int main(void)

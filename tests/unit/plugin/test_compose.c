@@ -199,10 +199,11 @@ static void failover_needs_an_in_sync_set_and_a_lasting_store(void **state)
 	put(&s, MOSAIC_REPLICATION, "boaster", MOSAIC_REPLICATION_CAP_SET, 0);
 	compose_check_failover(&s.composition, "incomplete", &problems);
 	assert_string_equal(problems_text(&problems),
-		"none: automatic failover needs a replication plugin with the capability SET: add "
-		"a synchronous one in \"replication\"\n"
-		"old: automatic failover needs a replication plugin with the capability SET, and "
-		"copier does not have it: choose a synchronous plugin\n"
+		"none: automatic failover needs a replication plugin with the capability SET "
+		"(support for an in-sync set): add a synchronous plugin in \"replication\"\n"
+		"old: automatic failover needs a replication plugin with the capability SET "
+		"(support for an in-sync set), and copier does not have it: choose "
+		"a synchronous plugin\n"
 		"old: automatic failover needs a store that keeps its data when the broker changes "
 		"its role; volatile does not\n"
 		"incomplete: boaster declares the capability SET, but lacks one of the "

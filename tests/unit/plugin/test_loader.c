@@ -76,7 +76,7 @@ static void every_bad_plugin_is_refused_with_its_reason(void **state)
 		{ "lacks-operation", "lacks the operation allocate, which every balance needs" },
 		{ "wrong-name", "declares the name \"something-else\", so its file must be named "
 		  "something-else.so" },
-		{ "no-license", "its descriptor has no license" },
+		{ "no-license", "the plugin's descriptor has no license" },
 		{ "unknown-flags", "sets flags that this host does not know (0x10)" },
 		{ "bad-default", "the default of option number must be at most 10, not 12" },
 		{ "outside-option", "the offset of option number is outside the options struct" },

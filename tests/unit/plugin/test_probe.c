@@ -44,7 +44,7 @@ static void brings_the_error_home(void **state)
 	struct buf out = BUF_INIT;
 	(void)state;
 	assert_int_equal(probe("no-license", &out, &err), MOSAIC_E_INVAL);
-	assert_non_null(strstr(err.text, "its descriptor has no license"));
+	assert_non_null(strstr(err.text, "the plugin's descriptor has no license"));
 	assert_int_equal(out.len, 0);
 	buf_free(&out);
 }
