@@ -110,8 +110,8 @@ void durable_check(const char *what)
 				     what);
 		/* Bytes that are in no file as they came are encrypted or compressed. */
 		if (nftw(".", has_mark, 16, FTW_PHYS) == 1)
-			trial_broken("%s succeeded, but its bytes are in a file that was not "
-				     "synced after they were written", what);
+			trial_broken("%s succeeded, but the plugin did not sync the file after "
+				     "writing the data to that file", what);
 	}
 	wanted = 0;
 }

@@ -86,8 +86,9 @@ static int32_t on_core(const struct mosaic_host *host)
 static struct mosaic_kit *self_on_core(const struct mosaic_host *host)
 {
 	if (!on_core(host))
-		blame(self(host), "called a [core] host function from another thread; such "
-				  "functions may be called only on the core thread");
+		blame(self(host), "the plugin called a host function marked [core] from another "
+				  "thread; such functions may be called only on the core thread "
+				  "(the broker's event loop)");
 	return self(host);
 }
 
@@ -136,9 +137,10 @@ static void timer_start(const struct mosaic_host *host, struct mosaic_timer *tim
 	struct mosaic_kit *k = self(host);
 	timer_stop(host, timer);
 	if (!timer->fire || k->n_timers == TIMERS_MAX) {
-		blame(k, timer->fire ? "started more than 256 timers, which is the kit's limit"
-				     : "started a timer without a fire() callback; the callback "
-				       "is required");
+		blame(k, timer->fire ? "the plugin started more than 256 timers, which is the "
+				       "limit of mosaic-plugin-kit"
+				     : "the plugin started a timer without a fire() callback; the "
+				       "callback is required");
 		return;
 	}
 	timer->due_ns = now(host) + delay_ns;
@@ -166,8 +168,8 @@ static void post(const struct mosaic_host *host, struct mosaic_req *req)
 	while (other && other != req)
 		other = other->next;
 	if (other) {
-		blame_for(k, "BASE-03", "completed a request twice; each request must complete "
-					"exactly once");
+		blame_for(k, "BASE-03", "the plugin completed a request twice; each request must "
+					"complete exactly once");
 	} else {
 		req->next = NULL;
 		*k->posted_tail = req;
@@ -226,8 +228,8 @@ static void release(const struct mosaic_host *host, void *block)
 		uintptr_t timer = (uintptr_t)k->timers[i].timer;
 		if (timer >= (uintptr_t)block && timer < (uintptr_t)block + head->size) {
 			if (k->timers[i].timer->due_ns == k->timers[i].at_ns)
-				blame(k, "freed a running timer; a timer must be stopped before "
-					 "its memory is freed");
+				blame(k, "the plugin freed a running timer; a timer must be "
+					 "stopped before its memory is freed");
 			timer_take(k, i--);
 		}
 	}
@@ -236,7 +238,7 @@ static void release(const struct mosaic_host *host, void *block)
 	k->n_bytes -= head->size;
 	pthread_mutex_unlock(&k->mutex);
 	if (((uint8_t *)block)[head->size] != FILLING)
-		blame(k, "wrote past the end of a host->alloc() block");
+		blame(k, "the plugin wrote past the end of a host->alloc() block");
 	memset(block, FILLING, head->size);
 	__asm__ volatile("" : : "r"(block) : "memory"); /* or the compiler leaves the filling out */
 	free(head);
@@ -255,12 +257,14 @@ static void watermark(const struct mosaic_host *host, uint32_t which, uint64_t u
 	struct mosaic_kit *k = self(host);
 	pthread_mutex_lock(&k->mutex);
 	if (which >= WATERMARKS)
-		blame(k, "published an unknown watermark; host->watermark() accepts only the "
-			 "watermarks that the plugin API defines");
+		blame(k, "the plugin published an unknown watermark (a named commit log offset, "
+			 "such as MOSAIC_DURABLE); host->watermark() accepts only the watermarks "
+			 "that the plugin API defines");
 	else if (upto > k->upto[which])
 		k->upto[which] = upto;
 	else if (upto < k->upto[which] && which == MOSAIC_DURABLE)
-		blame_for(k, "FLUSH-01", "published a watermark lower than the previous one; a "
+		blame_for(k, "FLUSH-01", "the plugin published a watermark (a commit log offset, "
+					 "such as MOSAIC_DURABLE) lower than the previous one; a "
 					 "watermark must never decrease");
 	pthread_mutex_unlock(&k->mutex);
 }
@@ -268,8 +272,9 @@ static void watermark(const struct mosaic_host *host, uint32_t which, uint64_t u
 static void promise(const struct mosaic_host *host, uint32_t which, uint32_t state)
 {
 	if (which >= WATERMARKS || state > MOSAIC_PROMISE_BROKEN)
-		blame(self(host), "passed an unknown watermark or state to promise(); only the "
-				  "values that the plugin API defines are allowed");
+		blame(self(host), "the plugin passed an unknown watermark or state to promise(); "
+				  "the arguments must be a watermark constant, such as "
+				  "MOSAIC_DURABLE, and a MOSAIC_PROMISE_* constant");
 }
 
 static void fail(const struct mosaic_host *host, const struct mosaic_error *error)
@@ -279,7 +284,8 @@ static void fail(const struct mosaic_host *host, const struct mosaic_error *erro
 	pthread_mutex_lock(&k->mutex);
 	k->n_failures++;
 	if (!memchr(error->text, 0, sizeof(error->text)) || !error->text[0])
-		blame(k, "called fail() without an error text; the text must describe the failure");
+		blame(k, "the plugin called fail() without an error text; the text must describe "
+			 "the failure");
 	pthread_mutex_unlock(&k->mutex);
 }
 

@@ -96,8 +96,8 @@ static void judge(int status, struct trial_outcome *o)
 	o->verdict = BROKEN;
 	if (o->has_hung) {
 		snprintf(o->why, sizeof(o->why),
-			 "a call into the plugin did not return; if it is only slow, raise "
-			 "--timeout");
+			 "a call into the plugin did not return; if the plugin is only slow, "
+			 "raise --timeout");
 	} else if (WIFSIGNALED(status)) {
 		snprintf(o->why, sizeof(o->why), "the plugin terminated the process with a signal "
 						 "(%s); a plugin must not crash",

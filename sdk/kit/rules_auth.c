@@ -74,7 +74,8 @@ static void must_manage(struct auth_trial *p, uint32_t operation, const char *na
 	if (!p->ops->manage)
 		trial_skip("not tested because the plugin has no manage() function");
 	if (!manage(p, operation, name, body))
-		trial_skip("not tested because operation %u of manage() failed: %s", operation,
+		trial_skip("not tested because the plugin's manage() function failed for "
+			   "operation code %u: %s", operation,
 			   p->error.text);
 }
 
@@ -209,10 +210,13 @@ static void refuse_damaged(struct auth_trial *p, uint32_t method, char *proof)
 {
 	for (size_t len = 0; len < strlen(proof); len++)
 		if (accepts_proof(p, method, p->user, slice(proof, len)))
-			trial_broken("identify() accepted the first %zu bytes of a proof", len);
+			trial_broken("identify() accepted the first %zu bytes of a proof (a "
+				     "signature or password); a truncated proof must be refused",
+				     len);
 	proof[0] ^= 1;
 	if (accepts_proof(p, method, p->user, slice_str(proof)))
-		trial_broken("identify() accepted a proof with a wrong byte");
+		trial_broken("identify() accepted a proof with a wrong byte; a signature or "
+			     "password must match exactly");
 }
 
 static void wrong_credentials_are_refused(const struct trial *t)
@@ -227,8 +231,10 @@ static void wrong_credentials_are_refused(const struct trial *t)
 		for (size_t i = 0; i < ARRAY_LEN(texts); i++)
 			if (accepts_proof(&p, method, texts[i], slice_str(SECRET)) ||
 			    (p.user && accepts_proof(&p, method, p.user, slice_str(texts[i]))))
-				trial_broken("identify() accepted an unknown user or an invalid "
-					     "proof");
+				trial_broken(
+					     "identify() accepted an unknown user or an invalid "
+					     "proof (a signature or password); both must be "
+					     "refused");
 	if (sign(&p, &signing))
 		refuse_damaged(&p, MOSAIC_LOGIN_SIGNATURE, signing.signature);
 	if (p.user)
@@ -242,15 +248,19 @@ static void a_signature_covers_its_user_and_bytes(const struct trial *t)
 	struct mosaic_signing signing;
 	start(&p, t);
 	if (!sign(&p, &signing))
-		trial_skip("not tested because the plugin cannot sign; if it has sign(), set "
-			   "MOSAIC_KIT_USER to the name of an existing user");
+		trial_skip("not tested because the plugin cannot sign; if the plugin has sign(), "
+			   "set the environment variable MOSAIC_KIT_USER to the name of an "
+			   "existing user");
 	struct mosaic_slice proof = slice_str(signing.signature);
 	for (size_t split = 0; split <= strlen(MESSAGE); split++)
 		if (!accepts(&p, MOSAIC_LOGIN_SIGNATURE, p.user, proof, MESSAGE, split))
-			trial_broken("identify() refused a signature from sign() when the first "
-				     "piece had %zu bytes", split);
+			trial_broken("identify() refused a signature from sign() when the signed "
+				     "data was passed in pieces and the first piece had %zu "
+				     "bytes; the result must not depend on how the data is split",
+				     split);
 	if (accepts(&p, MOSAIC_LOGIN_SIGNATURE, p.user, proof, MESSAGE "!", strlen(MESSAGE)))
-		trial_broken("identify() accepted a signature for different bytes");
+		trial_broken("identify() accepted a signature for different bytes than those that "
+			     "were signed; a signature must be refused if the request was altered");
 	manage(&p, MOSAIC_MANAGE_CREATE_USER, "kit-other", "{\"password\":\"another secret\"}");
 	if (accepts_proof(&p, MOSAIC_LOGIN_SIGNATURE, "kit-other", proof))
 		trial_broken("identify() accepted one user's signature for another user");
@@ -282,9 +292,12 @@ static void decisions_are_stable_and_do_not_allocate(const struct trial *t)
 	bool first = allows(&p, p.user);
 	for (int i = 0; i < 100; i++)
 		if (allows_with(&p, p.user, reason, i % 2 ? sizeof(reason) : 0) != first)
-			trial_broken("allows() gave different verdicts for the same question");
+			trial_broken("allows() gave different verdicts for the same question (the "
+				     "same user, resource and action); repeated calls must return "
+				     "the same result");
 	if (mosaic_kit_allocs(p.kit) + faults_seen(FAULT_MALLOC) != before)
-		trial_broken("allows() allocated memory; prepare the rules when they are loaded");
+		trial_broken("allows() allocated memory; the plugin must do all allocation "
+			     "earlier, when the access rules are loaded");
 	finish(&p);
 }
 
@@ -298,7 +311,8 @@ static void the_reason_fits_its_buffer(const struct trial *t)
 		reason[0] = '\0';
 		allows_with(&p, bytes % 2 ? p.user : "kit-stranger", reason, bytes);
 		if (!memchr(reason, '\0', bytes) || reason[bytes] != 0x7f)
-			trial_broken("allows() overran a reason of %u bytes or omitted its NUL",
+			trial_broken("allows() overran a reason buffer of %u bytes, or did not "
+				     "terminate the reason text with NUL",
 				     bytes);
 	}
 	finish(&p);
@@ -323,8 +337,10 @@ static void a_change_increases_the_generation(const struct trial *t)
 		uint64_t before = p.ops->generation ? p.ops->generation(p.auth) : 0;
 		must_manage(&p, changes[i].operation, changes[i].name, changes[i].body);
 		if (!p.ops->generation || p.ops->generation(p.auth) <= before)
-			trial_broken("the generation did not increase after operation %u of "
-				     "manage()", changes[i].operation);
+			trial_broken("the generation did not increase after manage() ran "
+				     "operation code %u; the generation is a counter that must "
+				     "increase with every change of users or policies",
+				     changes[i].operation);
 	}
 	finish(&p);
 }
@@ -338,9 +354,11 @@ static void a_failure_changes_nothing(const struct trial *t)
 		   ACL_JSON(ENTRY("Topic:T") "," ENTRY("no resource"))) ||
 	    manage(&p, MOSAIC_MANAGE_UPDATE_USER, USER, "{\"userType\":\"Super\",\"password\":") ||
 	    manage(&p, MOSAIC_MANAGE_IMPORT, NULL, "\x01 not an exported document"))
-		trial_broken("manage() accepted a damaged body");
+		trial_broken("manage() accepted a damaged body; a malformed user management "
+			     "request must be refused");
 	if (!exports(&p, before) || allows(&p, USER))
-		trial_broken("a failed manage() call changed the users");
+		trial_broken("a failed manage() call changed the users; a call that fails must "
+			     "leave all users unchanged");
 	free(before);
 	finish(&p);
 }
@@ -371,7 +389,8 @@ static void secrets_stay_secret(const struct trial *t)
 	accepts_proof(&p, MOSAIC_LOGIN_PASSWORD, USER, slice_str(SECRET "!"));
 	allows_with(&p, USER, reason, sizeof(reason) - 1);
 	if (p.has_leaked || strstr(reason, SECRET))
-		trial_broken("a secret appeared in a log line, an error text or a reason");
+		trial_broken("a secret appeared in a log line, an error text or a reason for a "
+			     "denial; the plugin must never disclose a user's secret key");
 	p.is_normal = true;
 	for (uint32_t op = MOSAIC_MANAGE_GET_USER; op <= MOSAIC_MANAGE_LIST_USERS; op++)
 		if (manage(&p, op, USER, NULL) && strstr(buf_cstr(&p.output), SECRET))
@@ -391,14 +410,15 @@ static void super_users_are_protected(const struct trial *t)
 	    manage(&p, MOSAIC_MANAGE_UPDATE_USER, "kit-super", "{\"userType\":\"Normal\"}") ||
 	    manage(&p, MOSAIC_MANAGE_UPDATE_USER, "kit-super", "{\"password\":\"stolen\"}") ||
 	    manage(&p, MOSAIC_MANAGE_DELETE_USER, "kit-super", NULL))
-		trial_broken("a normal user created, changed or deleted a super user");
+		trial_broken("a normal user created, changed or deleted a super user; the plugin "
+			     "must allow only super users to do so");
 	finish(&p);
 }
 
 const struct rule auth_rules[] = {
 	{ "AUTH-01", "wrong credentials are refused",
-	  "Names and proofs are untrusted client input. The kit tries unknown users, and "
-	  "signatures and passwords that are empty, wrong or truncated.",
+	  "User names and proofs (signatures or passwords) are untrusted client input. The kit "
+	  "tries unknown users, and signatures and passwords that are empty, wrong or truncated.",
 	  wrong_credentials_are_refused },
 	{ "AUTH-02", "a signature is valid for one user and for all of the signed bytes",
 	  "The host passes the signed bytes in several pieces, and the signer may have divided "
@@ -409,12 +429,14 @@ const struct rule auth_rules[] = {
 	  "super user may do everything.",
 	  the_default_is_to_deny },
 	{ "AUTH-04", "allows() is repeatable and does not allocate memory",
-	  "The host caches verdicts until the generation changes. allows() cannot report an error.",
+	  "The host caches verdicts until the generation (the plugin's counter of changes to "
+	  "users and policies) changes. allows() cannot report an error.",
 	  decisions_are_stable_and_do_not_allocate },
-	{ "AUTH-05", "a reason fits into the host's buffer",
+	{ "AUTH-05", "the reason for a denial fits into the host's buffer",
 	  "allows() truncates the reason to `reason_bytes` bytes, including the final NUL.",
 	  the_reason_fits_its_buffer },
-	{ "AUTH-06", "each change of the users or policies increases the generation",
+	{ "AUTH-06", "each change of the users or policies increases the generation (a change "
+		     "counter)",
 	  "Otherwise a connected client keeps a permission that was withdrawn.",
 	  a_change_increases_the_generation },
 	{ "AUTH-07", "a failed change has no effect",
@@ -423,7 +445,7 @@ const struct rule auth_rules[] = {
 	  a_failure_changes_nothing },
 	{ "AUTH-08", "an import restores exactly the exported users",
 	  "The host uses export and import to keep users across restarts and to copy users to "
-	  "slaves. An import also removes the users that the document does not contain.",
+	  "slaves. An import also removes the users that the imported data does not contain.",
 	  an_import_restores_the_export },
 	{ "AUTH-09", "secrets are not disclosed",
 	  "No log line, error text or reason contains a secret. A query returns secrets only to a "

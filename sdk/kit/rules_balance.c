@@ -151,8 +151,8 @@ static void same_input_same_answer(const struct trial *t)
 	for (uint32_t i = 0; i < QUESTIONS; i++) {
 		uint32_t ours = ask(&here, i);
 		if (memcmp(&here, &there, sizeof(here)) != 0)
-			trial_broken("the plugin modified the queues or members passed to it; it "
-				     "must treat them as read-only");
+			trial_broken("the plugin modified the queues or members passed to it; "
+				     "both arrays must be treated as read-only");
 		if (ours != theirs[i])
 			trial_broken("two processes returned different results for the same input; "
 				     "the result must depend only on the input");
@@ -202,13 +202,14 @@ static void every_queue_has_one_owner(const struct trial *t)
 										"nonexistent "
 										"member");
 			if (owners[n < QUEUES ? n : 0] != UINT32_MAX && n < QUEUES)
-				trial_broken("the plugin wrote past the end of the owners array "
-					     "for %u queues; it must write only one entry per "
-					     "queue", n);
+				trial_broken(
+					     "the plugin wrote past the end of the \"owners\" "
+					     "array for %u queues; share() must write only one "
+					     "entry per queue", n);
 		}
 	}
 	if (!has_shared)
-		trial_broken("share() never assigned a queue; it must assign each queue to a "
+		trial_broken("share() never assigned a queue; share() must assign each queue to a "
 			     "member of the consumer group");
 	finish(&p);
 }
@@ -270,17 +271,17 @@ void life_of_balance(const struct trial *t, struct mosaic_kit *kit)
 
 const struct rule balance_rules[] = {
 	{ "BAL-01", "the same input gives the same result",
-	  "This must hold in every process and at any time. Each member of a consumer group "
-	  "computes the queue assignment independently. If the result depends on random numbers or "
-	  "the clock, members disagree, and a queue is consumed twice or not at all.",
+	  "This rule must hold in every process and at any time. Each member of a consumer group "
+	  "computes the queue assignment independently. If the result depends on random numbers "
+	  "or the clock, members disagree, and a queue is consumed twice or not at all.",
 	  same_input_same_answer },
 	{ "BAL-02", "every queue has exactly one owner, and every message is sent to an existing "
 		    "queue",
-	  "This must hold for any number of queues and members, including more members than "
+	  "This rule must hold for any number of queues and members, including more members than "
 	  "queues. A queue without an owner is never consumed.",
 	  every_queue_has_one_owner },
 	{ "BAL-03", "choosing and assigning queues do not allocate memory",
-	  "These functions run for every message, on any thread, and also in clients.",
+	  "The plugin's functions run for every message, on any thread, and also in clients.",
 	  nothing_is_allocated },
 	{ "BAL-04", "a key always maps to the same queue",
 	  "This rule applies to plugins that declare MOSAIC_BALANCE_CAP_KEYED. As long as the set "

@@ -108,8 +108,8 @@ static void the_process_is_left_alone(const struct trial *t)
 	for (int number = 1; number <= SIGSYS; number++)
 		if (sigaction(number, NULL, &after) == 0 &&
 		    after.sa_handler != before[number].sa_handler)
-			trial_broken("the plugin installed a handler for signal %d; a plugin must "
-				     "not install signal handlers", number);
+			trial_broken("the plugin installed a handler for signal number %d; a "
+				     "plugin must not install signal handlers", number);
 }
 
 static int count_descriptors(void)
@@ -143,9 +143,9 @@ const struct rule base_rules[] = {
 	  memory_that_is_out_is_an_error },
 	{ "BASE-03", "a request completes exactly once",
 	  "If a call returns MOSAIC_PENDING, done() runs exactly once, later, on the core thread. "
-	  "After any other result it never runs. The plugin must not modify the request's input "
-	  "data. Every test checks this rule, because the host frees a request after its first "
-	  "completion.",
+	  "After any other result, done() never runs. The plugin must not modify the request's "
+	  "input data. Every test checks this rule, because the host frees a request after its "
+	  "first completion.",
 	  a_plain_life },
 	{ "BASE-04", "the host API is used as documented",
 	  "Call the host functions that the headers mark with [core] only on the core thread, "

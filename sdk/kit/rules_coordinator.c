@@ -72,9 +72,10 @@ static bool swap(struct coordinator_trial *c, struct mosaic_slice expected,
 	int32_t rc = run(c, true, expected, value);
 	uint32_t outcome = c->call.request.outcome;
 	if (rc != 0 && rc != MOSAIC_E_AGAIN)
-		trial_breaks("COORD-01", "a valid swap failed with status %d", rc);
+		trial_breaks("COORD-01", "a valid compare-and-swap request failed with status %d",
+					 rc);
 	if (rc != 0 || (outcome != MOSAIC_SWAP_DONE && outcome != MOSAIC_SWAP_CONFLICT))
-		trial_skip("the store was unavailable during the test");
+		trial_skip("the coordinator's key-value store was unavailable during the test");
 	return outcome == MOSAIC_SWAP_DONE;
 }
 
@@ -82,8 +83,9 @@ static void must_swap(struct coordinator_trial *c, struct mosaic_slice expected,
 		      struct mosaic_slice value)
 {
 	if (!swap(c, expected, value))
-		trial_breaks("COORD-01", "a swap ended with CONFLICT, although the key had the "
-					 "expected value of %zu bytes", expected.len);
+		trial_breaks("COORD-01", "a compare-and-swap request ended with CONFLICT, "
+					 "although the key had the expected value of %zu bytes",
+					 expected.len);
 }
 
 /* ---- lifecycle ---- */
@@ -146,7 +148,7 @@ static void start(struct coordinator_trial *c, const struct trial *t)
 {
 	open_instance(c, t);
 	if (!becomes_leader(c))
-		trial_skip("the plugin did not reach the state LEADER: %.255s",
+		trial_skip("the coordinator plugin did not reach the state LEADER: %.255s",
 			   status_of(c).detail);
 }
 
@@ -195,7 +197,9 @@ static void a_swap_compares_all_bytes(const struct trial *t)
 	must_swap(&c, NOTHING, large);
 	if (swap(&c, NOTHING, large) || swap(&c, slice(bytes, 100), large) ||
 	    swap(&c, slice(other, sizeof(other)), large))
-		trial_broken("a swap was DONE, although the key did not have the expected bytes");
+		trial_broken("a swap was DONE, although the key did not have the expected bytes; "
+			     "a compare-and-swap with a different expected value must end with "
+			     "CONFLICT");
 	size_t len = strlen(c.key);
 	memset(c.key + len, '/', MOSAIC_COORDINATOR_MAX_KEY_BYTES - len);
 	c.key[MOSAIC_COORDINATOR_MAX_KEY_BYTES] = '\0';
@@ -216,10 +220,14 @@ static void a_conflict_returns_the_value(const struct trial *t)
 	for (int i = 0; i < 2; i++)
 		if (!swap(&c, slice_str("wrong"), slice_str("second")) &&
 		    !has_returned(&c, slice_str("first")))
-			trial_broken("a conflict changed the key's value, or did not return it");
+			trial_broken("a conflict changed the key's value, or did not return that "
+				     "value; a compare-and-swap that ends with CONFLICT must "
+				     "change nothing and return the current value");
 	must_swap(&c, slice_str("first"), NOTHING);
 	if (!swap(&c, slice_str("first"), slice_str("second")) && !has_returned(&c, NOTHING))
-		trial_broken("a conflict returned a value for a key that does not exist");
+		trial_broken("a conflict returned a value for a key that does not exist; a "
+			     "compare-and-swap that ends with CONFLICT must return an empty value "
+			     "for a missing key");
 	stop(&c);
 }
 
@@ -252,7 +260,8 @@ static void one_concurrent_swap_wins(const struct trial *t)
 		n_winners += rc[i] == 0 && calls[i].request.outcome == MOSAIC_SWAP_DONE;
 	}
 	if (n_winners > 1)
-		trial_broken("%u concurrent swaps from the same value were DONE", n_winners);
+		trial_broken("%u concurrent swaps from the same value were DONE; at most one of "
+			     "these compare-and-swap requests may succeed", n_winners);
 	stop(&c);
 	free(calls);
 }
@@ -271,10 +280,12 @@ static void a_done_swap_survives_a_kill(const struct trial *t)
 	}
 	/* If the child has reported a result, that result stands. */
 	if (pid < 0 || waitpid(pid, &status, 0) < 0 || !WIFSIGNALED(status))
-		trial_skip("the process to be killed did not run");
+		trial_skip("the kit could not run the child process in which the plugin is tested "
+			   "against a kill");
 	start(&c, t);
 	if (!swap(&c, slice_str("second"), NOTHING))
-		trial_broken("a swap that was DONE was lost when the process was killed");
+		trial_broken("a swap that was DONE was lost when the process was killed; a "
+			     "successful compare-and-swap must be durable");
 	stop(&c);
 }
 
@@ -289,7 +300,9 @@ static void reads_return_committed_values(const struct trial *t)
 	for (int i = 0; run(&c, false, NOTHING, NOTHING) != 0 ||
 			!has_returned(&c, slice_str("second")); i++) {
 		if (!has_returned(&c, NOTHING) && !has_returned(&c, slice_str("first")))
-			trial_broken("a read returned a value that no swap had committed");
+			trial_broken("a read returned a value that no swap had committed; a read "
+				     "may return only values written by a successful "
+				     "compare-and-swap");
 		if (i == N_STEPS)
 			trial_broken("reads did not return the latest value within 15 seconds");
 		mosaic_kit_advance(c.kit, STEP_NS);
@@ -316,12 +329,12 @@ static void limits_are_enforced(const struct trial *t)
 	start(&c, t);
 	if (run(&c, true, NOTHING, slice(bytes, sizeof(bytes))) != MOSAIC_E_LIMIT ||
 	    run(&c, true, slice(bytes, sizeof(bytes)), NOTHING) != MOSAIC_E_LIMIT)
-		trial_broken("a value above the limit was not refused with MOSAIC_E_LIMIT");
+		trial_broken("a value above the size limit was not refused with MOSAIC_E_LIMIT");
 	memset(c.key, 'k', sizeof(c.key) - 1);
 	c.key[sizeof(c.key) - 1] = '\0';
 	if (run(&c, false, NOTHING, NOTHING) != MOSAIC_E_LIMIT ||
 	    run(&c, true, NOTHING, NOTHING) != MOSAIC_E_LIMIT)
-		trial_broken("a key above the limit was not refused with MOSAIC_E_LIMIT");
+		trial_broken("a key above the size limit was not refused with MOSAIC_E_LIMIT");
 	c.key[0] = '\0';
 	if (run(&c, false, NOTHING, NOTHING) != MOSAIC_E_INVAL)
 		trial_broken("an empty key was not refused with MOSAIC_E_INVAL");
@@ -340,7 +353,8 @@ static void on_closed(struct mosaic_req *req)
 	struct coordinator_closing *closing = req->data;
 	for (size_t i = 0; i < N_CONCURRENT; i++)
 		if (closing->rc[i] == MOSAIC_PENDING && closing->calls[i].n_done == 0)
-			trial_broken("close() completed before a swap that was still pending");
+			trial_broken("close() completed before a swap that was still pending; "
+				     "close() must wait for all compare-and-swap requests");
 	closing->is_closed = 1;
 }
 
@@ -365,21 +379,25 @@ static void no_cluster_forms_by_itself(const struct trial *t)
 {
 	struct coordinator_trial c;
 	if (!(t->plugin->desc.caps & MOSAIC_COORDINATOR_CAP_MEMBERS))
-		trial_skip("the plugin does not declare the capability MEMBERS");
+		trial_skip("not tested because the plugin does not declare the capability MEMBERS");
 	choose_key(&c);
 	open_instance(&c, t);
 	mosaic_kit_advance(c.kit, 120 * STEP_NS);
 	if (status_of(&c).state != MOSAIC_COORDINATOR_UNFORMED)
-		trial_broken("an instance without data did not stay in the state UNFORMED");
+		trial_broken("an instance without data did not stay in the state UNFORMED; a new "
+			     "coordinator instance must wait until it is added to a cluster");
 	if (run(&c, false, NOTHING, NOTHING) == 0)
-		trial_broken("an unformed instance served a read");
+		trial_broken("an unformed instance served a read; a coordinator instance that has "
+			     "not joined a cluster must fail every read");
 	if (!becomes_leader(&c) || status_of(&c).n_members != 1)
-		trial_broken("set_members() with only the instance itself formed no cluster");
+		trial_broken("set_members() with only the instance itself formed no cluster; the "
+			     "call must create a one-member cluster");
 	stop(&c);
 }
 
 const struct rule coordinator_rules[] = {
-	{ "COORD-01", "a swap is DONE only if the key has exactly the expected bytes",
+	{ "COORD-01", "a swap (compare-and-swap) is DONE only if the key has exactly the expected "
+		      "bytes",
 	  "Values are arbitrary bytes, and an empty value means that the key does not exist. A "
 	  "swap changes no other key. If the comparison is not exact, a replica can overwrite a "
 	  "group record that it has never seen.",
@@ -387,7 +405,7 @@ const struct rule coordinator_rules[] = {
 	{ "COORD-02", "a conflict changes nothing and returns the current value",
 	  "A replica whose swap ends with CONFLICT makes its next decision from that value.",
 	  a_conflict_returns_the_value },
-	{ "COORD-03", "of concurrent swaps from one value, at most one is DONE",
+	{ "COORD-03", "at most one of several concurrent swaps from the same value is DONE",
 	  "The comparison and the change must be one atomic step. Otherwise two replicas can win "
 	  "the same election. The kit tests one instance; test several instances yourself.",
 	  one_concurrent_swap_wins },

@@ -221,8 +221,8 @@ static void same_message_same_answer(const struct trial *t)
 		struct mosaic_compilation fresh = compile_example(&p, p.example.ptr);
 		if (selects(&p, &old, n) != selects(&p, &fresh, n))
 			trial_broken("after %u messages, a selector (compiled expression) gives a "
-				     "different result than a newly compiled one; results must not "
-				     "depend on earlier messages", n);
+				     "different result than a newly compiled selector; results "
+				     "must not depend on earlier messages", n);
 		p.ops->release(p.filter, fresh.selector);
 	}
 	p.ops->release(p.filter, old.selector);
@@ -311,9 +311,9 @@ static void a_selector_says_its_size(const struct trial *t)
 	struct mosaic_compilation c = compile_example(&p, p.example.ptr);
 	uint64_t after = mosaic_kit_bytes(p.kit);
 	if (c.bytes > 0 && before + c.bytes < after)
-		trial_broken("a selector reports %llu bytes but holds %llu; compile() must report "
-			     "at least the memory that it allocates for the selector (compiled "
-			     "expression)",
+		trial_broken("a selector reports %llu bytes but holds %llu bytes of memory; "
+			     "compile() must report at least the memory that it allocates for the "
+			     "selector (compiled expression)",
 			     (unsigned long long)c.bytes, (unsigned long long)(after - before));
 	p.ops->release(p.filter, c.selector);
 	p.ops->release(p.filter, first.selector);
@@ -344,23 +344,23 @@ const struct rule filter_rules[] = {
 	  any_bytes_are_taken_or_refused },
 	{ "FIL-02", "the same expression and message give the same result",
 	  "All consumers with the same expression share one selector (the compiled expression), "
-	  "and it may be called more than once for a message. A selector that keeps state between "
-	  "messages makes consumers miss messages.",
+	  "and the selector may be evaluated more than once for a message. A selector that keeps "
+	  "state between messages makes consumers miss messages.",
 	  same_message_same_answer },
 	{ "FIL-03", "matching does not allocate memory",
-	  "match() runs for every message and cannot report an error. Allocate what it needs in "
-	  "compile().",
+	  "match() runs for every message and cannot report an error. Allocate the memory that "
+	  "match() needs in compile().",
 	  matching_allocates_nothing },
 	{ "FIL-04", "a selector keeps no pointers into its expression",
 	  "The expression is part of a request whose memory is reused. The tags that compile() "
-	  "returns must not point into it either.",
+	  "returns must not point into the expression either.",
 	  the_expression_is_only_borrowed },
 	{ "FIL-05", "a released or rejected expression leaks no memory",
 	  "A client resends a rejected expression indefinitely, so any leak accumulates.",
 	  a_refusal_leaves_nothing },
 	{ "FIL-06", "a selector holds no more memory than it reports",
-	  "This applies if compile() sets `bytes`. The host uses that value to limit the memory "
-	  "that clients can make the broker allocate for selectors.",
+	  "This rule applies if compile() sets `bytes`. The host uses that value to limit the "
+	  "memory that clients can make the broker allocate for selectors.",
 	  a_selector_says_its_size },
 	{ NULL, NULL, NULL, NULL },
 };

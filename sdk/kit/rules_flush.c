@@ -28,11 +28,11 @@ static int32_t log_sync(void *ctx, struct mosaic_sync *sync)
 					"syncs may be requested only on the core thread");
 	if (l->has_failed)
 		trial_breaks("FLUSH-02", "the plugin requested a sync after one had failed; after "
-					 "a failed sync, it must not request another");
+					 "a failed sync, the plugin must not request another");
 	if (l->sync)
 		trial_breaks("FLUSH-03",
-			     "the plugin requested a sync while another was in progress; it must "
-			     "wait until that sync completes");
+			     "the plugin requested a sync while another was in progress; the "
+			     "plugin must wait until the running sync completes");
 	if (sync->upto > l->end)
 		trial_broken("the plugin requested a sync up to offset %llu, but the log ends at "
 			     "offset %llu; a sync must not extend past the end of the log",
@@ -113,8 +113,9 @@ static int32_t end_life(struct flush_trial *l)
 	if (l->sync && !l->has_failed) {
 		trial_pass(l->kit, HOUR_NS);
 		if (rc != MOSAIC_PENDING || l->n_closed > 0)
-			trial_breaks("FLUSH-04", "close() did not wait for the sync in progress; "
-						 "it must complete only after that sync");
+			trial_breaks("FLUSH-04",
+				     "close() did not wait for the sync in progress; close() must "
+				     "complete only after that sync");
 	}
 	while (rc == MOSAIC_PENDING && l->n_closed == 0 && l->synced < l->end && !l->has_failed) {
 		await_sync(l);
@@ -193,13 +194,14 @@ static void fail_a_sync(const struct trial *t, int32_t status, bool at_once)
 	append(&l, 100000);
 	trial_pass(l.kit, HOUR_NS);
 	if (mosaic_kit_watermark(l.kit, MOSAIC_DURABLE) != durable)
-		trial_broken("the DURABLE watermark advanced after a failed sync; no further data "
-			     "may be reported as durable");
+		trial_broken("the DURABLE watermark (the commit log offset up to which data is on "
+			     "disk) advanced after a failed sync; no further data may be reported "
+			     "as durable");
 	if (mosaic_kit_failures(l.kit) == 0)
-		trial_broken("the plugin did not call host->fail() after a failed sync; it must "
-			     "report the failure to the host");
+		trial_broken("the plugin did not call host->fail() after a failed sync; the "
+			     "plugin must report the failure to the host");
 	if (finish(&l) == 0)
-		trial_broken("close() succeeded after a failed sync; it must return an error");
+		trial_broken("close() succeeded after a failed sync; close() must return an error");
 }
 
 static void a_failed_sync_is_final(const struct trial *t)
@@ -224,8 +226,8 @@ static void one_sync_covers_what_came_meanwhile(const struct trial *t)
 		await_sync(&l);
 		if (l.sync->upto != l.end)
 			trial_broken("the log ends at offset %llu, but the next sync covers only "
-				     "the bytes before offset %llu; it must cover everything "
-				     "appended during the previous sync",
+				     "the bytes before offset %llu; that sync must cover "
+				     "everything appended during the previous sync",
 				     (unsigned long long)l.end, (unsigned long long)l.sync->upto);
 	}
 	answer(&l, 0);
@@ -244,8 +246,8 @@ static void close_syncs_the_rest(const struct trial *t)
 		if (moment > 2)
 			append(&l, 1);
 		if (finish(&l) != 0)
-			trial_broken("close() failed although no earlier operation had failed; it "
-				     "was expected to succeed");
+			trial_broken("close() failed although no earlier operation had failed; "
+				     "close() was expected to succeed");
 	}
 	struct flush_trial l;
 	start(&l, t);
@@ -275,9 +277,11 @@ void life_of_flush(const struct trial *t, struct mosaic_kit *kit)
 
 const struct rule flush_rules[] = {
 	{ "FLUSH-01", "only synced data is reported as durable",
-	  "The DURABLE watermark never decreases and never passes the end of a successful sync, "
-	  "even if the log grew during that sync. It must eventually reach the end of the log. If "
-	  "it is even one byte too high, a power failure can lose an acknowledged message.",
+	  "The DURABLE watermark is the commit log offset up to which data is on disk. The "
+	  "watermark never decreases and never passes the end of a successful sync, even if the "
+	  "log grew during that sync. The watermark must eventually reach the end of the log. If "
+	  "the watermark is even one byte too high, a power failure can lose an acknowledged "
+	  "message.",
 	  only_what_was_synced_is_durable },
 	{ "FLUSH-02", "a failed sync is final",
 	  "After a failed sync, the watermark never advances, the plugin calls host->fail() and "
@@ -286,8 +290,8 @@ const struct rule flush_rules[] = {
 	  "failure: the store is temporarily busy, and the plugin must retry.",
 	  a_failed_sync_is_final },
 	{ "FLUSH-03", "one sync runs at a time, and the next covers everything appended meanwhile",
-	  "This is group commit: a disk that takes a millisecond per sync can still confirm "
-	  "100,000 messages per second.",
+	  "This technique is group commit: a disk that takes a millisecond per sync can still "
+	  "confirm 100,000 messages per second.",
 	  one_sync_covers_what_came_meanwhile },
 	{ "FLUSH-04", "close() syncs the remaining data",
 	  "close() completes only after the sync in progress and a final sync of the remaining "

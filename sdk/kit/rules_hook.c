@@ -324,8 +324,9 @@ static void memory_is_bounded(const struct trial *t)
 	int64_t first = memory_after_round(&p), second = memory_after_round(&p);
 	finish(&p);
 	if (second - first > GROWTH_MAX)
-		trial_broken("the hook's memory kept growing with the number of different names; "
-			     "limit the number of entries, or let old entries expire");
+		trial_broken("the hook's memory kept growing with the number of different names "
+			     "(of topics and groups); limit the number of entries, or let old "
+			     "entries expire");
 }
 
 static void close_ends_background_work(const struct trial *t)
@@ -355,8 +356,8 @@ const struct rule hook_rules[] = {
 	  "slices are not NUL-terminated.",
 	  any_bytes_are_handled },
 	{ "HOOK-03", "the data of a request is neither modified nor kept",
-	  "The data is in the connection's receive buffer, which the broker stores from and then "
-	  "reuses. Copy whatever the hook needs after the call has returned.",
+	  "The data is in the connection's receive buffer, which the broker reuses after storing "
+	  "the message. Copy whatever the hook needs after the call has returned.",
 	  data_is_only_borrowed },
 	{ "HOOK-04", "after() handles every outcome and frees the request's state",
 	  "If access control or an earlier hook refuses a request, after() runs without before(), "

@@ -20,11 +20,13 @@ static void commit_a_part(struct store *s)
 	memset(room.ptr, store_byte(end, 1), 10);
 	s->ops->commit(s->log, 1);
 	if (store_end(s, s->log) != end + 1)
-		trial_broken("the stream grew by the reserved length instead of the committed "
-			     "length; commit() must append only the number of bytes passed to it");
+		trial_broken("the commit log or consume queue grew by the reserved length instead "
+			     "of the committed length; commit() must append only the number of "
+			     "bytes passed to it");
 	if (store_read(s, s->log, end, 100, &read) != 0 || read.len != 1)
-		trial_broken("a read across the end of the stream returned the wrong result; it "
-			     "must succeed and return only the bytes before the end");
+		trial_broken("a read across the end of the stream (commit log or consume queue) "
+			     "returned the wrong result; read() must succeed and return only the "
+			     "bytes before the end");
 	s->ops->unpin(s->log, &read);
 }
 
@@ -48,7 +50,8 @@ static void committed_is_readable_at_once(const struct trial *t)
 	store_check(&s, queue, 0, 300 * 20, 2);
 	struct mosaic_read read;
 	if (store_read(&s, s.log, store_end(&s, s.log), 1, &read) != MOSAIC_E_NOTFOUND)
-		trial_broken("a read at the end of the stream did not return MOSAIC_E_NOTFOUND");
+		trial_broken("a read at the end of the stream (commit log or consume queue) did "
+			     "not return MOSAIC_E_NOTFOUND");
 	store_finish(&s);
 }
 
@@ -82,7 +85,7 @@ static void a_sync_covers_what_it_was_asked_for(const struct trial *t)
 		bool crosses = i == 3 && s.segment <= SMALL_SEGMENT;
 		append_marked(&s, t, s.log, crosses ? s.segment : i % 2 ? 5000 : 40, 1);
 		if (store_sync(&s, s.log, store_end(&s, s.log)) != 0)
-			trial_broken("a sync failed although no system call failed; it was "
+			trial_broken("a sync failed although no system call failed; the sync was "
 				     "expected to succeed");
 		durable_check("sync()");
 	}
@@ -93,11 +96,12 @@ static void a_sync_covers_what_it_was_asked_for(const struct trial *t)
 	for (uint8_t id = 2; id < 4; id++)
 		append_marked(&s, t, store_queue(&s, "T", id), 200, id);
 	if (store_sync_queues(&s) != 0)
-		trial_broken("sync_queues() failed although no system call failed; it was expected "
-			     "to succeed");
+		trial_broken("sync_queues() failed although no system call failed; sync_queues() "
+			     "was expected to succeed");
 	durable_check("sync_queues()");
 	if (store_sync(&s, s.log, store_end(&s, s.log) + 1) != MOSAIC_E_INVAL)
-		trial_broken("a sync beyond the end of the stream did not return MOSAIC_E_INVAL");
+		trial_broken("a sync beyond the end of the stream (commit log or consume queue) "
+			     "did not return MOSAIC_E_INVAL");
 	append_marked(&s, t, s.log, 5000, 9);
 	store_finish(&s);
 	durable_check("close()");
@@ -155,8 +159,8 @@ static bool fail_once(const struct trial *t, enum fault what)
 	store_open(&s, t, 0);
 	store_append(&s, s.log, 5000, 1);
 	if (store_sync(&s, s.log, 5000) != 0)
-		trial_broken("a sync failed although no system call failed; it was expected to "
-			     "succeed");
+		trial_broken("a sync failed although no system call failed; the sync was expected "
+			     "to succeed");
 	faults_set_all(what, 1);
 	uint64_t before = faults_seen(what);
 	bool is_synced = store_try_append(&s, s.log, 5000, 1) == 0 &&
@@ -191,8 +195,8 @@ static bool fail_once(const struct trial *t, enum fault what)
 	trial_end(s.kit);
 	store_open(&s, t, 5000);
 	if (s.was_clean)
-		trial_broken("open() reported a clean shutdown (was_clean is 1) after a sync has "
-			     "failed; expected 0, so that the broker runs recovery");
+		trial_broken("open() reported a clean shutdown (\"was_clean\" is 1) after a sync "
+			     "has failed; expected 0, so that the broker runs recovery");
 	store_finish(&s);
 	return true;
 }
@@ -285,12 +289,13 @@ static void what_is_cut_stays_away(const struct trial *t)
 	store_append(&s, queue, 2000, 1);
 	if (store_sync(&s, s.log, end) != 0 || store_sync_queues(&s) != 0 ||
 	    store_truncate(&s, queue, 400) != 0)
-		trial_broken("sync(), sync_queues() or truncate() failed on valid streams; all "
-			     "three were expected to succeed");
+		trial_broken("sync(), sync_queues() or truncate() failed on valid streams (the "
+			     "commit log and consume queues); all three calls were expected to "
+			     "succeed");
 	store_has(&s, queue, 0, 400, 1);
 	if (store_truncate(&s, s.log, end + 1) != MOSAIC_E_INVAL)
-		trial_broken("truncate() beyond the end of the stream did not return "
-			     "MOSAIC_E_INVAL as required");
+		trial_broken("truncate() beyond the end of the stream (commit log or consume "
+			     "queue) did not return MOSAIC_E_INVAL as required");
 	if (store_truncate(&s, s.log, 20000) != 0 || store_end(&s, s.log) != 20000)
 		trial_broken("truncate() to offset 20000 failed or left the wrong length: the log "
 			     "ends at offset %llu; expected success and an end offset of 20000",
@@ -340,19 +345,19 @@ static void pinned_bytes_stay(const struct trial *t)
 		trial_broken("committed bytes cannot be read; read() must succeed for data "
 			     "appended with commit()");
 	if (store_trim(&s, s.log, s.segment) != 0 || store_trim(&s, queue, 8000) != 0)
-		trial_broken("trim() failed while bytes returned by read() were still pinned; it "
-			     "must succeed even before unpin()");
+		trial_broken("trim() failed while bytes returned by read() were still pinned; "
+			     "trim() must succeed even before unpin()");
 	store_append(&s, s.log, s.segment * 2, 2); /* where memory is used again */
 	look_at_pinned(&log, "trim()");
 	if (store_drop(&s, queue) != 0)
 		trial_broken("stream_drop() failed while bytes returned by read() were still "
-			     "pinned; it must succeed even before unpin()");
+			     "pinned; stream_drop() must succeed even before unpin()");
 	store_append(&s, store_queue(&s, "T", 0), 200, 2);
 	look_at_pinned(&unit, "stream_drop()");
 	trial_expect(&req, &n_done);
 	if (trial_ended(s.kit, "close()", s.ops->close(s.store, &req), &req, &n_done) != 0)
-		trial_broken("close() failed while bytes returned by read() were still pinned; it "
-			     "must succeed even before unpin()");
+		trial_broken("close() failed while bytes returned by read() were still pinned; "
+			     "close() must succeed even before unpin()");
 	look_at_pinned(&log, "close()");
 	look_at_pinned(&unit, "close()");
 	s.ops->unpin(s.log, &log);
@@ -412,8 +417,8 @@ static void documents_are_replaced_whole(const struct trial *t)
 		trial_broken("doc_save() failed");
 	store_load(&s, "config/x.json", "first", &held);
 	if (store_save(&s, "config/x.json", "the second", MOSAIC_DOC_BACKUP) != 0)
-		trial_broken("a second doc_save() of the same file failed; it must replace the "
-			     "file's content");
+		trial_broken("a second doc_save() of the same file failed; doc_save() must "
+			     "replace the file's content");
 	if (held.len != 5 || memcmp(held.content, "first", 5) != 0)
 		trial_broken("a loaded metadata file changed before doc_release(); the content "
 			     "returned by doc_load() must stay unchanged until then");
@@ -424,7 +429,7 @@ static void documents_are_replaced_whole(const struct trial *t)
 	store_load(&s, "config/x.json", "first", &held);
 	if (!(held.flags & MOSAIC_DOC_IS_BACKUP))
 		trial_broken("the plugin returned the backup of an empty metadata file without "
-			     "setting MOSAIC_DOC_IS_BACKUP");
+			     "setting the flag MOSAIC_DOC_IS_BACKUP");
 	s.ops->doc_release(s.store, &held);
 	saves_keep_their_order(&s);
 	if (!store_reopen(&s, t))
@@ -466,8 +471,8 @@ const struct rule store_rules[] = {
 	  "close(). It skips that check if the plugin uses io_uring or a socket.",
 	  a_sync_covers_what_it_was_asked_for },
 	{ "STORE-03", "syncs complete in offset order",
-	  "One disk sync may complete several requests. The host keeps pending syncs in a FIFO "
-	  "list.",
+	  "One disk sync may complete several requests. The order matters because the host keeps "
+	  "pending syncs in a FIFO list.",
 	  syncs_end_in_order },
 	{ "STORE-04", "a failed write or sync is permanent",
 	  "After a failed write or sync, no later data may be reported as durable: every later "
@@ -489,8 +494,8 @@ const struct rule store_rules[] = {
 	  what_is_cut_stays_away },
 	{ "STORE-08", "bytes returned by read() are pinned: they stay valid and unchanged until "
 		      "unpin()",
-	  "This holds across trim(), stream_drop() and close(): a response to a consumer may still "
-	  "be queued on a socket when its segment is deleted.",
+	  "This rule holds across trim(), stream_drop() and close(): a response to a consumer may "
+	  "still be queued on a socket when its segment is deleted.",
 	  pinned_bytes_stay },
 	{ "STORE-09", "a metadata file is replaced atomically",
 	  "A load returns either the old or the new content, which stays valid until "
@@ -498,50 +503,51 @@ const struct rule store_rules[] = {
 	  "the file is empty. Saves are applied in order, and an interrupted save leaves the old "
 	  "content.",
 	  documents_are_replaced_whole },
-	{ "STORE-10", "streams are independent and are found again after a reopen",
+	{ "STORE-10", "streams (the commit log, consume queues and indexes) are independent and "
+		      "are found again after a reopen",
 	  "Each name identifies a separate stream. A retry topic can be 255 bytes long. "
 	  "The name is borrowed, so the plugin must copy "
 	  "it. After a reopen, a persistent store lists every queue through stream_at(), with its "
 	  "correct end. An unknown stream kind returns MOSAIC_E_UNSUPPORTED.",
 	  streams_are_kept_apart_and_found_again },
 	{ "STORE-11", "trim() removes only whole segments below the given offset",
-	  "It never removes the segment that contains the end of the stream. `begin` reports the "
-	  "first remaining offset, also after a restart. Removing one segment too many loses "
+	  "trim() never removes the segment that contains the end of the stream. `begin` reports "
+	  "the first remaining offset, also after a restart. Removing one segment too many loses "
 	  "unconsumed messages.",
 	  a_trim_takes_whole_segments_below },
 	{ "STORE-12", "a dropped stream is deleted",
-	  "Opening its name again gives an empty stream, and other streams are unaffected. A "
-	  "re-created topic must not contain the messages of the deleted one.",
+	  "Opening the stream's name again gives an empty stream, and other streams are "
+	  "unaffected. A re-created topic must not contain the messages of the deleted one.",
 	  a_dropped_stream_is_gone },
 	{ "STORE-13", "an empty stream can start at any offset",
-	  "This includes offsets above 4 GiB. start_at() must reject a non-empty stream. A new "
-	  "slave starts at an offset of its master's log.",
+	  "The offset may be above 4 GiB. start_at() must reject a non-empty stream. A new slave "
+	  "starts at an offset of its master's log.",
 	  an_empty_stream_can_start_anywhere },
 	{ "STORE-14", "close() completes after all other requests",
-	  "This includes room() requests (waits for space to append), which may complete with an "
-	  "error. The host frees all requests once the store is closed.",
+	  "The other requests include room() requests (waits for space to append), which may "
+	  "complete with an error. The host frees all requests once the store is closed.",
 	  close_ends_after_all_requests },
 	{ "STORE-15", "an index supports random writes",
-	  "This applies if the store implements write(). Any offset below the size set by "
+	  "This rule applies if the store implements write(). Any offset below the size set by "
 	  "truncate() is writable, and unwritten bytes read as zero.",
 	  an_index_is_written_anywhere },
 	{ "STORE-16", "space() reports disk usage and the time of the oldest segment",
-	  "This applies if the store implements space(). Retention deletes messages based on these "
-	  "values.",
+	  "This rule applies if the store implements space(). Retention deletes messages based on "
+	  "these values.",
 	  space_is_told },
 	{ "STORE-17", "only one process can open a store directory",
 	  "open() takes a lock and fails with an explanation in a second process. Two brokers "
 	  "writing to one log would corrupt it.",
 	  a_folder_has_one_user },
 	{ "STORE-18", "read_scattered() returns the same bytes as read()",
-	  "This applies if the store implements read_scattered(). The host reads the records of "
-	  "more than 100 timer messages at once, and treats a short or different result as a "
+	  "This rule applies if the store implements read_scattered(). The host reads the records "
+	  "of more than 100 timer messages at once, and treats a short or different result as a "
 	  "damaged record.",
 	  scattered_reads_are_reads },
 	{ "STORE-19", "repair() replaces exactly the given bytes, in caches too",
-	  "This applies if the store implements repair(). The host overwrites damaged records with "
-	  "another replica's copy. If a cache or a write buffer keeps the old bytes, consumers "
-	  "still get the damage, or a later append writes the damage back to disk.",
+	  "This rule applies if the store implements repair(). The host overwrites damaged "
+	  "records with another replica's copy. If a cache or a write buffer keeps the old bytes, "
+	  "consumers still get the damage, or a later append writes the damage back to disk.",
 	  a_repair_replaces_only_its_range },
 	{ NULL, NULL, NULL, NULL },
 };

@@ -22,8 +22,9 @@ static uint32_t times_found(struct store *s, const struct mosaic_stream_name *wa
 	uint32_t n = 0;
 	for (uint32_t i = 0; i < s->n_streams; i++) {
 		if (s->ops->stream_at(s->store, i, &name) != 0)
-			trial_broken("open() reported %u streams, but stream_at(%u) failed; it "
-				     "must succeed for every index below that count",
+			trial_broken("open() reported %u streams (commit log, consume queues or "
+				     "indexes), but stream_at(%u) failed; stream_at() must "
+				     "succeed for every index below that count",
 				     s->n_streams, i);
 		n += name.kind == wanted->kind && name.queue_id == wanted->queue_id &&
 		     strcmp(name.topic, wanted->topic) == 0;
@@ -46,7 +47,8 @@ void streams_are_kept_apart_and_found_again(const struct trial *t)
 	store_open(&s, t, 0);
 	store_append(&s, s.log, 100, 1);
 	if (s.ops->stream_open(s.store, &unknown, &none) != MOSAIC_E_UNSUPPORTED)
-		trial_broken("opening an unknown stream kind did not return MOSAIC_E_UNSUPPORTED");
+		trial_broken("opening an unknown stream kind (not a commit log, consume queue or "
+			     "index) did not return MOSAIC_E_UNSUPPORTED");
 	for (uint8_t i = 0; i < ARRAY_LEN(queues); i++) {
 		char topic[256]; /* only lent */
 		struct mosaic_stream *queue =
@@ -60,7 +62,8 @@ void streams_are_kept_apart_and_found_again(const struct trial *t)
 	for (size_t i = 0; i < ARRAY_LEN(queues); i++)
 		if (times_found(&s, &queues[i]) != 1)
 			trial_broken("after a reopen, stream_at() did not list queue %d of topic "
-				     "%s exactly once; it must list every stored queue once",
+				     "%s exactly once; stream_at() must list every stored queue "
+				     "once",
 				     queues[i].queue_id, queues[i].topic);
 	look_at_queues(&s);
 	store_finish(&s);
@@ -123,13 +126,13 @@ void an_empty_stream_can_start_anywhere(const struct trial *t)
 	uint64_t far = ((UINT64_C(1) << 33) / s.segment + 1) * s.segment, unit = 20 * 1000003;
 	struct mosaic_stream *queue = store_queue(&s, "T", 0);
 	if (s.ops->start_at(s.log, far) != 0 || s.ops->start_at(queue, unit) != 0)
-		trial_broken("start_at() rejected an empty stream; an empty stream must be able to "
-			     "start at any offset");
+		trial_broken("start_at() rejected an empty stream; an empty commit log or consume "
+			     "queue must be able to start at any offset");
 	store_append(&s, s.log, 3000, 1);
 	store_append(&s, queue, 200, 1);
 	if (s.ops->start_at(queue, 2 * unit) >= 0)
-		trial_broken("start_at() accepted a non-empty stream; it must return an error "
-			     "unless the stream is empty");
+		trial_broken("start_at() accepted a non-empty stream; start_at() must return an "
+			     "error unless the commit log or consume queue is empty");
 	store_has(&s, s.log, far, far + 3000, 1);
 	store_has(&s, queue, unit, unit + 200, 1);
 	if (!store_reopen(&s, t))
@@ -164,8 +167,8 @@ void close_ends_after_all_requests(const struct trial *t)
 					    "done()");
 	for (size_t i = 0; i < ARRAY_LEN(rc); i++)
 		if (rc[i] == MOSAIC_PENDING && n_done[i] == 0)
-			trial_broken("close() completed before an earlier %s request; it must "
-				     "complete after all pending requests", names[i]);
+			trial_broken("close() completed before an earlier %s request; close() "
+				     "must complete after all pending requests", names[i]);
 	s.ops->destroy(s.store);
 	trial_end(s.kit);
 }
@@ -186,8 +189,9 @@ static struct mosaic_stream *open_index(struct store *s)
 	struct mosaic_stream_name name = { .kind = MOSAIC_INDEX, .topic = "20260102030405006" };
 	struct mosaic_stream *index;
 	if (s->ops->stream_open(s->store, &name, &index) != 0)
-		trial_broken("the plugin implements write() but cannot open an index stream; a "
-			     "store with write() must support MOSAIC_INDEX streams");
+		trial_broken("the plugin implements write() but cannot open an index stream (a "
+			     "file of the message key index); a store with write() must support "
+			     "MOSAIC_INDEX streams");
 	return index;
 }
 
@@ -200,18 +204,19 @@ void an_index_is_written_anywhere(const struct trial *t)
 	store_open(&s, t, 0);
 	struct mosaic_stream *index = open_index(&s);
 	if (store_truncate(&s, index, SIZE) != 0 || store_end(&s, index) != SIZE)
-		trial_broken("truncate() did not set the size of an index stream; it must succeed "
-			     "and extend the stream to the requested size");
+		trial_broken("truncate() did not set the size of an index stream (a file of the "
+			     "message key index); truncate() must succeed and extend the index to "
+			     "the requested size");
 	if (write_at(&s, index, 4000, 1) != 0 || write_at(&s, index, 4050, 2) != 0)
 		trial_broken("write() failed");
 	if (write_at(&s, index, SIZE - 99, 1) >= 0)
-		trial_broken("write() accepted bytes beyond the size of the index; it must return "
-			     "an error");
+		trial_broken("write() accepted bytes beyond the size of the index; write() must "
+			     "return an error");
 	store_check(&s, index, 4000, 4050, 1);
 	store_check(&s, index, 4050, 4150, 2);
 	if (!store_is_zero(&s, index, 4150, SIZE))
-		trial_broken("unwritten bytes are not zero in an index stream; bytes that were "
-			     "never written must read as zero");
+		trial_broken("unwritten bytes are not zero in an index stream (a file of the "
+			     "message key index); bytes that were never written must read as zero");
 	if (!store_reopen(&s, t))
 		return;
 	store_check(&s, open_index(&s), 4050, 4150, 2);
@@ -237,8 +242,8 @@ void space_is_told(const struct trial *t)
 			     (unsigned long long)space.used,
 			     (unsigned long long)space.total);
 	if (space.oldest_ms < UINT64_C(1000000000000) || space.oldest_ms > UINT64_C(9000000000000))
-		trial_broken("space() reported that oldest_ms is %llu, which is not a plausible "
-			     "time in milliseconds since 1970",
+		trial_broken("space() reported that oldest_ms is %llu (the time of the oldest "
+			     "segment), which is not a plausible time in milliseconds since 1970",
 			     (unsigned long long)space.oldest_ms);
 	store_finish(&s);
 }
@@ -262,8 +267,9 @@ void a_folder_has_one_user(const struct trial *t)
 	}
 	store_open(&s, t, 0);
 	if (write(go[1], "", 1) != 1 || waitpid(second, &status, 0) != second || status != 0)
-		trial_broken("a second process opened a store directory that was in use, or failed "
-			     "without an error text; its open() must fail and explain why");
+		trial_broken("a second process opened a store directory that was in use, or "
+			     "failed without an error text; open() in the second process must "
+			     "fail and explain why");
 	store_finish(&s);
 }
 

@@ -47,9 +47,9 @@ static void frames_arrive_whole(const struct trial *t)
 		side_make_frame(from, 300000, &bytes);
 		side_make_frame(from, 1, &bytes);
 		trickle(&p, from, &bytes, 2 * PIECE, false);
-		PAIR_AWAIT(&p, !to->owes_burst_end, "burst_end() was not called after the frames "
-						    "were delivered; the plugin must call it after "
-						    "each batch of received frames");
+		PAIR_AWAIT(&p, !to->owes_burst_end,
+			   "burst_end() was not called after the frames were delivered; the "
+			   "plugin must call burst_end() after each batch of received frames");
 	}
 	pair_finish(&p);
 }
@@ -89,7 +89,7 @@ static void closed_runs_once_and_last(const struct trial *t)
 	if (pair_connect(&p) == 0)
 		side_send(&p.client, 20);
 	PAIR_AWAIT(&p, !p.client.conn, "a connection stayed open after the accepted() callback "
-				       "rejected it; the plugin must close it");
+				       "rejected it; the plugin must close a rejected connection");
 	pair_finish(&p);
 }
 
@@ -102,9 +102,9 @@ static void output_leaves_in_order(const struct trial *t)
 		for (int i = 0; i < 4; i++)
 			side_make_frame(&p.server, PIECE, &bytes);
 		trickle(&p, &p.server, &bytes, PIECE / 4, true);
-		PAIR_AWAIT(&p, p.server.n_spans == 0, "a buffer passed to send_span() was "
-						      "delivered but never released; the plugin "
-						      "must call its release() after sending it");
+		PAIR_AWAIT(&p, p.server.n_spans == 0,
+			   "a buffer passed to send_span() was delivered but never released; the "
+			   "plugin must call the buffer's release() after sending the buffer");
 		struct side *ends = who_ends ? &p.client : &p.server;
 		side_make_frame(&p.server, PIECE, &bytes);
 		for (int i = 0; i < 10; i++)
@@ -126,9 +126,10 @@ static void fill(struct side *s, bool (*give)(struct side *s, struct mosaic_slic
 		had = s->sent.len;
 		while (give(s, buf_slice(&frame)))
 			if (s->sent.len > OUTPUT_MOST)
-				trial_broken("the plugin buffered %u MiB for a peer that is not "
-					     "reading; it must limit its output buffer and reject "
-					     "further output",
+				trial_broken(
+					     "the plugin buffered %u MiB for a peer that is not "
+					     "reading; the plugin must limit its output buffer "
+					     "and reject further output",
 					     OUTPUT_MOST >> 20);
 	}
 	buf_free(&frame);
@@ -140,7 +141,8 @@ static void must_have_room(struct side *s)
 		return; /* it may look only when it has read */
 	if (s->ops->pending(s->conn) > s->high_pending || !side_send(s, PIECE))
 		trial_broken("the plugin keeps reading requests from a peer whose responses are "
-			     "backing up; it must pause reading until the output has drained");
+			     "backing up; the plugin must pause reading until the output has "
+			     "drained");
 }
 
 /* Known if the plugin calls its option as ours do. */
@@ -160,7 +162,7 @@ static void output_is_bounded(const struct trial *t)
 	fill(s, side_span);
 	if (!s->conn)
 		trial_broken("the plugin closed a connection because its output buffer was full; "
-			     "it must reject further output and keep the connection open");
+			     "the plugin must reject further output and keep the connection open");
 	s->high_pending = high_pending(t);
 	s->on_frame = must_have_room;
 	for (int i = 0; i < 2; i++) {
@@ -171,16 +173,17 @@ static void output_is_bounded(const struct trial *t)
 	while (side_send(s, PIECE))
 		;
 	if (s->conn && s->ops->pending(s->conn) == 0)
-		trial_broken("the plugin rejected output although pending() is 0; it may reject "
-			     "output only while earlier output is queued");
+		trial_broken("the plugin rejected output although pending() is 0 (no bytes are "
+			     "queued); the plugin may reject output only while earlier output is "
+			     "queued");
 	s->n_writable = 0;
 	pair_settle(&p);
 	PAIR_AWAIT(&p, s->n_writable > 0,
 		   "writable() was not called after a full output buffer had drained; the plugin "
-		   "must call it so that the host resumes sending");
+		   "must call writable() so that the host resumes sending");
 	PAIR_AWAIT(&p, s->conn && s->ops->pending(s->conn) == 0,
-		"pending() never returned to 0 after the peer had received all output; it must "
-		"report 0 when nothing is queued");
+		"pending() never returned to 0 after the peer had received all output; pending() "
+		"must report 0 when nothing is queued");
 	pair_finish(&p);
 }
 
@@ -198,12 +201,13 @@ static void a_wrong_length_closes(const struct trial *t)
 		pair_settle(&p);
 		side_write(from, slice(wrong, i < 2 ? MOST + 1 : 4));
 		PAIR_AWAIT(&p, to->n_closed > 0 || to->n_frames > 1,
-			   "an invalid length prefix did not close the connection; the plugin must "
-			   "close it immediately");
+			   "an invalid length prefix did not close the connection; the plugin "
+			   "must close the connection immediately when a frame's length is "
+			   "invalid");
 		if (to->n_frames > 1)
-			trial_broken("max_frame is %d, but the plugin accepted the length prefix "
-				     "%u; it must close the connection when a frame length is "
-				     "invalid",
+			trial_broken("the frame size limit max_frame is %d, but the plugin "
+				     "accepted the length prefix %u; the plugin must close the "
+				     "connection when a frame length is invalid",
 				     MOST, lengths[i / 2]);
 		pair_finish(&p);
 	}
@@ -242,16 +246,17 @@ static void plain_bytes_come_as_they_are(const struct trial *t)
 	if (pair_connect(&p) != 0)
 		trial_broken("the plugin cannot connect to its own listener: %s", p.error.text);
 	PAIR_AWAIT(&p, p.server.conn,
-		   "a connection that has sent no data was not reported to the listener; with a "
-		   "max_frame of 0, accepted() must be called without waiting for data");
+		   "a connection that has sent no data was not reported to the listener; with "
+		   "\"max_frame\" set to 0 (unframed mode), accepted() must be called without "
+		   "waiting for data");
 	side_write(&p.server, slice_str("x"));
 	pair_settle(&p);
 	buf_append(&bytes, no_frame, sizeof(no_frame));
 	side_make_frame(&p.client, 200000, &bytes);
 	trickle(&p, &p.client, &bytes, PIECE, false);
-	PAIR_AWAIT(&p, !p.server.owes_burst_end, "burst_end() was not called after the bytes were "
-						 "delivered; the plugin must call it after each "
-						 "batch of received bytes");
+	PAIR_AWAIT(&p, !p.server.owes_burst_end,
+		   "burst_end() was not called after the bytes were delivered; the plugin must "
+		   "call burst_end() after each batch of received bytes");
 	pair_finish(&p);
 }
 
@@ -312,23 +317,23 @@ static void listening_and_dialing_say_what_is(const struct trial *t)
 		second.reserved = NULL;
 		if (ops->listen(p.client.transport, &second, &p.error) >= 0 || !p.error.text[0])
 			trial_broken("listen() on a port in use did not fail with an error text; "
-				     "it must return an error and explain the cause");
+				     "listen() must return an error and explain the cause");
 		ops->unlisten(p.server.transport, &p.listener);
 		if (!side_send(&p.client, 20))
-			trial_broken("unlisten() closed an established connection; it must only "
-				     "stop accepting new connections");
+			trial_broken("unlisten() closed an established connection; unlisten() "
+				     "must only stop accepting new connections");
 		pair_settle(&p);
 		rc = ops->listen(p.client.transport, &second, &p.error);
 		if (rc != 0 && i == TRIES)
-			trial_broken("the port is not free after unlisten(); a new listen() on it "
-				     "should succeed, but failed: %s", p.error.text);
+			trial_broken("the port is not free after unlisten(); a new listen() on "
+				     "that port should succeed, but failed: %s", p.error.text);
 		pair_finish(&p);
 	}
 	pair_listen(&p, t, FRAME_MOST);
 	snprintf(p.address, sizeof(p.address), "127.0.0.1:%u", deaf_port());
 	if (pair_connect(&p) >= 0 || (p.connect.req.status < 0 && !p.error.text[0]))
 		trial_broken("connect() to a port without a listener did not fail with an error "
-			     "text; it must report an error and explain the cause");
+			     "text; connect() must report an error and explain the cause");
 	pair_finish(&p);
 }
 
@@ -352,7 +357,7 @@ static void closing_leaves_nothing(const struct trial *t)
 	pair_dial(&p);
 	side_close(&p, &p.client);
 	if (p.n_connected == 0)
-		trial_broken("close() completed before an earlier connect() request; it must "
+		trial_broken("close() completed before an earlier connect() request; close() must "
 			     "complete after all pending connect() requests");
 	pair_finish(&p);
 }
@@ -368,7 +373,8 @@ static struct mosaic_conn_info info_of(const struct side *s)
 	if ((info.identity[0] != '\0' && !(info.flags & MOSAIC_CONN_VERIFIED)) ||
 	    ((info.flags & MOSAIC_CONN_VERIFIED) && !(info.flags & MOSAIC_CONN_ENCRYPTED)))
 		trial_broken("conn_info() reported an identity without a verified certificate on "
-			     "an encrypted connection");
+			     "an encrypted connection; a peer's identity may come only from a "
+			     "verified TLS certificate");
 	return info;
 }
 
@@ -380,7 +386,7 @@ static void conn_info_is_accurate(const struct trial *t)
 		trial_broken("the plugin declares MOSAIC_TRANSPORT_CAP_SECURE but has no "
 			     "conn_info()");
 	if (!t->plugin->ops.transport.conn_info)
-		trial_skip("the plugin has no conn_info()");
+		trial_skip("not tested because the plugin has no conn_info()");
 	pair_open(&p, t, FRAME_MOST);
 	if (p.server.ops->reload)
 		p.server.ops->reload(p.server.transport);
@@ -388,7 +394,8 @@ static void conn_info_is_accurate(const struct trial *t)
 	pair_settle(&p);
 	uint32_t server = info_of(&p.server).flags, client = info_of(&p.client).flags;
 	if (((server ^ client) | (is_secure ? 0 : server)) & MOSAIC_CONN_ENCRYPTED)
-		trial_broken("MOSAIC_CONN_ENCRYPTED must be the same at both ends, and requires "
+		trial_broken("conn_info() reported the flag MOSAIC_CONN_ENCRYPTED wrongly: the "
+			     "flag must be the same at both ends, and requires "
 			     "MOSAIC_TRANSPORT_CAP_SECURE");
 	pair_finish(&p);
 }
@@ -404,7 +411,7 @@ static void options_are_honoured_or_refused(const struct trial *t)
 	p.server.ops->unlisten(p.server.transport, &p.listener);
 	p.listener.address = p.address;
 	if (ops->listen_with(p.server.transport, &p.listener, &options, &p.error) >= 0)
-		trial_broken("listen_with() accepted an unknown flag; it must return "
+		trial_broken("listen_with() accepted an unknown flag; listen_with() must return "
 			     "MOSAIC_E_UNSUPPORTED");
 	options.flags = MOSAIC_OPTION_CLIENT_SPEAKS_FIRST;
 	if (ops->listen_with(p.server.transport, &p.listener, &options, &p.error) != 0)
@@ -429,15 +436,15 @@ static void options_are_honoured_or_refused(const struct trial *t)
 
 const struct rule transport_rules[] = {
 	{ "TRANS-01", "frames arrive complete and in order",
-	  "This holds in both directions, however the bytes were fragmented in transit. "
+	  "This rule holds in both directions, however the bytes were fragmented in transit. "
 	  "burst_end() must follow the frames: only then does the host sync their messages and "
 	  "wake consumers.",
 	  frames_arrive_whole },
 	{ "TRANS-02",
 	  "closed() is called once, as the last event, and never from inside a call to the plugin",
-	  "It is called at both ends, with a reason, whichever side closed the connection. The "
-	  "host frees its connection state in closed(). A connection rejected by accepted() is "
-	  "closed without further events.",
+	  "closed() is called at both ends, with a reason, whichever side closed the connection. "
+	  "The host frees its connection state in closed(). A connection rejected by accepted() "
+	  "is closed without further events.",
 	  closed_runs_once_and_last },
 	{ "TRANS-03", "copied bytes and spans (buffers passed to send_span()) are sent in order, "
 		      "and each span is released once",
@@ -460,18 +467,18 @@ const struct rule transport_rules[] = {
 	  "message.",
 	  a_turn_writes_once },
 	{ "TRANS-07", "in unframed mode, bytes are delivered unchanged",
-	  "This applies with MOSAIC_TRANSPORT_CAP_BYTES and a max_frame of 0. Such a connection is "
-	  "reported immediately, because the listening side may send first. Replication uses this "
-	  "mode.",
+	  "This rule applies with MOSAIC_TRANSPORT_CAP_BYTES and a `max_frame` of 0. Such a "
+	  "connection is reported immediately, because the listening side may send first. "
+	  "Replication uses this mode.",
 	  plain_bytes_come_as_they_are },
 	{ "TRANS-08", "a paused connection delivers nothing and loses nothing",
 	  "Even the rest of the current read is held back. After the pause, delivery resumes in a "
-	  "later event-loop iteration without needing new bytes from the peer. A slave with a slow "
-	  "disk uses this to apply backpressure to its master.",
+	  "later event-loop iteration without needing new bytes from the peer. A slave with a "
+	  "slow disk uses a pause to apply backpressure to its master.",
 	  a_pause_holds_back },
 	{ "TRANS-09", "listen() and connect() report their results",
-	  "They report the bound port and the peer's address, or an error with a text. After "
-	  "unlisten(), the port is free and established connections stay open.",
+	  "Both functions report the bound port and the peer's address, or an error with a text. "
+	  "After unlisten(), the port is free and established connections stay open.",
 	  listening_and_dialing_say_what_is },
 	{ "TRANS-10", "closing releases everything",
 	  "conn_close() with flush sends queued output first. The transport's close() completes "

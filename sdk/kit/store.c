@@ -37,7 +37,8 @@ void store_open(struct store *s, const struct trial *t, uint64_t end)
 		trial_broken("the store cannot open the commit log stream");
 	rc = store_truncate(s, s->log, end);
 	if (rc < 0)
-		trial_broken("setting the end of the log to %llu failed with status %d",
+		trial_broken("setting the end of the commit log to offset %llu failed with status "
+			     "%d",
 			     (unsigned long long)end, rc);
 	s->ops->stream_info(s->log, &info);
 	s->segment = info.segment_bytes;
@@ -81,8 +82,8 @@ bool store_reopen(struct store *s, const struct trial *t)
 void store_needs_small_segments(const struct store *s)
 {
 	if (s->segment > SMALL_SEGMENT)
-		trial_skip("segments of %llu MiB are too large for this test; reduce them with "
-			   "--option",
+		trial_skip("segments of %llu MiB are too large for this test; set a smaller "
+			   "segment size with --option",
 			   (unsigned long long)s->segment >> 20);
 }
 
@@ -92,8 +93,9 @@ struct mosaic_stream *store_queue(struct store *s, const char *topic, int32_t id
 	struct mosaic_stream *first, *again;
 	if (s->ops->stream_open(s->store, &name, &first) < 0 ||
 	    s->ops->stream_open(s->store, &name, &again) < 0 || first != again)
-		trial_broken("opening the same name twice did not return the same stream; "
-			     "stream_open() must succeed and return the same pointer each time");
+		trial_broken("opening the same name twice did not return the same stream (commit "
+			     "log or consume queue); stream_open() must succeed and return the "
+			     "same pointer each time");
 	return first;
 }
 
@@ -124,9 +126,10 @@ static void look_at_room(uint64_t left, uint32_t wanted, int32_t rc, const struc
 {
 	bool is_too_much = wanted > left;
 	if ((rc == MOSAIC_E_LIMIT) != is_too_much || (is_too_much && room->len != left))
-		trial_broken("with %llu bytes left in the segment and %u requested, reserve() "
-			     "returned status %d and %u bytes; it must return MOSAIC_E_LIMIT and "
-			     "the remaining size if, and only if, the request does not fit",
+		trial_broken("with %llu bytes left in the segment and %u bytes requested, "
+			     "reserve() returned status %d and %u bytes; reserve() must return "
+			     "MOSAIC_E_LIMIT and the remaining size if, and only if, the request "
+			     "does not fit",
 			     (unsigned long long)left, wanted, rc, room->len);
 }
 
@@ -151,8 +154,8 @@ int32_t store_try_append(struct store *s, struct mosaic_stream *stream, uint64_t
 		if (rc < 0)
 			return rc;
 		if (room.len < part)
-			trial_broken("reserve() returned less space than requested; on success it "
-				     "must provide at least the requested length");
+			trial_broken("reserve() returned less space than requested; on success, "
+				     "reserve() must provide at least the requested length");
 		for (uint32_t i = 0; i < part; i++)
 			room.ptr[i] = store_byte(at + i, salt);
 		s->ops->commit(stream, part);
@@ -167,12 +170,13 @@ void store_append(struct store *s, struct mosaic_stream *stream, uint64_t len, u
 	uint64_t end = store_end(s, stream) + len;
 	int32_t rc = store_try_append(s, stream, len, salt);
 	if (rc != 0)
-		trial_broken("appending failed at offset %llu with status %d; it was expected to "
-			     "succeed",
+		trial_broken("appending failed at offset %llu with status %d; the append was "
+			     "expected to succeed",
 			     (unsigned long long)store_end(s, stream), rc);
 	if (store_end(s, stream) != end)
-		trial_broken("stream_info() reports that a stream ends at offset %llu after an "
-			     "append; expected offset %llu, the end of the committed bytes",
+		trial_broken("stream_info() reports that the commit log or consume queue ends at "
+			     "offset %llu after an append; expected offset %llu, the end of the "
+			     "committed bytes",
 			     (unsigned long long)store_end(s, stream), (unsigned long long)end);
 }
 
@@ -195,7 +199,7 @@ void store_check(struct store *s, struct mosaic_stream *stream, uint64_t from, u
 		int32_t rc = store_read(s, stream, from, want, &read);
 		if (rc != 0)
 			trial_broken("read() of committed bytes at offset %llu failed with status "
-				     "%d; it was expected to succeed", (unsigned long long)from,
+				     "%d; read() was expected to succeed", (unsigned long long)from,
 				     rc);
 		if (read.len == 0 || read.len > want || read.offset != from)
 			trial_broken("a read of %u bytes at offset %llu returned %u bytes at "
@@ -220,13 +224,13 @@ void store_has(struct store *s, struct mosaic_stream *stream, uint64_t begin, ui
 	struct mosaic_read read;
 	s->ops->stream_info(stream, &info);
 	if (info.begin != begin || info.end != end)
-		trial_broken("a stream should span offsets %llu to %llu, but stream_info() reports "
-			     "%llu to %llu",
+		trial_broken("a stream (commit log or consume queue) should span offsets %llu to "
+			     "%llu, but stream_info() reports %llu to %llu",
 			     (unsigned long long)begin, (unsigned long long)end,
 			     (unsigned long long)info.begin, (unsigned long long)info.end);
 	if (begin > 0 && store_read(s, stream, begin - 20, 20, &read) != MOSAIC_E_NOTFOUND)
-		trial_broken("a read before the stream's first offset (`begin`) did not return "
-			     "MOSAIC_E_NOTFOUND as required");
+		trial_broken("a read before the first offset (\"begin\") of the commit log or "
+			     "consume queue did not return MOSAIC_E_NOTFOUND as required");
 	store_check(s, stream, begin, end, salt);
 }
 
@@ -251,9 +255,9 @@ int32_t store_sync(struct store *s, struct mosaic_stream *stream, uint64_t upto)
 	int32_t rc = trial_ended(s->kit, "sync()", s->ops->sync(stream, &sync), &sync.req, &n_done);
 	if (rc == 0 && (sync.upto < upto || sync.upto > store_end(s, stream)))
 		trial_breaks("STORE-02",
-			     "a sync up to offset %llu of a stream that ends at offset %llu "
-			     "reported that it covers offset %llu; expected a value between the "
-			     "requested offset and the end",
+			     "a sync up to offset %llu of a commit log or consume queue that ends "
+			     "at offset %llu reported that it covers offset %llu; expected a "
+			     "value between the requested offset and the end",
 			     (unsigned long long)upto, (unsigned long long)store_end(s, stream),
 			     (unsigned long long)sync.upto);
 	return rc;
@@ -306,8 +310,8 @@ int32_t store_save(struct store *s, const char *name, const char *text, uint32_t
 	int32_t rc = trial_ended(s->kit, "doc_save()", s->ops->doc_save(s->store, &doc), &doc.req,
 				 &n_done);
 	if (strcmp(lent, text) != 0)
-		trial_breaks(RULE_REQUESTS, "doc_save() modified the caller's content; it must "
-					    "treat that buffer as read-only");
+		trial_breaks(RULE_REQUESTS, "doc_save() modified the caller's content; doc_save() "
+					    "must treat that buffer as read-only");
 	explicit_bzero(lent, strlen(text));
 	free(lent);
 	return rc;

@@ -23,9 +23,9 @@ static struct side *hears(void *user, struct mosaic_conn *conn, const char *even
 					 "callback of a connection", event);
 	if (conn != s->conn)
 		trial_breaks("TRANS-02",
-			     "%s was called for a connection unknown to the core; callbacks are "
-			     "allowed only for a connection that accepted() or connect() has "
-			     "reported", event);
+			     "%s was called for a connection unknown to the core (the broker); "
+			     "callbacks are allowed only for a connection that accepted() or "
+			     "connect() has reported", event);
 	return s;
 }
 
@@ -70,8 +70,8 @@ static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, cons
 	struct side *s = hears(user, conn, "closed()");
 	(void)status;
 	if (!s->is_turning || !why)
-		trial_breaks("TRANS-02", "closed() was called %s; it must be called later, from "
-					 "the event loop, and with a reason",
+		trial_breaks("TRANS-02", "closed() was called %s; closed() must be called later, "
+					 "from the event loop, and with a reason",
 			     why ? "from inside a call to the plugin" : "without a reason");
 	if (s->n_spans > 0)
 		trial_breaks("TRANS-03",
@@ -95,7 +95,8 @@ static void look_at_address(const struct mosaic_address *a)
 	if ((a->ip_len != 4 && a->ip_len != 16) || !memchr(a->text, 0, sizeof(a->text)))
 		trial_breaks("TRANS-09",
 			     "an address has an invalid ip_len (%u) or an unterminated text; "
-			     "ip_len must be 4 or 16, and the text must be NUL-terminated",
+			     "\"ip_len\" must be 4 (IPv4) or 16 (IPv6), and the text must be "
+			     "NUL-terminated",
 			     a->ip_len);
 }
 
@@ -117,8 +118,8 @@ static void on_connected(struct mosaic_req *req)
 	struct pair *p = req->data;
 	if (p->n_connected++ > 0 || !p->client.is_turning)
 		trial_breaks(RULE_REQUESTS,
-			     "connect() completed twice, or from inside a call to the plugin; it "
-			     "must complete once, later, from the event loop");
+			     "connect() completed twice, or from inside a call to the plugin; "
+			     "connect() must complete once, later, from the event loop");
 	if (req->status != 0)
 		return;
 	look_at_address(&p->connect.peer);
@@ -217,14 +218,14 @@ static void on_release(struct mosaic_out_span *span)
 {
 	struct side *s = span->data;
 	if (!s)
-		trial_breaks("TRANS-03", "release() was called twice, or for a rejected span; it "
-					 "must be called exactly once for each buffer that "
-					 "send_span() accepted");
+		trial_breaks("TRANS-03", "release() was called twice, or for a rejected span; "
+					 "release() must be called exactly once for each buffer "
+					 "that send_span() accepted");
 	if (memcmp(span + 1, (uint8_t *)(span + 1) + span->len, span->len) != 0)
 		trial_breaks("TRANS-03",
-			     "the plugin modified a span (a buffer passed to send_span()); it must "
-			     "treat the buffer as read-only, because the bytes belong to the "
-			     "store");
+			     "the plugin modified a span (a buffer passed to send_span()); the "
+			     "plugin must treat the buffer as read-only, because the bytes belong "
+			     "to the store");
 	memset(span + 1, 0xff, span->len); /* the store uses its memory again */
 	span->data = NULL;
 	s->n_spans--;
@@ -293,8 +294,8 @@ static bool try_listen(struct pair *p, const struct trial *t, struct mosaic_kit 
 	    p->server.ops->listen(p->server.transport, &p->listener, &p->error) != 0)
 		return false;
 	if (p->listener.port == 0)
-		trial_breaks("TRANS-09", "listen() did not report the bound port; it must report "
-					 "the port on which it listens");
+		trial_breaks("TRANS-09", "listen() did not report the bound port; listen() must "
+					 "report the port on which the plugin listens");
 	own_address(p->address, sizeof(p->address), p->listener.port);
 	return true;
 }
@@ -354,8 +355,8 @@ void side_close(struct pair *p, struct side *s)
 	if (rc < 0 || s->conn)
 		trial_breaks("TRANS-10", "close() %s",
 			     rc < 0 ? "was rejected"
-				    : "completed without calling closed() for a connection; it "
-				      "must close every connection first");
+				    : "completed without calling closed() for a connection; "
+				      "close() must close every connection first");
 	s->ops->destroy(s->transport);
 	s->transport = NULL;
 	uv_loop_close(&s->loop);

@@ -103,9 +103,10 @@ void trial_look(struct mosaic_kit *kit)
 	for (uint32_t w = has_durable ? MOSAIC_ACKABLE : MOSAIC_DURABLE; w <= MOSAIC_VISIBLE; w++)
 		if (mosaic_kit_watermark(kit, w) > 0)
 			trial_breaks(RULE_HOST,
-				     "the plugin published a watermark that belongs to another "
-				     "plugin kind; only flush plugins may publish MOSAIC_DURABLE, "
-				     "and only replication plugins the other watermarks");
+				     "the plugin published a watermark (a named commit log "
+				     "offset) that belongs to another plugin kind; only flush "
+				     "plugins may publish MOSAIC_DURABLE, and only replication "
+				     "plugins the other watermarks");
 }
 
 void trial_end(struct mosaic_kit *kit)

@@ -187,15 +187,15 @@ static const char *take_access_option(struct admin_access_options *o, int option
 	case 'Y':
 		return choose(&o->type, value, "Normal", "Super")
 			       ? NULL
-			       : "--type must be normal or super";
+			       : "--type must be \"normal\" or \"super\"";
 	case 'S':
 		return choose(&o->status, value, "enable", "disable")
 			       ? NULL
-			       : "--status must be enable or disable";
+			       : "--status must be \"enable\" or \"disable\"";
 	case 'P':
 		return choose(&o->policy, value, "Custom", "Default")
 			       ? NULL
-			       : "--policy must be custom or default";
+			       : "--policy must be \"custom\" or \"default\"";
 	case 'F':
 		if (o->from)
 			return "--from must be given once, with commas between the addresses";
@@ -217,7 +217,7 @@ static const char *check_access_options(const struct admin_access_options *o,
 	    !o->generates_secret)
 		return "update-user requires --type, --status, --secret-file or --generate-secret";
 	if (o->from && command->run != admin_set_rule && command->run != admin_explain)
-		return "--from applies only to set-rule and explain";
+		return "--from applies only to the commands \"set-rule\" and \"explain\"";
 	return NULL;
 }
 
@@ -279,8 +279,9 @@ static int parse(int argc, char **argv, struct admin *a, const struct admin_comm
 		return EXIT_USAGE;
 	if ((*command)->run == admin_coordinator &&
 	    !admin_is_coordinator_command(argv + optind + 1, argc - optind - 1))
-		return usage_error(argv[0], "coordinator requires one of: status, form, groups, "
-					    "remove-replica NAME ID, delete-record NAME");
+		return usage_error(argv[0], "\"mosaic admin coordinator\" requires one of these "
+					    "subcommands: status, form, groups, remove-replica "
+					    "NAME ID, delete-record NAME");
 	if ((*command)->n_args >= 0 && argc - optind - 1 != (*command)->n_args)
 		return usage_error(argv[0],
 				   "%s requires %d argument(s), but got %d", (*command)->name,

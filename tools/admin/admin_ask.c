@@ -145,8 +145,8 @@ bool admin_is_master(struct admin *a, const struct admin_broker *b)
 		return true;
 	(void)err_set(&a->err, MOSAIC_E_CLOSED, "only a slave of this broker is registered");
 	admin_miss(a, b->name,
-		   "nothing was changed on this broker; run the command again when its master is "
-		   "back");
+		   "nothing was changed on this broker; run the command again when the broker's "
+		   "master is reachable");
 	return false;
 }
 
@@ -159,7 +159,7 @@ bool admin_change(struct admin *a, const struct admin_broker *b, int32_t code,
 		return true;
 	admin_miss(a, b->name, a->code != 0 ? "the broker refused the request"
 					    : "the change is not confirmed on this broker; run the "
-					      "command again when it is back");
+					      "command again when the broker is reachable");
 	return false;
 }
 

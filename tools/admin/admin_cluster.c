@@ -184,9 +184,9 @@ static int set_on_replicas(struct admin *a, const struct survey *s,
 		if (!r->responds || set_on_broker(a, r->address, setting) != 0)
 			admin_miss(a, r->address,
 				   r->id == 0 ? "the setting was not changed on the master; run "
-						"the command again when it is back"
+						"the command again when the master is reachable"
 					      : "the setting was not changed on this slave; run "
-						"the command again when it is back");
+						"the command again when the slave is reachable");
 	}
 	return 0;
 }

@@ -129,7 +129,8 @@ static int show_status(struct admin *a, struct coordinator_nodes *nodes)
 	if (has_leader)
 		return 0;
 	return err_set(&a->err, MOSAIC_E_AGAIN,
-		       "the coordinator is not working, so no group can fail over");
+		       "the coordinator is not working, so no replica group can fail over to a "
+		       "new master");
 }
 
 /* ---- form ---- */
@@ -154,7 +155,9 @@ static int collect_members(struct admin *a, struct coordinator_nodes *nodes, jso
 			return MOSAIC_E_IO;
 		if (!self_of(node))
 			return err_set(&a->err, MOSAIC_E_INVAL,
-				       "%s uses the plugin \"%s\", which needs no forming",
+				       "NameServer %s uses the plugin \"%s\", which needs no "
+				       "forming; \"mosaic admin coordinator form\" does not apply "
+				       "to that plugin",
 				       node->address, text_of(node->status, "plugin"));
 		if (find_member(wanted, self_of(node)))
 			return err_set(&a->err, MOSAIC_E_INVAL,
@@ -195,8 +198,9 @@ static int check_change(struct admin *a, struct coordinator_nodes *nodes, const 
 		n_voters += json_get_bool(json_array_get(members, i), "voter", false);
 	if (nodes->n < n_voters && !a->all)
 		return err_set(&a->err, MOSAIC_E_INVAL,
-			       "the coordinator has %zu voters, but --namesrv lists only %u. List "
-			       "every NameServer, or add --all to remove the others",
+			       "the coordinator has %zu voters (NameServers that vote in its "
+			       "elections), but --namesrv lists only %u. List every NameServer, "
+			       "or add --all to remove the others",
 			       n_voters, nodes->n);
 	EACH_NODE(nodes)
 		if (refresh(a, node) && !has_state(node, "unformed") &&
@@ -244,8 +248,9 @@ static int change_members(struct admin *a, struct coordinator_nodes *nodes, json
 			return MOSAIC_E_IO;
 	}
 	return err_set(&a->err, MOSAIC_E_TIMEOUT, "%s",
-		       is_checked ? "not all NameServers became voters. Check that they can reach "
-				    "each other's coordinator addresses, and repeat the command"
+		       is_checked ? "not all NameServers became voters (voting members of the "
+				    "coordinator). Check that they can reach each other's "
+				    "coordinator addresses, and repeat the command"
 				  : "the coordinator has no leader. Start a majority of its "
 				    "voters. If their data is lost, empty the coordinator "
 				    "directories of all NameServers and repeat the command");
@@ -319,9 +324,10 @@ static int forget(struct admin *a, const char *leader, const char *name, const c
 				       id, NULL };
 	int rc = admin_tell(a, leader, REQ_CLEAN_BROKER_DATA, fields);
 	if (rc == 0 && id)
-		admin_say(a, "removed replica %s from the record of %s", id, name);
+		admin_say(a, "removed replica %s from the record of %s in the coordinator",
+			  id, name);
 	else if (rc == 0)
-		admin_say(a, "deleted the record of %s", name);
+		admin_say(a, "deleted the record of %s from the coordinator", name);
 	return rc;
 }
 

@@ -166,8 +166,8 @@ static void show_group(struct admin *a, struct table *members, struct table *pro
 			puts("no member is connected");
 		putchar('\n');
 		table_print(progress, stdout);
-		puts("\nlag and consumed reflect the last offset commit, which may be a few "
-		     "seconds old");
+		puts("\nthe lag and consumed columns reflect the last offset commit, "
+		     "which may be a few seconds old");
 	}
 	table_free(members);
 	table_free(progress);
@@ -229,8 +229,8 @@ bool admin_has_group(struct admin *a, struct admin_broker *b, const char *group)
 int admin_no_group(struct admin *a, const char *group)
 {
 	return err_set(&a->err, MOSAIC_E_NOTFOUND,
-		       "group %s does not exist on any broker; list the groups with mosaic admin "
-		       "groups", group);
+		       "group %s does not exist on any broker; list the groups with \"mosaic "
+		       "admin groups\"", group);
 }
 
 int admin_delete_group(struct admin *a, char **args)

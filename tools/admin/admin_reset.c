@@ -160,8 +160,8 @@ int admin_reset_offsets(struct admin *a, char **args)
 	struct plan p = { .admin = a, .group = args[0], .topic = args[1] };
 	if (!a->to)
 		return err_set(&a->err, MOSAIC_E_INVAL,
-			       "missing --to: specify first, last, or a time such as \"2026-11-22 "
-			       "21:05:09\"");
+			       "missing --to: specify \"first\", \"last\", or a time such as "
+			       "\"2026-11-22 21:05:09\"");
 	int rc = admin_brokers(a);
 	if (rc != 0)
 		return rc;

@@ -216,7 +216,7 @@ static struct shape shape_of(struct admin *a, struct admin_broker *b, const char
 		s.read = a->queues;
 	else
 		*note = "; the surplus queues stay readable so that no message is hidden. Run the "
-			"command again when they have been consumed";
+			"command again when those queues have been consumed";
 	return s;
 }
 
@@ -272,8 +272,8 @@ static bool forget_route(struct admin *a, const char *address, void *topic)
 	if (admin_tell(a, address, REQ_DELETE_TOPIC_IN_NAMESRV, a->broker ? of_one : of_all) == 0)
 		return true;
 	admin_miss(a, address,
-		   "clients may still find the topic on this NameServer; run delete-topic again "
-		   "later");
+		   "clients may still find the topic on this NameServer; run \"mosaic admin "
+		   "delete-topic\" again later");
 	return false;
 }
 
@@ -305,7 +305,7 @@ int admin_delete_topic(struct admin *a, char **args)
 	admin_forget_routes(a, args[0]);
 	if (n_there == 0 && a->n_missing == 0)
 		return err_set(&a->err, MOSAIC_E_NOTFOUND,
-			       "topic %s does not exist on any broker; list the topics with mosaic "
-			       "admin topics", args[0]);
+			       "topic %s does not exist on any broker; list the topics with "
+			       "\"mosaic admin topics\"", args[0]);
 	return 0;
 }

@@ -74,8 +74,8 @@ static int parse(int argc, char **argv, struct health_query *q)
 			q->check = checks[i];
 	optind += q->check ? 1 : 0;
 	if (optind < argc)
-		return usage_error(argv[0], "expected one CHECK (live, ready or writable), but got "
-				   "\"%s\"", argv[optind]);
+		return usage_error(argv[0], "expected one CHECK (\"live\", \"ready\" or "
+					    "\"writable\"), but got \"%s\"", argv[optind]);
 	return -1;
 }
 

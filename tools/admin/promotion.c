@@ -65,13 +65,15 @@ static int set_id(const struct promotion_plan *plan, const struct surveyed_repli
 			return 0;
 		if (now > 0 && has_reopened)
 			return err_set(err, MOSAIC_E_AGAIN,
-				       "%s remains a slave because it can still reach a master, or "
-				       "a replica with a newer commit log (see not_promoted in its "
-				       "log). Stop that broker, or run mosaic promote from a host "
-				       "that can reach it", r->address);
+				       "%s remains a slave because it can still reach a master, "
+				       "or a replica with a newer commit log (see the event "
+				       "\"not_promoted\" in its log). Stop that master or "
+				       "replica, or run \"mosaic promote\" from a host that can "
+				       "reach that broker", r->address);
 	} while (poll_again(plan, deadline_ns));
 	return err_set(err, MOSAIC_E_TIMEOUT,
-		       "%s did not reopen with broker id %" PRId64 "; see its log for the cause",
+		       "%s did not reopen in its new role with broker id %" PRId64 "; see its log "
+		       "for the cause",
 		       r->address, id);
 }
 
@@ -110,7 +112,8 @@ static bool is_rolled_back(const struct promotion_plan *plan)
 	if (is_back)
 		(void)err_set(&plan->promotion->err, MOSAIC_E_AGAIN,
 			      "the handover to %s was rolled back and %s remains the master; see "
-			      "handover_rolled_back in its log", plan->slave->address,
+			      "the event \"handover_rolled_back\" in the master's log",
+			      plan->slave->address,
 			      plan->master->address);
 	return is_back;
 }
@@ -131,9 +134,10 @@ static int let_brokers_hand_over(const struct promotion_plan *plan)
 			return MOSAIC_E_AGAIN;
 	} while (poll_again(plan, deadline_ns));
 	return err_set(&plan->promotion->err, MOSAIC_E_TIMEOUT,
-		       "the outcome of the handover is not known yet. It completes or rolls back "
-		       "by itself when %s and %s can reach each other; check with mosaic admin "
-		       "cluster", plan->master->address, plan->slave->address);
+		       "the outcome of the handover is not known yet. The handover of the master "
+		       "role completes or rolls back by itself when %s and %s can reach each "
+		       "other; check with \"mosaic admin cluster\"",
+		       plan->master->address, plan->slave->address);
 }
 
 static int64_t unused_id(const struct survey *s)
@@ -210,8 +214,8 @@ static int force_election(const struct promotion_plan *plan)
 			return 0;
 	} while (poll_again(plan, deadline_ns));
 	return err_set(&plan->promotion->err, MOSAIC_E_TIMEOUT,
-		       "%s did not become the master; see its log, and check with mosaic admin "
-		       "cluster whether another replica was elected", address);
+		       "%s did not become the master; see its log, and check with \"mosaic admin "
+		       "cluster\" whether another replica was elected", address);
 }
 
 static int replace_lost_master(const struct promotion_plan *plan)

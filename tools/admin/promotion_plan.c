@@ -64,9 +64,9 @@ static int check_no_handover(const struct promotion_plan *plan)
 			successor_responds |= other->responds && strcmp(other->address, to) == 0;
 		if (r->is_master || successor_responds || !plan->promotion->is_forced)
 			return err_set(&plan->promotion->err, MOSAIC_E_AGAIN,
-				       "a handover from %s to %s is in progress, and completes or "
-				       "rolls back by itself. If %s is permanently lost, use "
-				       "--force", r->address, to, to);
+				       "a handover of the master role from %s to %s is in "
+				       "progress, and completes or rolls back by itself. If %s is "
+				       "permanently lost, use --force", r->address, to, to);
 	}
 	return 0;
 }
@@ -212,7 +212,8 @@ static uint32_t report_unchecked(const struct promotion_plan *plan,
 	if (!plan->survey->knows_members)
 		promotion_print(plan->promotion,
 				"Could not check whether %s has other replicas that are down: no "
-				"responding broker lists the members", plan->survey->name);
+				"responding broker lists the members of the replica group",
+				plan->survey->name);
 	return n;
 }
 
@@ -242,14 +243,15 @@ static int plan_handover(struct promotion_plan *plan)
 						   : PROMOTION_KEEPS_ACKNOWLEDGED;
 	if (may_lack)
 		return err_set(&p->err, MOSAIC_E_AGAIN,
-			       "the master %s has crashed and is waiting for a slave that may have "
-			       "more messages; see master_waits in its log", master->address);
+			       "the master %s has crashed and is waiting for a slave that may "
+			       "have more messages; see the event \"master_waits\" in its log",
+			       master->address);
 	if (p->is_forced || p->is_dry)
 		return 0;
 	if (is_damaged(slave))
 		return err_set(&p->err, MOSAIC_E_CORRUPT,
-			       "%s has damaged messages that are not repaired yet; see "
-			       "log_repair_failed in its log, or use --force", slave->address);
+			       "%s has damaged messages that are not repaired yet; see the event "
+			       "\"log_repair_failed\" in its log, or use --force", slave->address);
 	return has_other_logs ? err_set(&p->err, MOSAIC_E_AGAIN,
 					"a replica has messages that the master %s does not have; "
 					"read them from that replica first, or use --force",
@@ -308,8 +310,9 @@ static void report_failover_loss(const struct promotion_plan *plan)
 	    !has_gaps && plan->survey->knows_members) {
 		p->claim = PROMOTION_KEEPS_ACKNOWLEDGED;
 		promotion_print(p, "May be lost: messages that no slave confirmed. The master has "
-				   "acknowledged such messages only if withoutSlaves is \"go-on\" "
-				   "or the producer did not wait for the store");
+				   "acknowledged such messages only if the option "
+				   "\"withoutSlaves\" is \"go-on\" or the producer did not wait "
+				   "for the store");
 	} else {
 		promotion_print(p, "May be lost: all messages that the master stored after that "
 				   "offset, even acknowledged ones");
@@ -329,8 +332,9 @@ static int plan_failover(const struct promotion_plan *plan)
 		n_slaves += r->responds && r != plan->slave;
 	if (n_slaves < acks)
 		promotion_print(p,
-				"As master, it rejects messages until enough slaves are connected "
-				"(acks: %" PRId64 "), unless withoutSlaves is \"go-on\"", acks);
+				"As master, the promoted slave rejects messages until enough "
+				"slaves are connected (acks: %" PRId64 "), unless the option "
+				"\"withoutSlaves\" is \"go-on\"", acks);
 	if (p->is_forced || p->is_dry)
 		return 0;
 	return err_set(&p->err, MOSAIC_E_CLOSED,

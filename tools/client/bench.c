@@ -210,10 +210,11 @@ static int parse(int argc, char **argv, struct bench *b, bench_kind *kind)
 	*kind = kind_of(argv[optind]);
 	if (!*kind)
 		return usage_error(argv[0],
-				   "the mode must be produce, consume, e2e or transact, not \"%s\"",
+				   "the mode must be \"produce\", \"consume\", \"e2e\" or "
+				   "\"transact\", not \"%s\"",
 				   argv[optind]);
 	if (*kind == bench_transact && b->in_flight > BENCH_THREADS_MAX)
-		return usage_error(argv[0], "for transact, --in-flight must be 1 to %d",
+		return usage_error(argv[0], "in the mode \"transact\", --in-flight must be 1 to %d",
 				   BENCH_THREADS_MAX);
 	b->topic = argv[optind + 1];
 	if (*kind == bench_e2e && b->rate == 0)

@@ -162,7 +162,7 @@ static const char *take_from(struct consume *c, const char *value)
 		return moment_parse("--from", value, &c->from, &c->err) == 0 ? NULL : c->err.text;
 	return num_parse_i64(slice_str(value + 7), &c->from_offset) == 0 && c->from_offset >= 0
 		       ? NULL
-		       : "--from offset=N must be 0 or more";
+		       : "N in --from offset=N must be 0 or more";
 }
 
 static const char *take_format(struct consume *c, const char *value)
@@ -171,8 +171,8 @@ static const char *take_format(struct consume *c, const char *value)
 	c->show.format = c->show.as_json || strcmp(value, "text") == 0 ? NULL : value;
 	return !c->show.format || !show_check(value)
 		       ? NULL
-		       : "--format must be text, json or a format with the placeholders listed in "
-			 "--help";
+		       : "--format must be \"text\", \"json\" or a format with the placeholders "
+			 "listed in --help";
 }
 
 /* One option's value; NULL when it is fine, else what it must be. */
@@ -214,8 +214,8 @@ static const char *check(const struct consume *c)
 		return "--queue cannot be combined with --group: a group's queues are assigned "
 		       "automatically";
 	if (c->group && c->from_offset >= 0)
-		return "--from offset=N cannot be combined with --group; use mosaic admin "
-		       "reset-offsets to move a group";
+		return "--from offset=N cannot be combined with --group; use \"mosaic admin "
+		       "reset-offsets\" to change a group's offsets";
 	return NULL;
 }
 

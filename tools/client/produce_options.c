@@ -142,7 +142,7 @@ static const char *take_compression(struct produce *p, const char *name)
 			p->compress_above = 4096;
 		return NULL;
 	}
-	return "--compress must be zlib, lz4 or zstd";
+	return "--compress must be \"zlib\", \"lz4\" or \"zstd\"";
 }
 
 /* NULL when it is fine, else what it must be. */
@@ -165,13 +165,14 @@ static const char *take_option(struct produce *p, int option, char *value)
 	case OPT_COMPRESS: return take_compression(p, value);
 	case OPT_INPUT:
 		p->reads_json = strcmp(value, "json") == 0;
-		return p->reads_json || strcmp(value, "text") == 0 ? NULL
-								   : "--input must be text or json";
+		return p->reads_json || strcmp(value, "text") == 0
+			       ? NULL
+			       : "--input must be \"text\" or \"json\"";
 	case OPT_FORMAT:
 		p->format = strcmp(value, "json") == 0 ? PRODUCE_JSON : PRODUCE_TEXT;
 		return p->format == PRODUCE_JSON || strcmp(value, "text") == 0
 			       ? NULL
-			       : "--format must be text or json";
+			       : "--format must be \"text\" or \"json\"";
 	default: return take_number(p, option, value);
 	}
 }

@@ -60,8 +60,9 @@ static int check_topic(struct produce *p)
 	if (rc == MOSAIC_E_NOTFOUND)
 		return err_set(&p->err, rc,
 			       "NameServer %s has no writable route for topic %s, and no master "
-			       "creates topics automatically; create the topic with mosaic admin "
-			       "create-topic, or enable autoCreateTopic", p->namesrv, p->topic);
+			       "creates topics automatically; create the topic with \"mosaic "
+			       "admin create-topic\", or enable the broker option "
+			       "\"autoCreateTopic\"", p->namesrv, p->topic);
 	return rc;
 }
 

@@ -100,11 +100,11 @@ int moment_parse(const char *option, const char *text, int64_t *out, struct mosa
 			       option);
 	if (*out < YEAR_2000_MS)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s must be in the year 2000 or later (use first for the oldest "
-			       "message)", option);
+			       "%s must be in the year 2000 or later (use \"first\" for the "
+			       "oldest message)", option);
 	if (*out > now_ms + MINUTE_MS)
 		return err_set(err, MOSAIC_E_INVAL,
-			       "%s must be in the past (use last for the end of the queue)",
+			       "%s must be in the past (use \"last\" for the end of the queue)",
 			       option);
 	return 0;
 }

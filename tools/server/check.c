@@ -67,10 +67,9 @@ static void warn_of_size(const struct config_broker *b)
 	uint64_t message = parts->broker.messages.max_message_bytes;
 	uint64_t bytes = trial_segment_bytes(&b->store);
 	if (bytes > 0 && message > bytes)
-		printf("\n"
-		       "warning: broker %s accepts messages of up to %llu bytes (maxMessage), but "
-		       "its store rejects those above %llu (segment); lower maxMessage or raise "
-		       "segment\n",
+		printf("\nwarning: broker %s accepts messages of up to %llu bytes (maxMessage), "
+		       "but its store rejects those above %llu (segment); lower the option "
+		       "\"maxMessage\" or raise the store option \"segment\"\n",
 		       b->name,
 		       (unsigned long long)message, (unsigned long long)bytes);
 }

@@ -67,7 +67,7 @@ json_t *convert_access(const struct conversion *c)
 		json_object_set_new(access, "plainAcl", json_string(PLAIN_ACL_FILE));
 		convert_advise(c,
 			       is_true(c, "aclEnable") ? "aclEnable" : "migrateAuthFromV1Enabled",
-			       "set access.plainAcl to the path of your plain_acl.yml");
+			       "set \"access.plainAcl\" to the path of your plain_acl.yml");
 	}
 	if (acl2)
 		convert_advise(c, acl2,
@@ -123,7 +123,8 @@ json_t *convert_tls(const struct conversion *c)
 	else if (c->role == &convert_broker)
 		convert_advise(
 			c, is_enforcing ? "tls.server.mode" : "tls.enable",
-			"Mosaic verifies the servers that it connects to: their certificates "
-			"must contain their addresses, or the transport's serverName");
+			"Mosaic verifies the servers that it connects to: their certificates must "
+			"contain their addresses, or the name in the transport option "
+			"\"serverName\"");
 	return tls;
 }

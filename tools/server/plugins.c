@@ -198,7 +198,9 @@ static int parse(int argc, char **argv, struct arguments *args)
 			break;
 		case 'o':
 			if (args->matrix.n_options == MATRIX_OPTIONS_MAX)
-				return usage_error(argv[0], "--option is given too many times");
+				return usage_error(argv[0],
+						   "--option is given too many times; set fewer "
+						   "plugin options");
 			args->matrix.options[args->matrix.n_options++] = optarg;
 			break;
 		case 'c':
@@ -220,7 +222,8 @@ static int dispatch(int argc, char **argv, struct arguments *args)
 	int n = argc - optind;
 	const char *verb = n > 0 ? argv[optind] : "";
 	if (strcmp(verb, "matrix") != 0 && (args->matrix.n_options > 0 || args->matrix.with_config))
-		return usage_error(argv[0], "--option and --with-config apply only to matrix");
+		return usage_error(argv[0], "--option and --with-config apply only to \"mosaic "
+					    "plugins matrix\"");
 	if (strcmp(verb, "list") == 0 && n == 1)
 		return list(args);
 	if (strcmp(verb, "matrix") == 0 && n == 1)

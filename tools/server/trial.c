@@ -97,11 +97,13 @@ static void try_slaves_port(const struct config_broker *b, struct problems *prob
 	snprintf(next, sizeof(next), strchr(host, ':') ? "[%s]:%u" : "%s:%u", host,
 		 own ? own : port + 1);
 	if (own == port)
-		problems_add(problems, where, "haPort must differ from the port in \"listen\"");
+		problems_add(problems, where,
+			     "the replication port \"haPort\" must differ from the port in "
+			     "\"listen\"");
 	else if (own == 0 && port == 65535)
 		problems_add(problems, where,
 			     "the replication port defaults to the \"listen\" port plus 1, which "
-			     "exceeds 65535; set haPort or use a lower port");
+			     "exceeds 65535; set \"haPort\" or use a lower port");
 	else
 		trial_port(next, where, problems, notes);
 }

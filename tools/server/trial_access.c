@@ -33,7 +33,8 @@ static int check_node_user(const struct mosaic_auth_ops *ops, struct mosaic_auth
 	};
 	if (ops->allows(auth, &update) != MOSAIC_VERDICT_ALLOWED)
 		return err_set(err, MOSAIC_E_DENIED,
-			       "\"nodeUser\" is \"%s\", who must be an enabled super user", name);
+			       "\"nodeUser\" is \"%s\", who must be an enabled super user but is "
+			       "not", name);
 	return 0;
 }
 

@@ -89,8 +89,8 @@ static void check_foreign_files(const struct warner *w, const char *plugin, cons
 			continue;
 		warn_of(w, "store.dir",
 			"%s has no commit log, but it contains \"%s\". If another store plugin "
-			"wrote that, %s cannot read it and starts empty; restore that plugin or "
-			"use an empty directory", path, e->d_name, plugin);
+			"wrote that data, %s cannot read the data and starts empty; restore that "
+			"plugin or use an empty directory", path, e->d_name, plugin);
 		break;
 	}
 	closedir(dir);
@@ -123,10 +123,11 @@ static void check_store_files(const struct warner *w, const struct plugin_instan
 			check_foreign_files(w, desc->name, path);
 		if (path && !is_rocketmq && has_rocketmq_log(path))
 			warn_of(w, path_at(key, sizeof(key), "store.%s", o->name),
-				"%s contains a commit log in RocketMQ's format, which %s does not "
-				"declare that it reads. The broker may start without those "
-				"messages and their topics; restore the previous store plugin or "
-				"use an empty directory", path, desc->name);
+				"%s contains a commit log in RocketMQ's format, but the store "
+				"plugin %s does not declare support for that format. The broker "
+				"may start without those messages and their topics; restore the "
+				"previous store plugin or use an empty directory",
+				path, desc->name);
 	}
 }
 
@@ -159,9 +160,9 @@ static void check_broker(const struct warner *w, const struct config_broker *b)
 			"set \"index\" to false or use another store plugin", store->desc.name);
 	if (size > 0 && size < (segment > 0 ? segment : 1 << 20))
 		warn_of(w, "retention.size",
-			"%llu bytes is less than one segment, so each segment is deleted as soon "
-			"as it is full, even if it has not been consumed. A number without a unit "
-			"means bytes; write a size such as \"500GiB\"", size);
+			"%llu bytes is less than one segment of the commit log, so each segment "
+			"is deleted as soon as it is full, even if it has not been consumed. A "
+			"number without a unit means bytes; write a size such as \"500GiB\"", size);
 }
 
 /* ---- open ports ---- */

@@ -272,9 +272,11 @@ int cmd_store(int argc, char **argv)
 		verb++;
 	if (verb == ARRAY_LEN(verbs) || argc - optind != 2)
 		return usage_error(argv[0],
-				   "expected inspect, verify or repair, followed by one directory");
+				   "expected \"inspect\", \"verify\" or \"repair\", followed by "
+				   "one directory");
 	if (q.against && verbs[verb].run != run_verify)
-		return usage_error(argv[0], "--against can be used only with verify");
+		return usage_error(argv[0], "--against can be used only with \"mosaic store "
+					    "verify\"");
 	int status = 1;
 	if (store_dir_open(&d, argv[optind + 1], log_folders, verbs[verb].writes, &err) != 0) {
 		output_error(argv[0], err.text);

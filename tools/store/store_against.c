@@ -62,8 +62,8 @@ static void report_ends(struct report *r, const char *other, uint64_t end, uint6
 				    is_shorter ? "shorter" : "longer"),
 		.cost = "Messages after this offset are not replicated: only one of the two stores "
 			"has them",
-		.action = "Start both brokers to replicate them, unless a promotion has discarded "
-			  "them" });
+		.action = "Start both brokers to replicate the messages, unless the promotion of "
+			  "a slave has discarded them" });
 }
 
 uint64_t store_verify_against(struct store_dir *d, uint64_t end, struct store_dir *other,

@@ -103,8 +103,8 @@ static const char *file_oddness(const struct store_dir *d, int folder_fd, const 
 	if (fstatat(folder_fd, name, st, d->is_writable ? AT_SYMLINK_NOFOLLOW : 0) != 0)
 		return strerrordesc_np(errno);
 	if (S_ISLNK(st->st_mode))
-		return "it is a symbolic link; repair follows links only for the --commit-log "
-		       "directories";
+		return "it is a symbolic link; \"mosaic store repair\" follows links only for the "
+		       "--commit-log directories";
 	if (!S_ISREG(st->st_mode))
 		return "it is not a regular file";
 	return faccessat(folder_fd, name, R_OK, 0) == 0 ? NULL : strerrordesc_np(errno);

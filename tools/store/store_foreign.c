@@ -58,7 +58,8 @@ bool store_verify_log_is_here(struct store_dir *d, struct report *r)
 		.file = "commitlog",
 		.at = -1,
 		.what = STORE_ELSEWHERE,
-		.cost = "A broker cannot open this store, and repair does not change it",
+		.cost = "A broker cannot open this store, and \"mosaic store repair\" does not "
+			"change the store",
 		.action = report_text(r, STORE_ELSEWHERE_TODO ". %s", if_lost) });
 	return false;
 }
@@ -101,7 +102,7 @@ static void report_unfinished(void *report, const struct unfinished_item *item)
 					  : "Mosaic does not use this data and leaves it on disk "
 					    "unchanged; only an Apache RocketMQ broker can process "
 					    "it",
-		.action = "Resolve this before you switch to Mosaic" });
+		.action = "Resolve this problem before you switch to Mosaic" });
 }
 
 void store_verify_unfinished(struct store_dir *d, struct report *r)

@@ -41,7 +41,7 @@ static const char *file_fault(struct store_dir *d, struct store_file *file,
 		uint32_t *slot = &slots[entry.hash % shape->slots];
 		if ((int32_t)entry.hash < 0 ||
 		    (entry.prev != *slot && !leads_to_itself(&entry, i, *slot)))
-			fault = "a hash chain is broken";
+			fault = "a hash chain is broken in this file of the message key index";
 		else
 			*slot = i;
 	}

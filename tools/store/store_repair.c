@@ -213,7 +213,7 @@ static void repair_tail(struct repair *p, const struct walk_item *item)
 	if (p->is_end_lost && is_done)
 		return;
 	repair_done(p, "commitlog", (int64_t)at, is_done,
-	     is_done ? "the incomplete tail was truncated"
+	     is_done ? "the incomplete tail was truncated from the end of the commit log"
 		     : report_text(p->report, "the incomplete tail cannot be truncated: %s",
 				   strerror(errno)),
 	     "The partially written data is lost");

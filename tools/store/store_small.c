@@ -83,13 +83,13 @@ static void report_unreadable(struct report *r, const char *path, int why, bool 
 		.what = report_text(r,
 				    "the metadata file cannot be read: %s", strerrordesc_np(why)),
 		.cost = has_backup ? "A broker either uses the backup or refuses to start"
-				   : "Its contents (topics, groups or offsets) are unavailable, "
-				     "and there is no valid backup",
-		.action = why != EIO ? "Make the file readable; repair does not change it"
-			  : has_backup ? "Run repair to rename it to FILE.unreadable; the next "
-					 "start uses the backup"
-				       : "Run repair to rename it to FILE.unreadable; the broker "
-					 "then starts without its contents" });
+				   : "The file's contents (topics, groups or offsets) are "
+				     "unavailable, and there is no valid backup",
+		.action = why != EIO ? "Make the file readable; repair does not change the file"
+			  : has_backup ? "Run repair to rename the file to FILE.unreadable; the "
+					 "next start uses the backup"
+				       : "Run repair to rename the file to FILE.unreadable; the "
+					 "broker then starts without the file's contents" });
 }
 
 static void verify_document(struct store_dir *d, struct report *r, struct store_checks *checks,
@@ -115,13 +115,13 @@ static void verify_document(struct store_dir *d, struct report *r, struct store_
 		.what = state == EMPTY ? "the metadata file is empty"
 				       : "the metadata file is not valid JSON",
 		.cost = saved == GOOD ? "A broker either uses the backup or refuses to start"
-				      : "Its contents (topics, groups or offsets) are lost, and "
-					"there is no valid backup",
-		.action = saved == GOOD ? "Run repair to rename it to FILE.broken; the next start "
-					  "uses the backup"
-					: "If it was edited by hand, correct it. Otherwise run "
-					  "repair to rename it to FILE.broken; the broker then "
-					  "starts without its contents" });
+				      : "The file's contents (topics, groups or offsets) are "
+					"lost, and there is no valid backup",
+		.action = saved == GOOD ? "Run repair to rename the file to FILE.broken; the next "
+					  "start uses the backup"
+					: "If the file was edited by hand, correct it. Otherwise "
+					  "run repair to rename the file to FILE.broken; the "
+					  "broker then starts without the file's contents" });
 }
 
 static const char *checkpoint_fault(const struct store_dir *d)
@@ -160,7 +160,7 @@ void store_verify_small(struct store_dir *d, struct report *r, struct store_chec
 			.at = -1,
 			.what = "the file is missing",
 			.cost = "Crash recovery has to read the whole commit log",
-			.action = "The next start creates it" });
+			.action = "The broker creates the file at its next start" });
 	checks->small |= fault != NULL;
 	if (fault)
 		report_add(r, &(struct finding){
@@ -169,8 +169,8 @@ void store_verify_small(struct store_dir *d, struct report *r, struct store_chec
 			.what = fault,
 			.cost = "Recovery may trust data that was never synced, or has to read the "
 				"whole commit log",
-			.action = "Run repair to replace it with an empty checkpoint, which is "
-				  "always safe" });
+			.action = "Run repair to replace the file with an empty checkpoint, which "
+				  "is always safe" });
 }
 
 /* ---- repair ---- */
@@ -254,7 +254,7 @@ bool store_repair_small(struct store_dir *d, struct report *r)
 		.at = -1,
 		.what = is_written ? "replaced with an empty checkpoint"
 				   : report_text(r, "could not be written: %s", strerror(errno)),
-		.cost = "The next start may have to read more of the commit log",
+		.cost = "At its next start, the broker may have to read more of the commit log",
 		.action = is_written ? "Done"
 				     : "Check the file permissions and the disk, then run repair "
 				       "again" });

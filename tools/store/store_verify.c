@@ -57,7 +57,8 @@ static void verify_segments(struct store_dir *d, struct report *r, struct store_
 				.at = -1,
 				.what = "the last segment is empty",
 				.cost = "No data is lost: the segment had only just been created",
-				.action = "The next start removes it" });
+				.action = "The broker removes the empty segment at its next "
+					  "start" });
 		} else if (file->size != d->log.file_bytes) {
 			checks->log = true;
 			report_add(r, &(struct finding){
@@ -69,7 +70,8 @@ static void verify_segments(struct store_dir *d, struct report *r, struct store_
 						    file->size, d->log.file_bytes),
 				.cost = "A broker cannot open the store in this state; records "
 					"beyond the end of the file are lost",
-				.action = "Run repair to pad it to its full size with zeros" });
+				.action = "Run repair to pad the segment to its full size with "
+					  "zeros" });
 		}
 		if (before && file->start != before->start + d->log.file_bytes)
 			verify_gap(d, i, r, checks);
@@ -93,10 +95,10 @@ void store_verify_odd(const struct store_dir *d, struct report *r)
 			.file = d->odd[i].path,
 			.at = -1,
 			.what = report_text(r, "cannot be accessed: %s", d->odd[i].what),
-			.cost = "Its contents are unavailable to this tool and to a broker, which "
-				"may fail to start",
-			.action = "Make it readable or restore it from a copy; until then, repair "
-				  "changes nothing" });
+			.cost = "The file's contents are unavailable to this tool and to a "
+				"broker, which may fail to start",
+			.action = "Make the file readable or restore it from a copy; until then, "
+				  "repair changes nothing" });
 }
 
 /* All that this command has touched so far. */
@@ -230,7 +232,7 @@ static void verify_topics(const struct verify *v)
 					    q->topic),
 			.cost = "These messages cannot be consumed",
 			.action = "Create the topic again with the same number of queues to make "
-				  "them available"
+				  "the messages available"
 		});
 	}
 }

@@ -48,21 +48,25 @@ static void take_options(struct mosaic_consumer *c, const struct mosaic_consumer
 static int check(const struct mosaic_consumer_options *o, struct mosaic_error *error)
 {
 	if (!o->listener)
-		return err_set(error, MOSAIC_E_INVAL, "the listener option is required");
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the consumer option \"listener\" is required");
 	if (o->model > MOSAIC_BROADCASTING)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "model must be MOSAIC_CLUSTERING or MOSAIC_BROADCASTING");
+			       "the consumer option \"model\" must be MOSAIC_CLUSTERING or "
+			       "MOSAIC_BROADCASTING");
 	if (o->threads > THREADS_MAX || o->batch > BATCH_MAX || o->pull_batch > PULL_BATCH_MAX)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "threads, batch and pull_batch must each be at most 1024");
+			       "the consumer options \"threads\", \"batch\" and \"pull_batch\" "
+			       "must each be at most 1024");
 	if (o->rebalance > MOSAIC_REBALANCE_BROKER || o->pop_batch > POP_BATCH_MAX)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "rebalance has an invalid value, or pop_batch is greater than 32");
+			       "the consumer option \"rebalance\" has an invalid value, or "
+			       "\"pop_batch\" is greater than 32");
 	if (o->rebalance == MOSAIC_REBALANCE_BROKER && o->balance &&
 	    strcmp(o->balance, "circle") != 0)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "with broker-side rebalancing, balance must be \"average\" or "
-			       "\"circle\"");
+			       "with broker-side rebalancing, the consumer option \"balance\" "
+			       "must be \"average\" or \"circle\"");
 	return 0;
 }
 

@@ -128,7 +128,8 @@ static void on_consume_directly(void *service, struct request *req)
 	if (m->ops->consume_directly)
 		m->ops->consume_directly(m, req);
 	else
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "this consumer has no listener");
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "this consumer has no message listener to pass the message to");
 }
 
 /* ---- the table ---- */

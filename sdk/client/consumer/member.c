@@ -47,13 +47,13 @@ static int check(const struct member_config *c, struct mosaic_error *error)
 	if (strspn(c->group, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
 			     "0123456789_-%|") != len)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "the group name may contain only letters, digits, _, -, %% and |: "
-			       "%s",
+			       "the group name may contain only letters, digits, '_', '-', '%%' "
+			       "and '|', but the name is \"%s\"",
 			       c->group);
 	if (c->from > MOSAIC_FROM_TIME)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "from must be MOSAIC_FROM_LAST, MOSAIC_FROM_FIRST or "
-			       "MOSAIC_FROM_TIME");
+			       "the consumer option \"from\" must be MOSAIC_FROM_LAST, "
+			       "MOSAIC_FROM_FIRST or MOSAIC_FROM_TIME");
 	return 0;
 }
 
@@ -213,13 +213,14 @@ int member_start(struct member *m, struct mosaic_error *error)
 			       "starting it");
 	if (m->config.is_reader && !m->assigned)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "a reader cannot subscribe to topics; assign queues to it instead");
+			       "a consumer that reads without joining a group cannot subscribe to "
+			       "topics; assign queues to the consumer instead");
 	LIST_FOR(it, &m->engine->consumers) {
 		const char *name = LIST_ENTRY(it, struct beat_consumer, link)->name;
 		if (!m->config.is_reader && strcmp(name, m->config.group) == 0)
 			return err_set(error, MOSAIC_E_INVAL,
 				       "this client already has a consumer in group %s; create a "
-				       "separate client for each additional one",
+				       "separate client for each additional consumer of that group",
 				       m->config.group);
 	}
 	m->is_running = true;

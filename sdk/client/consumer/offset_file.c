@@ -53,7 +53,8 @@ static int load(struct offset_file *f, struct mosaic_error *error)
 		root = json_read(buf_slice(&text), NULL);
 		if (!json_is_object(json_object_get(root, "offsets")))
 			rc = err_set(error, MOSAIC_E_CORRUPT,
-				     "%s is not a valid offset file; repair or remove it", f->path);
+				     "%s is not a valid offset file (a broadcasting consumer's "
+				     "saved offsets); repair or remove the file", f->path);
 	}
 	buf_free(&text);
 	if (rc == 0)

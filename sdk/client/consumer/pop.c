@@ -426,8 +426,8 @@ static int check(const struct mosaic_popper_options *o, struct mosaic_error *err
 			       GROUP_MAX, TOPIC_MAX);
 	if (o->batch > BATCH_MAX || o->from > MOSAIC_FROM_FIRST)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "batch must be 1 to %d, and from must be MOSAIC_FROM_LAST or "
-			       "MOSAIC_FROM_FIRST",
+			       "the pop consumer option \"batch\" must be 1 to %d, and \"from\" "
+			       "must be MOSAIC_FROM_LAST or MOSAIC_FROM_FIRST",
 			       BATCH_MAX);
 	return 0;
 }

@@ -46,7 +46,7 @@ static int read_tags(struct member_sub *s, struct mosaic_error *error)
 	while (next_tag(&at, &tag))
 		n++;
 	if (n == 0)
-		return err_set(error, MOSAIC_E_INVAL, "the tag expression contains no tags: %s",
+		return err_set(error, MOSAIC_E_INVAL, "the tag expression contains no tags: \"%s\"",
 			       s->expression);
 	s->tags = mem_alloc(n * sizeof(*s->tags));
 	for (at = s->expression; next_tag(&at, &tag);)
@@ -92,7 +92,8 @@ int subscription_make(const char *topic, uint32_t kind, const char *expression,
 	bool is_all = !expression || expression[0] == '\0';
 	if (is_all && !slice_is(type, "TAG"))
 		return err_set(error, MOSAIC_E_INVAL,
-			       "a subscription of type %.*s requires a condition", SLICE_ARG(type));
+			       "a subscription of type %.*s requires a condition, but the filter "
+			       "expression is empty", SLICE_ARG(type));
 	if (!is_all && strnlen(expression, EXPRESSION_MAX + 1) > EXPRESSION_MAX)
 		return err_set(error, MOSAIC_E_INVAL, "the subscription expression is too long");
 	struct member_sub *s = mem_alloc(sizeof(*s));

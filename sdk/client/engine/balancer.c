@@ -28,7 +28,8 @@ static int set_option(struct balancer *b, const char *name, const json_t *value,
 	}
 	if (!text)
 		return err_set(error, MOSAIC_E_INVAL,
-			       "balance_options: %s must be a string, an integer, true or false",
+			       "balance_options: the value of \"%s\" must be a string, an "
+			       "integer, true or false",
 			       name);
 	int rc = value_set(o, slice_str(text), b->place.options, &why);
 	return rc == 0 ? 0 : err_set(error, rc, "balance_options: %s %s", name, why.text);

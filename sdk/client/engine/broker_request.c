@@ -228,7 +228,9 @@ static void route_fetched(struct route_wait *wait, struct route *route, int stat
 		return;
 	}
 	if (status == 0)
-		set_failure(r, MOSAIC_E_NOTFOUND, "the topic's route does not list this broker");
+		set_failure(r, MOSAIC_E_NOTFOUND,
+			    "the topic's route does not list the broker that the request is "
+			    "addressed to");
 	else
 		set_failure(r, status, why);
 	if (r->needs_queues && r->ask.status == MOSAIC_E_NOTFOUND)

@@ -38,9 +38,11 @@ static int take_options(struct mosaic_client *c, const struct mosaic_client_opti
 	o->heartbeat_ms = o->heartbeat_ms ? o->heartbeat_ms : 30000;
 	o->max_message = o->max_message ? o->max_message : 4u << 20;
 	if (o->max_message > 15u << 20)
-		return err_set(error, MOSAIC_E_INVAL, "max_message must be at most 15 MiB");
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the client option \"max_message\" must be at most 15 MiB");
 	if (o->instance && strlen(o->instance) > ENGINE_INSTANCE_MAX)
-		return err_set(error, MOSAIC_E_INVAL, "instance must be at most %d bytes long",
+		return err_set(error, MOSAIC_E_INVAL,
+			       "the client option \"instance\" must be at most %d bytes long",
 			       ENGINE_INSTANCE_MAX);
 	if (o->plugin_path)
 		c->plugin_path = mem_strdup(o->plugin_path);

@@ -368,7 +368,8 @@ static void no_such_topic(struct route *r)
 			return;
 		if (is_doubted(r)) {
 			end(r, MOSAIC_E_NOTFOUND,
-			    "the topic's route has no queues for this operation", false);
+			    "the topic's route has no queues with the required read or write "
+			    "permission", false);
 			return;
 		}
 		r->n_lost_from = r->n_again = 0;
@@ -390,8 +391,9 @@ static const char *why_unserved(const struct route *r)
 	if (r->n_writes == 0 && r->lacks_master)
 		return "no master is available to accept messages, only slaves";
 	if (r->n_writes == 0 && r->n_reads > 0 && r->may_lack_master)
-		return "either no master is available and a slave acts for it, or the topic is "
-		       "read-only; check the masters, then the topic and broker permissions";
+		return "either no master is available and a read-only slave is acting as master, "
+		       "or the topic is read-only; check the masters, then the topic and broker "
+		       "permissions";
 	if (r->n_writes == 0 && r->n_reads > 0)
 		return "the topic is read-only; check the permissions of the topic and its brokers";
 	return "no broker is currently serving the topic";

@@ -113,7 +113,7 @@ static void retry(struct client_send *s, int status, const char *why)
 	char over[sizeof(s->result.text)];
 	judge(e, s->to, FAILED_MS);
 	if (host_now_ns(e->host) >= s->due_ns) {
-		snprintf(over, sizeof(over), "timed out waiting for %s", s->to->name);
+		snprintf(over, sizeof(over), "timed out waiting for broker %s", s->to->name);
 		send_end(s, MOSAIC_E_TIMEOUT, over);
 		return;
 	}
@@ -396,7 +396,8 @@ static void send_as_chosen(struct client_send *s, struct route *r)
 	if (rc == 0)
 		send_to(s, r, q);
 	else
-		send_end(s, rc, why.text[0] ? why.text : "no broker of the topic accepts messages");
+		send_end(s, rc, why.text[0] ? why.text
+			 : "no broker that hosts the topic accepts messages");
 }
 
 static void routed(struct route_wait *wait, struct route *r, int status, const char *why)

@@ -169,7 +169,8 @@ static json_t *resend_one(struct api_call *c, const char *group, const json_t *l
 	struct resending r = { &c->admin, group, api_find_broker(c, broker), "failed" };
 	if (!id || !r.broker)
 		(void)err_set(&c->admin.err, MOSAIC_E_INVAL,
-			      "each letter needs \"offset_id\" and a registered \"broker\"");
+			      "each entry of \"letters\" needs an \"offset_id\" and the name of a "
+			      "registered broker in \"broker\"");
 	else if (admin_view(&c->admin, r.broker, id, resend_letter, &r) != 0)
 		r.outcome = "failed";
 	bool has_failed = strcmp(r.outcome, "failed") == 0;

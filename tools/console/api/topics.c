@@ -82,7 +82,8 @@ static void add_property(struct api_call *c, struct buf *props, const char *name
 {
 	const char *value = api_text(c, input);
 	if (value && strpbrk(value, "\1\2"))
-		api_fail(c, API_INVALID, "\"%s\" must not contain the bytes 1 and 2", input);
+		api_fail(c, API_INVALID, "\"%s\" must not contain the bytes 0x01 or 0x02, which "
+					 "RocketMQ uses as property separators", input);
 	else if (value)
 		buf_printf(props, "%s\1%s\2", name, value);
 }
@@ -118,7 +119,8 @@ json_t *api_send_message(struct api_call *c)
 	uint64_t id[2];
 	char born[24];
 	if (getrandom(id, sizeof(id), 0) != (ssize_t)sizeof(id))
-		return api_fail(c, API_UNAVAILABLE, "the system provides no random numbers");
+		return api_fail(c, API_UNAVAILABLE,
+				"the operating system's random number generator failed");
 	buf_printf(&props, PROP_UNIQ_KEY "\1%016" PRIX64 "%016" PRIX64 "\2", id[0], id[1]);
 	add_property(c, &props, PROP_TAGS, "tag");
 	add_property(c, &props, PROP_KEYS, "keys");

@@ -34,7 +34,9 @@ bool admit_origin(const struct console *console, struct api_call *c)
 	if (!http_header(request, "X-Mosaic-Console"))
 		return refuse(c, API_ORIGIN, "the request lacks the header \"X-Mosaic-Console\"");
 	if (!is_same_origin(request))
-		return refuse(c, API_ORIGIN, "the request comes from a page of another site");
+		return refuse(c, API_ORIGIN,
+			      "the request was refused because it comes from a web page of "
+			      "another site");
 	if (!request->is_local && !console->has_access)
 		return refuse(c, API_ORIGIN,
 			      "without an \"access\" section in the configuration, the console is "
@@ -200,7 +202,9 @@ static json_t *open_session(struct console *console, struct api_call *c,
 		return api_fail(c, API_INVALID,
 				"no broker enforces access control, so there is no need to log in");
 	if (!sessions_open(console->sessions, login, c->began_ms / 1000, token))
-		return api_fail(c, API_UNAVAILABLE, "the system provides no random numbers");
+		return api_fail(c, API_UNAVAILABLE,
+				"cannot create a login session: the operating system's random "
+				"number generator failed");
 	return json_pack("{ss}", "token", token);
 }
 
