@@ -11,6 +11,7 @@
 #include "access/access.h"
 #include "broker/keep.h"
 #include "handlers/access_requests.h"
+#include "node/declined.h"
 #include "wire/codes.h"
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -221,6 +222,7 @@ static void create_broker(struct broker_service *n)
 	n->endpoint.meter = (struct request_meter){ .host = c.host, .describe = dispatch_describe,
 						    .refused = on_refused, .ctx = &n->dispatch };
 	dispatch_add(&n->dispatch, access_rows, access_n_rows, NULL);
+	dispatch_add(&n->dispatch, broker_declined_rows, broker_n_declined_rows, NULL);
 }
 
 static void mute(struct broker_service *n, const struct mosaic_host *host)

@@ -39,8 +39,8 @@ mosaic_label(interop interop_sql92)
 mosaic_run(interop_sql92 interop COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/sql92/run)
 set_tests_properties(interop_sql92 PROPERTIES FIXTURES_REQUIRED interop)
 
-mosaic_run(interop_users interop COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/users/run)
-set_tests_properties(interop_users PROPERTIES FIXTURES_REQUIRED interop)
+mosaic_run(interop_mqadmin interop COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mqadmin/run)
+set_tests_properties(interop_mqadmin PROPERTIES FIXTURES_REQUIRED interop)
 
 add_executable(interop_halves halves.c)
 target_include_directories(interop_halves PRIVATE ${mosaic_SOURCE_DIR}/sdk/include)
