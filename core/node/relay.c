@@ -53,6 +53,10 @@ static bool prefers_master(const struct broker_service *n, const struct header *
 {
 	int32_t flags = 0;
 	switch (h->code) {
+	case REQ_HEART_BEAT:
+		/* Routes then lack the master's own address, so the master may know the client only
+		 * through this slave. The heartbeats also keep the link open for check-backs. */
+		return n->replication.failover.memory.record.group_address[0] != '\0';
 	case REQ_LOCK_BATCH_MQ:
 		return !header_find(h, LOCK_SYNC_GROUP);
 	case REQ_UNLOCK_BATCH_MQ:
@@ -110,10 +114,10 @@ bool relay_takes(struct broker_service *n, struct request *req, uint32_t place)
 	if (n->relay.is_stopped || !is_relayable(row, req, place) ||
 	    !can_master_identify(n, &req->header))
 		return false;
-	if (is_meant_for_master(n, row, &req->header))
-		return relay_link_send(&n->relay, req, place);
-	if (!relay_link_send_if_open(&n->relay, req))
-		return false;
-	copy_membership(n, req, place);
-	return true;
+	bool is_relayed = is_meant_for_master(n, row, &req->header)
+				  ? relay_link_send(&n->relay, req, place)
+				  : relay_link_send_if_open(&n->relay, req);
+	if (is_relayed)
+		copy_membership(n, req, place);
+	return is_relayed;
 }

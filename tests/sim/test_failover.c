@@ -412,6 +412,33 @@ static void replicas_with_equal_files_form_a_group(void **state)
 	world_destroy(w);
 }
 
+/* ---- clients ---- */
+
+static void master_knows_the_clients_of_a_group_address(void **state)
+{
+	static const char heartbeat[] =
+		"{\"clientID\":\"me\",\"consumerDataSet\":[{\"groupName\":\"G\"}]}";
+	(void)state;
+	for (int has_address = 0; has_address <= 1; has_address++) {
+		struct world *w = group_create(TRIO);
+		for (enum who who = B; who <= C && has_address; who++)
+			w->members[who]->broker->service.config.failover.group_address = "vip:1";
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		(void)ms_until_acknowledged(w);
+		enum who master = serving_master(w), slave = master == B ? C : B;
+		for (int i = 0; i < 4; i++) { /* for longer than an idle link lasts */
+			assert_int_equal(ask(w, slave, REQ_HEART_BEAT, NULL, heartbeat), 0);
+			pass_ms(w, has_address ? 25000 : 100);
+			for (enum who who = B; who <= C; who++) {
+				const struct broker *b = w->members[who]->broker->service.broker;
+				bool knows = clients_consumers(b->tables.clients, slice_str("G"));
+				assert_int_equal(knows, has_address || who == slave);
+			}
+		}
+		world_destroy(w);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -437,6 +464,7 @@ int main(void)
 		cmocka_unit_test(force_overrides_the_wait_for_a_lost_record),
 		cmocka_unit_test(manual_pair_is_switched_on_and_off),
 		cmocka_unit_test(replicas_with_equal_files_form_a_group),
+		cmocka_unit_test(master_knows_the_clients_of_a_group_address),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
