@@ -46,14 +46,18 @@ static void write_report(const struct broker_service *n, const struct header *re
 	replica_report_write(&report, w);
 }
 
-/* The members that `mosaic promote` and the roll call read. */
+/* The members that `mosaic promote`, `mosaic doctor` and the roll call read. */
 static void write_for_tools(const struct broker_service *n, struct json_writer *w)
 {
 	const struct group_record *record = failover_record(n);
 	int64_t requested = n->replication.failover.resignation.requested;
 	const struct group_replica *successor =
 		group_record_replica(record, requested ? requested : record->wanted);
+	const struct group_replica *awaited =
+		group_record_replica(record, n->replication.failover.watch.waits_for);
 	jw_put_bool(w, "hasRecord", true);
+	if (awaited)
+		jw_put_cstr(w, "electionWaitsFor", awaited->address);
 	if (successor)
 		jw_put_cstr(w, "handsOverTo", successor->address);
 }

@@ -100,6 +100,13 @@ static void check_replication(struct doctor *d, const struct survey *s,
 			      "The replica %s cannot reach the coordinator, so automatic failover "
 			      "is not possible. Start a majority of the NameServers.", r->address);
 		doctor_fix_on(d, "each NameServer", WORDS("systemctl", "start", "mosaic"));
+	} else if (survey_metric(r, "mosaicRecordMissing") == 1) {
+		doctor_report(d, SEVERITY_WARNING, "failover_unavailable", s->name,
+			      "The replica %s reports that the coordinator has lost the group "
+			      "record, so automatic failover is not possible. Start all replicas "
+			      "of the group at their former addresses. The replicas then write the "
+			      "record back.", r->address);
+		doctor_fix_on(d, "each stopped replica", WORDS("systemctl", "start", "mosaic"));
 	}
 }
 
@@ -153,6 +160,46 @@ static bool check_silent(struct doctor *d, const struct survey *s, const struct 
 	return false;
 }
 
+/* Returns a replica that does not respond, and that an election waits for, or NULL. */
+static const struct surveyed_replica *find_awaited(const struct survey *s)
+{
+	SURVEY_EACH(s, waiting)
+		SURVEY_EACH(s, r)
+			if (!r->responds &&
+			    strcmp(text_in(waiting->status, "electionWaitsFor"), r->address) == 0)
+				return r;
+	return NULL;
+}
+
+static bool has_group_record(const struct survey *s)
+{
+	SURVEY_EACH(s, r)
+		if (json_get_bool(r->status, "hasRecord", false))
+			return true;
+	return false;
+}
+
+/* An election waits only to protect messages, so the suggested command never overrides it. */
+static void report_pending_election(struct doctor *d, const struct survey *s)
+{
+	const struct surveyed_replica *awaited = find_awaited(s);
+	if (awaited) {
+		doctor_report(d, SEVERITY_CRITICAL, "no_master", s->name,
+			      "No master responds, so producers cannot send to this broker. The "
+			      "election waits for the replica %s, which may have messages that the "
+			      "running replicas lack. Start that replica. If that replica is lost "
+			      "permanently, \"mosaic promote %s --force\" elects another replica "
+			      "without those messages.", awaited->address, s->name);
+		doctor_fix_on(d, awaited->address, WORDS("systemctl", "start", "mosaic"));
+		return;
+	}
+	doctor_report(d, SEVERITY_CRITICAL, "no_master", s->name,
+		      "No master responds, so producers cannot send to this broker. The replicas "
+		      "elect a master by themselves. If the problem lasts, check the coordinator, "
+		      "and read the event \"group_has_no_master\" in the replicas' logs.");
+	doctor_fix(d, WORDS("mosaic", "admin", "coordinator", "status"));
+}
+
 static void check_masters(struct doctor *d, const struct survey *s)
 {
 	const struct surveyed_replica *master = NULL;
@@ -171,6 +218,10 @@ static void check_masters(struct doctor *d, const struct survey *s)
 	}
 	if (master)
 		return;
+	if (has_group_record(s)) {
+		report_pending_election(d, s);
+		return;
+	}
 	doctor_report(d, SEVERITY_CRITICAL, "no_master", s->name,
 		      "No master responds, so producers cannot send to this broker. Start the "
 		      "master. If the master is lost, promote a slave; messages that the slave has "
