@@ -434,6 +434,7 @@ void cluster_init(struct cluster *c, uint64_t seed, const struct cluster_config 
 	memset(c, 0, sizeof(*c));
 	sim_init(s, seed);
 	s->is_verbose = verbose;
+	s->has_running_clocks = config->has_failover;
 	model_init(&c->model, s);
 	c->config = *config;
 	c->n_masters = config->n_brokers;

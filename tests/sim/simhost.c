@@ -221,7 +221,11 @@ static uint64_t node_now(const struct sim_node *n)
 
 static uint64_t now_ns(const struct mosaic_host *api)
 {
-	return node_now(of(api)->node);
+	struct sim_node *n = of(api)->node;
+	uint64_t now = node_now(n);
+	if (n->sim->has_running_clocks && now <= n->last_read_ns)
+		now = n->last_read_ns + 1;
+	return n->last_read_ns = now;
 }
 
 static uint64_t wall_ms(const struct mosaic_host *api)

@@ -57,6 +57,7 @@ struct sim_node {
 	uint64_t paused_since, paused_until; /* the last pause; 0: none */
 	uint64_t paused_ns;                  /* all pauses before that */
 	int64_t drift_ppm, wall_offset_ms;
+	uint64_t last_read_ns; /* of the node's monotonic clock */
 	uint64_t random;
 	struct sim_host core;
 	struct sim_host instances[SIM_INSTANCES];
@@ -84,6 +85,7 @@ struct sim {
 	struct sim_node *running; /* whose code runs now, NULL: the world's */
 	struct sim_net *net;
 	bool is_verbose, has_failed;
+	bool has_running_clocks; /* no two readings of a node's monotonic clock are equal */
 	const char *only_rule; /* a failure that does not begin so is none; NULL: all are */
 	char failure[512];
 	char lines[SIM_LINES][SIM_LINE];
