@@ -51,7 +51,8 @@ static void take_request(void *ctx, struct request *req, uint32_t place)
 	if (UNLIKELY(!n->is_open || !broker_takes(n->broker, req->header.code)))
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: the broker is starting or stopping");
-	else if (UNLIKELY(n->replication.part == PART_FOLLOWS) && relay_takes(n, req, place))
+	else if (UNLIKELY(n->replication.part == PART_FOLLOWS) &&
+		 (relay_takes(n, req, place) || failover_refuses_read(n, req)))
 		return;
 	else if (n->replication.part != PART_LEADS ||
 		 fence_passes(&n->replication.fence, req,

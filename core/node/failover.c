@@ -42,6 +42,7 @@ static void step(struct mosaic_timer *timer)
 	failover_memory_save(&f->memory);
 	watch_coordinator(n);
 	failover_watch_missing(n);
+	failover_note_caught_up(n);
 	if (n->replication.part == PART_LEADS)
 		is_urgent = failover_master_step(n);
 	else if (failover_governs(n))

@@ -7,7 +7,9 @@
 uint32_t failover_minimum(const struct broker_service *n)
 {
 	uint32_t minimum = log_replication(n->log).minimum;
-	return minimum > 0 ? minimum : 1;
+	/* The group of a lost record may still run, and grant the same locks and queue offsets. */
+	uint32_t least = election_is_provisional(failover_record(n)) ? 2 : 1;
+	return minimum > least ? minimum : least;
 }
 
 bool failover_has_coordinator(const struct broker_service *n)
@@ -92,6 +94,9 @@ void failover_swap(struct broker_service *n, struct group_record *next)
 {
 	struct failover *f = failover_of(n);
 	next->version = f->memory.record.version + 1;
+	/* Every provisional record must count as earlier than this one, whatever its version. */
+	if (next->created_ms == 0 && !election_is_provisional(next))
+		next->created_ms = (int64_t)host_wall_ms(failover_host(n));
 	record_client_swap(&f->client, record_stamp_of(&f->memory.record),
 			   buf_slice(&f->memory.text), next);
 }

@@ -2,6 +2,8 @@
 #include "node/failover_priv.h"
 #include <inttypes.h>
 
+#define LONE_MASTER_NS (5 * SECOND_NS) /* replicas that start together need no warning */
+
 static uint32_t read_links(const struct broker_service *n, struct slave_link *links)
 {
 	struct mosaic_replica row;
@@ -139,6 +141,18 @@ static void log_set(struct broker_service *n)
 	buf_free(&members);
 }
 
+static void log_lone_master(struct broker_service *n)
+{
+	struct failover *f = failover_of(n);
+	if (election_is_provisional(failover_record(n)) &&
+	    failover_now(n) - f->opened_ns >= LONE_MASTER_NS &&
+	    failover_is_log_due(n, &f->entry_logged_ns))
+		LOG_WARN(failover_host(n), "group_awaits_second_replica",
+			 "text=\"this broker has created a new replica group, and rejects sends "
+			 "until a second replica has started: start another broker with the same "
+			 "name and with 'failover'\"");
+}
+
 /* After a pause of the process, the fence holds requests until the record was read again. */
 static void adjust_fence(struct broker_service *n)
 {
@@ -190,6 +204,7 @@ bool failover_master_step(struct broker_service *n)
 	}
 	maintain_record(n);
 	adjust_fence(n);
+	log_lone_master(n);
 	return f->resignation.paused_ns != 0 ||
 	       (f->in_sync.n_joiners > 0 && failover_has_coordinator(n));
 }

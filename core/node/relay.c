@@ -26,7 +26,7 @@ static void handle_locally(void *ctx, struct request *req, uint32_t place)
 	if (n->relay.is_stopped || !broker_takes(n->broker, req->header.code))
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: the broker is stopping");
-	else
+	else if (!failover_refuses_read(n, req))
 		dispatch_request(&n->dispatch, req, place | n->broker->place);
 }
 

@@ -226,11 +226,47 @@ static void empty_replica_that_found_no_record_gives_way(void **state)
 		start(w, NAMESRV);
 		start(w, A);
 		await_set(w, 1);
+		assert_true(await_log(w, "group_awaits_second_replica"));
+		assert_false(lock_queue(w, A, "second"));
+		assert_int_not_equal(send_one(w, A, ""), RES_SUCCESS);
+		for (int i = 0; i < 8; i++) { /* each start increases the new record's version */
+			stop(w, A);
+			start(w, A);
+			await_set(w, 1);
+		}
 		heal(w);
 		await_set(w, 2);
 		assert_int_equal(count_messages(w, A), 2);
 		world_destroy(w);
 	}
+}
+
+static void slave_with_a_backup_serves_no_deleted_topic(void **state)
+{
+	struct world *w = group_create(TRIO);
+	(void)state;
+	send_many(w, A, 3);
+	pass_ms(w, 6000);
+	member_back_up(w->members[C]);
+	assert_int_equal(ask(w, A, REQ_DELETE_TOPIC_IN_BROKER, FIELDS("topic", TOPIC), ""), 0);
+	make_topic(w, A);
+	send_many(w, A, 1);
+	crash(w, C, MOSAIC_CRASH_PROCESS);
+	member_restore_backup(w->members[C]);
+	part(w, A, C);
+	start(w, C);
+	pass_ms(w, 2000);
+	assert_int_equal(count_messages(w, C), 3);
+	assert_int_equal(pull_at(w, C, "0"), RES_PULL_RETRY_IMMEDIATELY);
+	assert_int_equal(ask(w, C, REQ_QUERY_CONSUMER_OFFSET,
+			     FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0"), ""),
+			 RES_SYSTEM_ERROR);
+	heal(w);
+	await_set(w, 3);
+	pass_ms(w, 2000);
+	assert_int_equal(pull_at(w, C, "0"), RES_SUCCESS);
+	assert_int_equal(pull_at(w, C, "1"), RES_PULL_NOT_FOUND);
+	world_destroy(w);
 }
 
 /* ---- locks ---- */
@@ -456,6 +492,7 @@ int main(void)
 		cmocka_unit_test(healthy_group_needs_no_coordinator),
 		cmocka_unit_test(lost_record_is_written_back),
 		cmocka_unit_test(empty_replica_that_found_no_record_gives_way),
+		cmocka_unit_test(slave_with_a_backup_serves_no_deleted_topic),
 		cmocka_unit_test(lock_lasts_until_it_is_released_or_expires),
 		cmocka_unit_test(replaced_master_confirms_no_lock),
 		cmocka_unit_test(handover_pauses_sends_briefly),

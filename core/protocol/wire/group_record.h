@@ -30,7 +30,8 @@ struct group_member {
 
 struct group_record {
 	/* Wall clock time at the first swap. It orders the records of a group in which failover was
-	 * switched off and on again. 0 if the first master's commit log was empty. */
+	 * switched off and on again. If the first master's commit log was empty, the time is 0
+	 * until a second replica enters. */
 	int64_t created_ms;
 	int64_t version; /* from 1; each swap increases it */
 	int64_t term;

@@ -22,7 +22,6 @@ struct storm {
 	struct transactor transactor;
 	struct sim_event watch;
 	uint32_t n_faults[N_FAULT_CLASSES];
-	bool has_new_disk; /* in the present incident */
 	uint32_t n_struck; /* faults in the present incident */
 };
 
@@ -57,9 +56,7 @@ static bool survives(const struct storm *st, const struct member *m, enum fault_
 		return is_all_synced || survives_data_loss(st, m);
 	if (class == CLASS_NEW_DISK || class == CLASS_RESTORED_BACKUP)
 		return survives_data_loss(st, m) && m->backup;
-	/* An empty replica that finds neither a record nor its peer would start a new group. */
-	return class != CLASS_WIPED_COORDINATOR || !st->run.cluster->config.goes_on ||
-	       !st->has_new_disk;
+	return true;
 }
 
 static void take_down(struct storm *st, struct member *m, enum fault_class class)
@@ -69,8 +66,6 @@ static void take_down(struct storm *st, struct member *m, enum fault_class class
 	r->episode.n_restarts++;
 	r->episode.has_power_cut |= class == CLASS_POWER_CUT || class == CLASS_RESTORED_BACKUP;
 	r->episode.has_lost_disk |= class == CLASS_NEW_DISK;
-	r->episode.has_restored_backup |= class == CLASS_RESTORED_BACKUP;
-	st->has_new_disk |= class == CLASS_NEW_DISK;
 	if (class != CLASS_KILL && !(class == CLASS_POWER_CUT && r->cluster->config.flush_sync))
 		r->impaired = m;
 	r->return_ns[m->index] = r->sim->now_ns + draw_length(r->sim);
@@ -208,7 +203,6 @@ static void play_incident(struct storm *st)
 {
 	struct run *r = &st->run;
 	st->n_struck = 0;
-	st->has_new_disk = false;
 	r->impaired = NULL;
 	r->producer.budget = MESSAGES_PER_INCIDENT;
 	st->transactor.budget = 2;

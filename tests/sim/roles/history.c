@@ -83,10 +83,6 @@ static bool may_repeat(const struct history *h, enum reader reader, const struct
 			h->reset.began_ns != 0 && h->reset.outcome != OUTCOME_REFUSED;
 	if (h->deletions[m->queue].began_ns != 0 || (is_reset && offset >= h->reset.offset))
 		return true;
-	/* A slave with a backup still has the topic as it was before an earlier deletion. */
-	if (reader != READER_POP && h->episode->has_restored_backup &&
-	    (m->queue == QUEUE_TEMP_A || m->queue == QUEUE_TEMP_B) && m->is_retired)
-		return true;
 	if (reader == READER_POP)
 		return m->pop_acked_ns == 0 || m->pop_acked_ns >= requested_ns ||
 		       h->episode->loss == LOSS_ANY;
@@ -107,9 +103,7 @@ void history_delivered(struct history *h, enum reader reader, struct sent_messag
 			 " of %s:%d again", reader_groups[reader], (uint32_t)(m - h->messages),
 			 offset, queue_topics[m->queue], queue_id_of(m->queue));
 	const struct deletion_record *d = &h->deletions[m->queue];
-	if ((m->sent_ns < d->until_ns && d->until_ns < requested_ns) ||
-	    (m->is_retired && h->episode->has_restored_backup &&
-	     (m->queue == QUEUE_TEMP_A || m->queue == QUEUE_TEMP_B)))
+	if (m->sent_ns < d->until_ns && d->until_ns < requested_ns)
 		h->readers[reader][m->queue].has_read_deleted = true;
 	m->delivered_ns[reader] = h->sim->now_ns;
 	h->n_delivered++;

@@ -111,9 +111,6 @@ static bool may_skip(const struct history *h, enum reader reader, enum test_queu
 	bool is_trusted = offset < h->queried[other][queue];
 	if (e->loss == LOSS_ANY && (e->n_faults > 1 || is_trusted))
 		return true;
-	/* A slave with a backup still had the topic that an earlier episode deleted. */
-	if (d->until_ns == 0 && e->has_restored_backup && (d->began_ns != 0 || r->has_read_deleted))
-		return true;
 	if (d->until_ns == 0 || is_trusted)
 		return d->until_ns != 0;
 	/* The master checks a group's first pull only. A stale slave can mislead it later. */
