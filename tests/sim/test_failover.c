@@ -42,6 +42,26 @@ static void silent_master_is_replaced_after_the_timeout(void **state)
 	world_destroy(w);
 }
 
+static void replaced_master_gives_up_the_end_of_a_segment(void **state)
+{
+	static char body[4000];
+	struct world *w = group_create(TRIO);
+	const struct log *log = w->members[A]->broker->service.log;
+	(void)state;
+	memset(body, 'x', sizeof(body) - 1);
+	const char *half = body + sizeof(body) / 2;
+	while (log_end(log) + sizeof(body) < log_segment_bytes(log))
+		assert_int_equal(ask(w, A, REQ_SEND_MESSAGE_V2, SEND_FIELDS(""), half), 0);
+	isolate(w, A);
+	assert_int_not_equal(ask(w, A, REQ_SEND_MESSAGE_V2, SEND_FIELDS(""), body), RES_SUCCESS);
+	assert_true(log_end(log) > log_segment_bytes(log));
+	await_set(w, 2);
+	(void)ms_until_acknowledged(w);
+	heal(w);
+	await_set(w, 3);
+	world_destroy(w);
+}
+
 static void strict_pair_elects_but_rejects_sends_until_both_run(void **state)
 {
 	struct world *w = group_create(STRICT_PAIR);
@@ -480,6 +500,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(killed_master_is_replaced_at_once_and_returns_as_a_slave),
 		cmocka_unit_test(silent_master_is_replaced_after_the_timeout),
+		cmocka_unit_test(replaced_master_gives_up_the_end_of_a_segment),
 		cmocka_unit_test(strict_pair_elects_but_rejects_sends_until_both_run),
 		cmocka_unit_test(cleanly_stopped_member_is_elected_without_the_others),
 		cmocka_unit_test(last_member_copies_back_what_another_replica_has),

@@ -64,10 +64,12 @@ static inline bool reveal_is_level(const struct reveal *r)
 	return r->end == r->log->end && r->limit == UINT64_MAX;
 }
 
-/* The log has ended a segment with a blank record at `at`: there is nothing to reveal in it. */
+/* Skips the blank record at `at`, with which the log has just ended a segment. If a replication
+ * plugin holds records back, the blank record waits too: a replaced master truncates only what it
+ * has not published, and its successor may have written a record at `at`. */
 static inline void reveal_blank(struct reveal *r, uint64_t at)
 {
-	if (r->end == at)
+	if (r->end == at && r->limit == UINT64_MAX)
 		r->end = r->log->end;
 }
 
