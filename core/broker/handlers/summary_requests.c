@@ -231,8 +231,9 @@ static enum sliced_result write_producers(struct sliced *s)
 
 static enum sliced_result write_samples(struct sliced *s)
 {
-	const struct trend *all = s->control->trend;
+	struct trend *all = s->control->trend;
 	uint64_t first = all->count > TREND_SAMPLES ? all->count - TREND_SAMPLES : 0;
+	all->was_read = true;
 	for (uint64_t i = first + 1; i < all->count; i++) {
 		const struct trend_sample *now = &all->ring[i % TREND_SAMPLES];
 		const struct trend_sample *before = &all->ring[(i - 1) % TREND_SAMPLES];

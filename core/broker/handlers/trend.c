@@ -53,16 +53,34 @@ static void continue_scan(struct trend *s)
 	}
 }
 
+/* Returns a sum of counters that only grow, so any change of a counter changes the sum. */
+static uint64_t count_changes(const struct tables *t)
+{
+	return log_begin(t->log) + log_revealed(t->log) + t->offsets->n_commits +
+	       t->topics->n_changes;
+}
+
+/* Lag also depends on subscriptions and groups, which count_changes() does not cover. A console
+ * that shows the samples therefore gets a new scan even if the broker is idle. */
+static void begin_scan_if_needed(struct trend *s)
+{
+	uint64_t n_changes = count_changes(s->tables);
+	if (n_changes == s->n_changes_scanned && !s->was_read)
+		return;
+	s->n_changes_scanned = n_changes;
+	s->was_read = false;
+	s->is_scanning = true;
+	s->scan_position = 0;
+	s->scan_lag = 0;
+}
+
 static void on_second(void *trend)
 {
 	struct trend *s = trend;
 	const struct broker_stats *stats = s->tables->stats;
 	bool is_due = stats->n_seconds % TREND_STEP_SECONDS == 1;
-	if (is_due && !s->is_scanning) {
-		s->is_scanning = true;
-		s->scan_position = 0;
-		s->scan_lag = 0;
-	}
+	if (is_due && !s->is_scanning)
+		begin_scan_if_needed(s);
 	if (s->is_scanning)
 		continue_scan(s);
 	if (!is_due)

@@ -3,7 +3,8 @@
  *
  * The broker keeps the samples, so access control applies to them like to any other request, and
  * a console needs no credentials of its own to collect them. Sampling runs on the one-second timer
- * of the statistics. All [core].
+ * of the statistics. An idle broker does not scan its offsets for lag unless a console reads the
+ * samples. All [core].
  */
 #ifndef HANDLERS_TREND_H
 #define HANDLERS_TREND_H
@@ -24,6 +25,8 @@ struct trend {
 	struct trend_sample ring[TREND_SAMPLES];
 	uint64_t count; /* the next sample goes to ring[count % TREND_SAMPLES] */
 	int64_t lag;    /* the result of the last complete scan of the offset table */
+	uint64_t n_changes_scanned; /* the broker's count of changes when that scan began */
+	bool was_read;              /* a client has read the samples since that scan began */
 	bool is_scanning;
 	uint32_t scan_position;
 	int64_t scan_lag;

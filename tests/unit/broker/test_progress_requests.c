@@ -1,5 +1,7 @@
 /* How far groups are, as operators ask for it: 223 303 317. */
 #include "control_rig.h"
+#include "handlers/control.h"
+#include "handlers/trend.h"
 
 #define QUEUE_0 "{\"brokerName\":\"broker-a\",\"queueId\":0,\"topic\":\"T\"}"
 
@@ -217,6 +219,31 @@ static void samples_are_kept_for_one_hour(void **state)
 	rig_close(&r);
 }
 
+static int64_t lag_after_a_minute(struct rig *r)
+{
+	for (int second = 0; second < 60; second++)
+		fake_host_advance_ms(&r->host, 1000);
+	return r->broker->control->trend->lag;
+}
+
+static void an_idle_broker_scans_for_lag_only_if_the_samples_are_read(void **state)
+{
+	struct rig r;
+	(void)state;
+	(void)start(&r);
+	commit(&r, "G", 1);
+	assert_int_equal(lag_after_a_minute(&r), 3);
+	r.broker->control->trend->lag = -1; /* a scan would replace this value */
+	assert_int_equal(lag_after_a_minute(&r), -1);
+	free(summary(&r, rig_dial(&r), "samples", NULL));
+	assert_int_equal(lag_after_a_minute(&r), 3);
+	commit(&r, "G", 2);
+	assert_int_equal(lag_after_a_minute(&r), 2);
+	assert_int_equal(rig_send(&r, rig_dial(&r), "T", 0, "", "x").header.code, 0);
+	assert_int_equal(lag_after_a_minute(&r), 3);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -226,6 +253,7 @@ int main(void)
 		cmocka_unit_test(members_tell_their_status_and_no_bad_one_spoils_it),
 		cmocka_unit_test(the_summary_has_lag_and_age_for_groups_without_members),
 		cmocka_unit_test(samples_are_kept_for_one_hour),
+		cmocka_unit_test(an_idle_broker_scans_for_lag_only_if_the_samples_are_read),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
