@@ -22,6 +22,7 @@
 
 #define CONNECTION_MEMORY_BYTES (32u << 10) /* libmicrohttpd's buffers for one connection */
 #define EXPIRY_INTERVAL_MS 1000
+#define ACCEPT_RETRY_MS 50
 
 static int bind_socket(const struct addrinfo *address)
 {
@@ -113,7 +114,14 @@ static void *run_listener(void *arg)
 	time_t expired_at = 0;
 	while (!atomic_load(&server->is_stopping)) {
 		(void)poll(fds, ARRAY_LEN(fds), sleep_ms(server));
+		bool had_connections = !list_empty(&server->connections);
 		run_once(server);
+		/* If the process runs out of descriptors, libmicrohttpd stops accepting until the
+		 * run after a connection has closed. With no connection, it retries immediately. */
+		if (had_connections && list_empty(&server->connections))
+			run_once(server);
+		else if (list_empty(&server->connections) && fds[0].revents != 0)
+			(void)poll(&fds[1], 1, ACCEPT_RETRY_MS);
 		if (time(NULL) != expired_at) {
 			expired_at = time(NULL);
 			connections_expire(server);
