@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <libgen.h>
 #include <limits.h>
+#include <mosaic/ext/metrics.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -49,6 +50,22 @@ struct mosaic_hook {
 	uint32_t n_refusals;
 };
 
+static void collect_metrics(void *data, struct mosaic_metric_sink *sink)
+{
+	const struct writer *w = data;
+	const struct mosaic_metric metrics[] = {
+		{ sizeof(metrics[0]), MOSAIC_METRIC_COUNTER, "audit_records_total",
+		  "Audit records that were written and synced", .value = (double)w->n_written },
+		{ sizeof(metrics[0]), MOSAIC_METRIC_COUNTER, "audit_records_missing_total",
+		  "Audit records that were dropped or could not be synced",
+		  .value = (double)(w->n_missing_reported + w->n_missing) },
+		{ sizeof(metrics[0]), MOSAIC_METRIC_GAUGE, "audit_write_failing",
+		  "1 if the last attempt to write the audit file failed", .value = w->is_failing },
+	};
+	for (size_t i = 0; i < sizeof(metrics) / sizeof(metrics[0]); i++)
+		(void)sink->add(sink, &metrics[i]);
+}
+
 /* Returns 0 if the file can be appended to or created, and otherwise an errno value. */
 static int check_file(const char *path)
 {
@@ -80,6 +97,9 @@ static int32_t create(const struct mosaic_host *host, const void *given, struct 
 		return error->code = MOSAIC_E_NOMEM;
 	**out = (struct mosaic_hook){ .host = host, .options = o };
 	writer_init(&(*out)->writer, host, o->file);
+	const struct mosaic_ext_metrics *metrics = host->extension(host, MOSAIC_EXT_METRICS);
+	if (metrics)
+		metrics->set_collector(host, collect_metrics, &(*out)->writer);
 	return 0;
 }
 

@@ -94,6 +94,7 @@ static void report_gap(struct writer *w)
 		return;
 	struct record *record = record_of_gap(w->host, w->n_missing);
 	log_missing(w, w->n_missing);
+	w->n_missing_reported += w->n_missing;
 	w->n_missing = 0;
 	if (record)
 		enqueue(w, record);
@@ -117,6 +118,7 @@ static void on_batch_done(struct mosaic_req *req)
 	while (w->batch && w->batch->written == w->batch->len) {
 		free_first(w, &w->batch);
 		w->n_missing += w->sync_errno != 0;
+		w->n_written += w->sync_errno == 0;
 	}
 	bool was_failing = w->is_failing;
 	log_failure(w, w->write_errno != 0 ? w->write_errno : w->sync_errno);

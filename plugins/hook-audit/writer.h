@@ -17,6 +17,7 @@ struct writer {
 	int write_errno, sync_errno; /* results of the batch */
 	struct mosaic_timer retry, gap_timer;
 	uint64_t n_missing; /* records that were dropped and not reported yet */
+	uint64_t n_written, n_missing_reported; /* totals, for the metrics */
 	struct mosaic_req *closing;
 };
 

@@ -11,6 +11,7 @@
 #include "accounts.h"
 #include <fnmatch.h>
 #include <inttypes.h>
+#include <mosaic/ext/metrics.h>
 #include <mosaic/hook.h>
 #include <stdio.h>
 #include <string.h>
@@ -59,7 +60,23 @@ struct mosaic_hook {
 	uint64_t rates[N_RESOURCES];
 	struct accounts accounts;
 	uint64_t n_refused, next_log_ns;
+	uint64_t n_refused_total; /* n_refused restarts with each log line */
 };
+
+static void collect_metrics(void *data, struct mosaic_metric_sink *sink)
+{
+	const struct mosaic_hook *quota = data;
+	const struct mosaic_metric refused = {
+		.struct_size = sizeof(refused),
+		.type = MOSAIC_METRIC_COUNTER,
+		.name = "quota_refused_total",
+		.help = "Requests that the quota has refused",
+		.label_name = "direction",
+		.label_value = quota->options->direction == SEND ? "send" : "receive",
+		.value = (double)quota->n_refused_total,
+	};
+	(void)sink->add(sink, &refused);
+}
 
 static int32_t create(const struct mosaic_host *host, const void *given, struct mosaic_hook **out,
 		      struct mosaic_error *error)
@@ -75,6 +92,9 @@ static int32_t create(const struct mosaic_host *host, const void *given, struct 
 		host->free(host, quota);
 		return error->code = MOSAIC_E_NOMEM;
 	}
+	const struct mosaic_ext_metrics *metrics = host->extension(host, MOSAIC_EXT_METRICS);
+	if (metrics)
+		metrics->set_collector(host, collect_metrics, quota);
 	*out = quota;
 	return 0;
 }
@@ -176,6 +196,7 @@ static int32_t before(struct mosaic_hook *quota, struct mosaic_request *request)
 			 scope_names[o->per], name, quota->rates[i],
 			 i == MESSAGES ? "messages" : "bytes", is_send ? "sent" : "received",
 			 (account->paid_until_ns[i] - now_ns - o->burst_ns) / 1000000 + 1);
+		quota->n_refused_total++;
 		log_refusal(quota, name, now_ns);
 		return is_send ? MOSAIC_REFUSE_BUSY : MOSAIC_REFUSE_FLOW_CONTROL;
 	}

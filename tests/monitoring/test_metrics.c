@@ -385,6 +385,23 @@ static void a_slow_send_names_its_wait_and_a_long_poll_is_not_slow(void **state)
 	meter_free(&meter);
 }
 
+/* A relaying slave responds with such a ticket after losing its master. */
+static void a_ticket_without_an_arrival_time_is_not_slow(void **state)
+{
+	struct rig r;
+	struct request_meter meter;
+	(void)state;
+	(void)open_metered(&r, &meter, false);
+	fake_host_advance_ms(&r.host, 5000);
+	struct peer peer = { .listener = &r.listener };
+	meter_response(&meter, &(struct ticket){ .peer = &peer }, RES_SYSTEM_ERROR);
+	assert_false(fake_host_logged(&r.host, "slow_request"));
+	assert_int_equal(meter.last->n_refused, 1);
+	assert_int_equal(meter.last->durations.sum, 0);
+	rig_close(&r);
+	meter_free(&meter);
+}
+
 /* ---- JSON logs ---- */
 
 static const char *json_of(const char *text, char *out, size_t capacity)
@@ -429,6 +446,7 @@ int main(void)
 		cmocka_unit_test(the_manual_lists_exactly_the_catalog),
 		cmocka_unit_test(a_refusal_is_counted_and_logged_with_its_reason),
 		cmocka_unit_test(a_slow_send_names_its_wait_and_a_long_poll_is_not_slow),
+		cmocka_unit_test(a_ticket_without_an_arrival_time_is_not_slow),
 		cmocka_unit_test(log_fields_become_json_members),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -47,7 +47,9 @@ static void measure_waiting(struct control *c, struct samples *out)
 	samples_add(out, METRIC_TIMING_MESSAGES, (double)timers_pending(c->timers), STORE_LABELS);
 	samples_add(out, METRIC_TIMER_ENQUEUE, (double)totals->timers_in, STORE_LABELS);
 	samples_add(out, METRIC_TIMER_DEQUEUE, (double)totals->timers_out, STORE_LABELS);
-	samples_add(out, METRIC_TIMER_BEHIND, (double)timers_behind_ms(c->timers) / 1000, NULL);
+	double overdue_s = (double)timers_behind_ms(c->timers) / 1000;
+	samples_add(out, METRIC_TIMER_DEQUEUE_LATENCY, overdue_s, STORE_LABELS);
+	samples_add(out, METRIC_TIMER_BEHIND, overdue_s, NULL);
 }
 
 void measure_totals(struct control *c, struct samples *out)

@@ -102,6 +102,9 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 	[METRIC_TIMER_DEQUEUE] = {
 		"rocketmq_timer_dequeue_total", TYPE_COUNTER, LABELS_STORE,
 		"Timer messages delivered" },
+	[METRIC_TIMER_DEQUEUE_LATENCY] = {
+		"rocketmq_timer_dequeue_latency_milliseconds", TYPE_GAUGE, LABELS_STORE,
+		"Delay of timer delivery; in seconds despite the name, as in Apache RocketMQ" },
 	[METRIC_TIMER_BEHIND] = {
 		"mosaic_timer_overdue_seconds", TYPE_GAUGE, "",
 		"Time by which the next timer message is overdue" },
