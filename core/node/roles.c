@@ -9,6 +9,34 @@
 
 #define MAX_CONNECTIONS 200000 /* per listener; the transport and the descriptor limit come first */
 
+struct expiry_sink {
+	struct mosaic_metric_sink api;
+	int64_t earliest_s; /* 0: no certificate */
+};
+
+static int32_t note_expiry(struct mosaic_metric_sink *api, const struct mosaic_metric *m)
+{
+	struct expiry_sink *sink = CONTAINER_OF(api, struct expiry_sink, api);
+	if (!m || m->struct_size < offsetof(struct mosaic_metric, value) + sizeof(m->value) ||
+	    !m->name)
+		return MOSAIC_E_INVAL;
+	if (strcmp(m->name, "tls_certificate_expiry_timestamp_seconds") == 0 && m->value >= 1 &&
+	    m->value < (double)INT64_MAX &&
+	    (sink->earliest_s == 0 || (int64_t)m->value < sink->earliest_s))
+		sink->earliest_s = (int64_t)m->value;
+	return 0;
+}
+
+/* Returns the earliest expiry that a plugin of this thread reports as a metric, or 0. */
+static int64_t certificate_expiry_s(const struct core_thread *t)
+{
+	struct expiry_sink sink = { .api = { sizeof(sink.api), 0, note_expiry } };
+	for (uint32_t i = 0; i < t->n_hosts; i++)
+		if (!t->is_free[i] && t->hosts_of[i].collect)
+			t->hosts_of[i].collect(t->hosts_of[i].collect_data, &sink.api);
+	return sink.earliest_s;
+}
+
 static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int64_t value),
 			 void *to)
 {
@@ -21,6 +49,9 @@ static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int6
 	put(to, "mosaicLoopP99Micros", (int64_t)(s.p99_ns / 1000));
 	put(to, "mosaicLoopMaxMicros", (int64_t)(s.max_ns / 1000));
 	put(to, "mosaicLoopBusyMillis", (int64_t)(s.busy_ns / MS_NS));
+	int64_t expiry_s = certificate_expiry_s(t);
+	if (expiry_s != 0)
+		put(to, "mosaicCertificateExpirySeconds", expiry_s);
 }
 
 static void set_log_level(void *ctx, uint32_t level)

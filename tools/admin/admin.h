@@ -23,6 +23,7 @@ struct admin_broker {
 	char cluster[128], name[128], address[ADMIN_ADDRESS_BYTES];
 	int64_t id; /* 0: master */
 	bool is_silent; /* it is not asked again */
+	bool is_skipped; /* it responds, but the console must not use it; implies is_silent */
 };
 
 /* The options of the subcommands for access control. NULL: the option was not given. */

@@ -1,5 +1,9 @@
 /* Runs the checks of `mosaic doctor`: the NameServers, then the brokers, then the groups. */
 #include "admin/doctor_priv.h"
+#include <inttypes.h>
+#include <time.h>
+
+#define CERTIFICATE_NOTICE_HOURS INT64_C(168)
 
 /* ---- NameServers ---- */
 
@@ -77,11 +81,48 @@ static bool check_namesrvs(struct doctor *d)
 
 /* ---- brokers ---- */
 
+static void check_certificate(struct doctor *d, const char *name, const struct surveyed_replica *r)
+{
+	int64_t expiry_s = survey_metric(r, "mosaicCertificateExpirySeconds"), now_s = time(NULL);
+	if (expiry_s <= 0 || expiry_s - now_s > CERTIFICATE_NOTICE_HOURS * 3600)
+		return;
+	if (expiry_s <= now_s)
+		doctor_report(d, SEVERITY_CRITICAL, "certificate_expires", name,
+			      "The TLS certificate of %s has expired, so clients that verify the "
+			      "certificate cannot connect. Replace the certificate and key files, "
+			      "then reload.", r->address);
+	else
+		doctor_report(d, SEVERITY_WARNING, "certificate_expires", name,
+			      "The TLS certificate of %s expires in less than %" PRId64 " h. "
+			      "Replace the certificate and key files, then reload.",
+			      r->address, (expiry_s - now_s) / 3600 + 1);
+	doctor_fix_on(d, r->address, WORDS("systemctl", "reload", "mosaic"));
+}
+
+/* A replica that the console skips is running, so the doctor must not advise replacing it. */
+static bool check_skipped(struct doctor *d, const char *name)
+{
+	for (uint32_t i = 0; i < d->admin->n_brokers; i++) {
+		const struct admin_broker *b = &d->admin->brokers[i];
+		if (!b->is_skipped || strcmp(b->name, name) != 0)
+			continue;
+		doctor_report(d, SEVERITY_WARNING, "not_inspected", name,
+			      "The console skips the broker %s, because that broker does not "
+			      "enforce access control or does not accept your login. Run the "
+			      "checks on the command line.", b->address);
+		doctor_fix(d, WORDS("mosaic", "doctor"));
+		return true;
+	}
+	return false;
+}
+
 static void check_broker_name(struct doctor *d, const char *name)
 {
 	struct admin *a = d->admin;
 	const struct survey_io io = admin_survey_io(a);
 	struct mosaic_error err = ERR_INIT;
+	if (check_skipped(d, name))
+		return;
 	struct survey *s = survey_create(&io, a->namesrv, name, &err);
 	if (!s) {
 		doctor_report(d, SEVERITY_WARNING, "not_inspected", name,
@@ -91,6 +132,8 @@ static void check_broker_name(struct doctor *d, const char *name)
 		return;
 	}
 	doctor_check_replicas(d, s);
+	SURVEY_EACH(s, r)
+		check_certificate(d, name, r);
 	/* The check of the groups need not wait for these brokers again. */
 	SURVEY_EACH(s, r)
 		for (uint32_t i = 0; i < a->n_brokers; i++)

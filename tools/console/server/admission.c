@@ -111,6 +111,7 @@ static void check_broker(struct api_call *c, struct admin_broker *b, const char 
 	check->permissive += is_permissive;
 	check->refusing += a->code == RES_NO_PERMISSION || (enforces && !is_confirmed);
 	b->is_silent = !is_confirmed && !(is_permissive && c->request->is_local);
+	b->is_skipped = b->is_silent && (who || is_permissive || a->code == RES_NO_PERMISSION);
 	if (b->is_silent && (who || is_permissive))
 		(void)err_set(&a->err, MOSAIC_E_UNSUPPORTED,
 			      "%s does not enforce access control for this user", b->address);
