@@ -177,8 +177,8 @@ static bool put_returned(struct state_return *r, const struct returned *item,
 	header_put_str(&cw->w, "topic", topic);
 	header_put_i64(&cw->w, "queueId", item->queue_id);
 	header_put_i64(&cw->w, "commitOffset", item->offset);
-	if (item->is_reset)
-		header_put_bool(&cw->w, "mosaicResetDelivered", true);
+	header_put_bool(&cw->w, item->is_reset ? "mosaicResetDelivered" : "mosaicOnlyForward",
+			true);
 	free(topic);
 	return true;
 }

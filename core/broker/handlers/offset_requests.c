@@ -169,6 +169,16 @@ static void end_delivered_reset(struct control *c, const struct request *req, in
 	reply_code(&req->ticket, RES_SUCCESS);
 }
 
+/* A slave compares its offset with an older copy of the master's. A step back would make a group
+ * that pops receive acknowledged messages again. */
+static bool is_outdated_return(const struct control *c, const struct header *h, int32_t queue_id,
+			       int64_t offset)
+{
+	return header_bool(h, "mosaicOnlyForward", false) &&
+	       offset <= offsets_get(c->tables.offsets, header_str(h, "topic"),
+				     header_str(h, "consumerGroup"), queue_id);
+}
+
 void offset_on_update(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
@@ -202,6 +212,8 @@ void offset_on_update(void *control, struct request *req)
 		end_delivered_reset(c, req, queue_id, offset);
 	else if (offsets_peek_reset(c->tables.offsets, *topic, *group, queue_id) >= 0)
 		reply_remark(&req->ticket, RES_SUCCESS, "Offset has been previously reset");
+	else if (is_outdated_return(c, h, queue_id, offset))
+		reply_code(&req->ticket, RES_SUCCESS);
 	else if (commit_of_earlier_life(c, *topic, *group, queue_id, offset))
 		reply_remark(&req->ticket, RES_SUCCESS,
 			     "Offset ignored: the committed offset refers to messages that the "
