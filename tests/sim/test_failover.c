@@ -323,6 +323,50 @@ static void replaced_master_confirms_no_lock(void **state)
 	world_destroy(w);
 }
 
+static void release_that_a_grant_has_overtaken_is_ignored(void **state)
+{
+	struct world *w = group_create(TRIO);
+	(void)state;
+	pass_ms(w, 2000);
+	assert_true(lock_queue(w, B, "first")); /* B relays */
+	assert_true(lock_queue(w, A, "first"));
+	unlock_queue(w, B, "first");
+	assert_false(lock_queue(w, A, "second"));
+	assert_true(lock_queue(w, B, "first")); /* as late as the release that follows */
+	unlock_queue(w, B, "first");
+	assert_false(lock_queue(w, A, "second"));
+	pass_ms(w, 20000);
+	assert_true(lock_queue(w, B, "first"));
+	pass_ms(w, 11000);
+	unlock_queue(w, B, "first");
+	assert_true(lock_queue(w, A, "second"));
+	world_destroy(w);
+}
+
+/* ---- offsets ---- */
+
+static void offset_that_a_slave_returns_late_moves_no_group_back(void **state)
+{
+	static const struct {
+		const char *offset, *is_returned;
+		int64_t stored;
+	} commits[] = { { "2", "false", 2 }, { "1", "true", 2 }, { "3", "true", 3 },
+			{ "1", "false", 1 } };
+	struct world *w = group_create(PAIR);
+	(void)state;
+	send_many(w, A, 3);
+	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
+	for (size_t i = 0; i < ARRAY_LEN(commits); i++) {
+		const char *const *fields =
+			FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0", "commitOffset",
+			       commits[i].offset, "mosaicOnlyForward", commits[i].is_returned);
+		assert_int_equal(ask(w, A, REQ_UPDATE_CONSUMER_OFFSET, fields, ""), RES_SUCCESS);
+		assert_int_equal(ask(w, A, REQ_QUERY_CONSUMER_OFFSET, fields, ""), RES_SUCCESS);
+		assert_int_equal(w->offset, commits[i].stored);
+	}
+	world_destroy(w);
+}
+
 /* ---- the operator ---- */
 
 static void handover_pauses_sends_briefly(void **state)
@@ -516,6 +560,8 @@ int main(void)
 		cmocka_unit_test(slave_with_a_backup_serves_no_deleted_topic),
 		cmocka_unit_test(lock_lasts_until_it_is_released_or_expires),
 		cmocka_unit_test(replaced_master_confirms_no_lock),
+		cmocka_unit_test(release_that_a_grant_has_overtaken_is_ignored),
+		cmocka_unit_test(offset_that_a_slave_returns_late_moves_no_group_back),
 		cmocka_unit_test(handover_pauses_sends_briefly),
 		cmocka_unit_test(wanted_replica_takes_over_unless_it_is_down),
 		cmocka_unit_test(group_names_the_replica_that_it_waits_for_until_forced),

@@ -30,11 +30,13 @@ static bool refuses(const struct tables *t, const struct ticket *to, bool needs_
 
 /* Applies `change` to each queue of the request, and writes the queues for which it succeeds as a
  * JSON array. Returns their number. */
-static uint32_t change_queues(const struct tables *t, struct mosaic_slice group,
-			      struct mosaic_slice client_id, const json_t *body,
+static uint32_t change_queues(const struct tables *t, const struct peer *from,
+			      struct mosaic_slice group, struct mosaic_slice client_id,
+			      const json_t *body,
 			      bool (*change)(struct locks *l, struct mosaic_slice group,
 					     const struct lock_queue *queue,
-					     struct mosaic_slice client_id),
+					     struct mosaic_slice client_id,
+					     const struct peer *from),
 			      struct buf *out)
 {
 	struct json_writer w;
@@ -45,7 +47,8 @@ static uint32_t change_queues(const struct tables *t, struct mosaic_slice group,
 	jw_init(&w, out);
 	jw_array(&w);
 	json_array_foreach (json_object_get(body, "mqSet"), i, entry) {
-		if (!lock_queue_read(entry, &queue) || !change(t->locks, group, &queue, client_id))
+		if (!lock_queue_read(entry, &queue) ||
+		    !change(t->locks, group, &queue, client_id, from))
 			continue;
 		lock_queue_write(&queue, &w);
 		n++;
@@ -90,7 +93,8 @@ void lock_log_lock(const struct tables *t, const struct ticket *to, struct mosai
 	struct buf queues = BUF_INIT;
 	if (refuses(t, to, true))
 		return;
-	uint32_t n_granted = change_queues(t, group, client_id, body, locks_take, &queues);
+	uint32_t n_granted =
+		change_queues(t, to->peer, group, client_id, body, locks_take_from, &queues);
 	struct lock_response *r = mem_alloc(sizeof(*r));
 	r->to = ticket_keep(to);
 	r->wait.done = respond;
@@ -114,7 +118,7 @@ void lock_log_unlock(const struct tables *t, const struct ticket *to, struct mos
 	struct buf queues = BUF_INIT;
 	if (refuses(t, to, false))
 		return;
-	if (change_queues(t, group, client_id, body, locks_release, &queues) > 0)
+	if (change_queues(t, to->peer, group, client_id, body, locks_release_from, &queues) > 0)
 		note_record(t, "unlock", group, client_id, &queues);
 	buf_free(&queues);
 	reply_code(to, RES_SUCCESS);

@@ -16,6 +16,9 @@
 #define WRITTEN_MOST (2u << 20) /* bytes, each second: some 15,000 locks */
 /* Clients trust a confirmed lock for 30 s, which must end before the lock expires. */
 #define CONFIRM_NS (25 * SECOND_NS)
+#define TRUSTED_NS (30 * SECOND_NS)
+/* A slave may hold a request for this long before it connects to relay the request. */
+#define RELAY_DELAY_NS (3 * SECOND_NS)
 #define LOG_INTERVAL_NS (60 * SECOND_NS) /* for one group */
 #define KEY_MAX (2 * LOCK_NAME_MAX + 16)
 
@@ -23,6 +26,8 @@ struct lock {
 	char *client_id;
 	uint64_t taken_ns;
 	uint64_t copied_ns; /* when another replica last reported it */
+	uintptr_t connection; /* of the last locks_take_from(); only compared */
+	uint64_t granted_ns, granted_elsewhere_ns; /* last on that connection, and on another */
 	bool is_copy; /* another replica has it too */
 	bool was_copy; /* ever: that replica may tell of it again */
 	bool is_released; /* at taken_ns. It is kept so that no older copy brings it back */
@@ -205,6 +210,7 @@ static bool take_aged(struct locks *l, struct mosaic_slice group, const struct l
 	if (!is_his) {
 		free(lock->client_id);
 		lock->client_id = slice_dup(client_id);
+		lock->granted_ns = lock->granted_elsewhere_ns = 0;
 	}
 	lock->is_copy = is_copy;
 	lock->copied_ns = now;
@@ -221,12 +227,18 @@ bool locks_take(struct locks *l, struct mosaic_slice group, const struct lock_qu
 	return take_aged(l, group, queue, client_id, 0, false);
 }
 
-bool locks_confirm(const struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
-		   struct mosaic_slice client_id)
+static struct lock *lock_find(const struct locks *l, struct mosaic_slice group,
+			      const struct lock_queue *queue)
 {
 	uint8_t key[KEY_MAX];
 	const struct lock_group *g = map_get(&l->groups, group);
-	const struct lock *lock = g ? map_get(&g->queues, lock_key(queue, key)) : NULL;
+	return g ? map_get(&g->queues, lock_key(queue, key)) : NULL;
+}
+
+bool locks_confirm(const struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		   struct mosaic_slice client_id)
+{
+	const struct lock *lock = lock_find(l, group, queue);
 	return lock && !lock->is_released && slice_is(client_id, lock->client_id) &&
 	       host_now_ns(l->host) - lock->taken_ns <= CONFIRM_NS;
 }
@@ -250,6 +262,33 @@ bool locks_release(struct locks *l, struct mosaic_slice group, const struct lock
 	l->n_locks--;
 	group_remove_if_empty(l, group);
 	return true;
+}
+
+bool locks_take_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		     struct mosaic_slice client_id, const struct peer *from)
+{
+	if (!locks_take(l, group, queue, client_id))
+		return false;
+	struct lock *lock = lock_find(l, group, queue);
+	if (lock->connection != (uintptr_t)from)
+		lock->granted_elsewhere_ns = lock->granted_ns;
+	lock->connection = (uintptr_t)from;
+	lock->granted_ns = host_now_ns(l->host);
+	return true;
+}
+
+bool locks_release_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+			struct mosaic_slice client_id, const struct peer *from)
+{
+	const struct lock *lock = lock_find(l, group, queue);
+	if (!lock)
+		return false;
+	uint64_t other_ns = lock->connection == (uintptr_t)from ? lock->granted_elsewhere_ns
+								: lock->granted_ns;
+	bool may_be_overtaken =
+		other_ns != 0 && host_now_ns(l->host) - other_ns <= TRUSTED_NS &&
+		from->accepted_ns < other_ns + (from->is_relayed ? RELAY_DELAY_NS : 0);
+	return !may_be_overtaken && locks_release(l, group, queue, client_id);
 }
 
 bool lock_queue_read(const json_t *entry, struct lock_queue *queue)

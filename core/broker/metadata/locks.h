@@ -11,6 +11,7 @@
 #define LOCK_NAME_MAX 255 /* of topic, broker and group */
 
 struct locks;
+struct peer;
 
 struct lock_queue {
 	struct mosaic_slice topic, broker;
@@ -32,6 +33,17 @@ bool locks_confirm(const struct locks *l, struct mosaic_slice group, const struc
 /* Returns false, and changes nothing, if the client does not hold the lock. */
 bool locks_release(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		   struct mosaic_slice client_id);
+
+/*
+ * As locks_take() and locks_release(), for a request that arrived on the connection `from`.
+ * Requests on two connections of one client can overtake each other, and the client relies on a
+ * lock that it requested after its release. The release is therefore ignored, and the lock expires
+ * instead, if a recent grant on another connection may have overtaken the release.
+ */
+bool locks_take_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		     struct mosaic_slice client_id, const struct peer *from);
+bool locks_release_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+			struct mosaic_slice client_id, const struct peer *from);
 
 /* Reads a message queue as clients write it. Returns false if `entry` is not a valid one. The
  * result borrows from `entry`. */

@@ -102,6 +102,7 @@ static int32_t on_accepted(void *user, struct mosaic_conn *conn,
 		return MOSAIC_E_LIMIT;
 	}
 	struct peer *peer = peer_create(pl->host, pl->ops, conn, address, pl->handler);
+	peer->accepted_ns = host_now_ns(pl->host);
 	peer->listener = pl;
 	peer->log = &pl->log;
 	pl->n_peers++;

@@ -71,6 +71,7 @@ struct peer {
 	/* Another replica relays a client's requests on this connection, and `address` is that
 	 * client's. The connection itself proves nothing about the client (node/relay.h). */
 	bool is_relayed;
+	uint64_t accepted_ns; /* when the listener accepted the connection, else 0 */
 	uint64_t remade_ns; /* by a dialer, in place of another one; 0: it was the first */
 };
 
