@@ -107,8 +107,9 @@ static int64_t group_offset(const struct child *c)
 
 static void await_level(const struct pair *p)
 {
-	uint64_t end = log_end(&p->master), until = now_ns() + 3 * WAIT_MS * UINT64_C(1000000);
-	while (log_end(&p->slave) != end) {
+	uint64_t end, until = now_ns() + 3 * WAIT_MS * UINT64_C(1000000);
+	/* The master's log can still grow by its own records, such as metadata changes. */
+	while (end = log_end(&p->master), log_end(&p->slave) != end) {
 		if (now_ns() > until)
 			fail_msg("the slave has %llu of %llu bytes",
 				 (unsigned long long)log_end(&p->slave), (unsigned long long)end);

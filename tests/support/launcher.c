@@ -258,7 +258,7 @@ static bool read_lines(struct child *c)
 	size_t len = 0;
 	c->lines[0] = '\0';
 	while (!three_lines(c->lines)) {
-		if (!readable(c->out, WAIT_MS))
+		if (!readable(c->out, 6 * WAIT_MS)) /* a start may include a recovery */
 			return false;
 		ssize_t n = read(c->out, c->lines + len, sizeof(c->lines) - 1 - len);
 		if (n <= 0)
