@@ -154,7 +154,7 @@ static void gate_passed(struct gate_wait *gate, enum gate_result result)
 	const struct changes *c = wait->changes;
 	bool is_alone = log_gate(c->log)->repl_gates && log_replication(c->log).is_alone;
 	if (result == GATE_SLAVE_TIMEOUT || result == GATE_BROKEN ||
-	    (result == GATE_NO_SLAVE && c->has_failover))
+	    (result != GATE_KEPT && c->has_failover))
 		wait->done(wait, CHANGE_SLAVES_LATE);
 	else if (result == GATE_NO_SLAVE || is_alone)
 		wait->done(wait, CHANGE_NOT_REPLICATED);

@@ -33,8 +33,7 @@ static void owed_kept(struct gate_wait *gate, enum gate_result result)
 {
 	struct owed *owed = CONTAINER_OF(gate, struct owed, gate);
 	/* A replaced master would hand out messages that were acknowledged at its successor. */
-	if ((result == GATE_NO_SLAVE || result == GATE_SLAVE_TIMEOUT) &&
-	    owed->journal->tables->changes->has_failover)
+	if (result != GATE_KEPT && owed->journal->tables->changes->has_failover)
 		reply_remark(&owed->to, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: the request was not replicated in time");
 	else
