@@ -105,6 +105,9 @@ void levels_fit(struct levels *s)
 	}
 	if (is_newer || s->position == DOCUMENT_NO_POSITION)
 		s->copies_from = 0;
+	/* Once a truncated log has grown again, the old file would no longer look newer. */
+	if (is_newer)
+		document_changed(s->document);
 }
 
 static void level_found(struct mosaic_req *req)
