@@ -25,9 +25,9 @@ static const struct {
 	{ "config/consumerOffsets/CURRENT", false, "offsets in RocksDB", TO_JSON },
 	{ "config/rdb/CURRENT", true, "topics, groups and offsets in RocksDB", TO_JSON },
 	{ "config/users/CURRENT", false, "access control users",
-	  "these users are not enforced: every client has full access" },
+	  "Mosaic does not read these users; create them again (see docs/security.md)" },
 	{ "config/acls/CURRENT", false, "access control rules",
-	  "these rules are not enforced: every client has full access" },
+	  "Mosaic does not read these rules; create them again (see docs/security.md)" },
 };
 
 static void say_unfinished(const struct tables *tables, const char *what, int64_t n,

@@ -71,7 +71,7 @@ static int listen_at(struct endpoint *e, struct peer_listener *l, const char *ad
 	l->host = e->config.hosts->core;
 	l->ops = e->ops;
 	l->handler = wrap_handler(e, l, handler);
-	l->meter = &e->meter;
+	l->meter = e->meter.host ? &e->meter : NULL;
 	l->max_peers = e->config.max_connections;
 	return peer_listen(l, e->transport, err);
 }

@@ -24,3 +24,11 @@ mosaic_plugin(coord-raft
 	SOURCES coord_raft.c server.c operations.c members.c table.c engine.c outgoing.c messages.c
 		state.c links.c fields.c
 	LIBS libraft deflate PkgConfig::LIBUV pthread)
+
+# The system's loader does not know the unpacked library, so an installation gets a private copy.
+option(MOSAIC_BUNDLE_RAFT "install libraft with coord-raft if it comes from build/raft-root" ON)
+if(MOSAIC_BUNDLE_RAFT AND RAFT_LIBRARY MATCHES "/build/raft-root/")
+	file(REAL_PATH ${RAFT_LIBRARY} library)
+	install(FILES ${library} DESTINATION lib/mosaic RENAME libraft.so.0)
+	set_target_properties(coord-raft PROPERTIES INSTALL_RPATH "$ORIGIN/..")
+endif()

@@ -139,7 +139,7 @@ static void options_are_checked_by_the_plugins_table(void **state)
 		{ NULL, "lb-seeing requires the option zone" },
 		{ "{\"zone\": \"a\", \"strikt\": true}", "lb-seeing has no option \"strikt\"" },
 		{ "{\"zone\": \"a\", \"strict\": \"perhaps\"}", "strict must be" },
-		{ "{\"zone\": [1]}", "zone must be a string, an integer, true or false" },
+		{ "{\"zone\": [1]}", "must be a string, an integer, true or false" },
 		{ "zone=a", "must be a JSON object" },
 		{ "[]", "must be a JSON object" },
 	};

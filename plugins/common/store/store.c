@@ -38,8 +38,8 @@ int32_t store_create(const struct mosaic_host *host, const struct log_engine *en
 			return 0;
 		}
 		code = MOSAIC_E_INVAL;
-		text = is_whole ? "the store option \"dir\" must specify a directory"
-				: "the store option \"segment\" must be a multiple of 4096 bytes";
+		text = is_whole ? "\"dir\" must specify a directory"
+				: "\"segment\" must be a multiple of 4096 bytes";
 	}
 	free(store);
 	if (error) {

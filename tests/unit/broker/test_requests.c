@@ -22,7 +22,8 @@ static void the_broker_refuses_what_apaches_does(void **state)
 	for (uint32_t i = 0; i < broker_n_rows; i++) {
 		int32_t code = broker_rows[i].code;
 		bool is_pull = code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE;
-		assert_int_equal((broker_rows[i].never_at & AT_VIP_PORT) != 0, is_pull);
+		bool is_refused = is_pull || code == REQ_MOSAIC_RELAY; /* a relay carries pulls */
+		assert_int_equal((broker_rows[i].never_at & AT_VIP_PORT) != 0, is_refused);
 		if (broker_rows[i].kind == REQUEST_PUBLISHES)
 			assert_true(broker_rows[i].never_at & AT_SLAVE);
 	}
