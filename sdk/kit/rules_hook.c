@@ -293,6 +293,7 @@ static void data_is_only_borrowed(const struct trial *t)
 static void blame_borrowing(int signal_number)
 {
 	(void)signal_number;
+	/* NOLINTNEXTLINE(bugprone-signal-handler): it only reports the result and exits. */
 	trial_breaks("HOOK-03", "the hook accessed memory outside the data of the current call");
 }
 

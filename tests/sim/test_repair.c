@@ -251,7 +251,7 @@ static int32_t ask_range(struct world *w, const char *broker, int64_t epoch_delt
 {
 	const struct mosaic_epoch *epoch = service_of(w, B)->replication.replica.file.epochs.list;
 	char number[24], start[24], from[24];
-	snprintf(number, sizeof(number), "%lld", (long long)(epoch->number + epoch_delta));
+	snprintf(number, sizeof(number), "%lld", (long long)epoch->number + epoch_delta);
 	snprintf(start, sizeof(start), "%llu", (unsigned long long)epoch->start);
 	snprintf(from, sizeof(from), "%lld", (long long)offset);
 	return ask(w, B, REQ_MOSAIC_GET_LOG_RANGE,

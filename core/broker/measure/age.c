@@ -60,10 +60,10 @@ static void continue_search(struct cursor *cursor)
 	int rc = s->control->is_closing ? MOSAIC_E_CLOSED : run_search(s, &store_ms);
 	if (rc == MOSAIC_PENDING)
 		return;
+	s->control->tables.stats->n_age_searches--;
 	struct cached_store_time *cache = cache_of(s);
 	if (cache)
 		*cache = (struct cached_store_time){ s->fingerprint, store_ms, false };
-	s->control->tables.stats->n_age_searches--;
 	cursor_drop(&s->cursor);
 	free(s->key);
 	free(s);

@@ -86,7 +86,7 @@ void lanes_fini(struct http_lanes *lanes);
 /* ---- connections.c ---- */
 
 /* The callback for MHD_OPTION_NOTIFY_CONNECTION. */
-void connections_notify(void *server, struct MHD_Connection *connection, void **context,
+void connections_notify(void *ctx, struct MHD_Connection *connection, void **context,
 			enum MHD_ConnectionNotificationCode code);
 void connections_set_phase(struct MHD_Connection *connection, enum http_phase phase);
 /* Closes each connection that has exceeded the time limit of its phase. */
@@ -103,7 +103,7 @@ bool admit_is_loopback(const struct sockaddr *address);
 /* ---- exchange.c: the callbacks of libmicrohttpd for one request ---- */
 
 void *exchange_begin(void *server, const char *uri, struct MHD_Connection *connection);
-enum MHD_Result exchange_continue(void *server, struct MHD_Connection *connection,
+enum MHD_Result exchange_continue(void *ctx, struct MHD_Connection *connection,
 				  const char *path, const char *method, const char *version,
 				  const char *data, size_t *size, void **context);
 void exchange_end(void *server, struct MHD_Connection *connection, void **context,
@@ -111,7 +111,7 @@ void exchange_end(void *server, struct MHD_Connection *connection, void **contex
 
 /* ---- fetch.c ---- */
 
-int httpd_fetch(const struct http_fetch *server, const char *path, struct buf *body,
+int httpd_fetch(const struct http_fetch *f, const char *path, struct buf *body,
 		struct mosaic_error *err);
 
 /* ---- tls.c ---- */

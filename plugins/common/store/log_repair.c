@@ -71,6 +71,9 @@ int32_t clog_repair(struct log_stream *log, struct mosaic_write *write)
 	if (log->is_repairing || log->cut || log->is_writing_again ||
 	    (touches_tail && !store->engine->is_still(log)))
 		return MOSAIC_E_AGAIN;
+	struct log_segment *segment = clog_segment_at(log, offset);
+	if (!segment)
+		return MOSAIC_E_NOTFOUND;
 	struct log_repair *repair = calloc(1, sizeof(*repair));
 	int32_t rc = repair ? store_accept(store) : MOSAIC_E_NOMEM;
 	if (rc < 0) {
@@ -80,7 +83,7 @@ int32_t clog_repair(struct log_stream *log, struct mosaic_write *write)
 	*repair = (struct log_repair){
 		.job = { .store = store, .run = repair_run, .done = repair_done },
 		.write = write,
-		.segment = clog_segment_at(log, offset),
+		.segment = segment,
 	};
 	repair->segment->refs++;
 	log->is_repairing = true;
