@@ -12,6 +12,7 @@
 #define CHECK_NS (500 * MS_NS)
 #define PAUSED_CHECK_NS (2 * MS_NS) /* a transport does not report that its output has drained */
 #define CLIENT_RESPONSE_NS (30 * SECOND_NS)
+#define UNSUPPORTED_NS (10 * SECOND_NS) /* then the slave asks its master again */
 #define PAUSE_ABOVE_BYTES (512u << 10)
 #define CLIENT_CALLS_MAX 1024
 
@@ -292,6 +293,11 @@ static void handshake_done(struct call *call)
 	if (call->status != 0 || call->response->code != RES_SUCCESS) {
 		peer_close(l->master, false, "the master did not accept this slave's connection "
 					     "for relayed requests");
+		/* A master of an earlier release: waiting for it would only delay the refusals. */
+		if (call->status == 0 && call->response->code == RES_REQUEST_CODE_NOT_SUPPORTED) {
+			l->relay->unsupported_until_ns = now_ns(l) + UNSUPPORTED_NS;
+			release_held(l, UINT64_MAX);
+		}
 		return;
 	}
 	LOG_DEBUG(l->relay->host, "relay_opened", "peer=%s master=%s", l->client->address.text,
@@ -406,6 +412,8 @@ static struct relay_link *link_create(struct relay_links *r, struct peer *client
 
 bool relay_link_send(struct relay_links *r, struct request *req, uint32_t place)
 {
+	if (host_now_ns(r->host) < r->unsupported_until_ns)
+		return false;
 	struct relay_link *l = map_get(&r->links, key_of(&req->ticket.peer));
 	if (!l)
 		l = link_create(r, req->ticket.peer);

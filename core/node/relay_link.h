@@ -34,6 +34,7 @@ struct relay_links {
 
 	struct map links; /* the address of a client's struct peer -> struct relay_link */
 	struct peer_share held;
+	uint64_t unsupported_until_ns; /* the master does not know MOSAIC_RELAY */
 	uint64_t n_relayed;
 	bool is_stopped;
 };
