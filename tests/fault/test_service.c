@@ -108,7 +108,9 @@ static void runs_under(const char *unit, const char *store, const char *told)
 	child_start(&c);
 	serves(&c, 100);
 	child_stop(&c);
-	assert_int_equal(child_log_count(&c, "level=warn", "") > 0, told != NULL);
+	int n_open_port = child_log_count(&c, "level=warn", "there is no access control");
+	assert_int_equal(n_open_port, 2); /* one for each start */
+	assert_int_equal(child_log_count(&c, "level=warn", "") > n_open_port, told != NULL);
 	if (told)
 		assert_true(child_log_count(&c, "level=warn", told) > 0);
 	child_fini(&c);
