@@ -108,7 +108,7 @@ static void runs_under(const char *unit, const char *store, const char *told)
 	child_start(&c);
 	serves(&c, 100);
 	child_stop(&c);
-	int n_open_port = child_log_count(&c, "level=warn", "there is no access control");
+	uint32_t n_open_port = child_log_count(&c, "level=warn", "there is no access control");
 	assert_int_equal(n_open_port, 2); /* one for each start */
 	assert_int_equal(child_log_count(&c, "level=warn", "") > n_open_port, told != NULL);
 	if (told)
