@@ -317,6 +317,14 @@ static void on_send_ok(struct op *op)
 				   op->offset);
 }
 
+/* A slave that has lost its master after relaying a request reports the outcome as unknown. */
+static bool is_broken_relay(const struct header *response)
+{
+	static const char text[] = "may or may not have taken effect";
+	return response->code == RES_SYSTEM_ERROR && response->remark.len > 0 &&
+	       memmem(response->remark.ptr, response->remark.len, text, sizeof(text) - 1);
+}
+
 static void on_send(struct op *op, enum op_result result)
 {
 	struct client *c = op->client;
@@ -329,7 +337,8 @@ static void on_send(struct op *op, enum op_result result)
 	c->n_not_ok++;
 	for (uint32_t i = 0; i < op->n_ids; i++)
 		if (result == OP_UNKNOWN || code == RES_FLUSH_DISK_TIMEOUT ||
-		    code == RES_FLUSH_SLAVE_TIMEOUT || code == RES_SLAVE_NOT_AVAILABLE)
+		    code == RES_FLUSH_SLAVE_TIMEOUT || code == RES_SLAVE_NOT_AVAILABLE ||
+		    (result == OP_ANSWERED && is_broken_relay(op->call.response)))
 			model_unknown(c->config.model, op->id + i);
 		else
 			model_refused(c->config.model, op->id + i);
