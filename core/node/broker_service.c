@@ -236,6 +236,7 @@ static void mute(struct broker_service *n, const struct mosaic_host *host)
 static void broker_service_destroy(void *service)
 {
 	struct broker_service *n = OBJECT_OF(service, broker_service, BROKER_SERVICE_MAGIC);
+	failover_destroy(n); /* it reads the broker's configuration */
 	broker_destroy(n->broker);
 	if (n->log)
 		log_destroy(n->log);

@@ -31,7 +31,6 @@ void replication_destroy(struct broker_service *n)
 		master_look_fini(&r->look);
 		roll_call_fini(&r->roll_call);
 	}
-	failover_destroy(n);
 	repair_destroy(r->repair);
 	free(r->ha_address);
 	if (r->state_copy)
