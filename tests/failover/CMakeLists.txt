@@ -17,5 +17,6 @@ failover_test(manual system manual)
 failover_test(example system example)
 if(NOT MOSAIC_SANITIZE)
 	failover_test(mqadmin interop mqadmin)
-	set_tests_properties(failover_mqadmin PROPERTIES FIXTURES_REQUIRED interop)
+	# Alone: beside other JVMs, mqadmin uses up its fixed timeout of 3 s before it has connected.
+	set_tests_properties(failover_mqadmin PROPERTIES FIXTURES_REQUIRED interop RUN_SERIAL ON)
 endif()
