@@ -88,6 +88,17 @@ struct member *group_find_master(struct cluster *c)
 	return master;
 }
 
+bool group_is_lone_rival(struct cluster *c, const struct member *m)
+{
+	struct mosaic_replica slave;
+	if (m != group_find_master(c) || log_replica_at(serving(m)->log, 0, &slave))
+		return false;
+	for (const struct member *old = c->brokers; old < c->brokers + c->config.n_brokers; old++)
+		if (old != m && serving(old) && is_master(serving(old)))
+			return true;
+	return false;
+}
+
 /* ---- in the end ---- */
 
 /* With automatic failover, the record must name the running process of every replica, and every
