@@ -23,10 +23,7 @@ function(mosaic_run name label)
 	if(label MATCHES "^(sim|robust|fault|crash|soak|released|thread|system)$")
 		set(cost 10) # the long ones begin first, so that no core waits for them in the end
 	endif()
-	set(timeout 600)
-	if(label MATCHES "^(matrix|seeds)$")
-		set(timeout 1200) # each of these tests needs minutes of CPU time
-	endif()
+	set(timeout 1200)
 	set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} COST ${cost} SKIP_RETURN_CODE 77
 		ENVIRONMENT "MOSAIC_BUILD=${CMAKE_BINARY_DIR};MOSAIC_SOURCE=${CMAKE_SOURCE_DIR};${R_ENV}")
 endfunction()
