@@ -64,7 +64,8 @@ static void take_request(void *ctx, struct request *req, uint32_t place)
 		 (relay_takes(n, req, place) || replication_refuses_read(n, req)))
 		return;
 	else if (n->replication.part != PART_LEADS ||
-		 fence_passes(&n->replication.fence, req, needs_master(n, req->header.code)))
+		 (fence_passes(&n->replication.fence, req, needs_master(n, req->header.code)) &&
+		  !replication_refuses_read(n, req)))
 		dispatch_request(&n->dispatch, req, place | n->broker->place);
 }
 

@@ -1,8 +1,8 @@
 /*
  * Consumer offsets and their validity across failovers: invariants M9 to M13 of
- * core/broker/metadata, and failover rule F15. A scene returns true if the clients got what they
- * were promised. It must return true for the real code, and false for the mutant that disables its
- * rule.
+ * core/broker/metadata, and failover rules F15 and F16. A scene returns true if the clients got
+ * what they were promised. It must return true for the real code, and false for the mutant that
+ * disables its rule.
  */
 #include "disk.h"
 #include "metadata/offsets_priv.h"
@@ -651,11 +651,11 @@ static void shorten_history(struct world *w)
 	start(w, B);
 	w->cluster.config.slave_keep_bytes = 0;
 	w->cluster.config.is_greedy = false;
-	await_set(w, 3);
+	await_set(w, current_record(w).n_replicas);
 	send_many(w, A, 2000);
 	pass_ms(w, 15000);
 	assert_true(member_log(w->members[B])->begin > 0);
-	assert_int_equal(member_log(w->members[C])->begin, 0);
+	assert_int_equal(member_log(w->members[A])->begin, 0);
 }
 
 /* B has a head start: C cannot reach the coordinator for a moment. */
@@ -711,6 +711,161 @@ static void the_member_with_the_oldest_messages_is_preferred(void **state)
 	check(TRIO, short_slave_wins_if_no_other_can, NO_MUTANT);
 }
 
+/* ---- F16: a master with a short history ---- */
+
+/* B restarts without retention, so its oldest segments are missing for no reason. */
+static void lose_oldest_segments(struct world *w)
+{
+	assert_int_equal(commit(w, A, "0"), RES_SUCCESS);
+	shorten_history(w);
+	stop(w, B);
+	start(w, B);
+	pass_ms(w, 3000);
+	await_set(w, current_record(w).n_replicas);
+}
+
+static void elect_short_slave(struct world *w)
+{
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	assert_int_equal(await_master(w), B);
+}
+
+static int32_t pull_first(struct world *w, enum who who) { return pull_at(w, who, "0"); }
+
+static int32_t pop_next(struct world *w, enum who who)
+{
+	return ask(w, who, REQ_POP_MESSAGE,
+		   FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "-1", "maxMsgNums", "1",
+			  "invisibleTime", "60000", "pollTime", "0", "bornTime", "0", "initMode",
+			  "0"), "");
+}
+
+/* Retries every 3 s while B is the master and refuses the consumer. Returns the elapsed seconds. */
+static int wait_at_short_master(struct world *w, int32_t (*consume)(struct world *, enum who),
+				int most_s)
+{
+	int s = 0;
+	for (; s < most_s && serving_master(w) == B && consume(w, B) == RES_SYSTEM_ERROR; s += 3)
+		pass_ms(w, 3000);
+	return s;
+}
+
+static bool role_returns(struct world *w, int32_t (*consume)(struct world *, enum who))
+{
+	lose_oldest_segments(w);
+	elect_short_slave(w);
+	assert_int_equal(wait_at_short_master(w, consume, 9), 9);
+	assert_true(was_logged(w, "consumers_await_history"));
+	assert_int_equal(send_one(w, B, ""), RES_SUCCESS);
+	assert_int_equal(pull_at(w, B, "2020"), RES_SUCCESS);
+	start(w, A);
+	(void)wait_at_short_master(w, consume, 30);
+	return await_master(w) == A && committed(w, A) == 0 && consume(w, A) == RES_SUCCESS;
+}
+
+static bool pull_waits_for_the_complete_replica(struct world *w)
+{
+	return role_returns(w, pull_first);
+}
+
+static bool pop_waits_for_the_complete_replica(struct world *w)
+{
+	return role_returns(w, pop_next);
+}
+
+static bool slow_slave_gets_the_role_when_it_is_needed(struct world *w)
+{
+	lose_oldest_segments(w);
+	part(w, C, NAMESRV);
+	elect_short_slave(w);
+	heal(w);
+	pass_ms(w, 20000);
+	assert_int_equal(serving_master(w), B);
+	(void)wait_at_short_master(w, pull_first, 30);
+	return await_master(w) == C && pull_first(w, C) == RES_SUCCESS;
+}
+
+static void a_short_master_lets_no_consumer_skip(void **state)
+{
+	(void)state;
+	check(PAIR, pull_waits_for_the_complete_replica, IGNORES_HISTORY);
+	check(PAIR, pop_waits_for_the_complete_replica, NO_MUTANT);
+	check(TRIO, slow_slave_gets_the_role_when_it_is_needed, NO_MUTANT);
+}
+
+static bool wait_ends_after_ten_minutes(struct world *w)
+{
+	lose_oldest_segments(w);
+	elect_short_slave(w);
+	return wait_at_short_master(w, pull_first, 700) == 600 &&
+	       w->code == RES_PULL_OFFSET_MOVED && was_logged(w, "history_given_up");
+}
+
+static bool wait_ends_with_a_reset(struct world *w)
+{
+	lose_oldest_segments(w);
+	elect_short_slave(w);
+	assert_int_equal(pull_first(w, B), RES_SYSTEM_ERROR);
+	pass_ms(w, 3000);
+	assert_int_equal(reset(w, B, "2019"), RES_SUCCESS);
+	return pull_first(w, B) == RES_PULL_OFFSET_MOVED && pull_at(w, B, "2019") == RES_SUCCESS;
+}
+
+static bool wait_ends_if_no_replica_has_the_messages(struct world *w)
+{
+	lose_oldest_segments(w);
+	elect_short_slave(w);
+	lose_disk(w, A);
+	start(w, A);
+	return wait_at_short_master(w, pull_first, 30) < 30 && w->code == RES_PULL_OFFSET_MOVED &&
+	       serving_master(w) == B;
+}
+
+static void the_wait_for_history_ends(void **state)
+{
+	(void)state;
+	check(PAIR, wait_ends_after_ten_minutes, NO_MUTANT);
+	check(PAIR, wait_ends_with_a_reset, NO_MUTANT);
+	check(PAIR, wait_ends_if_no_replica_has_the_messages, NO_MUTANT);
+}
+
+/* A still has the segments, as if its retention had not run yet. */
+static bool skips_at_once(struct world *w)
+{
+	if (pull_first(w, B) != RES_PULL_OFFSET_MOVED)
+		return false;
+	start(w, A);
+	await_set(w, 2);
+	assert_int_equal(pull_first(w, B), RES_PULL_OFFSET_MOVED);
+	pass_ms(w, 5000);
+	return serving_master(w) == B;
+}
+
+static bool messages_beyond_the_size_are_skipped(struct world *w)
+{
+	shorten_history(w);
+	elect_short_slave(w);
+	return skips_at_once(w);
+}
+
+static bool messages_beyond_the_time_are_skipped(struct world *w)
+{
+	lose_oldest_segments(w);
+	elect_short_slave(w);
+	struct retention *retention = log_retention(w->members[B]->broker->service.log);
+	retention->config.time_ms = 60000;
+	assert_int_equal(pull_first(w, B), RES_SYSTEM_ERROR);
+	pass_ms(w, 60000);
+	return skips_at_once(w);
+}
+
+static void ordinary_retention_causes_no_wait_and_no_handover(void **state)
+{
+	(void)state;
+	check(PAIR, messages_beyond_the_size_are_skipped, NO_MUTANT);
+	check(PAIR, messages_beyond_the_time_are_skipped, NO_MUTANT);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -726,6 +881,9 @@ int main(void)
 		cmocka_unit_test(a_slave_is_ready_when_it_has_caught_up),
 		cmocka_unit_test(a_reset_lasts_until_the_consumer_follows_it),
 		cmocka_unit_test(the_member_with_the_oldest_messages_is_preferred),
+		cmocka_unit_test(a_short_master_lets_no_consumer_skip),
+		cmocka_unit_test(the_wait_for_history_ends),
+		cmocka_unit_test(ordinary_retention_causes_no_wait_and_no_handover),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -79,7 +79,8 @@ struct failover_module {
 	/* Returns true if the in-sync set names this process. */
 	bool (*is_member)(const struct broker_service *n);
 	/* Refuses a commit at this slave, and a pull or an offset query if the slave may be
-	 * outdated. Returns true if it has responded. */
+	 * outdated. At a master, refuses a pull or pop that would skip messages that another
+	 * replica may have. Returns true if it has responded. */
 	bool (*refuses_read)(struct broker_service *n, const struct request *req);
 	/* Handles MOSAIC_HAND_OVER. Returns 0, or fills `err` with the reason for the refusal. */
 	int (*hand_over)(struct broker_service *n, const char *successor, bool is_forced,

@@ -20,7 +20,7 @@ static inline struct failover_facts failover_facts(const struct broker_service *
 	return module ? module->facts(n) : (struct failover_facts){ 0 };
 }
 
-/* Returns true if this slave has refused the request because of automatic failover. */
+/* Returns true if this replica has refused the request because of automatic failover. */
 static inline bool replication_refuses_read(struct broker_service *n, const struct request *req)
 {
 	return failover_module_of(n) && failover_module_of(n)->refuses_read(n, req);

@@ -244,6 +244,7 @@ void failover_start(struct broker_service *n)
 	r->failover->opened_ns = r->failover->lease_ns = failover_now(n);
 	r->failover->is_running = r->part != PART_RESTORES;
 	if (r->part == PART_LEADS) {
+		failover_history_open(n);
 		n->broker->config.self.is_fenced = fence_is_closed;
 		n->broker->config.self.fence_ctx = &r->fence;
 		fence_set(&r->fence, r->awaits_old_master ? FENCE_REFUSES : FENCE_OPEN,

@@ -19,6 +19,7 @@
 #include "failover/peer_poll.h"
 #include "failover/record_client.h"
 #include "node/replica/failover_module.h"
+#include "records/record_read.h"
 
 /* A slave's observation of the master in its record. */
 struct master_watch {
@@ -48,6 +49,15 @@ struct replica_health {
 	uint64_t logged_ns;
 };
 
+/* The start of the group's log, which this master lacks and another replica may have. */
+struct missing_history {
+	uint64_t begin;    /* of the log when it was opened; 0: consumers need not wait */
+	uint64_t first_ms; /* the store time of the record there; 0 if it is unknown */
+	struct record_read first;
+	uint64_t waiting_ns, refused_ns; /* the first and the latest refusal of the present wait */
+	uint64_t handed_ns, logged_ns;
+};
+
 /* The heartbeats of a winner that is reopening. They outlast failover_stop(). */
 struct opening_heartbeat {
 	struct record_client client;
@@ -75,6 +85,7 @@ struct failover {
 	struct in_sync in_sync;        /* the remaining members are a master's */
 	struct required_set required;
 	struct resignation resignation;
+	struct missing_history history;
 	uint64_t opening_end;         /* of the log */
 	uint64_t lease_ns, lease_logged_ns; /* see lease_extend() */
 	int64_t logged_version;

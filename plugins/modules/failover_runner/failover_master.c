@@ -216,6 +216,7 @@ static void maintain_record(struct broker_service *n)
 		has_changes = require_set(n, &view) && may_swap &&
 			      in_sync_propose(&f->in_sync, &view, &next);
 	}
+	failover_history_step(n, &view);
 	if ((failover_resign_step(n, &view, &next) || has_changes) && may_swap)
 		failover_swap(n, &next);
 }

@@ -86,6 +86,15 @@ int64_t failover_healthier_member(struct broker_service *n, const struct in_sync
 /* Returns true if this slave should replace its master, which is alive. */
 bool failover_is_healthier_than_master(struct broker_service *n);
 
+/* ---- failover_history.c: rule F16 ---- */
+
+/* Notes where the log of a new master begins. */
+void failover_history_open(struct broker_service *n);
+/* Looks for a replica with the missing messages, and starts a handover if a consumer needs them. */
+void failover_history_step(struct broker_service *n, const struct in_sync_view *view);
+/* Refuses a request that would skip those messages. Returns true if it has responded. */
+bool failover_history_refuses(struct broker_service *n, const struct request *req);
+
 /* ---- failover_opening.c ---- */
 
 void failover_opening_create(struct broker_service *n);

@@ -49,6 +49,8 @@ bool failover_refuses_read(struct broker_service *n, const struct request *req)
 	int32_t code = req->header.code;
 	bool is_pull = code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE;
 	int64_t offset = 0;
+	if (n->replication.part == PART_LEADS)
+		return failover_history_refuses(n, req);
 	if (code == REQ_UPDATE_CONSUMER_OFFSET) {
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: with automatic failover, only the master "
