@@ -187,7 +187,7 @@ void routes_unregister(struct routes *r, struct route_broker *b)
 		group_destroy(r, g);
 	} else if (g->enable_acting_master && was_min) {
 		if (g->brokers[0]->id > MASTER_ID)
-			routes_suspend_writes(r, g);
+			routes_set_writable(r, g, false);
 		if (r->min_id_changed)
 			r->min_id_changed(r->ctx, g, addr);
 	}

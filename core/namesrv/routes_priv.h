@@ -22,10 +22,9 @@ void routes_set_peer(struct routes *r, struct route_broker *b, struct peer *peer
 
 /* Moves the queues of a group without brokers to r->departed. */
 void routes_drop_group_topics(struct routes *r, const struct broker_group *g);
-/* Makes the queues of a group read-only, because the group has lost its master. */
-void routes_suspend_writes(struct routes *r, const struct broker_group *g);
-/* Undoes that for a new master. It may lack a topic, which the next send must be able to create. */
-void routes_resume_writes(struct routes *r, const struct broker_group *g);
+/* Makes the queues of a group read-only when it loses its master, and restores their permissions
+ * for a new master. That master may lack a topic, which the next send must be able to create. */
+void routes_set_writable(struct routes *r, const struct broker_group *g, bool is_writable);
 /* is_changed: what the broker says may differ from what it said last. */
 void routes_update_topics(struct routes *r, const struct route_broker *b, bool is_changed,
 			  bool is_part, int32_t perm_mask, const struct register_body *body);

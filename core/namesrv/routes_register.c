@@ -129,7 +129,7 @@ int routes_register(struct routes *r, const struct registration *reg,
 		routes_forget_broker(r, holder); /* its id has a new address */
 
 	if (reg->id == MASTER_ID && !id_is_known && g->n > 1)
-		routes_resume_writes(r, g);
+		routes_set_writable(r, g, true);
 	bool is_prime = reg->has_acting_master && reg->id != MASTER_ID && g->brokers[0] == b;
 	if (reg->id == MASTER_ID || is_prime)
 		routes_update_topics(r, b, is_changed, reg->is_part,

@@ -136,23 +136,13 @@ uint32_t routes_change_perm(struct routes *r, const struct broker_group *g, int3
 	return n;
 }
 
-void routes_suspend_writes(struct routes *r, const struct broker_group *g)
+void routes_set_writable(struct routes *r, const struct broker_group *g, bool is_writable)
 {
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&r->topics, &pos));) {
 		struct queue_data *q = topic_queues_of(e->value, g);
 		if (q)
-			q->perm &= ~PERM_WRITE;
-	}
-}
-
-void routes_resume_writes(struct routes *r, const struct broker_group *g)
-{
-	struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(&r->topics, &pos));) {
-		struct queue_data *q = topic_queues_of(e->value, g);
-		if (q)
-			q->perm = q->master_perm;
+			q->perm = is_writable ? q->master_perm : q->perm & ~PERM_WRITE;
 	}
 }
 

@@ -57,14 +57,10 @@ static void apply_checkpoint(struct offsets *o, json_t *tables)
 {
 	const char *key;
 	json_t *queues;
-	json_object_foreach(tables, key, queues) {
-		if (!strchr(key, '@') || strlen(key) > OFFSET_KEY_MAX)
-			continue;
-		offset_tables_merge(&o->table, slice_str(key), queues);
-		struct offset_table *t = map_get(&o->table, slice_str(key));
-		if (t) /* a checkpoint has only the tables with new commits */
-			t->used_at = o->use_clock;
-	}
+	struct mosaic_error ignored; /* an invalid entry must not keep the others from applying */
+	json_object_foreach(tables, key, queues)
+		if (strlen(key) <= OFFSET_KEY_MAX)
+			(void)offsets_load_entry(o, key, queues, &ignored);
 	offsets_changed(o);
 }
 

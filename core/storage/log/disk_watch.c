@@ -54,8 +54,6 @@ static void look_at_disk(struct mosaic_timer *timer)
 
 void disk_watch_start(struct retention *r)
 {
-	if (r->watch.fire) /* retention starts again after retention_settle() */
-		return;
 	if (!r->config.watches_disk &&
 	    (r->config.stop_percent <= 0 || r->config.interval_ns <= LOOK_NS))
 		return;

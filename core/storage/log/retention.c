@@ -78,6 +78,13 @@ static void units_read(struct cursor *c)
 
 /* ---- rounds ---- */
 
+static void schedule_first_round(struct retention *r)
+{
+	if (r->config.interval_ns > 0)
+		r->log->host->timer_start(r->log->host, &r->timer,
+					  FIRST_INTERVALS * r->config.interval_ns);
+}
+
 static void round_begin(struct retention *r)
 {
 	r->is_running = true;
@@ -105,7 +112,7 @@ static void round_end(struct retention *r)
 		r->settled = NULL;
 		req->status = 0;
 		r->log->host->post(r->log->host, req);
-		retention_start(r);
+		schedule_first_round(r);
 		return;
 	}
 	if (r->manual > 0)
@@ -143,9 +150,7 @@ void retention_init(struct retention *r)
 
 void retention_start(struct retention *r)
 {
-	if (r->config.interval_ns > 0)
-		r->log->host->timer_start(r->log->host, &r->timer,
-					  FIRST_INTERVALS * r->config.interval_ns);
+	schedule_first_round(r);
 	disk_watch_start(r);
 }
 
