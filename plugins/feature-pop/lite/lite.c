@@ -86,6 +86,7 @@ struct lite *lite_create(const struct lite_config *config)
 			    .topics_watch = { .deleted = topic_deleted },
 			    .next_record = -1 };
 	l->state = state_add(config->states, &lite_state_ops, l);
+	table_init(l);
 	sweep_init(l);
 	topics_watch(l->tables.topics, &l->topics_watch);
 	sends_set_lite(l->sends, lite_store, l);

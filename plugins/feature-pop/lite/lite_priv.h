@@ -10,6 +10,7 @@
 #define LITE_SHARDS 4096
 #define LITE_PARENTS_MAX 65535
 #define LITE_TOPICS_AT_ONCE 1024 /* per event-loop iteration: less than a millisecond */
+#define LITE_SLABS_AT_ONCE 16    /* unmapped per iteration: about half a millisecond */
 
 /* The first byte of the body of an index record. */
 enum lite_record_kind { LITE_RECORD_PAGES = LITE_INDEX_RECORD, LITE_RECORD_ENDS };
@@ -36,6 +37,7 @@ struct lite {
 
 	/* table.c */
 	struct slabs slabs;
+	struct mosaic_timer unmap; /* runs while there are empty slabs */
 	struct lite_shard *shards; /* NULL until the first lite topic is created */
 	uint64_t seed;
 	uint64_t n_objects; /* lite topics and placeholders, also of deleted parents */
@@ -95,6 +97,7 @@ void table_count(struct lite *l, const struct lite_topic *t, int change);
 /* Calls visit() for the objects of one shard, as lite_walk() does. Returns their number. */
 uint32_t table_visit_shard(const struct lite *l, uint32_t shard,
 			   void (*visit)(void *ctx, struct lite_topic *t), void *ctx);
+void table_init(struct lite *l);
 void table_free_shards(struct lite *l); /* the table must be empty */
 
 /* ---- snapshot.c: the functions of struct state_ops ---- */

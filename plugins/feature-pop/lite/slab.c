@@ -16,7 +16,7 @@
 #endif
 
 struct slab {
-	struct slab *next, *prev; /* in slabs.with_space, unless the slab is full */
+	struct slab *next, *prev; /* in slabs.with_space or .empty, unless the slab is full */
 	void *free;               /* freed objects, linked through their first bytes */
 	uint32_t n_used;
 	uint32_t untouched; /* offset of the first byte that was never allocated */
@@ -124,8 +124,19 @@ void slab_free(struct slabs *s, void *object, size_t size)
 	slab->free = object;
 	s->used_bytes -= size;
 	/* The only slab with space stays, or one object could map and unmap it again and again. */
-	if (--slab->n_used == 0 && (slab->prev || slab->next))
-		unmap_slab(s, first, slab);
+	if (--slab->n_used > 0 || !(slab->prev || slab->next))
+		return;
+	unlink_slab(first, slab);
+	link_slab(&s->empty, slab);
+	if (!slab->next)
+		s->emptied(s);
+}
+
+bool slabs_unmap_empty(struct slabs *s, size_t max)
+{
+	for (; s->empty && max > 0; max--)
+		unmap_slab(s, &s->empty, s->empty);
+	return s->empty != NULL;
 }
 
 void slabs_trim(struct slabs *s)

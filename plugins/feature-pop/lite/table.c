@@ -240,11 +240,34 @@ bool lite_walk(const struct lite *l, uint32_t *position, uint32_t budget,
 	return *position < LITE_SHARDS;
 }
 
+/* ---- memory ---- */
+
+static void schedule_unmap(struct slabs *slabs)
+{
+	struct lite *l = CONTAINER_OF(slabs, struct lite, slabs);
+	l->tables.host->timer_start(l->tables.host, &l->unmap, 0);
+}
+
+static void unmap_some(struct mosaic_timer *timer)
+{
+	struct lite *l = OBJECT_OF(timer->data, lite, LITE_MAGIC);
+	if (slabs_unmap_empty(&l->slabs, LITE_SLABS_AT_ONCE))
+		schedule_unmap(&l->slabs);
+}
+
+void table_init(struct lite *l)
+{
+	l->slabs.emptied = schedule_unmap;
+	l->unmap = (struct mosaic_timer){ .fire = unmap_some, .data = l };
+}
+
 void table_free_shards(struct lite *l)
 {
 	ASSERT(l->n_objects == 0);
 	free(l->shards);
 	free((void *)l->parents_by_id);
 	map_free(&l->parents);
+	l->tables.host->timer_stop(l->tables.host, &l->unmap);
+	slabs_unmap_empty(&l->slabs, SIZE_MAX);
 	slabs_trim(&l->slabs);
 }

@@ -691,6 +691,27 @@ static void memory_returns_when_lite_topics_expire(void **state)
 	assert_int_equal(w.lite->sweep.due_ns, 0);
 }
 
+static void empty_slabs_are_unmapped_over_several_iterations(void **state)
+{
+	enum { OBJECT_BYTES = 8192, SLAB_BYTES = 128 << 10, N_OBJECTS = 64 * LITE_SLABS_AT_ONCE };
+	struct slabs *slabs = lite_slabs(w.lite);
+	void *objects[N_OBJECTS];
+	(void)state;
+	for (int i = 0; i < N_OBJECTS; i++)
+		objects[i] = slab_alloc(slabs, OBJECT_BYTES);
+	size_t mapped = slabs->mapped_bytes;
+	for (int i = 0; i < N_OBJECTS; i++)
+		slab_free(slabs, objects[i], OBJECT_BYTES);
+	assert_int_equal(slabs->mapped_bytes, mapped);
+	if (mapped > 0) { /* AddressSanitizer's build has no slabs */
+		w.lite->unmap.fire(&w.lite->unmap);
+		assert_int_equal(mapped - slabs->mapped_bytes, LITE_SLABS_AT_ONCE * SLAB_BYTES);
+	}
+	wait_ms(1000);
+	assert_true(slabs->mapped_bytes <= SLAB_BYTES);
+	assert_int_equal(w.lite->unmap.due_ns, 0);
+}
+
 static void bury(void)
 {
 	static char filler[20000];
@@ -899,6 +920,7 @@ int main(void)
 		CASE(a_clock_that_jumps_ahead_expires_nothing),
 		CASE(consumers_can_delay_an_end_and_keep_a_placeholder),
 		CASE(memory_returns_when_lite_topics_expire),
+		CASE(empty_slabs_are_unmapped_over_several_iterations),
 		CASE_THAT_BEGINS(retention_shortens_a_lite_topic_and_then_ends_it),
 		CASE(a_recreated_parent_has_none_of_the_old_lite_topics),
 		CASE(the_lite_topics_of_an_apache_store_are_taken_over),
