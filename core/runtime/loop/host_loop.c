@@ -246,23 +246,31 @@ static int seed(struct host_loop *loop)
 
 /* ---- life ---- */
 
-/* 0.6 us. The processor time of getrusage would be as coarse as the kernel's tick. */
-static struct loop_time read_clocks(struct host_loop *loop)
+/* Makes no system call. */
+static struct loop_time read_time(struct host_loop *loop)
+{
+	return (struct loop_time){ .now_ns = host_loop_now_ns(),
+				   .idle_ns = uv_metrics_idle_time(&loop->uv),
+				   .lacks_usage = true };
+}
+
+/* Makes two system calls, because getrusage's processor time is as coarse as the kernel's tick. */
+static struct loop_time with_usage(struct loop_time time)
 {
 	struct rusage use;
 	getrusage(RUSAGE_THREAD, &use);
-	return (struct loop_time){
-		.now_ns = host_loop_now_ns(),
-		.idle_ns = uv_metrics_idle_time(&loop->uv),
-		.cpu_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID),
-		.sleeps = (uint64_t)use.ru_nvcsw,
-	};
+	time.sleeps = (uint64_t)use.ru_nvcsw;
+	time.cpu_ns = clock_ns(CLOCK_THREAD_CPUTIME_ID);
+	time.lacks_usage = false;
+	return time;
 }
 
 static void on_prepare(uv_prepare_t *prepare)
 {
 	struct host_loop *loop = CONTAINER_OF(prepare, struct host_loop, prepare);
-	struct loop_time now = read_clocks(loop);
+	struct loop_time now = read_time(loop);
+	if (loop_watch_needs_usage(&loop->watch, &now))
+		now = with_usage(now);
 	uint32_t n = atomic_load_explicit(&loop->iterations, memory_order_relaxed);
 	atomic_store_explicit(&loop->iterations, n + 1, memory_order_relaxed);
 	loop_watch_turn(&loop->watch, &now);
@@ -273,7 +281,8 @@ static void take_thread(struct host_loop *loop)
 	if (host_loop_on_core(loop))
 		return;
 	atomic_store_explicit(&loop->thread, pthread_self(), memory_order_relaxed);
-	loop->watch.last = read_clocks(loop); /* they are this thread's now */
+	struct loop_time now = with_usage(read_time(loop)); /* the clocks are this thread's now */
+	loop_watch_restart(&loop->watch, &now);
 }
 
 /* 0 or an errno. */
@@ -311,7 +320,7 @@ int host_loop_init(struct host_loop *loop, struct logger *logger, struct mosaic_
 	uv_prepare_init(&loop->uv, &loop->prepare);
 	/* Lets prepare tell work from waiting, which libuv does not offer otherwise. */
 	uv_loop_configure(&loop->uv, UV_METRICS_IDLE_TIME);
-	struct loop_time now = read_clocks(loop);
+	struct loop_time now = with_usage(read_time(loop));
 	loop_watch_init(&loop->watch, &now);
 	uv_prepare_start(&loop->prepare, on_prepare);
 	uv_unref((uv_handle_t *)&loop->prepare);

@@ -18,6 +18,7 @@ struct loop_time {
 	uint64_t idle_ns; /* spent waiting in poll */
 	uint64_t cpu_ns;  /* of processor time, the kernel's for this thread included */
 	uint64_t sleeps;  /* times that it gave up its core by itself, in poll included */
+	bool lacks_usage; /* cpu_ns and sleeps were not read */
 };
 
 struct loop_watch {
@@ -25,6 +26,10 @@ struct loop_watch {
 	uint64_t stalls;    /* turns in which the thread worked, or slept, above LOOP_STALL_NS */
 	uint64_t displaced; /* turns that took as long because the thread did not have a core */
 	struct loop_time last;
+	/* Estimates of the thread's usage at `last`: the last reading plus the iterations since. */
+	uint64_t cpu_ns, sleeps;
+	uint64_t unread_ns; /* the total duration of those iterations */
+	uint32_t n_unread;  /* their number */
 	bool skips; /* the present turn does not count */
 };
 
@@ -34,6 +39,11 @@ struct loop_stats {
 };
 
 void loop_watch_init(struct loop_watch *watch, const struct loop_time *time);
+/* Continues from a complete reading of the clocks, for example those of another thread. */
+void loop_watch_restart(struct loop_watch *watch, const struct loop_time *time);
+/* Returns true if loop_watch_turn() needs cpu_ns and sleeps for the iteration that ends at `time`.
+ * Each costs a system call, so most short iterations do without them. */
+bool loop_watch_needs_usage(const struct loop_watch *watch, const struct loop_time *time);
 /* Once per turn, just before poll. */
 void loop_watch_turn(struct loop_watch *watch, const struct loop_time *time);
 /* A signal ended the wait of this turn: libuv counts such a wait as work. The turn is left out. */
