@@ -13,12 +13,15 @@
 #include "node/monitor_module.h"
 #include "node/own_names.h"
 #include "node/reload.h"
+#include <fcntl.h>
 #include <malloc.h>
 #include <signal.h>
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #define NODE_MAGIC OBJECT_WORD('n', 'o', 'd', 'e')
+#define DESCRIPTOR_TABLE_MAX 65536 /* entries; 512 KiB of kernel memory */
 
 struct node {
 	uint32_t magic;
@@ -311,12 +314,29 @@ static void keep_heap(void)
 	(void)mallopt(M_MMAP_THRESHOLD, 32 << 20);
 }
 
+/*
+ * Grows the kernel's descriptor table before threads share it. With threads, each doubling waits
+ * for an RCU grace period, which blocks accept() on the core thread for 10 to 20 ms. If this
+ * function fails, the table still grows on demand.
+ */
+static void grow_descriptor_table(int open_fd)
+{
+	struct rlimit limit;
+	if (getrlimit(RLIMIT_NOFILE, &limit) != 0)
+		return;
+	int n = limit.rlim_cur < DESCRIPTOR_TABLE_MAX ? (int)limit.rlim_cur : DESCRIPTOR_TABLE_MAX;
+	int fd = fcntl(open_fd, F_DUPFD_CLOEXEC, n - 1);
+	if (fd >= 0)
+		close(fd);
+}
+
 int node_run(struct config *config, struct logger *logger, const struct node_hooks *hooks,
 	     struct mosaic_error *err)
 {
 	struct node n = { .magic = NODE_MAGIC, .config = config, .logger = logger,
 			  .hooks = hooks, .err = err };
 	keep_heap();
+	grow_descriptor_table(logger->fd);
 	int rc = own_names_init(&n.names, config, err);
 	enum own_names_result names = OWN_NAMES_STOP;
 	if (rc == 0)

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -388,6 +389,28 @@ static void brokers_of_one_process_are_independent(void **state)
 	child_fini(&c);
 }
 
+/* Growing the table later would block the core thread in accept(). */
+static void the_descriptor_table_is_grown_at_the_start(void **state)
+{
+	struct child c;
+	struct rlimit limit;
+	char text[256];
+	unsigned long size = 0;
+	(void)state;
+	start(&c, "flush-async");
+	assert_int_equal(prlimit(c.pid, RLIMIT_NOFILE, NULL, &limit), 0);
+	snprintf(text, sizeof(text), "/proc/%d/status", (int)c.pid);
+	FILE *status = fopen(text, "re");
+	assert_non_null(status);
+	while (fgets(text, sizeof(text), status))
+		if (strncmp(text, "FDSize:", 7) == 0)
+			size = strtoul(text + 7, NULL, 10);
+	fclose(status);
+	child_stop(&c);
+	child_fini(&c);
+	assert_true(size >= limit.rlim_cur || size >= 65536);
+}
+
 int main(void)
 {
 	if (!child_store_is_usable())
@@ -395,6 +418,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(readiness_is_told_to_the_service_manager),
 		cmocka_unit_test(the_first_ack_comes_soon_after_the_start),
+		cmocka_unit_test(the_descriptor_table_is_grown_at_the_start),
 		cmocka_unit_test(the_log_level_follows_signals),
 		cmocka_unit_test(kill_9_keeps_what_flush_async_promises),
 		cmocka_unit_test(kill_9_loses_no_acknowledged_message_with_flush_sync),
