@@ -26,6 +26,7 @@ int32_t tcp_close(struct mosaic_transport *t, struct mosaic_req *req)
 	for (uint32_t i = 0; i < IDLE_SLOTS; i++)
 		end_all(&t->idle[i]);
 	end_all(&t->flushing);
+	tcp_close_ended(t);
 	if (t->layer)
 		t->layer->stop(t);
 	t->host->timer_stop(t->host, &t->idle_timer);

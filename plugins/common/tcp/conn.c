@@ -13,6 +13,7 @@ struct mosaic_conn *tcp_conn_create(struct mosaic_transport *t, enum tcp_state s
 	c->frames.room = &t->frame_room;
 	link_init(&c->link);
 	link_init(&c->dirty);
+	link_init(&c->deferred);
 	link_init(&c->reachability.link);
 	uv_tcp_init(t->loop, &c->tcp); /* makes no socket yet, cannot fail */
 	t->n_handles++;
@@ -35,13 +36,29 @@ static void give_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 	*buf = uv_buf_init(waits ? NULL : t->read_buffer, waits ? 0 : READ_BYTES);
 }
 
+/* The connection must wait for a later iteration. It does not overtake parked connections. */
+static void defer_read(struct mosaic_conn *c)
+{
+	struct mosaic_transport *t = c->transport;
+	if (c->was_parked || (t->n_waiting < WAITING_MAX && link_alone(&t->parked))) {
+		t->n_waiting++;
+		return;
+	}
+	uv_read_stop((uv_stream_t *)&c->tcp);
+	link_move(&t->parked, &c->deferred);
+	c->was_parked = true;
+}
+
 static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 {
 	struct mosaic_conn *c = CONTAINER(stream, struct mosaic_conn, tcp);
 	if (n == UV_ENOBUFS) {
-		return; /* give_buffer() had it wait */
-	} else if (n > 0) {
-		c->transport->turn_bytes += (uint32_t)n;
+		defer_read(c); /* give_buffer() had it wait */
+		return;
+	}
+	c->transport->turn_bytes += n > (ssize_t)READ_MIN_BYTES ? (uint32_t)n : READ_MIN_BYTES;
+	c->was_parked = false;
+	if (n > 0) {
 		c->turn = c->transport->turn;
 		c->round = c->transport->round;
 		tcp_conn_active(c);
@@ -54,8 +71,20 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 	}
 }
 
+static void resume_parked(struct mosaic_transport *t)
+{
+	for (uint32_t n = t->n_waiting; n < WAITING_MAX && !link_alone(&t->parked); n++) {
+		struct mosaic_conn *c = CONTAINER(t->parked.next, struct mosaic_conn, deferred);
+		link_remove(&c->deferred);
+		uv_read_start((uv_stream_t *)&c->tcp, give_buffer, on_read);
+	}
+}
+
 void tcp_input_turn(struct mosaic_transport *t)
 {
+	resume_parked(t);
+	t->n_waiting = t->n_closes = 0;
+	tcp_close_ended(t);
 	t->turn++;
 	t->turn_bytes = 0;
 	t->goes_on = t->is_short;
@@ -66,9 +95,10 @@ void tcp_input_turn(struct mosaic_transport *t)
 
 void tcp_conn_set_reading(struct mosaic_conn *c, bool on)
 {
-	if (c->reading == on)
+	if (c->reading == on || c->state == TCP_ENDED)
 		return;
 	c->reading = on;
+	link_remove(&c->deferred);
 	if (on)
 		uv_read_start((uv_stream_t *)&c->tcp, give_buffer, on_read);
 	else
@@ -148,10 +178,26 @@ static void set_reason(struct mosaic_conn *c, int32_t status, const char *why)
 	snprintf(c->why, sizeof(c->why), "%s", why ? why : "closed");
 }
 
+static void close_socket(struct mosaic_conn *c)
+{
+	c->transport->n_closes++;
+	link_remove(&c->deferred);
+	uv_close((uv_handle_t *)&c->tcp, on_closed);
+}
+
+void tcp_close_ended(struct mosaic_transport *t)
+{
+	while (!link_alone(&t->closing) && (t->n_closes < CLOSES_PER_TURN || t->close_req))
+		close_socket(CONTAINER(t->closing.next, struct mosaic_conn, deferred));
+}
+
 void tcp_conn_end(struct mosaic_conn *c, int32_t status, const char *why)
 {
+	struct mosaic_transport *t = c->transport;
+	bool is_connecting = c->state == TCP_CONNECTING;
 	if (c->state == TCP_ENDED)
 		return;
+	tcp_conn_set_reading(c, false);
 	if (c->state != TCP_FLUSHING) /* else: the reason why it began to finish */
 		set_reason(c, status, why);
 	c->state = TCP_ENDED;
@@ -161,8 +207,13 @@ void tcp_conn_end(struct mosaic_conn *c, int32_t status, const char *why)
 	link_remove(&c->reachability.link);
 	frames_fini(&c->frames);
 	if (c->session)
-		c->transport->layer->ended(c);
-	uv_close((uv_handle_t *)&c->tcp, on_closed);
+		t->layer->ended(c);
+	if (is_connecting || c->writing) { /* only closing cancels libuv's request */
+		close_socket(c);
+		return;
+	}
+	link_move(&t->closing, &c->deferred);
+	tcp_close_ended(t);
 }
 
 void tcp_conn_finish(struct mosaic_conn *c, int32_t status, const char *why)

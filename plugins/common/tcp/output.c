@@ -348,7 +348,9 @@ void tcp_output_turn(uv_prepare_t *prepare)
 			drained(c);
 		}
 	}
-	if (!link_alone(&t->dirty) && !t->nudged) {
+	bool has_work =
+		!link_alone(&t->dirty) || !link_alone(&t->parked) || !link_alone(&t->closing);
+	if (has_work && !t->nudged) {
 		t->nudged = true;
 		t->n_handles++;
 		t->host->post(t->host, &t->nudge);

@@ -13,6 +13,12 @@
 /* Read per turn of the loop, all connections together: what it costs to serve these bytes is what
  * everything else on the thread waits for, about half a millisecond. */
 #define TURN_BYTES (128u * 1024)
+/* A shorter read counts as this many bytes, because its system calls cost more than its bytes. */
+#define READ_MIN_BYTES 1024u
+/* Readable connections that stay in the poll set while they wait for a later iteration. Each poll
+ * reports all of them again, and libuv repeats a poll up to 48 times if it returns 1,024 events. */
+#define WAITING_MAX 512u
+#define CLOSES_PER_TURN 32u /* closing a socket takes about 20 us */
 #define CHUNK_BYTES (16u * 1024) /* output; 64 KiB gained nothing, and 5,000 writers hold 80 MiB */
 #define CHUNKS_KEPT 256u         /* free chunks kept: 4 MiB */
 #define IDLE_SLOTS 32u
@@ -78,6 +84,10 @@ struct mosaic_transport {
 	uint32_t round; /* of turns, in which each connection that has something is read once */
 	bool is_short;       /* a connection was not read in this turn: TURN_BYTES were used up */
 	bool goes_on;        /* the round of the turn before did not end with it */
+	uint32_t n_waiting;  /* readable connections in the poll set that this iteration skipped */
+	uint32_t n_closes;   /* sockets closed in this iteration */
+	struct link parked;  /* readable connections that wait outside the poll set, oldest first */
+	struct link closing; /* ended connections whose sockets a later iteration closes */
 	uint32_t n_handles; /* libuv's that are not closed yet, and look-ups that are waited for */
 	uint32_t n_conns;   /* accepted or dialled */
 	struct frames_room frame_room; /* for partial and held frames of all connections */
@@ -156,12 +166,14 @@ struct mosaic_conn {
 	struct mosaic_listen *listener; /* NULL when dialled */
 	struct link link;                 /* transport->idle[] or ->flushing */
 	struct link dirty;
+	struct link deferred; /* transport->parked or ->closing */
 	struct tcp_reachability reachability;
 	uint64_t active_ms; /* last read or write */
 	uint32_t turn, round; /* that it was read in last */
 	uint8_t state; /* enum tcp_state */
 	bool proxied;  /* a PROXY header was taken */
 	bool reading, writing;
+	bool was_parked; /* since its last read; it is not parked twice */
 	bool held;    /* back-pressure, or paused: nothing is read or delivered */
 	bool paused;  /* by the core */
 	bool refused; /* the core waits for writable() */
@@ -259,6 +271,8 @@ void tcp_conn_end(struct mosaic_conn *c, int32_t status, const char *why);
 /* Ends it when the output has left, or after FLUSH_NS. */
 void tcp_conn_finish(struct mosaic_conn *c, int32_t status, const char *why);
 void tcp_conn_close(struct mosaic_conn *c, int32_t flush, const char *why);
+/* Closes the sockets of ended connections: CLOSES_PER_TURN, or all if the transport is closing. */
+void tcp_close_ended(struct mosaic_transport *t);
 void tcp_conn_set_reading(struct mosaic_conn *c, bool on);
 void tcp_conn_active(struct mosaic_conn *c);
 void tcp_idle_tick(struct mosaic_timer *timer);

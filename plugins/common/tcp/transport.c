@@ -129,6 +129,8 @@ int32_t tcp_create(const struct mosaic_host *host, const void *opts, struct mosa
 		return tcp_error(error, MOSAIC_E_NOMEM, 0, "out of memory for the transport");
 	}
 	link_init(&t->dirty);
+	link_init(&t->parked);
+	link_init(&t->closing);
 	t->turn = t->round = 1; /* a new connection was read in none */
 	link_init(&t->outgoing);
 	link_init(&t->flushing);

@@ -1,0 +1,198 @@
+/* transport-tcp limits the work of one iteration if many connections send or close at once. */
+#include "contract/kit_transport.h"
+#include "support/cases.h"
+
+#include <stdio.h>
+#include <sys/resource.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#define N_PEERS 1500
+#define LIBUV_BATCH 1024 /* libuv polls again at once if it gets this many events */
+#define MAX_READS 128
+#define MAX_CLOSES 64 /* a turn of the rig spans parts of two iterations of the transport */
+
+struct crowd {
+	struct kit *kit;
+	int peers[N_PEERS];
+};
+
+struct totals {
+	uint32_t frames, closed, min_frames, max_frames;
+};
+
+/* Connects the peers. Each has sent one frame afterwards. */
+static void crowd_start(struct crowd *c)
+{
+	struct rlimit limit;
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+	if (limit.rlim_max < (rlim_t)2 * N_PEERS + 200)
+		case_skip("the hard limit on open files is below 3,200");
+	limit.rlim_cur = (rlim_t)2 * N_PEERS + 200;
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
+	c->kit = kit_tcp_start(NULL);
+	for (uint32_t i = 0; i < N_PEERS; i++) {
+		c->peers[i] = peer_open(c->kit);
+		peer_send_frame(c->kit, c->peers[i], "x", 1);
+		const struct side *side = kit_side(c->kit, i);
+		KIT_UNTIL(c->kit, side->n_frames == 1);
+	}
+}
+
+/* A reset leaves no ports in TIME_WAIT, which other tests may need. */
+static void reset_peers(const struct crowd *c)
+{
+	const struct linger at_once = { .l_onoff = 1 };
+	for (uint32_t i = 0; i < N_PEERS; i++) {
+		setsockopt(c->peers[i], SOL_SOCKET, SO_LINGER, &at_once, sizeof(at_once));
+		close(c->peers[i]);
+	}
+}
+
+/* Sends a frame without running the event loop. */
+static void send_frame(int fd)
+{
+	assert_int_equal(write(fd, "\0\0\0\1x", 5), 5);
+}
+
+static void send_from_all(const struct crowd *c)
+{
+	for (uint32_t i = 0; i < N_PEERS; i++)
+		send_frame(c->peers[i]);
+}
+
+static struct totals totals_of(const struct kit *kit)
+{
+	struct totals t = { .min_frames = UINT32_MAX };
+	for (uint32_t i = 0; i < N_PEERS; i++) {
+		uint32_t n = kit->sides[i]->n_frames;
+		t.frames += n;
+		t.closed += kit->sides[i]->n_closed;
+		t.min_frames = n < t.min_frames ? n : t.min_frames;
+		t.max_frames = n > t.max_frames ? n : t.max_frames;
+	}
+	return t;
+}
+
+/* Runs one iteration, checks its limits and returns the new totals. */
+static struct totals checked_turn(struct kit *kit)
+{
+	struct totals before = totals_of(kit);
+	kit_turn(kit);
+	struct totals after = totals_of(kit);
+	assert_in_range(after.frames - before.frames, 0, MAX_READS);
+	assert_in_range(after.closed - before.closed, 0, MAX_CLOSES);
+	return after;
+}
+
+static uint32_t poll_set_size(const struct kit *kit)
+{
+	char text[256];
+	uint32_t n = 0;
+	snprintf(text, sizeof(text), "/proc/self/fdinfo/%d", uv_backend_fd(&kit->loop.uv));
+	FILE *info = fopen(text, "re");
+	assert_non_null(info);
+	while (fgets(text, sizeof(text), info))
+		n += strncmp(text, "tfd:", 4) == 0;
+	fclose(info);
+	return n;
+}
+
+static void waiting_connections_leave_the_poll_set_and_return(void **state)
+{
+	struct crowd c;
+	uint32_t smallest = UINT32_MAX;
+	(void)state;
+	crowd_start(&c);
+	send_from_all(&c);
+	while (checked_turn(c.kit).min_frames < 2) {
+		uint32_t size = poll_set_size(c.kit);
+		smallest = size < smallest ? size : smallest;
+	}
+	assert_in_range(smallest, 1, LIBUV_BATCH - 1);
+	assert_true(poll_set_size(c.kit) > N_PEERS);
+	reset_peers(&c);
+	kit_tcp_stop(c.kit);
+}
+
+static void connections_that_keep_sending_take_turns(void **state)
+{
+	struct crowd c;
+	uint32_t n_seen[N_PEERS] = { 0 };
+	struct totals t;
+	(void)state;
+	crowd_start(&c);
+	do {
+		for (uint32_t i = 0; i < N_PEERS; i++) {
+			if (c.kit->sides[i]->n_frames > n_seen[i])
+				send_frame(c.peers[i]);
+			n_seen[i] = c.kit->sides[i]->n_frames;
+		}
+		t = checked_turn(c.kit);
+		assert_in_range(t.max_frames, 1, 2 * t.min_frames + 2);
+	} while (t.min_frames < 6);
+	reset_peers(&c);
+	kit_tcp_stop(c.kit);
+}
+
+static void a_paused_connection_stays_paused_while_others_return(void **state)
+{
+	struct crowd c;
+	(void)state;
+	crowd_start(&c);
+	send_from_all(&c);
+	uint32_t n_frames = checked_turn(c.kit).frames;
+	for (uint32_t i = 0; i < N_PEERS; i++)
+		side_pause(c.kit->sides[i], true);
+	for (int i = 0; i < 20; i++)
+		assert_int_equal(checked_turn(c.kit).frames, n_frames);
+	for (uint32_t i = 0; i < N_PEERS; i++)
+		side_pause(c.kit->sides[i], false);
+	KIT_UNTIL(c.kit, totals_of(c.kit).min_frames == 2);
+	reset_peers(&c);
+	kit_tcp_stop(c.kit);
+}
+
+static void peers_that_leave_together_are_closed_in_steps(void **state)
+{
+	struct crowd c;
+	struct totals t;
+	(void)state;
+	crowd_start(&c);
+	send_from_all(&c);
+	for (uint32_t i = 0; i < N_PEERS; i++)
+		close(c.peers[i]);
+	do
+		t = checked_turn(c.kit);
+	while (t.closed < N_PEERS);
+	assert_int_equal(t.min_frames, 2);
+	kit_tcp_stop(c.kit);
+}
+
+/* Some connections are parked when they end, and most are still open when the transport closes. */
+static void connections_that_the_core_ends_are_closed_in_steps(void **state)
+{
+	struct crowd c;
+	(void)state;
+	crowd_start(&c);
+	send_from_all(&c);
+	uint32_t n_frames = checked_turn(c.kit).frames;
+	for (uint32_t i = 0; i < N_PEERS; i++)
+		side_close(c.kit->sides[i], false);
+	for (int i = 0; i < 5; i++)
+		assert_int_equal(checked_turn(c.kit).frames, n_frames);
+	kit_tcp_stop(c.kit);
+	reset_peers(&c);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(waiting_connections_leave_the_poll_set_and_return),
+		cmocka_unit_test(connections_that_keep_sending_take_turns),
+		cmocka_unit_test(a_paused_connection_stays_paused_while_others_return),
+		cmocka_unit_test(peers_that_leave_together_are_closed_in_steps),
+		cmocka_unit_test(connections_that_the_core_ends_are_closed_in_steps),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
