@@ -229,8 +229,7 @@ void mlog_look_ahead(struct log_stream *base)
 {
 	struct mmap_log *log = (struct mmap_log *)base;
 	struct mosaic_store *store = base->stream.store;
-	if (!log->tail || base->end >= log->tail_end)
-		mlog_find_tail(log);
+	mlog_find_tail(log);
 	/* The next look: when half of the window is used, and always at the segment's end. */
 	log->base.wake_at = log->tail_end;
 	if (log->ahead.is_running || log->base.is_tight || log->base.cut || store->is_broken ||
@@ -240,7 +239,6 @@ void mlog_look_ahead(struct log_stream *base)
 	log->ahead.is_at_leisure = log->window < store->options.prefault_bytes;
 	log->ahead.creates = wants_segment(log);
 	log->ahead.create_start = clog_next_start(&log->base);
-	log->allocated_upto = mlog_find_allocated_end(log);
 	bool allocates = mlog_allocate_plan(log);
 	plan_pages(log);
 	plan_behind(log);

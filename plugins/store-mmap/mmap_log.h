@@ -123,7 +123,7 @@ static inline uint64_t mlog_page_floor(const struct mmap_log *log, uint64_t in_s
 /* [worker] maps an open file of a whole segment; NULL: errno. */
 struct log_segment *mlog_map(struct mosaic_store *store, int fd, uint64_t start);
 void mlog_unmap(struct log_segment *segment);
-/* Points the writer at the segment of `end`. */
+/* Points the writer at the segment of `end`, and sets allocated_upto. */
 void mlog_find_tail(struct mmap_log *log);
 void mlog_end_moved(struct log_stream *log);
 bool mlog_has_room(const struct log_stream *log);

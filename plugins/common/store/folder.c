@@ -17,7 +17,8 @@ static int starts_compare(const void *a, const void *b)
 
 static bool parse_start(const char *name, uint64_t *start)
 {
-	if (strlen(name) != 20 || strspn(name, "0123456789") != 20)
+	if (strlen(name) != SEGMENT_NAME_DIGITS ||
+	    strspn(name, "0123456789") != SEGMENT_NAME_DIGITS)
 		return false;
 	errno = 0;
 	*start = strtoull(name, NULL, 10);

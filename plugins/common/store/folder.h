@@ -5,7 +5,13 @@
 #define STORE_COMMON_FOLDER_H
 
 #include <dirent.h>
-#include <stdint.h>
+#include <inttypes.h>
+
+#define SEGMENT_NAME_DIGITS 20
+
+#define SEGMENT_NAME_TEXT(digits) #digits
+#define SEGMENT_NAME_PADDED(digits) "%0" SEGMENT_NAME_TEXT(digits) PRIu64
+#define SEGMENT_NAME_FORMAT SEGMENT_NAME_PADDED(SEGMENT_NAME_DIGITS)
 
 /* Zeroed: empty, nothing to free. */
 struct starts {

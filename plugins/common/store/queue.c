@@ -25,7 +25,7 @@ bool cqueue_topic_is_valid(const char *topic)
 /* Writes at least `width` digits. snprintf() is too slow for the paths of a checkpoint. */
 static char *put_number(char *p, uint64_t value, uint32_t width)
 {
-	char digits[20];
+	char digits[SEGMENT_NAME_DIGITS];
 	uint32_t n = 0;
 	memset(digits, '0', sizeof(digits));
 	for (; value != 0; value /= 10)
@@ -50,7 +50,7 @@ void cqueue_path(char path[QUEUE_PATH_BYTES], const struct cqueue *q, uint64_t s
 {
 	char *p = put_folder(path, q);
 	*p++ = '/';
-	*put_number(p, start, 20) = '\0';
+	*put_number(p, start, SEGMENT_NAME_DIGITS) = '\0';
 }
 
 int32_t cqueue_open(struct mosaic_store *store, const struct mosaic_stream_name *name,

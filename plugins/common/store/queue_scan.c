@@ -17,7 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define FILE_NAME_BYTES 24 /* 20 digits */
+#define FILE_NAME_BYTES (SEGMENT_NAME_DIGITS + 1)
 /* Units at the end that are kept in memory. Recovery asks each queue for its last two; after a
  * crash also for the border of what was durable, which is seldom further back. */
 #define TAIL_CLEAN (2 * QUEUE_UNIT)

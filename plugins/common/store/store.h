@@ -18,6 +18,7 @@
 #ifndef STORE_COMMON_STORE_H
 #define STORE_COMMON_STORE_H
 
+#include "folder.h"
 #include "log_folders.h"
 #include "names.h"
 #include "worker.h"
@@ -27,7 +28,6 @@
 
 #define QUEUE_UNIT 20
 #define PAGE_BYTES 4096 /* what files are written in; memory may have larger pages */
-#define SEGMENT_NAME_FORMAT "%020" PRIu64 /* a file is named by where it starts */
 
 struct store_options {
 	const char *dir;
