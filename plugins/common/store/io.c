@@ -35,12 +35,24 @@ int io_sync(int fd, bool all)
 	return io_passes(errno) ? EIO : errno;
 }
 
+/* Returns true if the error means that sync_file_range() is not available for this file. */
+static bool lacks_range_sync(int os_errno)
+{
+	return os_errno == ENOSYS || os_errno == EPERM || os_errno == ESPIPE || os_errno == EINVAL;
+}
+
+int io_start_writeback(int fd)
+{
+	if (sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WRITE) == 0)
+		return 0;
+	return lacks_range_sync(errno) || io_passes(errno) ? 0 : errno;
+}
+
 int io_written(int fd)
 {
 	if (sync_file_range(fd, 0, 0, SYNC_FILE_RANGE_WAIT_BEFORE) == 0)
 		return 0;
-	bool is_unknown = errno == ENOSYS || errno == EPERM || errno == ESPIPE || errno == EINVAL;
-	return is_unknown ? io_sync(fd, false) : io_passes(errno) ? EIO : errno;
+	return lacks_range_sync(errno) ? io_sync(fd, false) : io_passes(errno) ? EIO : errno;
 }
 
 bool io_keeps_promises(int fd)

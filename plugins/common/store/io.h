@@ -16,6 +16,9 @@ bool io_passes(int os_errno);
 /* Makes a file durable; without `all` the size and bytes, not its times. What fails is final: the
  * kernel may have dropped what it could not write, so no error of it passes. */
 int io_sync(int fd, bool all);
+/* Starts to write a file's dirty pages from this thread. A sync must follow, so this also returns
+ * 0 if the kernel lacks the call or the memory. Any other error is final. */
+int io_start_writeback(int fd);
 /* Whether all of a file that the kernel has written has arrived: 0 or an errno. Much cheaper than
  * io_sync(), and no promise by itself. */
 int io_written(int fd);

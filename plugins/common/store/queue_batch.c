@@ -1,4 +1,9 @@
-/* What the threads do for a batch of consume queues: files and folders that are synced. */
+/*
+ * What the threads do for a batch of consume queues: files and folders that are synced.
+ *
+ * Nothing more is synced after a failure. The job runs again if it only lacked a descriptor or
+ * memory, and that second run would not see a write error that the first run had consumed.
+ */
 #include "queue_batch.h"
 
 #include "io.h"
@@ -10,7 +15,7 @@
 
 static void sync_folder(struct job *job, const char *path)
 {
-	int rc = io_sync_folder(job->store->dir_fd, path);
+	int rc = job->status == 0 ? io_sync_folder(job->store->dir_fd, path) : 0;
 	if (rc != 0 && rc != ENOENT)
 		job_fail(job, rc, "cannot sync a consume queue directory");
 }
@@ -47,22 +52,37 @@ static void sync_folders(struct job *job)
 	}
 }
 
-/* is_written: the kernel has written them, only their errors are asked for. */
-static void sync_files(struct job *job, const struct batch_queue *b, bool is_written)
+/* Calls `step`, which returns 0 or an errno, for each file of the queue that is not durable. */
+static void for_each_file(struct job *job, const struct batch_queue *b, int (*step)(int fd))
 {
 	uint64_t size = job->store->options.queue_segment_bytes;
 	char path[QUEUE_PATH_BYTES];
-	for (uint64_t start = b->from - b->from % size; start < b->upto; start += size) {
+	for (uint64_t start = b->from - b->from % size; start < b->upto && job->status == 0;
+	     start += size) {
 		cqueue_path(path, b->queue, start);
 		int fd = io_open(job->store->dir_fd, path, O_RDWR);
 		if (fd == -ENOENT) /* trimmed or dropped meanwhile */
 			continue;
-		int rc = fd < 0 ? -fd : is_written ? io_written(fd) : io_sync(fd, false);
+		int rc = fd < 0 ? -fd : step(fd);
 		if (rc != 0)
 			job_fail(job, rc, "cannot sync a consume queue");
 		if (fd >= 0)
 			close(fd);
 	}
+}
+
+static void for_each_file_paced(struct job *job, int (*step)(int fd))
+{
+	const struct queue_batch *batch = (const struct queue_batch *)job;
+	for (uint32_t i = 0; i < batch->n && job->status == 0; i++) {
+		for_each_file(job, &batch->queues[i], step);
+		worker_pace(&job->store->slow);
+	}
+}
+
+static int sync_data(int fd)
+{
+	return io_sync(fd, false);
 }
 
 void batch_write_again(struct job *job)
@@ -88,21 +108,30 @@ void batch_write_again(struct job *job)
 	}
 }
 
+/*
+ * Syncs the whole file system. Returns false if the files must be synced one by one instead,
+ * because an error of syncfs() may concern another program's file.
+ */
+static bool sync_file_system(struct job *job)
+{
+	/* syncfs() would have a kernel thread write all files without a pause, at about 20 us each.
+	 * That takes a processor away from the core thread. */
+	if (job->is_paced)
+		for_each_file_paced(job, io_start_writeback);
+	if (job->status != 0 || syncfs(job->store->dir_fd) != 0)
+		return false;
+	for_each_file_paced(job, io_written); /* before Linux 5.8, syncfs() reports no errors */
+	sync_folder(job, QUEUE_FOLDER);       /* reports a failed journal */
+	return true;
+}
+
 void batch_sync_files(struct job *job)
 {
-	struct queue_batch *batch = (struct queue_batch *)job;
-	/* One call for the whole file system, whose answer is about everybody's files: a 0 says
-	 * nothing of ours before Linux 5.8, an error may be of others. */
-	int dir_fd = job->store->dir_fd;
-	bool is_written =
-		batch->n > SYNCFS_ABOVE && io_keeps_promises(dir_fd) && syncfs(dir_fd) == 0;
-	for (uint32_t i = 0; i < batch->n; i++) {
-		sync_files(job, &batch->queues[i], is_written);
-		if (is_written) /* otherwise each file waits for the disk */
-			worker_pace(&job->store->slow);
-	}
-	if (is_written)
-		sync_folder(job, QUEUE_FOLDER); /* a journal that has failed tells it here */
-	else
-		sync_folders(job);
+	const struct queue_batch *batch = (const struct queue_batch *)job;
+	if (batch->n > SYNCFS_ABOVE && io_keeps_promises(job->store->dir_fd) &&
+	    sync_file_system(job))
+		return;
+	for (uint32_t i = 0; i < batch->n; i++) /* not paced: each file waits for the disk */
+		for_each_file(job, &batch->queues[i], sync_data);
+	sync_folders(job);
 }

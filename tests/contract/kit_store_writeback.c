@@ -1,0 +1,186 @@
+/*
+ * Tests the system calls that make consume queues durable, and their failures. The linker
+ * redirects the calls to here. Every file system is reported as ext4, where the store uses syncfs.
+ */
+#include "store_kit.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/magic.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/vfs.h>
+#include <cmocka.h>
+
+#define MANY_QUEUES 300 /* enough for the store to use syncfs */
+#define FEW_QUEUES 3
+#define ENTRY_BYTES 20
+
+extern const struct mosaic_plugin mosaic_plugin_store_mmap, mosaic_plugin_store_uring;
+
+enum call { OPEN, START_WRITEBACK, SYNCFS, CHECK_WRITEBACK, FDATASYNC, N_CALLS };
+
+static atomic_uint n_calls[N_CALLS], n_started_before_syncfs;
+static atomic_int next_errno[N_CALLS]; /* like the kernel, the test reports an error only once */
+static atomic_uint_fast64_t clock_ns;
+
+/* Counts a call of the thread that syncs queues. Returns true, with errno set, if it must fail. */
+static bool fails(enum call call)
+{
+	char name[16] = "";
+	prctl(PR_GET_NAME, name);
+	if (strcmp(name, "store-slow") != 0)
+		return false;
+	n_calls[call]++;
+	errno = atomic_exchange(&next_errno[call], 0);
+	return errno != 0;
+}
+
+#define WRAP(name, ...)                                                                            \
+	int __real_##name(__VA_ARGS__);                                                            \
+	int __wrap_##name(__VA_ARGS__);                                                            \
+	int __wrap_##name(__VA_ARGS__)
+
+WRAP(openat, int dir_fd, const char *path, int flags, mode_t mode)
+{
+	return fails(OPEN) ? -1 : __real_openat(dir_fd, path, flags, mode);
+}
+
+WRAP(sync_file_range, int fd, off_t from, off_t len, unsigned flags)
+{
+	enum call call = flags == SYNC_FILE_RANGE_WRITE ? START_WRITEBACK : CHECK_WRITEBACK;
+	return fails(call) ? -1 : __real_sync_file_range(fd, from, len, flags);
+}
+
+WRAP(syncfs, int fd)
+{
+	n_started_before_syncfs = n_calls[START_WRITEBACK];
+	return fails(SYNCFS) ? -1 : __real_syncfs(fd);
+}
+
+WRAP(fdatasync, int fd)
+{
+	return fails(FDATASYNC) ? -1 : __real_fdatasync(fd);
+}
+
+WRAP(fstatfs, int fd, struct statfs *fs)
+{
+	int rc = __real_fstatfs(fd, fs);
+	fs->f_type = EXT4_SUPER_MAGIC;
+	return rc;
+}
+
+/* The clock moves only when a test moves it, so the store counts as busy until then. */
+static uint64_t now_ns(const struct mosaic_host *host)
+{
+	(void)host;
+	return clock_ns;
+}
+
+static void append_to_queues(struct store_kit *k, int32_t n_queues)
+{
+	for (int32_t i = 0; i < n_queues; i++)
+		kit_append(k, kit_queue(k, "T", i), ENTRY_BYTES);
+	for (int call = 0; call < N_CALLS; call++)
+		n_calls[call] = 0;
+}
+
+static void start(struct store_kit *k, void **state, int32_t n_queues)
+{
+	kit_init(k, *state);
+	k->h.host.now_ns = now_ns;
+	kit_open_at(k, 0);
+	kit_append(k, k->log, 100);
+	append_to_queues(k, n_queues);
+}
+
+static void expect_success(struct store_kit *k, unsigned n_fdatasyncs)
+{
+	assert_int_equal(kit_sync_queues(k), 0);
+	assert_int_equal(n_calls[FDATASYNC], n_fdatasyncs);
+	assert_int_equal(kit_close(k), 0);
+	kit_fini(k);
+}
+
+static void expect_final_failure(struct store_kit *k)
+{
+	assert_int_equal(kit_sync_queues(k), MOSAIC_E_IO);
+	assert_int_equal(kit_close(k), MOSAIC_E_FATAL);
+	assert_int_equal(kit_open(k), 0);
+	assert_false(k->open_req.was_clean);
+	assert_int_equal(kit_close(k), 0);
+	kit_fini(k);
+}
+
+static void a_busy_store_starts_each_write_before_syncfs(void **state)
+{
+	struct store_kit k;
+	start(&k, state, MANY_QUEUES);
+	assert_int_equal(kit_sync_queues(&k), 0);
+	assert_int_equal(n_started_before_syncfs, MANY_QUEUES);
+	assert_int_equal(n_calls[SYNCFS], 1);
+	assert_int_equal(n_calls[CHECK_WRITEBACK], MANY_QUEUES);
+	clock_ns += UINT64_C(100000000);
+	append_to_queues(&k, MANY_QUEUES);
+	expect_success(&k, 0);
+	assert_int_equal(n_calls[START_WRITEBACK], 0); /* an idle store takes the fastest way */
+}
+
+static void a_write_that_cannot_start_early_is_left_to_syncfs(void **state)
+{
+	static const int errors[] = { ENOSYS, EPERM, ENOMEM };
+	for (size_t i = 0; i < sizeof(errors) / sizeof(errors[0]); i++) {
+		struct store_kit k;
+		start(&k, state, MANY_QUEUES);
+		next_errno[START_WRITEBACK] = errors[i];
+		expect_success(&k, 0);
+		assert_int_equal(next_errno[START_WRITEBACK], 0);
+	}
+}
+
+static void after_an_error_of_syncfs_each_file_is_synced(void **state)
+{
+	struct store_kit k;
+	start(&k, state, MANY_QUEUES);
+	next_errno[SYNCFS] = EIO;
+	expect_success(&k, MANY_QUEUES);
+}
+
+static void a_shortage_of_descriptors_only_delays_the_sync(void **state)
+{
+	struct store_kit k;
+	start(&k, state, FEW_QUEUES);
+	next_errno[OPEN] = EMFILE;
+	expect_success(&k, FEW_QUEUES);
+	assert_int_equal(next_errno[OPEN], 0);
+}
+
+static void a_write_error_is_final_also_after_a_shortage_of_descriptors(void **state)
+{
+	static const enum call calls[] = { START_WRITEBACK, CHECK_WRITEBACK, FDATASYNC };
+	for (size_t i = 0; i < 2 * sizeof(calls) / sizeof(calls[0]); i++) {
+		struct store_kit k;
+		enum call call = calls[i / 2];
+		start(&k, state, call == FDATASYNC ? FEW_QUEUES : MANY_QUEUES);
+		next_errno[OPEN] = i % 2 ? EMFILE : 0;
+		next_errno[call] = EIO;
+		expect_final_failure(&k);
+	}
+}
+
+int main(void)
+{
+	static const struct CMUnitTest rules[] = {
+		KIT_RULE(a_busy_store_starts_each_write_before_syncfs),
+		KIT_RULE(a_write_that_cannot_start_early_is_left_to_syncfs),
+		KIT_RULE(after_an_error_of_syncfs_each_file_is_synced),
+		KIT_RULE(a_shortage_of_descriptors_only_delays_the_sync),
+		KIT_RULE(a_write_error_is_final_also_after_a_shortage_of_descriptors),
+	};
+	size_t n = sizeof(rules) / sizeof(rules[0]);
+	return kit_run(&mosaic_plugin_store_mmap, rules, n) +
+	       kit_run(&mosaic_plugin_store_uring, rules, n);
+}
