@@ -22,7 +22,7 @@ struct totals {
 };
 
 /* Connects the peers. Each has sent one frame afterwards. */
-static void crowd_start(struct crowd *c)
+static void crowd_start(struct crowd *c, const struct kit_option *options)
 {
 	struct rlimit limit;
 	assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
@@ -30,7 +30,7 @@ static void crowd_start(struct crowd *c)
 		case_skip("the hard limit on open files is below 3,200");
 	limit.rlim_cur = (rlim_t)2 * N_PEERS + 200;
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &limit), 0);
-	c->kit = kit_tcp_start(NULL);
+	c->kit = kit_tcp_start(options);
 	for (uint32_t i = 0; i < N_PEERS; i++) {
 		c->peers[i] = peer_open(c->kit);
 		peer_send_frame(c->kit, c->peers[i], "x", 1);
@@ -103,7 +103,7 @@ static void waiting_connections_leave_the_poll_set_and_return(void **state)
 	struct crowd c;
 	uint32_t smallest = UINT32_MAX;
 	(void)state;
-	crowd_start(&c);
+	crowd_start(&c, NULL);
 	send_from_all(&c);
 	while (checked_turn(c.kit).min_frames < 2) {
 		uint32_t size = poll_set_size(c.kit);
@@ -121,7 +121,7 @@ static void connections_that_keep_sending_take_turns(void **state)
 	uint32_t n_seen[N_PEERS] = { 0 };
 	struct totals t;
 	(void)state;
-	crowd_start(&c);
+	crowd_start(&c, NULL);
 	do {
 		for (uint32_t i = 0; i < N_PEERS; i++) {
 			if (c.kit->sides[i]->n_frames > n_seen[i])
@@ -139,7 +139,7 @@ static void a_paused_connection_stays_paused_while_others_return(void **state)
 {
 	struct crowd c;
 	(void)state;
-	crowd_start(&c);
+	crowd_start(&c, NULL);
 	send_from_all(&c);
 	uint32_t n_frames = checked_turn(c.kit).frames;
 	for (uint32_t i = 0; i < N_PEERS; i++)
@@ -158,7 +158,7 @@ static void peers_that_leave_together_are_closed_in_steps(void **state)
 	struct crowd c;
 	struct totals t;
 	(void)state;
-	crowd_start(&c);
+	crowd_start(&c, NULL);
 	send_from_all(&c);
 	for (uint32_t i = 0; i < N_PEERS; i++)
 		close(c.peers[i]);
@@ -174,7 +174,7 @@ static void connections_that_the_core_ends_are_closed_in_steps(void **state)
 {
 	struct crowd c;
 	(void)state;
-	crowd_start(&c);
+	crowd_start(&c, NULL);
 	send_from_all(&c);
 	uint32_t n_frames = checked_turn(c.kit).frames;
 	for (uint32_t i = 0; i < N_PEERS; i++)
@@ -185,6 +185,29 @@ static void connections_that_the_core_ends_are_closed_in_steps(void **state)
 	reset_peers(&c);
 }
 
+static uint32_t count_open(const struct kit *kit)
+{
+	uint32_t n = 0;
+	for (uint32_t i = 0; i < N_PEERS; i++)
+		n += kit->sides[i]->conn && kit->ops->reserve(kit->sides[i]->conn, 1);
+	return n;
+}
+
+static void idle_connections_are_ended_in_steps(void **state)
+{
+	const struct kit_option options[] = { { "idle", 500 * MS_NS }, { NULL, 0 } };
+	struct crowd c;
+	(void)state;
+	crowd_start(&c, options);
+	for (uint32_t before = count_open(c.kit), after; before > 0; before = after) {
+		checked_turn(c.kit);
+		after = count_open(c.kit);
+		assert_in_range(before - after, 0, MAX_CLOSES);
+	}
+	reset_peers(&c);
+	kit_tcp_stop(c.kit);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -193,6 +216,7 @@ int main(void)
 		cmocka_unit_test(a_paused_connection_stays_paused_while_others_return),
 		cmocka_unit_test(peers_that_leave_together_are_closed_in_steps),
 		cmocka_unit_test(connections_that_the_core_ends_are_closed_in_steps),
+		cmocka_unit_test(idle_connections_are_ended_in_steps),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

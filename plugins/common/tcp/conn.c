@@ -142,18 +142,19 @@ static void look_at(struct mosaic_conn *c, uint64_t idle_ms)
 	link_move(&t->idle[(t->idle_slot + slots) % IDLE_SLOTS], &c->link);
 }
 
+/* Ending a TLS connection sends an alert, so a slot with many idle ones takes several calls. */
 void tcp_idle_tick(struct mosaic_timer *timer)
 {
 	struct mosaic_transport *t = timer->data;
-	struct link due;
-	t->host->timer_start(t->host, timer, t->idle_tick_ms * 1000000);
-	t->idle_slot = (t->idle_slot + 1) % IDLE_SLOTS;
-	link_init(&due);
-	while (!link_alone(&t->idle[t->idle_slot]))
-		link_move(&due, t->idle[t->idle_slot].next);
-	while (!link_alone(&due))
-		look_at(CONTAINER(due.next, struct mosaic_conn, link),
-			t->options.idle_ns / 1000000);
+	if (link_alone(&t->idle[t->idle_slot]))
+		t->idle_slot = (t->idle_slot + 1) % IDLE_SLOTS;
+	struct link *due = &t->idle[t->idle_slot];
+	for (uint32_t n_ended = 0; n_ended < CLOSES_PER_TURN && !link_alone(due);) {
+		struct mosaic_conn *c = CONTAINER(due->next, struct mosaic_conn, link);
+		look_at(c, t->options.idle_ns / 1000000); /* takes it out of this slot */
+		n_ended += c->state == TCP_ENDED;
+	}
+	t->host->timer_start(t->host, timer, link_alone(due) ? t->idle_tick_ms * 1000000 : 0);
 }
 
 /* ---- the end ---- */
