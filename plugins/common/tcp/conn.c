@@ -73,7 +73,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 
 static void resume_parked(struct mosaic_transport *t)
 {
-	for (uint32_t n = t->n_waiting; n < WAITING_MAX && !link_alone(&t->parked); n++) {
+	for (uint32_t n = t->n_waiting; n < RESUMED_MAX && !link_alone(&t->parked); n++) {
 		struct mosaic_conn *c = CONTAINER(t->parked.next, struct mosaic_conn, deferred);
 		link_remove(&c->deferred);
 		uv_read_start((uv_stream_t *)&c->tcp, give_buffer, on_read);

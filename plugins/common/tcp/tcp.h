@@ -17,7 +17,8 @@
 #define READ_MIN_BYTES 1024u
 /* Readable connections that stay in the poll set while they wait for a later iteration. Each poll
  * reports all of them again, and libuv repeats a poll up to 48 times if it returns 1,024 events. */
-#define WAITING_MAX 512u
+#define WAITING_MAX 768u
+#define RESUMED_MAX 256u /* the same limit while others are parked; fewer make each poll cheaper */
 #define CLOSES_PER_TURN 32u /* closing a socket takes about 20 us */
 #define CHUNK_BYTES (16u * 1024) /* output; 64 KiB gained nothing, and 5,000 writers hold 80 MiB */
 #define CHUNKS_KEPT 256u         /* free chunks kept: 4 MiB */
