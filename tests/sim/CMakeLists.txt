@@ -98,7 +98,7 @@ target_link_libraries(sim_state PRIVATE module_monitor)
 mosaic_inside(sim_state PRIVATE metadata)
 foreach(rule offsets_plan_checkpoint state_copy_from_elected valid_ends_note_loss
 		valid_ends_note_recreation changes_confirm_role changes_wait failover_refuses_read
-		offsets_tell_reset replica_report_read)
+		valid_ends_record_all offsets_tell_reset changes_may_lose_reset replica_report_read)
 	target_link_options(sim_state PRIVATE -Wl,--wrap=${rule})
 endforeach()
 

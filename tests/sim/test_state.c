@@ -22,9 +22,11 @@ static enum mutant {
 	SNAPSHOT_LACKS_OFFSETS,
 	FORGETS_LOSS,
 	FORGETS_RECREATION,
+	RECORDS_NO_POLLED_END,
 	CONFIRMS_REPEATS,
 	ANY_SLAVE_SERVES,
 	TELLS_RESET_ONCE,
+	TELLS_LOCAL_RESET,
 	IGNORES_HISTORY
 } active;
 
@@ -34,10 +36,12 @@ WRAPPED(offsets_plan_checkpoint);
 WRAPPED(state_copy_from_elected);
 WRAPPED(valid_ends_note_loss);
 WRAPPED(valid_ends_note_recreation);
+WRAPPED(valid_ends_record_all);
 WRAPPED(changes_confirm_role);
 WRAPPED(changes_wait);
 WRAPPED(failover_refuses_read);
 WRAPPED(offsets_tell_reset);
+WRAPPED(changes_may_lose_reset);
 WRAPPED(replica_report_read);
 
 void __wrap_offsets_plan_checkpoint(struct offsets *o, struct offset_table *t)
@@ -62,6 +66,12 @@ void __wrap_valid_ends_note_recreation(struct offsets *o, struct mosaic_slice to
 {
 	if (active != FORGETS_RECREATION)
 		__real_valid_ends_note_recreation(o, topic);
+}
+
+void __wrap_valid_ends_record_all(struct offsets *o)
+{
+	if (active != RECORDS_NO_POLLED_END)
+		__real_valid_ends_record_all(o);
 }
 
 void __wrap_changes_confirm_role(struct changes *c)
@@ -89,6 +99,11 @@ int64_t __wrap_offsets_tell_reset(struct offsets *o, struct mosaic_slice topic,
 {
 	return (active == TELLS_RESET_ONCE ? offsets_take_reset : __real_offsets_tell_reset)(
 		o, topic, group, queue_id);
+}
+
+bool __wrap_changes_may_lose_reset(const struct changes *c)
+{
+	return active != TELLS_LOCAL_RESET && __real_changes_may_lose_reset(c);
 }
 
 struct replica_report __wrap_replica_report_read(const json_t *object)
@@ -429,8 +444,7 @@ static void a_recreated_topic_is_read_from_its_start(void **state)
 	check(PAIR, check_lasts_until_retention_passes_the_recreation, NO_MUTANT);
 }
 
-/* A consumer at offset 25 may have read messages that both replicas have lost. */
-static bool possible_loss_is_remembered_by_later_masters(struct world *w)
+static void limit_consumers(struct world *w)
 {
 	crash(w, A, MOSAIC_CRASH_PROCESS);
 	crash(w, B, MOSAIC_CRASH_PROCESS);
@@ -438,6 +452,12 @@ static bool possible_loss_is_remembered_by_later_masters(struct world *w)
 	start(w, B);
 	await_set(w, 2);
 	send_many(w, serving_master(w), 10);
+}
+
+/* A consumer at offset 25 may have read messages that both replicas have lost. */
+static bool possible_loss_is_remembered_by_later_masters(struct world *w)
+{
+	limit_consumers(w);
 	enum who master = fail_over(w);
 	return consume_at(w, master, "G", "25") == RES_PULL_OFFSET_MOVED &&
 	       committed(w, master) == 20 && consume_at(w, master, "G", "20") == RES_SUCCESS;
@@ -606,6 +626,55 @@ static void a_slave_is_ready_when_it_has_caught_up(void **state)
 	}
 }
 
+static const struct queue *queue_of(const struct world *w, enum who who)
+{
+	return log_queue_find(offsets_of(w, who)->log, slice_str(TOPIC), 0);
+}
+
+/* Restarts a replica alone and without its offsets' file, which it rebuilds from the log. */
+static bool replay_has_no_limit(struct world *w, enum who who)
+{
+	const char *const names[] = { "config/consumerOffset.json",
+				      "config/consumerOffset.json.bak" };
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	for (int i = 0; i < 2; i++) {
+		struct disk_document *d = document_find(w->members[who]->node->disk.state, names[i]);
+		blob_unref(d->now);
+		blob_unref(d->safe);
+		d->now = d->safe = NULL;
+	}
+	start(w, who);
+	return valid_ends_get(offsets_of(w, who), queue_of(w, who), slice_str("G")) ==
+	       VALID_END_NONE;
+}
+
+static bool expired_limit_stays_expired(struct world *w)
+{
+	limit_consumers(w);
+	pass_ms(w, VALID_ENDS_NS / MS_NS + 30000);
+	return replay_has_no_limit(w, serving_master(w));
+}
+
+/* A master with a full disk lifts the limit without a record, and its slave polls the result. */
+static bool polled_lift_gets_a_record(struct world *w)
+{
+	limit_consumers(w);
+	enum who slave = serving_master(w) == A ? B : A;
+	stop_polls(w, slave);
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[slave]->node);
+	valid_ends_lift(offsets_of(w, slave), queue_of(w, slave), slice_str("G"));
+	sim_leave(&w->cluster.sim, was);
+	return replay_has_no_limit(w, fail_over(w));
+}
+
+static void a_replay_revives_no_valid_end(void **state)
+{
+	(void)state;
+	check(PAIR, expired_limit_stays_expired, NO_MUTANT);
+	check(PAIR, polled_lift_gets_a_record, RECORDS_NO_POLLED_END);
+}
+
 /* ---- M13: resets ---- */
 
 static bool follows_reset(struct world *w, enum who master)
@@ -638,6 +707,25 @@ static void a_reset_lasts_until_the_consumer_follows_it(void **state)
 	(void)state;
 	check(TRIO, reset_outlasts_an_abandoned_pull, TELLS_RESET_ONCE);
 	check(TRIO, reset_outlasts_a_relayed_pull, TELLS_RESET_ONCE);
+}
+
+static bool local_reset_moves_nobody(struct world *w)
+{
+	part(w, A, B);
+	assert_int_not_equal(reset(w, A, "12"), RES_SUCCESS);
+	if (consume_at(w, A, "G", "19") != RES_SUCCESS)
+		return false;
+	assert_int_equal(commit(w, A, "20"), RES_SERVICE_NOT_AVAILABLE);
+	heal(w);
+	pass_ms(w, 10000);
+	assert_int_equal(commit(w, A, "20"), RES_SUCCESS);
+	return consume_at(w, A, "G", "20") == RES_PULL_OFFSET_MOVED && committed(w, A) == 12;
+}
+
+static void a_reset_is_reported_only_when_it_is_replicated(void **state)
+{
+	(void)state;
+	check(STRICT_PAIR, local_reset_moves_nobody, TELLS_LOCAL_RESET);
 }
 
 /* ---- F15: history ---- */
@@ -879,7 +967,9 @@ int main(void)
 		cmocka_unit_test(a_replaced_master_confirms_no_repeat),
 		cmocka_unit_test(only_a_member_serves_consumers),
 		cmocka_unit_test(a_slave_is_ready_when_it_has_caught_up),
+		cmocka_unit_test(a_replay_revives_no_valid_end),
 		cmocka_unit_test(a_reset_lasts_until_the_consumer_follows_it),
+		cmocka_unit_test(a_reset_is_reported_only_when_it_is_replicated),
 		cmocka_unit_test(the_member_with_the_oldest_messages_is_preferred),
 		cmocka_unit_test(a_short_master_lets_no_consumer_skip),
 		cmocka_unit_test(the_wait_for_history_ends),

@@ -124,12 +124,12 @@ void offset_on_query(void *control, struct request *req)
 	int64_t offset = offsets_peek_reset(c->tables.offsets, topic, *group, queue_id);
 	if (offset < 0)
 		offset = offsets_get(c->tables.offsets, topic, *group, queue_id);
-	if (offset >= 0)
-		tell_offset(c, &req->ticket, topic, queue_id, offset);
-	else if (c->tables.offsets->is_provisional)
+	if (c->tables.offsets->is_provisional)
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "another replica may have this consumer offset, but has not joined "
 			     "the replica group yet: retry");
+	else if (offset >= 0)
+		tell_offset(c, &req->ticket, topic, queue_id, offset);
 	else if (!header_bool(&req->header, "setZeroIfNotFound", true))
 		reply_remark(&req->ticket, RES_QUERY_NOT_FOUND,
 			     "Not found, do not set to zero, maybe this group boot first");
@@ -191,6 +191,16 @@ static void confirm_commit(struct control *c, const struct request *req)
 			     "replicated, so a failover could undo it; try again later");
 }
 
+static void ignore_commit_during_reset(const struct control *c, const struct request *req)
+{
+	if (changes_may_lose_reset(c->tables.changes))
+		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
+			     "service not available now: the offset has been reset, but the reset "
+			     "is not replicated yet; try again later");
+	else
+		reply_remark(&req->ticket, RES_SUCCESS, "Offset has been previously reset");
+}
+
 /* A slave has delivered this reset while the master was gone. A later reset stays pending. */
 static void end_delivered_reset(struct control *c, const struct request *req, int32_t queue_id,
 				int64_t offset)
@@ -244,7 +254,7 @@ void offset_on_update(void *control, struct request *req)
 	else if (header_bool(h, "mosaicResetDelivered", false))
 		end_delivered_reset(c, req, queue_id, offset);
 	else if (offsets_peek_reset(c->tables.offsets, *topic, *group, queue_id) >= 0)
-		reply_remark(&req->ticket, RES_SUCCESS, "Offset has been previously reset");
+		ignore_commit_during_reset(c, req);
 	else if (is_outdated_return(c, h, queue_id, offset))
 		reply_code(&req->ticket, RES_SUCCESS);
 	else if (commit_of_earlier_life(c, req, queue_id, offset))

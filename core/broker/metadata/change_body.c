@@ -98,6 +98,8 @@ static void put_valid_ends(const struct tables *t, const struct table_change *c,
 	struct offset_key key;
 	offset_key_join(&key, c->topic, c->group);
 	const struct offset_table *ends = map_get(&t->offsets->valid_ends, key.text);
+	if (!ends)
+		return;
 	jw_key(w, "value");
 	if (c->queue_id < 0) {
 		offset_table_write(ends, w);

@@ -273,6 +273,14 @@ void changes_note(struct changes *c, struct table_change change)
 	changes_note_body(c, &body);
 	if (change.kind >= CHANGE_RESET && change.kind != CHANGE_VALID_ENDS)
 		c->offsets_changed_at = c->stamps[TABLE_TOPICS];
+	if (change.kind == CHANGE_RESET)
+		c->reset_at = c->stamps[TABLE_TOPICS];
+}
+
+bool changes_may_lose_reset(const struct changes *c)
+{
+	const struct queue *q = log_queue_find(c->log, slice_str(CHANGES_TOPIC), CHANGES_QUEUE_ID);
+	return c->has_failover && (q ? q->visible : 0) < c->reset_at;
 }
 
 void changes_confirm_role(struct changes *c)
@@ -318,6 +326,7 @@ void changes_start_master(struct changes *c)
 	if (c->has_failover)
 		changes_start_recording(c);
 	c->last_end = log_end(c->log); /* the replayed records may not be replicated either */
+	c->reset_at = c->stamps[TABLE_TOPICS]; /* the term's first record confirms older resets */
 }
 
 void changes_start_appending(struct changes *c)

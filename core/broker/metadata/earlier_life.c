@@ -88,6 +88,8 @@ void earlier_life_lead(struct tables *t)
 	if (history_of(t) == LOG_HISTORY_MAY_BE_SHORTER) {
 		offsets_fit(t->offsets); /* a master that waited has accepted any commit */
 		valid_ends_note_loss(t->offsets);
+	} else if (t->changes->has_failover) {
+		valid_ends_record_all(t->offsets);
 	}
 	if (t->changes->is_replicated)
 		find_unfinished_recreations(t);

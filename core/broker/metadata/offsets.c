@@ -176,8 +176,10 @@ int64_t offsets_tell_reset(struct offsets *o, struct mosaic_slice topic, struct 
 			   int32_t queue_id)
 {
 	int64_t offset = deliverable_reset(o, topic, group, queue_id);
-	if (offset >= 0)
-		set_offset(&o->told_table, topic, group, queue_id, offset);
+	/* The consumer drops its position, so the next master must know the new one. */
+	if (offset < 0 || changes_may_lose_reset(o->topics->changes))
+		return -1;
+	set_offset(&o->told_table, topic, group, queue_id, offset);
 	return offset;
 }
 

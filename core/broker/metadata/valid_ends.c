@@ -76,8 +76,20 @@ void valid_ends_apply(struct offsets *o, struct mosaic_slice topic, struct mosai
 {
 	struct offset_key key;
 	offset_key_join(&key, topic, group);
-	offset_tables_merge(&o->valid_ends, key.text, queues);
+	if (queues)
+		offset_tables_merge(&o->valid_ends, key.text, queues);
+	else if (map_get(&o->valid_ends, key.text))
+		offset_table_free(map_remove(&o->valid_ends, key.text));
 	document_changed(o->document);
+}
+
+void valid_ends_record_all(struct offsets *o)
+{
+	struct mosaic_slice topic, group;
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&o->valid_ends, &pos));)
+		if (offset_key_split(e->key, &topic, &group))
+			note_change(o, topic, group, -1);
 }
 
 /* ---- new limits ---- */
@@ -121,20 +133,23 @@ void valid_ends_note_loss(struct offsets *o)
 		if (!find_for_topic(o, e->key))
 			add_topic(o, e->key, e->value);
 	(void)set(o, EVERY, EVERY, 0, 0);
-	for (uint32_t pos = 0; (e = map_next(&o->valid_ends, &pos));) {
-		if (!offset_key_split(e->key, &topic, &group))
-			continue;
-		lower_to_queue_ends(o, topic, e->value);
-		note_change(o, topic, group, -1);
-	}
+	for (uint32_t pos = 0; (e = map_next(&o->valid_ends, &pos));)
+		if (offset_key_split(e->key, &topic, &group))
+			lower_to_queue_ends(o, topic, e->value);
+	valid_ends_record_all(o);
 	document_save_now(o->document);
 }
 
 /* ---- expiry ---- */
 
+/* Without a record, the replay after the loss of the offsets' file would revive the limit. */
 static void remove_table(struct offsets *o, struct mosaic_slice key)
 {
-	offset_table_free(map_remove(&o->valid_ends, key));
+	struct offset_table *t = map_remove(&o->valid_ends, key);
+	struct mosaic_slice topic, group;
+	if (offset_key_split(slice_str(t->key), &topic, &group))
+		note_change(o, topic, group, -1);
+	offset_table_free(t);
 	document_changed(o->document);
 }
 
@@ -145,7 +160,6 @@ static bool is_recreated_in_log(const struct offsets *o, struct mosaic_slice top
 	       deleted_topic_begin(o->deleted, topic) >= log_begin(o->log);
 }
 
-/* The expiry needs no record: slaves also poll the valid ends. */
 static void expire(struct mosaic_timer *timer)
 {
 	struct offsets *o = timer->data;

@@ -42,7 +42,9 @@ void valid_ends_note_loss(struct offsets *o);
 void valid_ends_note_recreation(struct offsets *o, struct mosaic_slice topic);
 /* Starts the time after which new valid ends expire. Call it when a master begins to serve. */
 void valid_ends_start_expiry(struct offsets *o);
-/* Applies the value of a change record. */
+/* Writes all valid ends to the log. A new master may have polled some that have no record there. */
+void valid_ends_record_all(struct offsets *o);
+/* Applies the value of a change record. NULL removes the entry. */
 void valid_ends_apply(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 		      json_t *queues);
 
