@@ -154,10 +154,22 @@ static bool return_progress(struct state_copy *s)
 	return true;
 }
 
+/* Such offsets may reflect a topic's deletion that never reaches this slave. If it were elected, it
+ * would have the topic without its offsets and valid ends. The log supplies them instead (M9). */
+static bool are_offsets_ahead(const struct state_copy *s)
+{
+	return s->is_elected && s->copy->offsets_stamp > s->tables->changes->stamps[TABLE_TOPICS];
+}
+
 static void take_polled(struct state_copy *s)
 {
 	if (return_progress(s))
 		return;
+	if (are_offsets_ahead(s)) {
+		polled_state_take_cursors(&s->polled, s->copy);
+		round_succeeded(s);
+		return;
+	}
 	if (!polled_state_take_offsets(&s->polled, s->copy)) {
 		next_round_soon(s);
 		return;

@@ -116,6 +116,19 @@ static bool apply_body(struct tables *t, const struct change_body *b, uint32_t l
 	return true;
 }
 
+/* A slave's polled valid ends can be newer than a topic's record. A deletion must not remove them,
+ * because the records that would set them again are skipped. */
+static bool apply_behind_offsets(struct tables *t, const struct change_body *b, uint32_t lacking)
+{
+	struct offsets *o = t->offsets;
+	struct map valid_ends = o->valid_ends;
+	o->valid_ends = (struct map)MAP_INIT;
+	bool is_valid = apply_body(t, b, lacking);
+	o->valid_ends = valid_ends;
+	document_changed(o->document); /* the file must know of the new deletion number */
+	return is_valid;
+}
+
 static void log_skipped(const struct tables *t, int64_t index)
 {
 	LOG_WARN(t->host, "metadata_record_skipped",
@@ -143,7 +156,8 @@ void change_apply_record(struct tables *t, const struct message *m)
 	}
 	/* A slave counts commits to learn whether consumers have made progress on it. */
 	uint32_t n_commits = t->offsets->n_commits;
-	if (!apply_body(t, &body, lacking))
+	bool is_behind = body.kind == CHANGE_TOPIC && !(lacking & TABLE_BIT(TABLE_OFFSETS));
+	if (!(is_behind ? apply_behind_offsets : apply_body)(t, &body, lacking))
 		log_skipped(t, m->queue_offset);
 	t->offsets->n_commits = n_commits;
 	/* Under frequent checkpoints, a slave would otherwise discard every poll. */

@@ -100,6 +100,14 @@ void topics_tell_made(struct topics *t, struct mosaic_slice name)
 	}
 }
 
+/* The first record of a deletion is lost if the master restarts while its disk is full. A replay
+ * would then apply the old topic's offsets and valid ends to the new one. */
+static void record_deletion_again(struct topics *t, struct mosaic_slice name)
+{
+	if (deleted_topic_begin(t->deleted, name) > 0 && !map_get(&t->left, name))
+		changes_note(t->changes, topic_change(name));
+}
+
 /* What the log and older documents have of this name is of a topic that was deleted, whether that
  * is known or not. But one that has queues was not: topics.json is an older one.
  * Returns true if a deleted topic is known to have had the name. */
@@ -176,6 +184,7 @@ static struct topic *add_topic(struct topics *t, struct mosaic_slice name,
 	if (map_count(&t->table) >= t->limits->max_topics || name.len == 0 ||
 	    name.len > TOPIC_NAME_LOADED_MAX || changes_are_full(t->changes))
 		return NULL;
+	record_deletion_again(t, name);
 	topic = topics_insert(t, name);
 	topic->read_queues = topic->write_queues = topic_bounded_queues(s->write_queues);
 	topic->perm = s->perm;
@@ -258,6 +267,7 @@ struct topic *topics_set(struct topics *t, struct mosaic_slice name, const struc
 	if (!topic) {
 		if (map_count(&t->table) >= t->limits->max_topics)
 			return NULL;
+		record_deletion_again(t, name);
 		topic = topics_insert(t, name);
 		is_recreated = begin_anew(t, topic);
 	}

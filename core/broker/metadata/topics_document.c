@@ -113,6 +113,20 @@ static int load_topic(struct topics *t, struct mosaic_slice name, const json_t *
 	return 0;
 }
 
+/* Returns true if the broker failed after saving the topic's deletion in deletions.json, but before
+ * saving this file. A full disk may have kept the change record out of the log, and then no replay
+ * completes the deletion. */
+static bool is_half_deleted(const struct topics *t, const char *name, const json_t *config)
+{
+	const struct deletion *d = map_get(&t->deleted->list.topics, slice_str(name));
+	if (!d || !t->is_of_log || t->changes->is_open || document_is_old(t->document) ||
+	    t->changes->stamps[TABLE_TOPICS] == NO_STAMP)
+		return false;
+	return d->waiting_from == d->log_end &&
+	       (int64_t)d->number > json_get_i64(config, "mosaicDeletions", 0) &&
+	       (int64_t)d->log_end > json_get_i64(config, "mosaicLogOffset", 0);
+}
+
 static int topics_load(void *table, struct mosaic_slice text, struct mosaic_error *err)
 {
 	struct topics *t = table;
@@ -129,6 +143,8 @@ static int topics_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	json_object_foreach(json_object_get(root, "topicConfigTable"), name, config) {
 		if (strlen(name) > TOPIC_NAME_LOADED_MAX)
 			keep_long_topic(t, name, config);
+		else if (is_half_deleted(t, name, config))
+			document_changed(t->document);
 		else
 			rc = load_topic(t, slice_str(name), config, err);
 		if (rc != 0)

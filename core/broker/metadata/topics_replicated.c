@@ -69,14 +69,22 @@ void topics_take_mapping(struct topics *t, struct mosaic_slice name, json_t *map
 		mapping_set(t, topic, mapping);
 }
 
+/* Returns true if the topic begins in this log, and the record of its deletion here may have been
+ * lost with deletions.json. */
+static bool may_have_deleted(const struct topics *t, struct mosaic_slice name, struct deletion at)
+{
+	return (t->changes->lost_tables & TABLE_BIT(TABLE_TOPICS)) &&
+	       at.log_end < log_end(t->log) && !topics_find(t, name) && !map_get(&t->left, name);
+}
+
 void topics_restore_incarnation(struct topics *t, struct mosaic_slice name, struct deletion at,
 				uint64_t master_begin)
 {
 	uint64_t known = deleted_topic_begin(t->deleted, name);
 	bool is_forgotten = at.log_end == 0 && known <= master_begin;
-	if (at.log_end >= known)
+	if (at.log_end >= known && !may_have_deleted(t, name, at))
 		return;
-	if (is_forgotten || known <= log_begin(t->log)) {
+	if (at.log_end < known && (is_forgotten || known <= log_begin(t->log))) {
 		set_incarnation(t, name, at, false);
 		return;
 	}

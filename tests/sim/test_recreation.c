@@ -1,0 +1,217 @@
+/* Topics that are deleted or recreated while the master's disk is full or a replica fails. */
+#include "disk.h"
+#include "node/replica/broker_life.h"
+#include "sim/failover_scene.h"
+#include <stdio.h>
+
+#define POLL_MS 1100 /* longer than the period of a slave's polls */
+
+static struct disk_document *file_of(struct world *w, enum who who, const char *name)
+{
+	return document_find(w->members[who]->node->disk.state, name);
+}
+
+/* Takes one reference to the content, which may be NULL. */
+static void replace_file(struct disk_document *doc, struct blob *content)
+{
+	blob_unref(doc->now);
+	blob_unref(doc->safe);
+	doc->now = content;
+	doc->safe = content ? blob_ref(content) : NULL;
+}
+
+static void lose_file(struct world *w, enum who who, const char *name)
+{
+	char backup[80];
+	snprintf(backup, sizeof(backup), "%s.bak", name);
+	replace_file(file_of(w, who, name), NULL);
+	if (file_of(w, who, backup))
+		replace_file(file_of(w, who, backup), NULL);
+}
+
+static void stop_polls(struct world *w, enum who who)
+{
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[who]->node);
+	state_copy_stop(w->members[who]->broker->service.replication.state_copy);
+	sim_leave(&w->cluster.sim, was);
+}
+
+/* Sends a request to A, and does not wait until it is replicated. */
+static void request_change(struct world *w, int32_t code, const char *name)
+{
+	begin_asking(w, A, code,
+		     FIELDS("topic", name, "readQueueNums", "1", "writeQueueNums", "1", "perm", "6",
+			    "topicFilterType", "SINGLE_TAG"), "");
+	pass_ms(w, 20);
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->client);
+	question_cancel(&w->question);
+	sim_leave(&w->cluster.sim, was);
+	w->is_asking = false;
+}
+
+static int32_t delete_topic(struct world *w)
+{
+	return ask(w, A, REQ_DELETE_TOPIC_IN_BROKER, FIELDS("topic", TOPIC), "");
+}
+
+static void recreate_topic(struct world *w)
+{
+	assert_int_equal(delete_topic(w), RES_SUCCESS);
+	make_topic(w, A);
+	send_many(w, A, 30);
+}
+
+static bool has_topic(struct world *w, enum who who)
+{
+	return ask(w, who, REQ_GET_TOPIC_CONFIG, FIELDS("topic", TOPIC), "") == RES_SUCCESS;
+}
+
+/* Pulls as a push consumer does, whose pull also commits its offset. */
+static int32_t consume_at(struct world *w, enum who who, const char *offset)
+{
+	return ask(w, who, REQ_PULL_MESSAGE,
+		   FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0", "sysFlag", "5",
+			  "queueOffset", offset, "commitOffset", offset, "maxMsgNums", "1",
+			  "subscription", "*"), "");
+}
+
+static struct world *add_group(struct world *w)
+{
+	assert_int_equal(ask(w, A, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, NULL,
+			     "{\"groupName\":\"G\"}"), RES_SUCCESS);
+	send_many(w, A, 30);
+	return w;
+}
+
+static void await_master(struct world *w, enum who who)
+{
+	for (int ms = 0; ms < 20000 && serving_master(w) != who; ms += 5)
+		pass_ms(w, 5);
+	assert_int_equal(serving_master(w), who);
+}
+
+static void an_interrupted_deletion_is_completed(void **state)
+{
+	struct world *w = add_group(world_create(SYNC));
+	(void)state;
+	pass_ms(w, POLL_MS);
+	struct blob *before = blob_ref(file_of(w, A, "config/topics.json")->now);
+	member_set_disk_full(w->members[A], true);
+	(void)delete_topic(w);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	replace_file(file_of(w, A, "config/topics.json"), before);
+	member_set_disk_full(w->members[A], false);
+	start(w, A);
+	pass_ms(w, 5000);
+	assert_false(has_topic(w, A));
+	assert_false(has_topic(w, B));
+	world_destroy(w);
+}
+
+static void a_deletion_is_undone_after_the_loss_of_its_file(void **state)
+{
+	struct world *w = add_group(group_create(STRICT_PAIR));
+	(void)state;
+	request_change(w, REQ_UPDATE_AND_CREATE_TOPIC, "Other");
+	pass_ms(w, 15000); /* for a checkpoint after the topic's messages */
+	isolate(w, B);
+	member_set_disk_full(w->members[A], true);
+	assert_int_not_equal(delete_topic(w), RES_SUCCESS);
+	stop(w, A);
+	heal(w);
+	lose_file(w, A, "config/deletions.json");
+	member_set_disk_full(w->members[A], false);
+	await_master(w, B);
+	start(w, A);
+	await_set(w, 2);
+	pass_ms(w, 3000);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	await_master(w, A);
+	assert_int_equal(count_messages(w, A), 30);
+	world_destroy(w);
+}
+
+/* Without C's acknowledgement, B cannot apply the records that it has. */
+static void a_poll_does_not_anticipate_a_deletion(void **state)
+{
+	struct world *w = add_group(group_create(TRIO));
+	(void)state;
+	recreate_topic(w);
+	isolate(w, C);
+	request_change(w, REQ_UPDATE_AND_CREATE_TOPIC, "Other");
+	member_set_disk_full(w->members[A], true);
+	request_change(w, REQ_DELETE_TOPIC_IN_BROKER, TOPIC);
+	pass_ms(w, POLL_MS);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	heal(w);
+	await_master(w, B);
+	await_set(w, 2);
+	assert_int_equal(consume_at(w, B, "25"), RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+static void a_late_deletion_record_keeps_newer_valid_ends(void **state)
+{
+	struct world *w = world_create(SYNC_TWO);
+	(void)state;
+	start(w, C);
+	pass_ms(w, 3000);
+	add_group(w);
+	isolate(w, C);
+	request_change(w, REQ_DELETE_TOPIC_IN_BROKER, TOPIC);
+	request_change(w, REQ_UPDATE_AND_CREATE_TOPIC, TOPIC);
+	pass_ms(w, POLL_MS);
+	stop_polls(w, B);
+	heal(w);
+	pass_ms(w, 5000);
+	send_many(w, A, 30);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	promote(w, B);
+	pass_ms(w, 5000);
+	assert_int_equal(consume_at(w, B, "25"), RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+static void a_replay_drops_the_offsets_of_an_unrecorded_deletion(void **state)
+{
+	struct world *w = add_group(group_create(STRICT_PAIR));
+	(void)state;
+	recreate_topic(w);
+	assert_int_equal(consume_at(w, A, "0"), RES_SUCCESS);
+	assert_int_equal(consume_at(w, A, "25"), RES_SUCCESS);
+	pass_ms(w, POLL_MS);
+	member_set_disk_full(w->members[A], true);
+	assert_int_not_equal(delete_topic(w), RES_SUCCESS);
+	pass_ms(w, POLL_MS);
+	assert_false(has_topic(w, B));
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	member_set_disk_full(w->members[A], false);
+	await_master(w, B);
+	start(w, A);
+	await_set(w, 2);
+	pass_ms(w, POLL_MS);
+	make_topic(w, B);
+	send_many(w, B, 30);
+	for (enum who who = A; who <= B; who++) {
+		crash(w, who, MOSAIC_CRASH_PROCESS);
+		lose_file(w, who, "config/consumerOffset.json");
+	}
+	start(w, A);
+	start(w, B);
+	await_set(w, 2);
+	pass_ms(w, 10000);
+	assert_int_equal(consume_at(w, serving_master(w), "25"), RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(an_interrupted_deletion_is_completed),
+		cmocka_unit_test(a_deletion_is_undone_after_the_loss_of_its_file),
+		cmocka_unit_test(a_poll_does_not_anticipate_a_deletion),
+		cmocka_unit_test(a_late_deletion_record_keeps_newer_valid_ends),
+		cmocka_unit_test(a_replay_drops_the_offsets_of_an_unrecorded_deletion),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
