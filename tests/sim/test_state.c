@@ -639,7 +639,8 @@ static bool replay_has_no_limit(struct world *w, enum who who)
 	crash(w, A, MOSAIC_CRASH_PROCESS);
 	crash(w, B, MOSAIC_CRASH_PROCESS);
 	for (int i = 0; i < 2; i++) {
-		struct disk_document *d = document_find(w->members[who]->node->disk.state, names[i]);
+		struct disk_document *d =
+			document_find(w->members[who]->node->disk.state, names[i]);
 		blob_unref(d->now);
 		blob_unref(d->safe);
 		d->now = d->safe = NULL;
