@@ -284,6 +284,26 @@ static void an_empty_master_with_a_new_slave_still_restores(void **state)
 }
 
 /* After a restart, those records make its log differ from the old slave's at the first byte. */
+static void an_empty_master_lets_consumers_wait_for_their_offsets(void **state)
+{
+	const char *const *unknown = FIELDS("consumerGroup", "New", "topic", TOPIC, "queueId", "0",
+					    "setZeroIfNotFound", "false");
+	struct world *w = world_with_group(SYNC);
+	(void)state;
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, 1000);
+	assert_int_equal(ask(w, A, REQ_QUERY_CONSUMER_OFFSET, unknown, ""), RES_QUERY_NOT_FOUND);
+	lose_disk(w, A);
+	start(w, A);
+	assert_int_equal(ask(w, A, REQ_QUERY_CONSUMER_OFFSET, FIELDS(QUEUE_OF_GROUP), ""),
+			 RES_SYSTEM_ERROR);
+	start(w, B);
+	pass_ms(w, SETTLE_MS);
+	assert_int_equal(committed(w, A), 17);
+	assert_int_equal(ask(w, A, REQ_QUERY_CONSUMER_OFFSET, unknown, ""), RES_QUERY_NOT_FOUND);
+	world_destroy(w);
+}
+
 static void an_empty_master_that_has_restarted_still_restores(void **state)
 {
 	(void)state;
@@ -706,6 +726,34 @@ static void a_full_disk_delays_the_record_but_not_the_change(void **state)
 	world_destroy(w);
 }
 
+/* The master is killed when it has saved deletions.json, but not yet topics.json. */
+static void a_restart_completes_a_deletion_that_has_no_record(void **state)
+{
+	struct world *w = world_with_group(SYNC);
+	(void)state;
+	struct blob *topics = blob_ref(document_find(disk_of(w, A), "config/topics.json")->now);
+	member_set_disk_full(w->members[A], true);
+	part(w, A, B);
+	assert_int_equal(delete_topic(w, A, TOPIC), RES_SUCCESS);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	assert_true(document_put(disk_of(w, A), "config/topics.json", topics, true, false));
+	blob_unref(topics);
+	member_set_disk_full(w->members[A], false);
+	simnet_heal(w->cluster.sim.net);
+	start(w, A);
+	pass_ms(w, SETTLE_MS);
+	assert_false(has_topic(w, A, TOPIC) || has_topic(w, B, TOPIC));
+	assert_false(is_on_disk(w, A, "config/topics.json", TOPIC));
+	make_topic(w, A);
+	send_many(w, A, 2);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	start(w, A);
+	pass_ms(w, SETTLE_MS);
+	assert_int_equal(count_messages(w, A), 2);
+	assert_equal_tables(w, A, B);
+	world_destroy(w);
+}
+
 static void a_change_fails_for_a_late_slave_but_not_without_one(void **state)
 {
 	struct world *w = world_create(SYNC);
@@ -749,6 +797,7 @@ int main(void)
 		cmocka_unit_test(a_new_slave_saves_the_tables_before_the_first_byte),
 		cmocka_unit_test(an_empty_broker_at_the_masters_address_erases_nothing),
 		cmocka_unit_test(an_empty_master_with_a_new_slave_still_restores),
+		cmocka_unit_test(an_empty_master_lets_consumers_wait_for_their_offsets),
 		cmocka_unit_test(an_empty_master_that_has_restarted_still_restores),
 		cmocka_unit_test(tables_of_several_pages_are_copied),
 		cmocka_unit_test(a_damaged_record_is_repaired_by_checksum),
@@ -765,6 +814,7 @@ int main(void)
 		cmocka_unit_test(a_reset_is_delivered_once_across_restarts_and_hand_overs),
 		cmocka_unit_test(a_reset_that_the_slave_delivered_does_not_strike_again),
 		cmocka_unit_test(a_full_disk_delays_the_record_but_not_the_change),
+		cmocka_unit_test(a_restart_completes_a_deletion_that_has_no_record),
 		cmocka_unit_test(a_change_fails_for_a_late_slave_but_not_without_one),
 		cmocka_unit_test(a_slave_returns_its_groups_and_creates_no_topics),
 	};

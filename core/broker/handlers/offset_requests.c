@@ -4,6 +4,7 @@
 #include "handlers/control.h"
 #include "handlers/queue_fields.h"
 #include "handlers/requests.h"
+#include "log/replica_port.h"
 #include "metadata/earlier_life.h"
 #include "wire/codes.h"
 #include "wire/light.h"
@@ -109,6 +110,21 @@ static bool awaits_offsets(const struct control *c, struct mosaic_slice topic)
 	       (log_begin(log) < log_end(log) || !topics_find(c->tables.topics, topic));
 }
 
+/* A master without messages may have lost its disk, and would then copy the offsets from a slave.
+ * While it refuses sends for lack of slaves, a consumer misses nothing by waiting too. */
+static bool may_have_lost_offsets(const struct control *c)
+{
+	struct mosaic_replication_status status = log_replication(c->tables.log);
+	const struct queue *q;
+	if (c->tables.self->is_slave || c->tables.changes->has_failover || status.is_alone ||
+	    status.counted >= status.wanted)
+		return false;
+	for (uint32_t pos = 0; (q = log_queue_next(c->tables.log, &pos));)
+		if (q->max_offset > 0 && !slice_is(queue_topic(q), CHANGES_TOPIC))
+			return false;
+	return true;
+}
+
 void offset_on_query(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
@@ -124,7 +140,7 @@ void offset_on_query(void *control, struct request *req)
 	int64_t offset = offsets_peek_reset(c->tables.offsets, topic, *group, queue_id);
 	if (offset < 0)
 		offset = offsets_get(c->tables.offsets, topic, *group, queue_id);
-	if (c->tables.offsets->is_provisional)
+	if (c->tables.offsets->is_provisional || (offset < 0 && may_have_lost_offsets(c)))
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "another replica may have this consumer offset, but has not joined "
 			     "the replica group yet: retry");

@@ -9,7 +9,6 @@ static const struct {
 	[EXEMPT_LOST_FORCED] = { "lost-forced", false },
 	[EXEMPT_LOST_OLD_MASTER] = { "lost-old-master", false },
 	[EXEMPT_LOST_LOCAL_CHANGE] = { "lost-local-change", false },
-	[EXEMPT_HALF_DELETED] = { "half-deleted", false },
 	[EXEMPT_REPEAT_UNSAVED_COMMIT] = { "repeat-unsaved-commit", true },
 	[EXEMPT_REPEAT_REWIND] = { "repeat-rewind", true },
 	[EXEMPT_REPEAT_RESET] = { "repeat-reset", false },

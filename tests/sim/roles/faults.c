@@ -112,7 +112,6 @@ void fault_pause(struct run *r, const struct member *m, uint64_t ns)
 void fault_full_disk(struct run *r, struct member *m)
 {
 	episode_add_fault(&r->episode, r->sim->now_ns);
-	r->episode.has_full_master |= m == group_find_master(r->cluster);
 	member_set_disk_full(m, true);
 }
 

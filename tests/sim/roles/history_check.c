@@ -22,24 +22,19 @@ static void locate(struct history *h, const struct snapshot *master, int16_t *fo
 
 /* ---- what the master must have ---- */
 
-/* If the topic exists although it was not created again, then no deletion took effect. The
- * exception is a master with a full disk that failed between saving deletions.json and topics.json:
- * it has no change record to complete the deletion, and keeps the topic without its messages. */
+/* If the topic exists although it was not created again, then no deletion took effect. */
 static bool may_be_deleted(const struct history *h, const struct snapshot *master,
-			   enum test_queue queue, struct exemptions *x)
+			   enum test_queue queue)
 {
 	const struct deletion_record *d = &h->deletions[queue];
-	bool may_be_emptied = d->until_ns == UINT64_MAX && h->episode->has_full_master &&
-			      h->episode->n_restarts > 0;
-	return d->until_ns != 0 && (d->is_recreated || !master->queues[queue].exists ||
-				    exemptions_use(x, EXEMPT_HALF_DELETED, may_be_emptied));
+	return d->until_ns != 0 && (d->is_recreated || !master->queues[queue].exists);
 }
 
 static bool must_exist(const struct history *h, const struct snapshot *master,
 		       const struct sent_message *m, struct exemptions *x)
 {
 	if (m->is_retired || (m->sent_ns <= h->deletions[m->queue].until_ns &&
-			      may_be_deleted(h, master, m->queue, x)))
+			      may_be_deleted(h, master, m->queue)))
 		return false;
 	/* An episode writes less than the log retains, so only older messages can expire. */
 	if (m->settled_ns != 0)
@@ -79,8 +74,7 @@ static void check_stored(const struct history *h, const struct snapshot *master,
 static void check_queue_end(const struct history *h, const struct snapshot *master,
 			    enum test_queue queue, struct findings *f)
 {
-	if (master->queues[queue].max < h->settled_end[queue] &&
-	    !may_be_deleted(h, master, queue, &f->exemptions))
+	if (master->queues[queue].max < h->settled_end[queue] && !may_be_deleted(h, master, queue))
 		findings_add(f, "shortened: " WHERE " ended at offset %" PRId64 " and now ends at %"
 			     PRId64, WHERE_ARGS(queue), h->settled_end[queue],
 			     master->queues[queue].max);

@@ -62,10 +62,11 @@ static void on_forced_promotion(struct promoter *p)
 		episode_allow_loss(e, EXEMPT_LOST_FORCED);
 	else if (p->promotion.claim != PROMOTION_LOSES_NOTHING)
 		episode_allow_loss(e, EXEMPT_LOST_LOCAL_CHANGE);
-	/* The promoted replica may be the one that lost the data of earlier episodes. */
+	/* The promoted replica may have lost the data of earlier episodes. */
+	const struct member *impaired = p->run->impaired;
 	p->run->is_beyond_guarantee |= exemptions_use(
 		e->exemptions, EXEMPT_RUN_ENDED,
-		is_risky(p) && p->run->impaired && p->has_responded[p->run->impaired->index]);
+		is_risky(p) && impaired && strcmp(p->promotion.chosen, impaired->address) == 0);
 	begin_change(p);
 }
 
