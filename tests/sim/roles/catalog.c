@@ -56,13 +56,22 @@ static bool is_excused(const struct catalog *c, enum setting setting, int64_t va
 	       ((contains(&sets[LOSS_ANY], value) || is_lowered) && episode_excuses_loss(e, x));
 }
 
+/* As in RocketMQ, a reset may name the offset after a queue's end. A restart lowers that offset to
+ * the end, so that the group does not skip the next message. */
+static bool is_beyond_end(const struct snapshot *master, enum setting setting, int64_t offset)
+{
+	return setting == SETTING_IDLE_OFFSET &&
+	       offset == master->queues[queue_of_offset(setting)].max + 1;
+}
+
 void catalog_check(const struct catalog *c, const struct snapshot *master, const struct episode *e,
 		   struct findings *f)
 {
 	for (enum setting i = 0; i < N_SETTINGS; i++) {
 		const struct value_set *set = &c->possible[i][LOSS_NONE];
 		int64_t value = master->settings[i];
-		if (!contains(set, value) && !is_excused(c, i, value, e, &f->exemptions))
+		bool is_fitted = is_beyond_end(master, i, value + 1) && contains(set, value + 1);
+		if (!contains(set, value) && !is_fitted && !is_excused(c, i, value, e, &f->exemptions))
 			findings_add(f, "%s: %s is %" PRId64 " at master %s, but %" PRId64
 				     " was acknowledged (-1: absent)",
 				     rule_of(i), setting_names[i], value, master->replica,
@@ -72,6 +81,11 @@ void catalog_check(const struct catalog *c, const struct snapshot *master, const
 
 void catalog_settle(struct catalog *c, const struct snapshot *master)
 {
-	for (enum setting i = 0; i < N_SETTINGS; i++)
+	for (enum setting i = 0; i < N_SETTINGS; i++) {
 		set_only(c, i, master->settings[i]);
+		if (!is_beyond_end(master, i, master->settings[i]))
+			continue;
+		for (struct value_set *s = c->possible[i]; s < c->possible[i] + N_LOSSES; s++)
+			s->values[s->count++] = master->settings[i] - 1;
+	}
 }
