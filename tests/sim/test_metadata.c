@@ -726,6 +726,24 @@ static void a_full_disk_delays_the_record_but_not_the_change(void **state)
 	world_destroy(w);
 }
 
+static void a_slave_syncs_a_reset_that_has_no_record(void **state)
+{
+	struct world *w = world_with_group(SYNC);
+	(void)state;
+	member_set_disk_full(w->members[A], true);
+	assert_int_equal(reset(w, A, "3"), RES_SUCCESS);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	member_set_disk_full(w->members[A], false);
+	start(w, A);
+	pass_ms(w, 20000);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	crash(w, B, MOSAIC_CRASH_POWER);
+	start(w, B);
+	promote(w, B);
+	assert_int_equal(committed(w, B), 3);
+	world_destroy(w);
+}
+
 /* The master is killed when it has saved deletions.json, but not yet topics.json. */
 static void a_restart_completes_a_deletion_that_has_no_record(void **state)
 {
@@ -814,6 +832,7 @@ int main(void)
 		cmocka_unit_test(a_reset_is_delivered_once_across_restarts_and_hand_overs),
 		cmocka_unit_test(a_reset_that_the_slave_delivered_does_not_strike_again),
 		cmocka_unit_test(a_full_disk_delays_the_record_but_not_the_change),
+		cmocka_unit_test(a_slave_syncs_a_reset_that_has_no_record),
 		cmocka_unit_test(a_restart_completes_a_deletion_that_has_no_record),
 		cmocka_unit_test(a_change_fails_for_a_late_slave_but_not_without_one),
 		cmocka_unit_test(a_slave_returns_its_groups_and_creates_no_topics),

@@ -63,10 +63,11 @@ bool polled_state_take_offsets(struct polled_state *p, const struct table_copy *
 	/* If a newer checkpoint has arrived, the log has supplied all that the poll has. */
 	if (copy->offsets_stamp >= changes->checkpoint_at && is_new_text(p, copy, TEXT_OFFSETS))
 		replace_offsets(p, copy->texts[TEXT_OFFSETS]);
+	/* These saves are synced, because a full disk may have kept the change out of the log. */
 	if (replace_json(&p->resets, copy->resets))
-		document_changed(offsets->document);
+		document_save_now(offsets->document);
 	if (replace_json(&p->valid_ends, copy->valid_ends))
-		document_changed(offsets->document);
+		document_save_now(offsets->document);
 	offsets_take_resets(offsets, copy->resets);
 	offsets_take_valid_ends(offsets, copy->valid_ends);
 	/* Records that are still hidden here must not be applied on top of newer offsets. */
