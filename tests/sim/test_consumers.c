@@ -163,13 +163,18 @@ static void a_slave_lets_its_master_check_an_offset_of_a_recreated_topic(void **
 
 /* ---- locks ---- */
 
-static bool locks(struct world *w, enum who at, const char *client)
+static void request_queue(struct world *w, enum who at, int32_t code, const char *client)
 {
 	char body[300];
 	snprintf(body, sizeof(body),
 		 "{\"consumerGroup\":\"G\",\"clientId\":\"%s\",\"mqSet\":[{\"topic\":\"" TOPIC
 		 "\",\"brokerName\":\"b0\",\"queueId\":0}]}", client);
-	assert_int_equal(ask(w, at, REQ_LOCK_BATCH_MQ, NULL, body), RES_SUCCESS);
+	assert_int_equal(ask(w, at, code, NULL, body), RES_SUCCESS);
+}
+
+static bool locks(struct world *w, enum who at, const char *client)
+{
+	request_queue(w, at, REQ_LOCK_BATCH_MQ, client);
 	return answer_has(w, TOPIC);
 }
 
@@ -229,6 +234,28 @@ static void only_the_first_slave_grants_locks(void **state)
 	world_destroy(w);
 }
 
+static void no_slave_confirms_a_released_lock(void **state)
+{
+	(void)state;
+	for (enum who at = A; at <= B; at++) {
+		struct world *w = world_create(ASYNC);
+		start(w, C);
+		pass_ms(w, 3000);
+		assert_true(locks(w, A, "ann"));
+		if (at == B)
+			crash(w, A, MOSAIC_CRASH_PROCESS);
+		request_queue(w, at, REQ_UNLOCK_BATCH_MQ, "ann");
+		assert_int_equal(w->body_len, 0);
+		if (at == A)
+			crash(w, A, MOSAIC_CRASH_PROCESS);
+		pass_ms(w, 2000);
+		assert_false(locks(w, C, "ann"));
+		promote(w, B);
+		assert_true(locks(w, B, "bob"));
+		world_destroy(w);
+	}
+}
+
 static void an_isolated_master_grants_no_lock(void **state)
 {
 	struct world *w = world_create(ASYNC);
@@ -269,6 +296,7 @@ int main(void)
 		cmocka_unit_test(a_slave_confirms_a_lock_only_while_the_master_honours_it),
 		cmocka_unit_test(a_lock_of_the_last_moment_survives_a_failover),
 		cmocka_unit_test(only_the_first_slave_grants_locks),
+		cmocka_unit_test(no_slave_confirms_a_released_lock),
 		cmocka_unit_test(an_isolated_master_grants_no_lock),
 		cmocka_unit_test(a_master_that_waits_for_its_slave_grants_locks),
 	};

@@ -27,6 +27,7 @@ struct grant {
 	struct lock_sync *sync;
 	struct ticket to;
 	struct buf group, client_id, body;
+	bool is_release;
 	size_t bytes;
 	uint32_t n_copies, n_waiting;
 	struct grant_copy copies[];
@@ -78,7 +79,10 @@ static void grant_count_down(struct grant *g)
 {
 	if (--g->n_waiting > 0)
 		return;
-	reply_body(&g->to, RES_SUCCESS, buf_slice(&g->body));
+	if (g->is_release)
+		reply_code(&g->to, RES_SUCCESS);
+	else
+		reply_body(&g->to, RES_SUCCESS, buf_slice(&g->body));
 	grant_free(g);
 }
 
@@ -116,8 +120,8 @@ static void grant_send(struct grant *g)
 	grant_count_down(g);
 }
 
-void lock_sync_respond(struct lock_sync *s, const struct ticket *to, struct mosaic_slice group,
-		       struct mosaic_slice client_id, struct mosaic_slice body)
+static void grant_begin(struct lock_sync *s, const struct ticket *to, struct mosaic_slice group,
+			struct mosaic_slice client_id, struct mosaic_slice body, bool is_release)
 {
 	size_t struct_bytes = sizeof(struct grant) + s->n_replicas * sizeof(struct grant_copy);
 	if (s->bytes >= WAITING_BYTES_MAX) {
@@ -128,6 +132,7 @@ void lock_sync_respond(struct lock_sync *s, const struct ticket *to, struct mosa
 	}
 	struct grant *g = mem_alloc(struct_bytes);
 	g->sync = s;
+	g->is_release = is_release;
 	g->to = ticket_keep(to);
 	g->n_copies = s->n_replicas;
 	g->bytes = struct_bytes + group.len + client_id.len + body.len;
@@ -137,6 +142,21 @@ void lock_sync_respond(struct lock_sync *s, const struct ticket *to, struct mosa
 	s->bytes += g->bytes;
 	list_add_tail(&s->grants, &g->link);
 	grant_send(g);
+}
+
+void lock_sync_respond(struct lock_sync *s, const struct ticket *to, struct mosaic_slice group,
+		       struct mosaic_slice client_id, struct mosaic_slice body)
+{
+	grant_begin(s, to, group, client_id, body, false);
+}
+
+void lock_sync_release(struct lock_sync *s, const struct ticket *to, struct mosaic_slice group,
+		       struct mosaic_slice client_id, struct mosaic_slice body)
+{
+	if (s->is_stopped || s->n_replicas == 0)
+		reply_code(to, RES_SUCCESS);
+	else
+		grant_begin(s, to, group, client_id, body, true);
 }
 
 void lock_sync_stop(struct lock_sync *s)

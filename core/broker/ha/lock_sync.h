@@ -3,7 +3,8 @@
  *
  * At most one replica grants locks at a time: the master, or the acting master while the master is
  * down. It copies each new grant to the other replicas before it responds, so its successor knows
- * the grant. Renewals and releases travel with the peer poll (roll_call.h).
+ * the grant. Every replica copies a release in the same way, or another one would still confirm the
+ * lock. Renewals travel with the peer poll (roll_call.h).
  *
  * Failure modes: a replica that does not confirm a grant within half a second is not waited for.
  * All [core].
@@ -18,6 +19,8 @@
  * body names no consumerGroup, so other brokers and earlier versions reject the request. */
 #define LOCK_SYNC_GROUP "mosaicGrantedGroup"
 #define LOCK_SYNC_CLIENT "mosaicGrantedClient"
+/* The body member that lists released queues instead. Earlier versions ignore it. */
+#define LOCK_SYNC_RELEASED "mosaicReleasedMQSet"
 
 struct lock_sync *lock_sync_create(struct roll_call *roll_call);
 /* Notes which replicas have responded. Call it when a peer poll ends. */
@@ -26,6 +29,9 @@ void lock_sync_update(struct lock_sync *s);
 bool lock_sync_may_grant(const struct lock_sync *s);
 /* Copies the grants in `body` to the other replicas, and then responds with that body. */
 void lock_sync_respond(struct lock_sync *s, const struct ticket *to, struct mosaic_slice group,
+		       struct mosaic_slice client_id, struct mosaic_slice body);
+/* Copies the releases in `body` to the other replicas, and then responds without a body. */
+void lock_sync_release(struct lock_sync *s, const struct ticket *to, struct mosaic_slice group,
 		       struct mosaic_slice client_id, struct mosaic_slice body);
 /* Refuses the requests that still wait. This replica grants no locks afterwards. */
 void lock_sync_stop(struct lock_sync *s);

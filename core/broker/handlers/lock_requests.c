@@ -69,7 +69,7 @@ static void lock_queues(struct control *c, const struct request *req, const json
 	buf_free(&out);
 }
 
-/* Copies the grants of another replica. Its body is a response to a client, plus that client. */
+/* Applies the grants or releases that another replica has made for one client. */
 static void copy_grants(struct control *c, const struct request *req, const json_t *body)
 {
 	struct mosaic_slice group = header_str(&req->header, LOCK_SYNC_GROUP);
@@ -81,6 +81,10 @@ static void copy_grants(struct control *c, const struct request *req, const json
 		if (client_id.len > 0 && group.len <= LOCK_NAME_MAX &&
 		    lock_queue_read(entry, &queue))
 			locks_copy(c->tables.locks, group, &queue, client_id);
+	}
+	json_array_foreach(json_object_get(body, LOCK_SYNC_RELEASED), i, entry) {
+		if (lock_queue_read(entry, &queue))
+			(void)locks_release(c->tables.locks, group, &queue, client_id);
 	}
 	reply_code(&req->ticket, RES_SUCCESS);
 }
@@ -98,8 +102,12 @@ void lock_on_lock(void *control, struct request *req)
 
 static void unlock_queues(struct control *c, const struct request *req, const json_t *body)
 {
+	struct lock_sync *sync = c->roll_call ? c->roll_call->lock_sync : NULL;
+	bool has_released = false;
 	struct mosaic_slice group, client_id;
 	struct lock_queue queue;
+	struct buf out = BUF_INIT;
+	struct json_writer w;
 	size_t i;
 	json_t *entry;
 	if (!read_client(req, body, &group, &client_id))
@@ -108,11 +116,24 @@ static void unlock_queues(struct control *c, const struct request *req, const js
 		c->lock_log->unlock(&c->tables, &req->ticket, group, client_id, body);
 		return;
 	}
+	jw_init(&w, &out);
+	jw_object(&w);
+	jw_key(&w, LOCK_SYNC_RELEASED);
+	jw_array(&w);
 	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
-		if (lock_queue_read(entry, &queue))
-			(void)locks_release(c->tables.locks, group, &queue, client_id);
+		if (!lock_queue_read(entry, &queue) ||
+		    !locks_release(c->tables.locks, group, &queue, client_id))
+			continue;
+		has_released = true;
+		lock_queue_write(&queue, &w);
 	}
-	reply_code(&req->ticket, RES_SUCCESS);
+	jw_array_end(&w);
+	jw_object_end(&w);
+	if (sync && has_released)
+		lock_sync_release(sync, &req->ticket, group, client_id, buf_slice(&out));
+	else
+		reply_code(&req->ticket, RES_SUCCESS);
+	buf_free(&out);
 }
 
 void lock_on_unlock(void *control, struct request *req)

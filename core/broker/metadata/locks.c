@@ -118,7 +118,10 @@ static void purge(struct locks *l, uint64_t copies_before_ns)
 		for (uint32_t at = 0; (e = map_next(&g->queues, &at));) {
 			struct lock *lock = e->value;
 			bool is_old_copy = lock->is_copy && lock->copied_ns < copies_before_ns;
-			if (!lock_has_expired(l, lock) && !is_old_copy)
+			/* The poll that replaces the copies may predate this release. */
+			bool is_new_release = copies_before_ns > 0 && lock->is_released &&
+					      lock->taken_ns >= copies_before_ns;
+			if (is_new_release || (!lock_has_expired(l, lock) && !is_old_copy))
 				continue;
 			map_remove(&g->queues, e->key);
 			lock_free(lock);
