@@ -731,13 +731,21 @@ static void a_slave_syncs_a_reset_that_has_no_record(void **state)
 	struct world *w = world_with_group(SYNC);
 	(void)state;
 	member_set_disk_full(w->members[A], true);
+	/* The restart lowers the slave's stamp, which is synced just before the reset arrives. */
+	assert_int_equal(reset(w, A, "9"), RES_SUCCESS);
+	pass_ms(w, 10000);
 	assert_int_equal(reset(w, A, "3"), RES_SUCCESS);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
 	member_set_disk_full(w->members[A], false);
 	start(w, A);
 	pass_ms(w, 20000);
+	/* A power cut would discard the unsynced version of the file only by chance. */
+	const char *name = "config/consumerOffset.json";
+	struct blob *synced = blob_ref(document_find(disk_of(w, B), name)->safe);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
-	crash(w, B, MOSAIC_CRASH_POWER);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	assert_true(document_put(disk_of(w, B), name, synced, true, false));
+	blob_unref(synced);
 	start(w, B);
 	promote(w, B);
 	assert_int_equal(committed(w, B), 3);

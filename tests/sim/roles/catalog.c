@@ -71,7 +71,8 @@ void catalog_check(const struct catalog *c, const struct snapshot *master, const
 		const struct value_set *set = &c->possible[i][LOSS_NONE];
 		int64_t value = master->settings[i];
 		bool is_fitted = is_beyond_end(master, i, value + 1) && contains(set, value + 1);
-		if (!contains(set, value) && !is_fitted && !is_excused(c, i, value, e, &f->exemptions))
+		if (!contains(set, value) && !is_fitted &&
+		    !is_excused(c, i, value, e, &f->exemptions))
 			findings_add(f, "%s: %s is %" PRId64 " at master %s, but %" PRId64
 				     " was acknowledged (-1: absent)",
 				     rule_of(i), setting_names[i], value, master->replica,
