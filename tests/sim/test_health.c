@@ -183,6 +183,29 @@ static void replica_whose_disk_was_full_twice_can_take_over(void **state)
 	world_destroy(w);
 }
 
+/* The disk is full again when the role returns, so A resigns twice without having served. */
+static void replica_with_free_space_again_is_not_passed_over(void **state)
+{
+	struct world *w = create(PAIR);
+	const char *const *to_a = FIELDS("successor", w->members[A]->address);
+	(void)state;
+	for (int round = 0; round < 2; round++) {
+		fill_disk(w, A);
+		if (round > 0)
+			assert_int_equal(ask(w, B, REQ_MOSAIC_HAND_OVER, to_a, ""), RES_SUCCESS);
+		for (int ms = 0; ms < LIMIT_MS && serving_master(w) != A; ms++)
+			pass_ms(w, 1);
+		assert_int_equal(serving_master(w), A);
+		assert_true(send_for(w, LIMIT_MS, A));
+		member_set_disk_full(w->members[A], false);
+		pass_ms(w, 3000);
+		await_set(w, 2);
+	}
+	fill_disk(w, B);
+	assert_true(send_for(w, LIMIT_MS, B));
+	world_destroy(w);
+}
+
 /* ---- a winner that is opening ---- */
 
 static void hand_over_to_b(struct world *w)
@@ -258,6 +281,7 @@ int main(void)
 		cmocka_unit_test(short_trouble_moves_no_master),
 		cmocka_unit_test(trouble_that_follows_the_role_moves_it_ever_less_often),
 		cmocka_unit_test(replica_whose_disk_was_full_twice_can_take_over),
+		cmocka_unit_test(replica_with_free_space_again_is_not_passed_over),
 		cmocka_unit_test(slowly_opening_winner_is_not_deposed),
 		cmocka_unit_test(hung_or_dead_winner_is_deposed),
 		cmocka_unit_test(role_never_moves_back_or_to_a_replica_that_cannot_write),

@@ -4,6 +4,7 @@
  * false while that mutant disables the rule.
  */
 #include "failover/admission.h"
+#include "failover/election.h"
 #include "failover/lease.h"
 #include "failover/lineage.h"
 #include "namesrv/admission.h"
@@ -458,6 +459,48 @@ static bool original_returns_after_its_copy(struct world *w)
 	return has_moved && was_refused && serves(w, 4) && is_member(w, B) && is_routed(w, B);
 }
 
+/* C takes the entry of B, which then saves a record that has C's address for its store. */
+static void displace_b(struct world *w)
+{
+	stop(form_pair(w), B);
+	copy_store(w, B, C);
+	edit_id(C, B);
+	start(w, C);
+	pass_ms(w, SETTLE_MS);
+	assert_true(is_member(w, C));
+	crash(w, C, MOSAIC_CRASH_PROCESS);
+	start(w, B);
+	pass_ms(w, 500);
+	stop(w, B);
+	assert_true(is_member(w, C));
+}
+
+static bool displaced_original_restarts(struct world *w)
+{
+	displace_b(w);
+	start_pair(w, C, B);
+	assert_true(is_refused(w, B, REFUSAL_COPY));
+	stop(w, C);
+	return serves(w, 3) && is_member(w, B);
+}
+
+/* A new copy runs at the address that B's backup has for its store, and the record is lost. */
+static bool backup_of_a_displaced_original_meets_a_copy(struct world *w)
+{
+	displace_b(w);
+	member_back_up(w->members[B]);
+	lose_disk(w, C);
+	start(w, B);
+	pass_ms(w, SETTLE_MS);
+	copy_store(w, B, C);
+	start(w, C);
+	pass_ms(w, SETTLE_MS);
+	member_restore_backup(w->members[B]);
+	replace_namesrvs(w, NULL);
+	start(w, B);
+	return serves(w, 3) && is_member(w, B) && is_refused(w, C, REFUSAL_COPY);
+}
+
 static bool copy_with_another_id_becomes_a_new_replica(struct world *w)
 {
 	copy_store(form_pair(w), A, C);
@@ -599,6 +642,57 @@ static bool only_member_returns_with_a_backup(struct world *w)
 	return serves(w, n);
 }
 
+/* ---- an outdated coordinator ---- */
+
+/* Only A learns the last version. A late write-back then gives the coordinator B's version. */
+static void outdate_coordinator(struct world *w, struct group_record *next)
+{
+	struct group_record old = current_record(w);
+	part(w, B, NAMESRV);
+	next->version++;
+	set_record(w, next);
+	pass_ms(w, 1000);
+	isolate(w, A);
+	replace_namesrvs(w, &old);
+	heal(w);
+}
+
+static bool coordinator_has_the_record_of_the_slave(struct world *w)
+{
+	struct group_record next = current_record(form_pair(w));
+	outdate_coordinator(w, &next);
+	return serves(w, 3) && current_record(w).version > next.version && is_member(w, B);
+}
+
+/* B has acknowledged a message under the outdated record, so A's record must not replace it. */
+static bool slave_is_elected_under_an_outdated_record(struct world *w)
+{
+	struct group_record next = current_record(form_pair(w));
+	next.version += 1000;
+	outdate_coordinator(w, &next);
+	isolate(w, A);
+	pass_ms(w, SETTLE_MS);
+	send_many(w, B, 1);
+	heal(w);
+	pass_ms(w, SETTLE_MS);
+	return serving_master(w) == B && count_messages(w, B) == 4;
+}
+
+static void only_members_of_both_records_stay_proven(void **state)
+{
+	struct group_record found = { .master = 1, .n_in_sync = 2,
+				      .in_sync = { { 1, 10, 100 }, { 2, 20, 200 } } };
+	struct group_record own = found;
+	(void)state;
+	membership_add(&own, (struct group_member){ 3, 30, 300 });
+	assert_true(election_supersedes(&own, &found));
+	election_distrust_added_members(&own, &found);
+	assert_int_equal(membership_member(&own, 20)->incarnation, 200);
+	assert_int_equal(membership_member(&own, 30)->incarnation, 0);
+	own.master = 3;
+	assert_false(election_supersedes(&own, &found));
+}
+
 /* ---- forced promotions ---- */
 
 static void force(struct world *w, enum who who)
@@ -703,6 +797,8 @@ static const struct scene {
 	SCENE(copy_cannot_reach_the_original, PAIR, 0, OLD_NAMESRV),
 	SCENE(clone_announces_the_masters_address, PAIR, 0, OLD_NAMESRV),
 	SCENE(original_returns_after_its_copy, STRICT_PAIR, 0, 0),
+	SCENE(displaced_original_restarts, STRICT_PAIR, 0, 0),
+	SCENE(backup_of_a_displaced_original_meets_a_copy, STRICT_PAIR, 0, 0),
 	SCENE(copy_with_another_id_becomes_a_new_replica, PAIR, 0, 0),
 	SCENE(ids_are_edited, PAIR, 0, F12_FOLLOWS_CONFIGURED_ID),
 	SCENE(ids_are_edited_during_the_upgrade, PAIR, 0, 0),
@@ -711,6 +807,8 @@ static const struct scene {
 	SCENE(backup_has_a_record_of_its_own, PAIR, 0, F13_WRITES_BACK_ALONE),
 	SCENE(backup_predates_automatic_failover, STRICT_PAIR, 0, 0),
 	SCENE(only_member_returns_with_a_backup, PAIR, 0, F13_TRUSTS_A_BACKUP),
+	SCENE(coordinator_has_the_record_of_the_slave, PAIR, 0, 0),
+	SCENE(slave_is_elected_under_an_outdated_record, PAIR, 0, 0),
 	SCENE(isolated_master_meets_a_forced_one, PAIR, 0, F14_NEEDS_NO_LEASE),
 	SCENE(replica_added_during_a_partition_is_not_forced, PAIR, 0, 0),
 	SCENE(forced_master_stops_while_the_old_one_is_paused, PAIR, 0, F14_NEEDS_NO_LEASE),
@@ -738,7 +836,9 @@ static void scene_is_harmless_unless_mutated(void **state)
 
 int main(void)
 {
-	struct CMUnitTest tests[ARRAY_LEN(scenes)];
+	struct CMUnitTest tests[ARRAY_LEN(scenes) + 1] = {
+		[ARRAY_LEN(scenes)] = cmocka_unit_test(only_members_of_both_records_stay_proven)
+	};
 	for (size_t i = 0; i < ARRAY_LEN(scenes); i++)
 		tests[i] = (struct CMUnitTest){ .name = scenes[i].name,
 						.test_func = scene_is_harmless_unless_mutated,

@@ -197,6 +197,38 @@ static void replica_without_ids_founds_no_second_group(void **state)
 	check_restart_without_ids(false);
 }
 
+/* A founds a provisional group, and loses its epochs there. Its new epochs match no other log. */
+static void provisional_master_without_epochs_copies_the_log_again(void **state)
+{
+	struct world *w = group_create(TRIO);
+	(void)state;
+	send_many(w, A, 3);
+	stop(w, A);
+	stop(w, B);
+	stop(w, C);
+	stop(w, NAMESRV);
+	coord_memory_wipe(w->cluster.coordinator);
+	lose_file(w, A, "config/mosaicRoster.json");
+	start(w, NAMESRV);
+	for (int i = 0; i < 2; i++) {
+		start(w, A);
+		await_set(w, 1);
+		assert_int_not_equal(ask(w, A, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, NULL,
+					 "{\"groupName\":\"G\"}"), RES_SUCCESS);
+		pass_ms(w, 1000);
+		stop(w, A);
+		if (i == 0)
+			lose_file(w, A, "epochFileCheckpoint");
+	}
+	start(w, A);
+	start(w, B);
+	start(w, C);
+	await_set(w, 3);
+	pass_ms(w, 1000);
+	assert_int_equal(count_messages(w, A), 3);
+	world_destroy(w);
+}
+
 static struct world *create_synced_pair(void)
 {
 	struct world *w = world_create_stopped((struct cluster_config){
@@ -290,6 +322,7 @@ int main(void)
 		cmocka_unit_test(slave_without_deletions_keeps_its_topics),
 		cmocka_unit_test(slave_without_ids_and_epochs_is_no_stranger),
 		cmocka_unit_test(replica_without_ids_founds_no_second_group),
+		cmocka_unit_test(provisional_master_without_epochs_copies_the_log_again),
 		cmocka_unit_test(sync_after_a_restart_publishes_no_unreplicated_message),
 		cmocka_unit_test(message_is_hidden_until_the_master_has_synced_it),
 		cmocka_unit_test(provisional_master_reports_no_missing_offset),

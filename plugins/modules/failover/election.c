@@ -257,6 +257,25 @@ const struct group_replica *election_write_back_awaits(const struct group_record
 	return NULL;
 }
 
+bool election_supersedes(const struct group_record *record, const struct group_record *found)
+{
+	const struct group_member *master = group_record_member(record, record->master);
+	return found->created_ms == record->created_ms && found->term <= record->term &&
+	       found->forced_term == record->forced_term &&
+	       (!master || membership_member(found, master->store));
+}
+
+void election_distrust_added_members(struct group_record *record, const struct group_record *found)
+{
+	for (uint32_t m = 0; m < record->n_in_sync; m++) {
+		struct group_member *member = &record->in_sync[m];
+		const struct group_member *known = membership_member(found, member->store);
+		if (member->id != record->master &&
+		    (!known || known->incarnation != member->incarnation))
+			member->incarnation = 0;
+	}
+}
+
 bool election_unlisted_allow_write_back(const struct group_record *record, bool is_confirmed,
 					const struct peer_view *unlisted, uint32_t n)
 {

@@ -76,6 +76,12 @@ static inline bool election_is_provisional(const struct group_record *record)
 const struct group_replica *election_write_back_awaits(const struct group_record *record,
 						       uint64_t own_store,
 						       const struct peer_view *peers);
+/* Returns true if the later `record` may replace the coordinator's outdated record `found`, even
+ * if other replicas know only `found` (rule F9). No later master may have been elected under
+ * `found`, and its members must include the master of `record`. */
+bool election_supersedes(const struct group_record *record, const struct group_record *found);
+/* Makes the slaves that `found` lacks unproven. Its master may have gone on without them. */
+void election_distrust_added_members(struct group_record *record, const struct group_record *found);
 /* Judges the write-back by the n running replicas that the record does not list (rule F13). A store
  * that was restored from a backup may predate them. Returns false if one of them may have a later
  * record. Also returns false if no other replica at all can vouch for the record, unless this

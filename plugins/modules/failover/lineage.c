@@ -9,7 +9,7 @@ void lineage_extend(struct group_record *record, uint32_t epoch)
 }
 
 /* An epoch below all that the record lists is assumed to be the group's own. */
-static bool is_foreign(const struct group_record *record, uint32_t epoch)
+bool lineage_is_foreign(const struct group_record *record, uint32_t epoch)
 {
 	uint32_t listed = record->epoch;
 	for (uint32_t i = 0; epoch < listed; i++) {
@@ -22,8 +22,8 @@ static bool is_foreign(const struct group_record *record, uint32_t epoch)
 
 int lineage_compare(const struct group_record *record, struct replica_tip a, struct replica_tip b)
 {
-	bool is_a_foreign = is_foreign(record, a.epoch);
-	if (is_a_foreign != is_foreign(record, b.epoch))
+	bool is_a_foreign = lineage_is_foreign(record, a.epoch);
+	if (is_a_foreign != lineage_is_foreign(record, b.epoch))
 		return is_a_foreign ? -1 : 1;
 	if (a.epoch != b.epoch)
 		return a.epoch > b.epoch ? 1 : -1;

@@ -10,6 +10,8 @@
 
 /* Makes `epoch` the record's epoch, and remembers the one before. */
 void lineage_extend(struct group_record *record, uint32_t epoch);
+/* Returns true if the record has never issued the epoch. */
+bool lineage_is_foreign(const struct group_record *record, uint32_t epoch);
 /* Returns a positive number if the log that ends at `a` ranks above the log that ends at `b`, a
  * negative number if it ranks below, and 0 if the two logs are equal. */
 int lineage_compare(const struct group_record *record, struct replica_tip a, struct replica_tip b);

@@ -1,6 +1,7 @@
 #include "failover/memory.h"
 #include "base/err.h"
 #include "failover/election.h"
+#include <stdio.h>
 
 static void write_memory(void *ctx, struct json_writer *w)
 {
@@ -9,6 +10,7 @@ static void write_memory(void *ctx, struct json_writer *w)
 		return;
 	jw_key(w, "failover");
 	jw_object(w);
+	jw_put_cstr(w, "home", m->home);
 	jw_put_bool(w, "isRolledBack", m->is_rolled_back);
 	jw_put_str(w, "record", buf_slice(&m->text));
 	jw_key(w, "stoppedAs");
@@ -33,6 +35,8 @@ static void read_memory(void *ctx, const json_t *roster)
 	struct group_record record;
 	if (text.len == 0 || group_record_decode(text, &record, &err) != 0)
 		return;
+	struct mosaic_slice home = json_get_str(saved, "home");
+	snprintf(m->home, sizeof(m->home), "%.*s", SLICE_ARG(home));
 	m->record = record;
 	m->store_id = (uint64_t)json_get_i64(saved, "storeId", 0);
 	m->is_rolled_back = json_get_bool(saved, "isRolledBack", false);
@@ -100,6 +104,14 @@ void failover_memory_save(struct failover_memory *m)
 void failover_memory_set_store_id(struct failover_memory *m, uint64_t id)
 {
 	m->store_id = id;
+	document_changed(m->roster->document);
+}
+
+void failover_memory_set_home(struct failover_memory *m, const char *address)
+{
+	if (strcmp(m->home, address) == 0)
+		return;
+	snprintf(m->home, sizeof(m->home), "%s", address);
 	document_changed(m->roster->document);
 }
 

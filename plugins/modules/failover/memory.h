@@ -22,6 +22,7 @@ struct failover_memory {
 	struct group_record record;
 	bool is_saved; /* the record is on disk */
 	uint64_t store_id; /* fixed from the first record on; 0 before */
+	char home[GROUP_RECORD_ADDRESS_BYTES]; /* where this store last held its entry; or empty */
 	bool is_rolled_back; /* the store lacks a state that the record ascribes to it (rule F13) */
 	struct clean_stop stop;
 	struct mosaic_req save; /* private from here */
@@ -46,6 +47,7 @@ bool failover_memory_take(struct failover_memory *m, const struct group_record *
 /* Saves the record, unless it is on disk or a save is in progress. */
 void failover_memory_save(struct failover_memory *m);
 void failover_memory_set_store_id(struct failover_memory *m, uint64_t id);
+void failover_memory_set_home(struct failover_memory *m, const char *address);
 /* Stores the proof of a clean stop. The broker saves it when it closes. */
 void failover_memory_set_stop(struct failover_memory *m, struct clean_stop stop);
 

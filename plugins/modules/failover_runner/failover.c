@@ -45,8 +45,7 @@ static void step(struct mosaic_timer *timer)
 	failover_memory_save(&f->memory);
 	watch_coordinator(n);
 	bool is_admitted = failover_is_admitted(n);
-	if (is_admitted)
-		failover_watch_missing(n);
+	failover_watch_missing(n, is_admitted);
 	failover_forget_removed(n);
 	failover_measure_writes(n);
 	if (failover_has_won(n))

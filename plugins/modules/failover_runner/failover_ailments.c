@@ -11,13 +11,18 @@ static bool is_routed(const struct broker_service *n)
 					      failover_recent_ns(n)) >= n_namesrv;
 }
 
+bool failover_disk_looks_full(const struct broker_service *n)
+{
+	const struct retention *disk = log_retention(n->log);
+	return disk->is_full ||
+	       (disk->disk_bytes > 0 && disk->used_bytes + LEAST_FREE_BYTES > disk->disk_bytes);
+}
+
 /* A slave also looks at the free space, because only a write would reveal that there is none. */
 static bool is_full(const struct broker_service *n, bool is_master)
 {
-	const struct retention *disk = log_retention(n->log);
-	return disk->is_full || log_is_out_of_space(n->log) ||
-	       (!is_master && disk->disk_bytes > 0 &&
-		disk->used_bytes + LEAST_FREE_BYTES > disk->disk_bytes);
+	return log_is_out_of_space(n->log) ||
+	       (is_master ? log_retention(n->log)->is_full : failover_disk_looks_full(n));
 }
 
 uint32_t failover_ailments(const struct broker_service *n)

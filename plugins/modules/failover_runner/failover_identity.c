@@ -41,6 +41,9 @@ void failover_adopt_ids(struct broker_service *n)
 		failover_memory_set_store_id(m, first_store_id(n));
 	if (m->record.group_id != 0)
 		roster_set_group_id(m->roster, m->record.group_id);
+	const struct group_replica *entry = group_record_store(&m->record, m->store_id);
+	if (entry && strcmp(entry->address, n->address) == 0)
+		failover_memory_set_home(m, entry->address);
 }
 
 /* A copy of the master's store may have claimed the entry while it could not reach the master.
@@ -171,8 +174,10 @@ void failover_open_admission(struct broker_service *n)
 {
 	struct failover_session *session = &n->config.session;
 	bool is_elsewhere = entry_elsewhere(n) != NULL;
+	/* The saved record of a displaced original has the copy's address too. */
 	if (!session->has_opened)
-		session->admission.has_moved = is_elsewhere;
+		session->admission.has_moved =
+			is_elsewhere && strcmp(failover_of(n)->memory.home, n->address) != 0;
 	registrar_withhold(n->broker->registrar,
 			   is_elsewhere || was_standalone(n) ||
 				   session->admission.refusal.kind != REFUSAL_NONE);

@@ -95,7 +95,8 @@ static bool is_replaced(const struct broker_service *n)
 }
 
 /* A disk that has taken this master's messages was not full because of the role, so the earlier
- * resignations do not count. Otherwise the replica could not replace a master that fills up. */
+ * resignations do not count. Otherwise the replica could not replace a master that fills up. A full
+ * disk that a slave can observe is not remembered at all, so it counts only while it lasts. */
 static void note_ailments(struct broker_service *n)
 {
 	struct health_history *history = &n->config.session.health;
@@ -103,6 +104,8 @@ static void note_ailments(struct broker_service *n)
 	bool has_served = log_gate(n->log)->ackable > n->broker->tables.changes->quiet_end;
 	if ((ailments & AILMENT_FULL) && has_served)
 		history->n_resignations = 0;
+	if (failover_disk_looks_full(n))
+		ailments &= ~(uint32_t)AILMENT_FULL;
 	health_history_add(history, ailments, failover_now(n));
 }
 

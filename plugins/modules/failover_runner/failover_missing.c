@@ -1,4 +1,5 @@
 /* Rule F9: creates the first group record, and restores a record that the coordinator has lost. */
+#include "base/err.h"
 #include "failover_runner/failover_priv.h"
 #include <inttypes.h>
 
@@ -63,7 +64,28 @@ static void report_wait(struct broker_service *n, const char *awaited, bool is_o
 			 awaited, n->broker->config.self.name);
 }
 
-void failover_watch_missing(struct broker_service *n)
+/* A replica that knows only the coordinator's outdated record cannot notice the loss, so it counts
+ * as confirming it. Adapts `next`, the record to write back, to that case. */
+static void excuse_unaware(struct mosaic_slice text, struct group_record *next,
+			   struct peer_view *views)
+{
+	struct mosaic_error err = ERR_INIT;
+	struct group_record found;
+	if (text.len == 0 || group_record_decode(text, &found, &err) != 0 ||
+	    !election_supersedes(next, &found))
+		return;
+	for (uint32_t i = 0; i < next->n_replicas; i++) {
+		struct replica_report *peer = &views[i].report;
+		if (views[i].state != PEER_ANSWERED || peer->misses_record ||
+		    peer->record.created_ms != found.created_ms ||
+		    peer->record.version != found.version)
+			continue;
+		peer->misses_record = true;
+		election_distrust_added_members(next, &found);
+	}
+}
+
+void failover_watch_missing(struct broker_service *n, bool may_restore)
 {
 	struct failover *f = failover_of(n);
 	struct peer_view views[GROUP_RECORD_MAX_REPLICAS];
@@ -73,14 +95,15 @@ void failover_watch_missing(struct broker_service *n)
 	else if (f->missing_ns == 0)
 		f->missing_ns = failover_now(n);
 	n->config.session.has_read_record |= f->missing_ns == 0 && failover_has_coordinator(n);
-	if (!failover_governs(n) || !failover_misses_record(n))
+	if (!may_restore || !failover_governs(n) || !failover_misses_record(n))
 		return;
+	struct group_record next = *failover_record(n);
 	failover_poll_all(n, FAILOVER_RELAXED_NS, views);
+	excuse_unaware(found, &next, views);
 	const struct group_replica *awaited =
 		election_write_back_awaits(failover_record(n), replication_store_number(n), views);
 	bool waits = !unlisted_allow_write_back(n) || awaited;
 	if (!waits && failover_may_swap(n)) {
-		struct group_record next = *failover_record(n);
 		struct replica_report self = failover_report(n);
 		election_prepare_write_back(&next, &self, views);
 		if (failover_is_log_due(n, &f->missing_logged_ns))

@@ -75,6 +75,8 @@ void failover_copy_back(struct broker_service *n, const char *address, uint32_t 
 
 /* Returns this replica's set of enum ailment. */
 uint32_t failover_ailments(const struct broker_service *n);
+/* Returns true if the disk's usage shows that it is full. A quota, for example, does not show. */
+bool failover_disk_looks_full(const struct broker_service *n);
 /* Samples the progress of the commit log. Call this in each step. */
 void failover_measure_writes(struct broker_service *n);
 
@@ -125,8 +127,9 @@ bool failover_has_lease(struct broker_service *n);
 
 /* ---- failover_missing.c: rule F9 ---- */
 
-/* Notes whether the coordinator lacks the record, and writes a remembered record back. */
-void failover_watch_missing(struct broker_service *n);
+/* Notes whether the coordinator lacks the record, and writes a remembered record back. A replica
+ * that is not admitted only confirms the loss, because the lost record may admit it. */
+void failover_watch_missing(struct broker_service *n, bool may_restore);
 /* Writes `next` over whatever the coordinator has, if it lacks the record. */
 void failover_replace_missing(struct broker_service *n, struct group_record *next);
 /* Creates the first record if this seed may lead by the manual rules. */

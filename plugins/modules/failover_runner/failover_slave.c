@@ -1,4 +1,5 @@
 /* A slave under a group record: enters itself, watches the master, follows it or stands. */
+#include "failover/lineage.h"
 #include "failover_runner/failover_priv.h"
 
 /* An elected master reopens before it serves, which can take longer than one timeout. */
@@ -46,6 +47,20 @@ static void begin_watch(struct broker_service *n)
 	replica_set_cuts(&r->replica, REPLICA_CUTS_INVISIBLE);
 }
 
+/* Returns true if the epoch file was lost. The master of a provisional record may since have begun
+ * a new file, with epochs that the group has never used. */
+static bool has_lost_epochs(const struct broker_service *n)
+{
+	const struct epochs *epochs = &n->replication.replica.file.epochs;
+	const struct group_record *record = failover_record(n);
+	/* An epoch above the record's may be that of a later master, if the record is outdated. */
+	for (uint32_t i = 0; i < epochs->n; i++)
+		if (epochs->list[i].number > record->epoch ||
+		    !lineage_is_foreign(record, epochs->list[i].number))
+			return false;
+	return true;
+}
+
 /* A wider permission lasts only until the slave copies again. The plugin reconnects by itself, and
  * might later find another broker at the master's address. */
 static void permit_truncation(struct broker_service *n, const struct replica_report *master)
@@ -56,7 +71,7 @@ static void permit_truncation(struct broker_service *n, const struct replica_rep
 	/* Without its epoch file, the slave cannot compare its log, and has to copy it again. */
 	bool was_replica =
 		r->roster.log_term > 0 || changes_queue_end(n->broker->tables.changes) > 0;
-	bool is_replaceable = r->replica.file.epochs.n == 0 && was_replica &&
+	bool is_replaceable = has_lost_epochs(n) && was_replica &&
 			      (master->history == LOG_HISTORY_INTACT ||
 			       master->tip.end >= log_revealed(n->log));
 	replica_set_cuts(&r->replica,
