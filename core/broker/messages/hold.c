@@ -35,7 +35,7 @@ struct held {
 	uint64_t deadline_ns;
 	struct mosaic_timer timer;
 	struct holds *holds;
-	struct kept_request *kept; /* follows `codes` in the same allocation */
+	struct kept_request *kept; /* in the same allocation, after `codes` and a copied *ctx */
 	void (*run)(void *ctx, const struct request *req, bool asks_again);
 	bool (*has_news)(void *ctx, struct queue *queue, struct selector *selector,
 			 int64_t *offset);
@@ -123,8 +123,6 @@ static void held_start_timeout(struct held *h, uint64_t timeout_ns)
 	struct holds *holds = h->holds;
 	struct list *shared = &holds->by_deadline;
 	h->deadline_ns = host_now_ns(holds->host) + timeout_ns;
-	h->timer.fire = held_timeout;
-	h->timer.data = h;
 	if (list_empty(shared)) {
 		holds->host->timer_start(holds->host, &holds->timer, timeout_ns);
 	} else if (LIST_ENTRY(shared->prev, struct held, by_deadline)->deadline_ns >
@@ -193,7 +191,8 @@ bool holds_add(struct holds *holds, const struct request *req, const struct hold
 	const struct subscription *sub = hold->line ? &(struct subscription){ 0 } : hold->sub;
 	uint32_t n_codes = sub->all ? 0 : sub->n_codes;
 	size_t size = sizeof(struct held) + n_codes * sizeof(int32_t);
-	size += -size % _Alignof(struct kept_request);
+	size_t ctx_at = size + -size % _Alignof(struct kept_request);
+	size = ctx_at + hold->ctx_bytes + -hold->ctx_bytes % _Alignof(struct kept_request);
 	size_t kept_bytes = request_kept_bytes(req);
 	uint32_t bytes = (uint32_t)(size + kept_bytes);
 	struct held *h = has_room(holds, req->ticket.peer, bytes) ? malloc(bytes) : NULL;
@@ -202,11 +201,16 @@ bool holds_add(struct holds *holds, const struct request *req, const struct hold
 		return false;
 	}
 	struct kept_request *kept = request_keep_in((uint8_t *)h + size, kept_bytes, req);
-	*h = (struct held){ .holds = holds, .bytes = bytes, .kept = kept };
+	h->timer = (struct mosaic_timer){ .fire = held_timeout, .data = h };
+	h->holds = holds;
+	h->bytes = bytes;
+	h->kept = kept;
+	h->asks_again = false;
 	kept->req.ticket.waits_for = WAITS_FOR_MESSAGES;
 	h->offset = hold->offset;
 	h->run = hold->run;
-	h->ctx = hold->ctx;
+	h->ctx = hold->ctx_bytes > 0 ? memcpy((uint8_t *)h + ctx_at, hold->ctx, hold->ctx_bytes)
+				     : hold->ctx;
 	h->has_news = hold->has_news;
 	h->queue = hold->queue;
 	h->selector = hold->has_news && sub->reads_messages ? selector_ref(sub->selector) : NULL;
@@ -215,8 +219,7 @@ bool holds_add(struct holds *holds, const struct request *req, const struct hold
 	h->n_codes = n_codes;
 	if (n_codes > 0)
 		memcpy(h->codes, sub->sorted_codes, n_codes * sizeof(h->codes[0]));
-	h->watch.revealed = held_revealed;
-	h->watch.gone = held_gone;
+	h->watch = (struct queue_watch){ .revealed = held_revealed, .gone = held_gone };
 	h->line = hold->line;
 	if (h->line) {
 		list_add_tail(&h->line->requests, &h->watch.link);

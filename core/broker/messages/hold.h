@@ -50,6 +50,7 @@ struct hold {
 	bool (*has_news)(void *ctx, struct queue *queue, struct selector *selector,
 			 int64_t *offset);
 	void *ctx;
+	size_t ctx_bytes; /* if not 0, the callbacks receive a copy of this many bytes of *ctx */
 };
 /* False: there is no room for it, the caller answers. */
 bool holds_add(struct holds *h, const struct request *req, const struct hold *hold);

@@ -2,7 +2,8 @@
  * One pull, read top to bottom:
  *
  *   pull_on_message   once for each request: ends a reset, and commits the offset that it carries
- *   pull_open         (pull_check.c)  fields of the header; group, topic, queue, subscription
+ *   pull_parse        (pull_check.c)  the fields of the header
+ *   pull_open         (pull_check.c)  group, topic, queue, subscription
  *   pull_run          the messages and their bytes (gather.c)
  *   pull_answer       (pull_answer.c) header, then the lent bytes
  *
@@ -25,6 +26,7 @@
 /* A read pends: the request is kept until pull_warmed. */
 static void pull_wait_warm(const struct pull *p, struct pull_work *w)
 {
+	w->args = p->args;
 	w->turn = p->turn;
 	if (w->turn.tries++ == 0)
 		w->turn.cold_offset = w->gather.next;
@@ -37,8 +39,9 @@ static void pull_wait_warm(const struct pull *p, struct pull_work *w)
 /* Nothing there, and the client wants to wait. */
 static bool pull_wants_hold(const struct pull *p, int32_t code)
 {
-	return code == RES_PULL_NOT_FOUND && !p->turn.was_held && (p->sys_flag & PULL_SUSPEND) &&
-	       p->suspend_ms > 0 && !p->pulls->is_stopping;
+	return code == RES_PULL_NOT_FOUND && !p->turn.was_held &&
+	       (p->args.sys_flag & PULL_SUSPEND) && p->args.suspend_ms > 0 &&
+	       !p->pulls->is_stopping;
 }
 
 static bool has_master(const struct pulls *pulls)
@@ -46,7 +49,13 @@ static bool has_master(const struct pulls *pulls)
 	return pulls->tables.self->is_slave && !pulls->tables.self->is_master_gone;
 }
 
-static void pull_held_again(void *pulls, const struct request *req, bool asks_again);
+/* The state of a held pull. It has no result of a check, because every check runs again. */
+struct held_pull {
+	struct pulls *pulls;
+	struct pull_args args;
+};
+
+static void pull_held_again(void *ctx, const struct request *req, bool asks_again);
 
 static void pull_look_warmed(struct gather *g, int32_t status)
 {
@@ -58,7 +67,7 @@ static void pull_look_warmed(struct gather *g, int32_t status)
 static bool pull_has_news(void *ctx, struct queue *queue, struct selector *selector,
 			  int64_t *offset)
 {
-	struct pulls *pulls = OBJECT_OF(ctx, pulls, PULLS_MAGIC);
+	struct pulls *pulls = ((struct held_pull *)ctx)->pulls;
 	struct pull_work *w = pull_work_take(pulls);
 	struct gather *g = &w->gather;
 	struct subscription sub = { 0 };
@@ -84,13 +93,15 @@ static bool pull_has_news(void *ctx, struct queue *queue, struct selector *selec
  * RocketMQ's clients wait for seconds. */
 static void pull_hold(const struct pull *p)
 {
+	struct held_pull held = { p->pulls, p->args };
 	struct hold hold = { .queue = p->queue,
-			     .offset = p->offset,
+			     .offset = p->args.offset,
 			     .sub = p->sub,
-			     .timeout_ms = p->suspend_ms,
+			     .timeout_ms = p->args.suspend_ms,
 			     .run = pull_held_again,
 			     .has_news = pull_has_news,
-			     .ctx = p->pulls };
+			     .ctx = &held,
+			     .ctx_bytes = sizeof(held) };
 	if (!holds_add(p->pulls->holds, p->req, &hold))
 		reply_remark(&p->req->ticket, RES_SYSTEM_BUSY,
 			     "the queue has no new message, and too many pulls are already "
@@ -113,9 +124,10 @@ static struct named_offset name_offset(const struct pull *p, int64_t offset,
 static void pull_end_reset(const struct pull *p)
 {
 	struct tables *t = &p->pulls->tables;
-	if (LIKELY(!offsets_follows_reset(t->offsets, p->topic, p->group, p->queue_id, p->offset)))
+	if (LIKELY(!offsets_have_resets(t->offsets)) ||
+	    !offsets_follows_reset(t->offsets, p->topic, p->group, p->queue_id, p->args.offset))
 		return;
-	struct named_offset c = name_offset(p, p->offset, FROM_PULL);
+	struct named_offset c = name_offset(p, p->args.offset, FROM_PULL);
 	earlier_life_trust(t, &c);
 	(void)offsets_take_reset(t->offsets, p->topic, p->group, p->queue_id);
 }
@@ -125,26 +137,27 @@ static void pull_end_reset(const struct pull *p)
 static void pull_commit(const struct pull *p)
 {
 	struct tables *t = &p->pulls->tables;
-	struct named_offset c = name_offset(p, p->commit_offset, FROM_COMMIT);
-	if ((p->sys_flag & PULL_COMMIT_OFFSET) &&
+	struct named_offset c = name_offset(p, p->args.commit_offset, FROM_COMMIT);
+	if ((p->args.sys_flag & PULL_COMMIT_OFFSET) &&
 	    !(t->self->is_slave && t->changes->has_failover) &&
 	    offsets_peek_reset(t->offsets, p->topic, p->group, p->queue_id) < 0 &&
 	    !earlier_life_commit(t, &c))
-		offsets_commit(t->offsets, p->topic, p->group, p->queue_id, p->commit_offset);
+		offsets_commit(t->offsets, p->topic, p->group, p->queue_id,
+			       p->args.commit_offset);
 }
 
 /* Whether the client knows an offset that the queue has lost. It is told where to begin again. */
 static bool pull_is_of_earlier_life(const struct pull *p, struct gather *g)
 {
 	bool is_consumer = p->req->header.code == REQ_LITE_PULL_MESSAGE ||
-			   (p->sys_flag & (PULL_LITE | PULL_COMMIT_OFFSET));
+			   (p->args.sys_flag & (PULL_LITE | PULL_COMMIT_OFFSET));
 	struct named_offset c =
-		name_offset(p, p->offset, is_consumer ? FROM_CONSUMING_PULL : FROM_PULL);
+		name_offset(p, p->args.offset, is_consumer ? FROM_CONSUMING_PULL : FROM_PULL);
 	int64_t begin = earlier_life_pull(&p->pulls->tables, &c);
 	if (LIKELY(begin < 0))
 		return false;
 	if (has_master(p->pulls)) {
-		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "OFFSET_UNVERIFIED", p->offset);
+		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "OFFSET_UNVERIFIED", p->args.offset);
 		return true;
 	}
 	peer_warn(p->req->ticket.peer, "offset_of_earlier_life",
@@ -152,20 +165,33 @@ static bool pull_is_of_earlier_life(const struct pull *p, struct gather *g)
 		  "consumer's offset is no longer valid, because the queue has lost messages. "
 		  "Possible causes are a power failure, a store restored from an older copy, or "
 		  "a recreated topic. The consumer resumes at offset 'begins_at'\"",
-		  p->topic_config->name, p->queue_id, SLICE_ARG(p->group), (long long)p->offset,
-		  (long long)p->queue->max_offset, (long long)begin);
+		  p->topic_config->name, p->queue_id, SLICE_ARG(p->group),
+		  (long long)p->args.offset, (long long)p->queue->max_offset, (long long)begin);
 	gather_nothing(g, RES_PULL_OFFSET_MOVED, "OFFSET_OVERFLOW_BADLY", begin);
 	return true;
 }
 
-static int pull_gather(const struct pull *p, struct gather *g)
+/* Returns true if a reset is pending for the pull. The result then reports it. */
+static bool pull_is_reset(const struct pull *p, struct gather *g)
 {
 	struct offsets *offsets = p->pulls->tables.offsets;
-	bool is_for_master = offsets_reset_is_for_master(offsets, p->topic, p->group, p->queue_id);
+	if (LIKELY(!offsets_have_resets(offsets)))
+		return false;
+	if (offsets_reset_is_for_master(offsets, p->topic, p->group, p->queue_id)) {
+		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "OFFSET_RESET", p->args.offset);
+		return true;
+	}
 	/* The consumer of a static topic may continue at another broker, and never pull here. */
 	int64_t reset = p->topic_config->mapping
 				? offsets_take_reset(offsets, p->topic, p->group, p->queue_id)
 				: offsets_tell_reset(offsets, p->topic, p->group, p->queue_id);
+	if (reset >= 0)
+		gather_nothing(g, RES_PULL_OFFSET_MOVED, "OFFSET_RESET", reset);
+	return reset >= 0;
+}
+
+static int pull_gather(const struct pull *p, struct gather *g)
+{
 	g->want = (struct gather_want){
 		.log = log_bytes(p->pulls->tables.log),
 		.memory_bytes = p->pulls->limits->memory_bytes,
@@ -175,21 +201,17 @@ static int pull_gather(const struct pull *p, struct gather *g)
 		.queue_id = p->queue_id,
 		.queue = p->queue,
 		.sub = p->sub,
-		.offset = p->offset,
-		.max_count = p->max_count,
-		.max_bytes = p->max_bytes,
+		.offset = p->args.offset,
+		.max_count = p->args.max_count,
+		.max_bytes = p->args.max_bytes,
 		.has_master = has_master(p->pulls),
 	};
 	g->warmed = pull_warmed;
-	if (is_for_master)
-		gather_nothing(g, RES_PULL_RETRY_IMMEDIATELY, "OFFSET_RESET", p->offset);
-	else if (reset >= 0)
-		gather_nothing(g, RES_PULL_OFFSET_MOVED, "OFFSET_RESET", reset);
-	else if (pull_is_of_earlier_life(p, g))
+	if (pull_is_reset(p, g) || pull_is_of_earlier_life(p, g))
 		return 0;
-	else if (identity_may_lack(p->pulls->tables.self) && p->offset > p->queue->max_offset)
+	if (identity_may_lack(p->pulls->tables.self) && p->args.offset > p->queue->max_offset)
 		/* Another replica may have it. */
-		gather_nothing(g, RES_PULL_NOT_FOUND, "OFFSET_OVERFLOW_BADLY", p->offset);
+		gather_nothing(g, RES_PULL_NOT_FOUND, "OFFSET_OVERFLOW_BADLY", p->args.offset);
 	else if (p->turn.asks_again)
 		gather_stay(g);
 	else
@@ -224,7 +246,7 @@ static void pull_run(const struct pull *p)
 	}
 	if (w->gather.next <= p->queue->max_offset) /* else the offset is still to be checked */
 		offsets_pulled(p->pulls->tables.offsets, p->topic, p->group, p->queue_id,
-			       w->gather.next);
+			       w->gather.next, &p->topic_config->pulled_hint);
 	if (!pull_wants_hold(p, w->gather.code)) {
 		pull_answer(p, w);
 		return;
@@ -233,9 +255,21 @@ static void pull_run(const struct pull *p)
 	pull_hold(p);
 }
 
-static void pull_again(struct pulls *pulls, const struct request *req, struct pull_turn turn)
+/* Sets the members of a pull that precede its arguments. Zeroing all would cost more. */
+static void pull_init(struct pull *p, struct pulls *pulls, const struct request *req,
+		      struct pull_turn turn)
 {
-	struct pull p = { .pulls = pulls, .req = req, .turn = turn };
+	p->pulls = pulls;
+	p->req = req;
+	p->turn = turn;
+}
+
+static void pull_again(struct pulls *pulls, const struct request *req, const struct pull_args *args,
+		       struct pull_turn turn)
+{
+	struct pull p;
+	pull_init(&p, pulls, req, turn);
+	p.args = *args;
 	if (pull_open(&p))
 		pull_run(&p);
 	pull_end(&p);
@@ -247,6 +281,7 @@ static void pull_warmed(struct gather *g, int32_t status)
 	struct pull_work *w = CONTAINER_OF(g, struct pull_work, gather);
 	struct pulls *pulls = w->pulls;
 	struct kept_request *kept = w->kept;
+	struct pull_args args = w->args;
 	struct pull_turn turn = w->turn;
 	bool is_archived = g->archive_status != 0;
 	stats_got_waited(pulls->tables.stats, w->began_ns);
@@ -257,20 +292,25 @@ static void pull_warmed(struct gather *g, int32_t status)
 			     "the requested messages were repeatedly evicted from the broker's "
 			     "cache before the broker could send them: try again");
 	else if (status == 0)
-		pull_again(pulls, &kept->req, turn);
+		pull_again(pulls, &kept->req, &args, turn);
 	else
 		pull_fail(pulls, &kept->req.ticket, status, is_archived);
 	kept_request_free(kept);
 }
 
-static void pull_held_again(void *pulls, const struct request *req, bool asks_again)
+static void pull_held_again(void *ctx, const struct request *req, bool asks_again)
 {
-	pull_again(pulls, req, (struct pull_turn){ .was_held = true, .asks_again = asks_again });
+	const struct held_pull *held = ctx;
+	pull_again(held->pulls, req, &held->args,
+		   (struct pull_turn){ .was_held = true, .asks_again = asks_again });
 }
 
 void pull_on_message(void *pulls, struct request *req)
 {
-	struct pull p = { .pulls = OBJECT_OF(pulls, pulls, PULLS_MAGIC), .req = req };
+	struct pull p;
+	pull_init(&p, OBJECT_OF(pulls, pulls, PULLS_MAGIC), req, (struct pull_turn){ 0 });
+	if (!pull_parse(req, &p.args))
+		return;
 	if (pull_open(&p)) {
 		pull_end_reset(&p);
 		pull_commit(&p);

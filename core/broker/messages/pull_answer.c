@@ -30,8 +30,8 @@ void pull_work_give_back(struct pull_work *w)
 /* Returns true if a slave leaves the consumer where it is, although that is not the queue's end. */
 static bool pull_needs_master(const struct pull *p, const struct gather *g)
 {
-	return p->pulls->tables.self->is_slave && g->next == p->offset &&
-	       (g->code != RES_PULL_NOT_FOUND || p->offset != p->queue->visible);
+	return p->pulls->tables.self->is_slave && g->next == p->args.offset &&
+	       (g->code != RES_PULL_NOT_FOUND || p->args.offset != p->queue->visible);
 }
 
 /* The broker of the group that the client asks next. */
@@ -108,7 +108,8 @@ void pull_answer(const struct pull *p, struct pull_work *w)
 		pull_work_give_back(w);
 		return;
 	}
-	stats_got(p->pulls->tables.stats, p->topic, p->group, g->n_records, g->n_bytes);
+	stats_got(p->pulls->tables.stats, p->topic, p->group, g->n_records, g->n_bytes,
+		  &p->topic_config->gets_hint);
 	ticket_delivers(&p->req->ticket, g->n_records, g->n_bytes);
 	if (g->n_records == 0 || g->n_bytes <= COPY_MAX)
 		pull_answer_copy(p, w);

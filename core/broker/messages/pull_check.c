@@ -1,6 +1,7 @@
 /* What a pull asks for and whether it may: fields of the header; broker, group, topic, queue,
  * subscription. */
 #include "base/err.h"
+#include "base/map_hint.h"
 #include "base/num.h"
 #include "messages/pull_priv.h"
 #include "messages/remarks.h"
@@ -21,6 +22,7 @@ enum forbidden_type {
 };
 
 #define NAME(text) { (const uint8_t *)(text), sizeof(text) - 1 }
+#define ARG(member) offsetof(struct pull_args, member)
 
 /* In the order in which they are checked: sysFlag precedes the fields that its bits require. */
 static const struct pull_field {
@@ -29,59 +31,70 @@ static const struct pull_field {
 	enum { PULL_STR, PULL_I32, PULL_I64 } type;
 	int32_t needed_by; /* bits of sysFlag */
 } pull_fields[] = {
-	{ NAME("consumerGroup"), offsetof(struct pull, group), PULL_STR, ALWAYS },
-	{ NAME("topic"), offsetof(struct pull, topic), PULL_STR, ALWAYS },
-	{ NAME("queueId"), offsetof(struct pull, queue_id), PULL_I32, ALWAYS },
-	{ NAME("queueOffset"), offsetof(struct pull, offset), PULL_I64, ALWAYS },
-	{ NAME("maxMsgNums"), offsetof(struct pull, max_count), PULL_I32, ALWAYS },
-	{ NAME("sysFlag"), offsetof(struct pull, sys_flag), PULL_I32, ALWAYS },
-	{ NAME("commitOffset"), offsetof(struct pull, commit_offset), PULL_I64,
-	  PULL_COMMIT_OFFSET },
-	{ NAME("suspendTimeoutMillis"), offsetof(struct pull, suspend_ms), PULL_I64, PULL_SUSPEND },
-	{ NAME("subVersion"), offsetof(struct pull, sub_version), PULL_I64, 0 },
-	{ NAME("maxMsgBytes"), offsetof(struct pull, max_bytes), PULL_I64, 0 },
-	{ NAME("subscription"), offsetof(struct pull, expression), PULL_STR, 0 },
-	{ NAME("expressionType"), offsetof(struct pull, type), PULL_STR, 0 },
+	{ NAME("consumerGroup"), ARG(group), PULL_STR, ALWAYS },
+	{ NAME("topic"), ARG(topic), PULL_STR, ALWAYS },
+	{ NAME("queueId"), ARG(queue_id), PULL_I32, ALWAYS },
+	{ NAME("queueOffset"), ARG(offset), PULL_I64, ALWAYS },
+	{ NAME("maxMsgNums"), ARG(max_count), PULL_I32, ALWAYS },
+	{ NAME("sysFlag"), ARG(sys_flag), PULL_I32, ALWAYS },
+	{ NAME("commitOffset"), ARG(commit_offset), PULL_I64, PULL_COMMIT_OFFSET },
+	{ NAME("suspendTimeoutMillis"), ARG(suspend_ms), PULL_I64, PULL_SUSPEND },
+	{ NAME("subVersion"), ARG(sub_version), PULL_I64, 0 },
+	{ NAME("maxMsgBytes"), ARG(max_bytes), PULL_I64, 0 },
+	{ NAME("subscription"), ARG(expression), PULL_STR, 0 },
+	{ NAME("expressionType"), ARG(type), PULL_STR, 0 },
 };
 
-/* Finds all values in one pass. Unrolling turns the names into constants of the comparisons. */
-static void find_values(const struct header *h, const struct mosaic_slice **values)
+_Static_assert(HEADER_MAX_FIELDS < UINT8_MAX, "a field's number fits in a byte");
+
+/* Finds all fields in one pass. Unrolling turns the names into constants of the comparisons. */
+static void find_fields(const struct header *h, uint8_t *numbers)
 {
-	for (const struct field *f = h->fields; f < h->fields + h->n_fields; f++) {
+	for (size_t n = 0, count = h->n_fields; n < count; n++) {
+		struct mosaic_slice key = h->fields[n].key;
 #pragma GCC unroll 16
 		for (size_t i = 0; i < ARRAY_LEN(pull_fields); i++)
-			if (slice_eq(pull_fields[i].name, f->key)) {
-				values[i] = &f->value;
+			if (slice_eq(pull_fields[i].name, key)) {
+				numbers[i] = (uint8_t)(n + 1);
 				break;
 			}
 	}
 }
 
-/* Returns false if the field is not a valid number, or is required and missing. */
-static inline bool set_field(struct pull *p, const struct pull_field *f,
-			     const struct mosaic_slice *value)
+static inline struct mosaic_slice field_value(const struct header *h, uint8_t number)
 {
-	void *at = (char *)p + f->offset;
-	if (!value || !value->ptr)
-		return f->needed_by != ALWAYS && !(p->sys_flag & f->needed_by);
+	return number > 0 ? h->fields[number - 1].value : slice(NULL, 0);
+}
+
+/* Returns false if the field is not a valid number, or is required and missing. */
+static inline bool set_field(struct pull_args *args, const struct pull_field *f,
+			     const struct header *h, uint8_t number)
+{
+	void *at = (char *)args + f->offset;
+	struct mosaic_slice value = field_value(h, number);
+	if (!value.ptr)
+		return f->needed_by != ALWAYS && !(args->sys_flag & f->needed_by);
 	if (f->type != PULL_STR)
-		return (f->type == PULL_I64 ? num_parse_i64(*value, at)
-					    : num_parse_i32(*value, at)) == 0;
-	*(struct mosaic_slice *)at = *value;
+		return (f->type == PULL_I64 ? num_parse_i64(value, at)
+					    : num_parse_i32(value, at)) == 0;
+	*(uint8_t *)at = number;
 	return true;
 }
 
-static const char *pull_parse(struct pull *p, const struct header *h)
+bool pull_parse(const struct request *req, struct pull_args *args)
 {
-	const struct mosaic_slice *values[ARRAY_LEN(pull_fields)] = { 0 };
-	find_values(h, values);
+	uint8_t numbers[ARRAY_LEN(pull_fields)] = { 0 };
+	*args = (struct pull_args){ 0 };
+	find_fields(&req->header, numbers);
 #pragma GCC unroll 16
 	for (size_t i = 0; i < ARRAY_LEN(pull_fields); i++)
-		if (!set_field(p, &pull_fields[i], values[i]))
-			return (const char *)pull_fields[i].name.ptr;
-	if (p->max_bytes <= 0)
-		p->max_bytes = INT32_MAX;
-	return NULL;
+		if (!set_field(args, &pull_fields[i], &req->header, numbers[i])) {
+			reply_missing(&req->ticket, (const char *)pull_fields[i].name.ptr);
+			return false;
+		}
+	if (args->max_bytes <= 0)
+		args->max_bytes = INT32_MAX;
+	return true;
 }
 
 static bool PRINTF_LIKE(3, 4)
@@ -107,10 +120,14 @@ static bool PRINTF_LIKE(3, 4)
 
 static bool pull_check_header_sub(struct pull *p)
 {
+	const struct header *h = &p->req->header;
 	p->sub = &p->own_sub;
-	p->has_own_sub = subscription_of_request(&p->own_sub, p->pulls->tables.filters,
-						 &p->req->ticket, p->topic, p->expression, p->type);
-	return p->has_own_sub;
+	if (!subscription_of_request(&p->own_sub, p->pulls->tables.filters, &p->req->ticket,
+				     p->topic, field_value(h, p->args.expression),
+				     field_value(h, p->args.type)))
+		return false;
+	p->has_own_sub = p->own_sub.topic != NULL; /* "*" allocates nothing */
+	return true;
 }
 
 static bool pull_check_group_sub(struct pull *p)
@@ -137,7 +154,7 @@ static bool pull_check_group_sub(struct pull *p)
 			     "the consumer's subscription not exist" FAQ_SUFFIX);
 		return false;
 	}
-	if (p->sub->version < p->sub_version) {
+	if (p->sub->version < p->args.sub_version) {
 		reply_remark(to, RES_SUBSCRIPTION_NOT_LATEST,
 			     "the consumer's subscription not latest");
 		return false;
@@ -157,7 +174,9 @@ static bool pull_check(struct pull *p)
 		return pull_forbid(p, FORBIDDEN_BROKER,
 				   "the broker[%s] pulling message is forbidden",
 				   t->self->address);
-	p->group_config = groups_find_or_add(t->groups, p->group);
+	p->group_config = map_get_hinted(&t->groups->table, p->group, &p->pulls->group_hint);
+	if (!p->group_config)
+		p->group_config = groups_find_or_add(t->groups, p->group);
 	if (!p->group_config && map_count(&t->groups->table) >= t->limits->max_groups) {
 		reply_remark(
 			to, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
@@ -175,7 +194,9 @@ static bool pull_check(struct pull *p)
 	if (!p->group_config->consume_enable)
 		return pull_forbid(p, FORBIDDEN_GROUP,
 				   "subscription group no permission, %.*s", SLICE_ARG(p->group));
-	p->topic_config = topics_find_to_read(t->topics, p->topic);
+	p->topic_config = map_get_hinted(&t->topics->table, p->topic, &p->args.topic_hint);
+	if (!p->topic_config)
+		p->topic_config = topics_find_to_read(t->topics, p->topic);
 	if (!p->topic_config) {
 		reply_remark(to, RES_TOPIC_NOT_EXIST,
 			     "topic[%.*s] not exist, apply first please! " FAQ_SUFFIX,
@@ -196,16 +217,16 @@ static bool pull_check(struct pull *p)
 			     to->peer->address.text);
 		return false;
 	}
-	return p->sys_flag & PULL_SUBSCRIPTION ? pull_check_header_sub(p) : pull_check_group_sub(p);
+	return p->args.sys_flag & PULL_SUBSCRIPTION ? pull_check_header_sub(p)
+						    : pull_check_group_sub(p);
 }
 
 bool pull_open(struct pull *p)
 {
-	const char *missing = pull_parse(p, &p->req->header);
-	if (missing) {
-		reply_missing(&p->req->ticket, missing);
-		return false;
-	}
+	p->group = field_value(&p->req->header, p->args.group);
+	p->topic = field_value(&p->req->header, p->args.topic);
+	p->queue_id = p->args.queue_id;
+	p->has_own_sub = false;
 	if (!pull_check(p))
 		return false;
 	p->queue = topic_queue(p->pulls->tables.log, p->topic_config, p->queue_id);

@@ -14,19 +14,29 @@ struct pull_turn {
 	int64_t cold_offset; /* how far it had come when it first did */
 };
 
+/* The parsed header of a pull. A waiting pull keeps it, and is not parsed again. */
+struct pull_args {
+	int64_t offset, commit_offset, suspend_ms, sub_version, max_bytes;
+	int32_t queue_id, max_count, sys_flag;
+	/* Texts, as 1 + the index of their field, which a copy of the request keeps. 0: absent. */
+	uint8_t group, topic, expression, type;
+	uint32_t topic_hint; /* base/map_hint.h */
+};
+
+/* The caller of pull_open() sets the first four members. */
 struct pull {
 	struct pulls *pulls;
 	const struct request *req;
-	struct mosaic_slice group, topic, expression, type;
-	int32_t queue_id, max_count, sys_flag;
-	int64_t offset, commit_offset, suspend_ms, sub_version, max_bytes;
+	struct pull_turn turn;
+	struct pull_args args;
+	struct mosaic_slice group, topic;
+	int32_t queue_id; /* the physical queue, if the topic is static */
 	const struct group *group_config;
 	struct topic *topic_config;
 	const struct subscription *sub;
 	struct subscription own_sub; /* parsed from the header */
 	bool has_own_sub;
 	struct queue *queue;
-	struct pull_turn turn;
 };
 
 /*
@@ -37,6 +47,7 @@ struct pull_work {
 	struct pull_work *next_free;
 	struct pulls *pulls;
 	struct kept_request *kept; /* waits for cold bytes */
+	struct pull_args args;
 	struct pull_turn turn;
 	uint64_t began_ns; /* to wait for cold bytes */
 	struct gather gather;
@@ -52,12 +63,16 @@ struct pulls {
 	const struct message_limits *limits;
 	struct holds *holds;
 	struct pull_work *free_works;
+	uint32_t group_hint; /* base/map_hint.h: the group of the last pull */
 	bool is_stopping;
 };
 
 /* ---- pull_check.c ---- */
 
-/* Everything but the messages. False: it was answered. pull_end follows in any case. */
+/* Returns false after responding that a field is missing or invalid. */
+bool pull_parse(const struct request *req, struct pull_args *args);
+/* Looks up and checks everything but the messages. Returns false if it has responded. The caller
+ * calls pull_end() in either case. */
 bool pull_open(struct pull *p);
 void pull_end(struct pull *p);
 

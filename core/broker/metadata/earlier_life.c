@@ -8,6 +8,7 @@
 
 /* A consumer pulls a moment after it has asked for its offset, so few entries suffice. */
 #define TOLD_MOST 4096
+#define LONG_AGO_NS 1 /* as queue_life.until_ns: no consumer knows of another life */
 #define HEARTBEATS_NS (60 * SECOND_NS) /* two periods of RocketMQ's clients */
 
 /* The latest offsets that were responses to requests other than pulls. */
@@ -100,16 +101,18 @@ void earlier_life_lead(struct tables *t)
 static bool may_be_asked(const struct tables *t, const struct queue *q, struct queue_life *life)
 {
 	uint64_t now = host_now_ns(t->host);
-	if (UNLIKELY(life->until_ns == 0)) {
+	if (life->until_ns == 0) {
 		bool may_be_new = life->opened_end == 0 &&
 				  deleted_topic_begin(t->deleted, queue_topic(q)) > 0;
 		bool may_have_lost =
 			life->opened_end > 0 || history_of(t) == LOG_HISTORY_MAY_BE_SHORTER;
 		life->until_ns = may_be_new      ? now + VALID_ENDS_NS
 				 : may_have_lost ? t->offsets->opened_ns + VALID_ENDS_NS
-						 : 1;
+						 : LONG_AGO_NS;
 	}
-	return now < life->until_ns;
+	if (now >= life->until_ns)
+		life->until_ns = LONG_AGO_NS;
+	return life->until_ns != LONG_AGO_NS;
 }
 
 /* ---- offsets that clients were told ---- */
@@ -282,7 +285,15 @@ static int64_t judge_by_valid_end(const struct tables *t, const struct named_off
 
 /* ---- requests ---- */
 
-int64_t earlier_life_pull(struct tables *t, const struct named_offset *c)
+/* Returns true in the usual state of a queue, in which both judgements trust every offset. */
+static inline bool is_settled(const struct tables *t, const struct named_offset *c)
+{
+	uint32_t id = (uint32_t)c->queue->queue_id;
+	return id < c->topic->n_lives && c->topic->lives[id].until_ns == LONG_AGO_NS &&
+	       map_count(&t->offsets->valid_ends) == 0;
+}
+
+static __attribute__((noinline)) int64_t judge_pull(struct tables *t, const struct named_offset *c)
 {
 	const struct identity *self = t->self;
 	const struct queue *q = c->queue;
@@ -302,8 +313,15 @@ int64_t earlier_life_pull(struct tables *t, const struct named_offset *c)
 	return begin;
 }
 
+int64_t earlier_life_pull(struct tables *t, const struct named_offset *c)
+{
+	return LIKELY(is_settled(t, c)) ? -1 : judge_pull(t, c);
+}
+
 bool earlier_life_commit(struct tables *t, const struct named_offset *c)
 {
+	if (LIKELY(is_settled(t, c)))
+		return false;
 	int64_t begin = judge_by_valid_end(t, c);
 	bool is_unknown = begin >= 0 && !is_consumer(t, c);
 	if (begin < 0 && !identity_may_lack(t->self))

@@ -2,6 +2,7 @@
  * Consumer offsets. The key "topic@group" is built on the stack; a commit to a pair that has been
  * seen before touches the hash map once and allocates nothing.
  */
+#include "base/map_hint.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "metadata/offsets_priv.h"
@@ -105,9 +106,13 @@ void offsets_mark_used(struct offsets *o, struct mosaic_slice topic, struct mosa
 }
 
 void offsets_pulled(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
-		    int32_t queue_id, int64_t next)
+		    int32_t queue_id, int64_t next, uint32_t *hint)
 {
-	set_offset(&o->pull_table, topic, group, queue_id, next);
+	struct offset_table *t = map_get_pair(&o->pull_table, topic, group, hint);
+	if (LIKELY(t && (uint32_t)queue_id < t->n))
+		t->offsets[queue_id] = next;
+	else
+		set_offset(&o->pull_table, topic, group, queue_id, next);
 }
 
 int64_t offsets_get_pulled(const struct offsets *o, struct mosaic_slice topic,

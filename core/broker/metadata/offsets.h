@@ -75,13 +75,19 @@ void offsets_commit(struct offsets *o, struct mosaic_slice topic, struct mosaic_
 		    int32_t queue_id, int64_t offset);
 /* Sets used_at of the pair, if it has offsets. */
 void offsets_mark_used(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group);
+/* Records the offset that a pull has reached. `hint`: see base/map_hint.h. */
 void offsets_pulled(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
-		    int32_t queue_id, int64_t next);
+		    int32_t queue_id, int64_t next, uint32_t *hint);
 int64_t offsets_get_pulled(const struct offsets *o, struct mosaic_slice topic,
 			   struct mosaic_slice group, int32_t queue_id);
 /* Sets the offset, and makes the reset pending: commits are ignored until it has ended. */
 void offsets_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 		   int32_t queue_id, int64_t offset);
+/* Returns true if a reset is pending for any queue. */
+static inline bool offsets_have_resets(const struct offsets *o)
+{
+	return map_count(&o->reset_table) > 0;
+}
 /* Returns the offset of a pending reset that a pull response must report, or -1. The reset stays
  * pending, because the response may be lost or its request abandoned. */
 int64_t offsets_tell_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,

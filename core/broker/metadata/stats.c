@@ -1,4 +1,5 @@
 #include "metadata/stats.h"
+#include "base/map_hint.h"
 #include "base/mem.h"
 #include <stdlib.h>
 
@@ -132,7 +133,7 @@ static struct mosaic_slice make_key(uint8_t room[KEY_MAX], struct mosaic_slice t
 }
 
 void stats_got(struct broker_stats *s, struct mosaic_slice topic, struct mosaic_slice group,
-	       uint32_t n, uint64_t bytes)
+	       uint32_t n, uint64_t bytes, uint32_t *hint)
 {
 	uint8_t room[KEY_MAX];
 	if (n == 0) {
@@ -142,9 +143,12 @@ void stats_got(struct broker_stats *s, struct mosaic_slice topic, struct mosaic_
 	s->now.gets_found++;
 	s->now.got_messages += n;
 	s->now.got_bytes += bytes;
-	struct mosaic_slice key = make_key(room, topic, group);
-	if (key.len > 0)
-		count_item(item_of(&s->gets, key), n, bytes);
+	struct stats_item *item = map_get_pair(&s->gets, topic, group, hint);
+	if (UNLIKELY(!item)) {
+		struct mosaic_slice key = make_key(room, topic, group);
+		item = key.len > 0 ? item_of(&s->gets, key) : NULL;
+	}
+	count_item(item, n, bytes);
 }
 
 void stats_sent_back(struct broker_stats *s, struct mosaic_slice topic, struct mosaic_slice group)

@@ -80,9 +80,9 @@ void stats_put_waited(struct broker_stats *s, uint64_t began_ns, uint64_t upto);
 void stats_got_waited(struct broker_stats *s, uint64_t began_ns);
 /* A consumer has sent back a message of a topic. */
 void stats_sent_back(struct broker_stats *s, struct mosaic_slice topic, struct mosaic_slice group);
-/* A pull was answered with n messages; 0 counts as a miss. */
+/* A pull was answered with n messages; 0 counts as a miss. `hint`: see base/map_hint.h. */
 void stats_got(struct broker_stats *s, struct mosaic_slice topic, struct mosaic_slice group,
-	       uint32_t n, uint64_t bytes);
+	       uint32_t n, uint64_t bytes, uint32_t *hint);
 
 /* Brings all_puts and all_gets up to date: they are made from the totals. */
 void stats_refresh(struct broker_stats *s);

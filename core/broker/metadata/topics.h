@@ -53,6 +53,9 @@ struct topic {
 	uint32_t checksum;     /* of its change body (snapshot.h); 0: not computed */
 	uint64_t changed_at;   /* topics.n_changes at its last change: what NameServers need */
 	struct stats_item *puts; /* stats.c: NULL before the first send */
+	/* base/map_hint.h: the entries of the group that has pulled last, in offsets.pull_table and
+	 * in broker_stats.gets */
+	uint32_t pulled_hint, gets_hint;
 	uint64_t n_picked;       /* messages that the broker has chosen a queue for */
 };
 

@@ -51,6 +51,22 @@ static struct meter_cell *cell_of(struct request_meter *m, struct meter_key key)
 	return cell;
 }
 
+static bool has_key(const struct meter_cell *cell, struct meter_key key)
+{
+	return cell && cell->key.request == key.request && cell->key.response == key.response &&
+	       cell->key.is_long_polling == key.is_long_polling;
+}
+
+/* Responses to sends and pulls alternate, so remembering only the last cell is not enough. */
+static struct meter_cell *recent_cell(struct request_meter *m, struct meter_key key)
+{
+	uint32_t sum = (uint32_t)key.request + (uint32_t)key.response + !!key.is_long_polling;
+	struct meter_cell **slot = &m->recent[sum % ARRAY_LEN(m->recent)];
+	if (!has_key(*slot, key))
+		*slot = cell_of(m, key);
+	return *slot;
+}
+
 void meter_free(struct request_meter *m)
 {
 	struct map_entry *e;
@@ -174,9 +190,8 @@ void meter_response(struct request_meter *m, const struct ticket *to, int32_t co
 {
 	struct meter_key key = { to->code, code, to->waits_for == WAITS_FOR_MESSAGES };
 	struct meter_cell *cell = m->last;
-	if (UNLIKELY(!cell || cell->key.request != key.request || cell->key.response != code ||
-		     cell->key.is_long_polling != key.is_long_polling))
-		m->last = cell = cell_of(m, key);
+	if (UNLIKELY(!has_key(cell, key)))
+		m->last = cell = recent_cell(m, key);
 	if (cell && !is_ticket_of(m->current, to)) {
 		time_deferred(m, to, cell);
 	} else if (cell && cell->n_in_burst++ == 0) {

@@ -48,6 +48,7 @@ struct request_meter {
 
 	struct map cells;        /* struct meter_key -> struct meter_cell */
 	struct meter_cell *last; /* the most recently used cell */
+	struct meter_cell *recent[8]; /* a direct-mapped cache of `cells` */
 	const struct request *current; /* the request that is being handled, or NULL */
 	const struct request *resumed; /* the kept request that is being handled again, or NULL */
 	bool is_in_burst;

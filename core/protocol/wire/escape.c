@@ -94,34 +94,9 @@ static __attribute__((noinline)) uint8_t *put_escaped(uint8_t *out, struct mosai
 	return out;
 }
 
-/* Copies the `width` bytes at index `a` and those at index `b`. Returns true if all are plain. */
-static inline bool copy_two(uint8_t *out, const uint8_t *p, size_t a, size_t b, size_t width)
+__attribute__((nonnull)) uint8_t *escape_put(uint8_t *out, struct mosaic_slice text)
 {
-	uint64_t first = SCAN_ONES * ' ', second = SCAN_ONES * ' ';
-	memcpy(&first, p + a, width);
-	memcpy(&second, p + b, width);
-	memcpy(out + a, &first, width);
-	memcpy(out + b, &second, width);
-	return scan_are_plain(first, second);
-}
-
-/* Copies text that needs no escapes, or returns false. Overlapping pieces avoid a byte loop. */
-static inline bool copy_plain(uint8_t *out, const uint8_t *p, size_t len)
-{
-	if (len < 4)
-		return false;
-	if (len < 8)
-		return copy_two(out, p, 0, len - 4, 4);
-	size_t at = 0;
-	for (; len - at > 16; at += 16)
-		if (!copy_two(out, p, at, at + 8, 8))
-			return false;
-	return copy_two(out, p, len >= 16 ? len - 16 : 0, len - 8, 8);
-}
-
-uint8_t *escape_put(uint8_t *out, struct mosaic_slice text)
-{
-	if (LIKELY(copy_plain(out, text.ptr, text.len)))
+	if (LIKELY(scan_copy_plain(out, text.ptr, text.len)))
 		return out + text.len;
 	return put_escaped(out, text);
 }

@@ -126,13 +126,7 @@ void header_put(struct header_writer *w, const char *name, struct mosaic_slice v
 
 bool header_is_plain(struct mosaic_slice text)
 {
-	if (text.len < 16)
-		return false;
-	const uint8_t *last = text.ptr + text.len - 16;
-	for (const uint8_t *p = text.ptr; p < last; p += 16)
-		if (!scan_are_plain(scan_word(p), scan_word(p + 8)))
-			return false;
-	return scan_are_plain(scan_word(last), scan_word(last + 8));
+	return scan_copy_plain(NULL, text.ptr, text.len);
 }
 
 void header_put_all(struct header_writer *w, const struct header *h)

@@ -101,4 +101,32 @@ static inline bool scan_are_plain(uint64_t first, uint64_t second)
 #endif
 }
 
+/* Does the work of scan_copy_plain() for the `width` bytes at index `a` and those at index `b`. */
+static inline bool scan_copy_two(uint8_t *out, const uint8_t *p, size_t a, size_t b, size_t width)
+{
+	uint64_t first = SCAN_ONES * ' ', second = SCAN_ONES * ' ';
+	memcpy(&first, p + a, width);
+	memcpy(&second, p + b, width);
+	if (out) {
+		memcpy(out + a, &first, width);
+		memcpy(out + b, &second, width);
+	}
+	return scan_are_plain(first, second);
+}
+
+/* Returns true if the text has at least 4 bytes and needs no escapes. The text is then copied to
+ * `out`, unless that is NULL. Overlapping pieces avoid a byte loop. */
+static inline bool scan_copy_plain(uint8_t *out, const uint8_t *p, size_t len)
+{
+	if (len < 4)
+		return false;
+	if (len < 8)
+		return scan_copy_two(out, p, 0, len - 4, 4);
+	size_t at = 0;
+	for (; len - at > 16; at += 16)
+		if (!scan_copy_two(out, p, at, at + 8, 8))
+			return false;
+	return scan_copy_two(out, p, len >= 16 ? len - 16 : 0, len - 8, 8);
+}
+
 #endif

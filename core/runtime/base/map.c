@@ -1,5 +1,6 @@
 #include "base/map.h"
 #include "base/compiler.h"
+#include "base/map_hint.h"
 #include "base/mem.h"
 #include "base/short.h"
 #include <stdlib.h>
@@ -109,6 +110,57 @@ void *map_get(const struct map *m, struct mosaic_slice key)
 {
 	struct map_entry *e = find(m, key, hash_key(m, key));
 	return e ? e->value : NULL;
+}
+
+static __attribute__((noinline)) void *get_and_hint(const struct map *m, struct mosaic_slice key,
+						    uint32_t *hint)
+{
+	struct map_entry *e = find(m, key, hash_key(m, key));
+	if (!e)
+		return NULL;
+	*hint = (uint32_t)(e - m->entries);
+	return e->value;
+}
+
+/* Returns the entry at a position if it is in use and its key has this length, otherwise NULL. */
+static inline const struct map_entry *candidate(const struct map *m, uint32_t position, size_t len)
+{
+	if (position >= m->n_entries)
+		return NULL;
+	const struct map_entry *e = &m->entries[position];
+	return e->key.len == len && e->value ? e : NULL;
+}
+
+void *map_get_hinted(const struct map *m, struct mosaic_slice key, uint32_t *hint)
+{
+	const struct map_entry *e = candidate(m, *hint, key.len);
+	if (e && short_equal(e->key.ptr, key.ptr, key.len))
+		return e->value;
+	return get_and_hint(m, key, hint);
+}
+
+static __attribute__((noinline)) void *join_and_get(const struct map *m, struct mosaic_slice first,
+						    struct mosaic_slice second, uint32_t *hint)
+{
+	uint8_t key[MAP_PAIR_MAX];
+	uint8_t *end = short_move(key, first.ptr, first.len);
+	*end = '@';
+	end = short_move(end + 1, second.ptr, second.len);
+	return get_and_hint(m, slice(key, (size_t)(end - key)), hint);
+}
+
+void *map_get_pair(const struct map *m, struct mosaic_slice first, struct mosaic_slice second,
+		   uint32_t *hint)
+{
+	size_t len = first.len + 1 + second.len;
+	if (len > MAP_PAIR_MAX)
+		return NULL;
+	const struct map_entry *e = candidate(m, *hint, len);
+	if (e && e->key.ptr[first.len] == '@' &&
+	    short_equal(e->key.ptr + first.len + 1, second.ptr, second.len) &&
+	    short_equal(e->key.ptr, first.ptr, first.len))
+		return e->value;
+	return join_and_get(m, first, second, hint);
 }
 
 void *map_put(struct map *m, struct mosaic_slice key, void *value)

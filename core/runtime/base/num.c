@@ -18,7 +18,7 @@ static inline bool parse_eight(const uint8_t *p, uint64_t *out)
 	return true;
 }
 
-int num_parse_digits(struct mosaic_slice text, int64_t *out)
+static __attribute__((noinline)) int parse_signed(struct mosaic_slice text, int64_t *out)
 {
 	if (text.len == 0)
 		return MOSAIC_E_INVAL;
@@ -30,8 +30,6 @@ int num_parse_digits(struct mosaic_slice text, int64_t *out)
 		negative = *p++ == '-';
 	if (p == end)
 		return MOSAIC_E_INVAL;
-	if (end - p >= 8 && parse_eight(p, &value))
-		p += 8;
 	for (; p != end; p++) {
 		unsigned digit = (unsigned)*p - '0';
 		if (digit > 9 || value > INT64_MAX / 10)
@@ -41,6 +39,24 @@ int num_parse_digits(struct mosaic_slice text, int64_t *out)
 	if (value > (uint64_t)INT64_MAX + negative)
 		return MOSAIC_E_INVAL;
 	*out = (int64_t)(negative ? 0 - value : value);
+	return 0;
+}
+
+int num_parse_digits(struct mosaic_slice text, int64_t *out)
+{
+	uint64_t value = 0;
+	if (text.len == 0 || text.len > 18) /* 18 digits cannot overflow */
+		return parse_signed(text, out);
+	const uint8_t *p = text.ptr, *end = p + text.len;
+	if (text.len > 8 && parse_eight(p, &value))
+		p += 8;
+	do {
+		uint64_t digit = (uint64_t)*p - '0';
+		if (digit > 9)
+			return parse_signed(text, out);
+		value = value * 10 + digit;
+	} while (++p != end);
+	*out = (int64_t)value;
 	return 0;
 }
 

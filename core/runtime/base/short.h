@@ -56,7 +56,8 @@ static inline bool short_ends_equal(const uint8_t *a, const uint8_t *b, size_t l
 	return memcmp(a, b, width) == 0 && memcmp(a + len - width, b + len - width, width) == 0;
 }
 
-static inline bool short_equal(const uint8_t *a, const uint8_t *b, size_t len)
+__attribute__((always_inline)) static inline bool short_equal(const uint8_t *a, const uint8_t *b,
+							      size_t len)
 {
 	if (len < 4)
 		return short_word(a, len) == short_word(b, len);

@@ -105,7 +105,8 @@ void lite_answer(struct lite_pop *pop)
 	pop->records = (struct buf)BUF_INIT;
 	a->charge = outbox_charge(pops_outbox(p->pops), to->peer, a->records.len);
 	p->stats.popped += pop->n_messages;
-	stats_got(p->tables.stats, g->parent, g->name, pop->n_messages, a->records.len);
+	stats_got(p->tables.stats, g->parent, g->name, pop->n_messages, a->records.len,
+		  &(uint32_t){ 0 });
 	ticket_delivers(to, pop->n_messages, a->records.len);
 	add_leases(pop);
 	remember(pop);

@@ -171,7 +171,7 @@ static int give_up(struct journal *j, int error)
 	return rc;
 }
 
-int journal_write(struct journal *j)
+static __attribute__((noinline)) int write_and_settle(struct journal *j)
 {
 	int rc = 0;
 	while (rc == 0 && !list_empty(&j->pages))
@@ -183,6 +183,12 @@ int journal_write(struct journal *j)
 	else
 		rc = give_up(j, rc);
 	return rc;
+}
+
+int journal_write(struct journal *j)
+{
+	/* This runs after every burst, also on a broker without pop consumers. */
+	return list_empty(&j->pages) && list_empty(&j->owed) ? 0 : write_and_settle(j);
 }
 
 void journal_flush(struct journal *j)

@@ -319,7 +319,8 @@ static void wake_lines(struct polls *p)
 
 void polls_run(struct polls *p)
 {
-	wake_lines(p);
+	if (!list_empty(&p->awake_sources))
+		wake_lines(p);
 	if (list_empty(&p->awake_lines))
 		return;
 	uint64_t until_ns = host_now_ns(p->tables->host) + TURN_NS;

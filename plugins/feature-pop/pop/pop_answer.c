@@ -241,7 +241,8 @@ static void lease_picks(const struct pop *p)
 		journal_add(&p->pops->journal, &e);
 	}
 	p->pops->stats.popped += p->n_picks;
-	stats_got(p->pops->tables.stats, p->key.topic, p->key.group, p->n_picks, p->records.len);
+	stats_got(p->pops->tables.stats, p->key.topic, p->key.group, p->n_picks, p->records.len,
+		  &(uint32_t){ 0 });
 	ticket_delivers(&p->req->ticket, p->n_picks, p->records.len);
 }
 

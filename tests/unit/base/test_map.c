@@ -1,4 +1,5 @@
-#include "base/map.h"
+#include "base/map_hint.h"
+#include "base/compiler.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <setjmp.h>
@@ -142,6 +143,44 @@ static void keys_made_to_collide_are_spread(void **state)
 	map_free(&m);
 }
 
+/* Looks up "first@second" in both ways with every hint, including those beyond the entries. */
+static void expect_with_any_hint(const struct map *m, const char *first, const char *second)
+{
+	char joined[64];
+	snprintf(joined, sizeof(joined), "%s@%s", first, second);
+	void *expected = map_get(m, slice_str(joined));
+	for (uint32_t guess = 0; guess < m->n_entries + 2; guess++) {
+		uint32_t hint = guess, pair_hint = guess;
+		assert_ptr_equal(map_get_hinted(m, slice_str(joined), &hint), expected);
+		assert_ptr_equal(map_get_pair(m, slice_str(first), slice_str(second), &pair_hint),
+				 expected);
+		assert_int_equal(pair_hint, hint);
+		if (expected)
+			assert_ptr_equal(m->entries[hint].value, expected);
+	}
+}
+
+static void a_hint_never_changes_the_result(void **state)
+{
+	static const char *const keys[] = { "a@b", "a@c", "c@b", "axb", "a@bb", "@", "" };
+	static const char *const names[] = { "a", "b", "c", "bb", "" };
+	char values[ARRAY_LEN(keys)];
+	struct map m = MAP_INIT;
+	(void)state;
+	for (size_t step = 0; step <= 2 * ARRAY_LEN(keys); step++) {
+		size_t i = step % ARRAY_LEN(keys);
+		for (size_t a = 0; a < ARRAY_LEN(names); a++)
+			for (size_t b = 0; b < ARRAY_LEN(names); b++)
+				expect_with_any_hint(&m, names[a], names[b]);
+		if (!map_remove(&m, slice_str(keys[i])))
+			map_put(&m, slice_str(keys[i]), &values[i]);
+	}
+	static const char long_name[MAP_PAIR_MAX];
+	assert_null(map_get_pair(&m, slice(long_name, MAP_PAIR_MAX), slice_str(""),
+				 &(uint32_t){ 0 }));
+	map_free(&m);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -150,6 +189,7 @@ int main(void)
 		cmocka_unit_test(iterates_in_order_of_insertion_and_survives_removal),
 		cmocka_unit_test(sorted_gives_all_entries_by_key),
 		cmocka_unit_test(hash_depends_on_every_byte_and_the_length),
+		cmocka_unit_test(a_hint_never_changes_the_result),
 		cmocka_unit_test(keys_made_to_collide_are_spread),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

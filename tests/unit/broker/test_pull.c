@@ -725,6 +725,39 @@ static void what_is_closed_cannot_be_read(void **state)
 	rig_close(&r);
 }
 
+static void a_held_pull_sees_what_changed_while_it_waited(void **state)
+{
+	enum { TOPIC_CLOSED, GROUP_CLOSED, GROUP_DELETED, QUEUE_REMOVED, RESET, CHANGES };
+	static const int32_t codes[CHANGES] = { RES_NO_PERMISSION, RES_NO_PERMISSION,
+						RES_SUBSCRIPTION_GROUP_NOT_EXIST,
+						RES_INVALID_PARAMETER, RES_PULL_OFFSET_MOVED };
+	(void)state;
+	for (int change = 0; change < CHANGES; change++) {
+		struct rig r;
+		rig_open(&r, NULL);
+		struct tables *t = &r.broker->tables;
+		struct mosaic_conn *p = rig_dial(&r), *c = rig_dial(&r);
+		rig_send(&r, p, "T", 1, "", "old");
+		rig_post_pull(c, "T", 1, 1, "*", 15000);
+		rig_no_answer(&r, c);
+		struct topic_settings settings = {
+			.read_queues = change == QUEUE_REMOVED ? 1 : 4,
+			.write_queues = 4,
+			.perm = change == TOPIC_CLOSED ? PERM_WRITE : PERM_READ | PERM_WRITE
+		};
+		topics_set(t->topics, slice_str("T"), &settings);
+		groups_find(t->groups, slice_str("G"))->consume_enable = change != GROUP_CLOSED;
+		r.broker->config.tables.auto_create_group = false;
+		if (change == GROUP_DELETED)
+			assert_true(groups_delete(t->groups, slice_str("G")));
+		if (change == RESET)
+			offsets_reset(t->offsets, slice_str("T"), slice_str("G"), 1, 0);
+		rig_send(&r, p, "T", 1, "", "new");
+		assert_int_equal(rig_answer(&r, c).header.code, codes[change]);
+		rig_close(&r);
+	}
+}
+
 /* Its heartbeat with the new tags is still on its way. */
 static void a_newer_subscription_than_the_groups_waits_for_it(void **state)
 {
@@ -795,6 +828,7 @@ int main(void)
 		cmocka_unit_test(a_pull_of_cold_data_commits),
 		cmocka_unit_test(an_offset_that_was_reset_is_not_committed_over),
 		cmocka_unit_test(a_pull_that_cannot_be_held_is_refused),
+		cmocka_unit_test(a_held_pull_sees_what_changed_while_it_waited),
 		cmocka_unit_test(what_is_closed_cannot_be_read),
 		cmocka_unit_test(a_newer_subscription_than_the_groups_waits_for_it),
 	};
