@@ -173,11 +173,11 @@ static bool is_refused_for_good(const struct failover_session *session)
 void failover_open_admission(struct broker_service *n)
 {
 	struct failover_session *session = &n->config.session;
+	bool is_home = strcmp(failover_of(n)->memory.home, n->address) == 0;
 	bool is_elsewhere = entry_elsewhere(n) != NULL;
 	/* The saved record of a displaced original has the copy's address too. */
 	if (!session->has_opened)
-		session->admission.has_moved =
-			is_elsewhere && strcmp(failover_of(n)->memory.home, n->address) != 0;
+		session->admission.has_moved = is_elsewhere && !is_home;
 	registrar_withhold(n->broker->registrar,
 			   is_elsewhere || was_standalone(n) ||
 				   session->admission.refusal.kind != REFUSAL_NONE);
