@@ -101,7 +101,7 @@ static void lose_queues(struct world *w, enum who who)
 	}
 }
 
-/* A has the longer log, so it wins the election in spite of its damage. */
+/* Both replicas are damaged, so A wins the election with its longer log. */
 static void master_without_deletions_revives_no_message(void **state)
 {
 	(void)state;
@@ -119,6 +119,7 @@ static void master_without_deletions_revives_no_message(void **state)
 		crash(w, A, MOSAIC_CRASH_PROCESS);
 		assert_true(member_log(w->members[A])->end > member_log(w->members[B])->end);
 		lose_file(w, A, "config/deletions.json");
+		lose_file(w, B, "config/subscriptionGroup.json");
 		lose_queues(w, A);
 		start(w, A);
 		start(w, B);
@@ -130,6 +131,88 @@ static void master_without_deletions_revives_no_message(void **state)
 		pass_ms(w, 1000);
 		assert_int_equal(count_messages(w, A), 1);
 		assert_int_equal(count_messages(w, B), 1);
+		world_destroy(w);
+	}
+}
+
+#define OFFSET_FIELDS "consumerGroup", "Old", "topic", TOPIC, "queueId", "0"
+
+static void create_group(struct world *w, const char *body)
+{
+	(void)ask(w, A, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, NULL, body);
+}
+
+/* Returns a pair with a topic, a group and an offset whose change records have expired. */
+static struct world *create_pair_with_old_tables(void)
+{
+	struct world *w = group_create_stopped(STRICT_PAIR);
+	w->cluster.config.keep_bytes = w->cluster.config.slave_keep_bytes = 128 << 10;
+	w->cluster.config.is_greedy = true;
+	start(w, NAMESRV);
+	start(w, A);
+	start(w, B);
+	await_set(w, 2);
+	make_topic(w, A);
+	create_group(w, "{\"groupName\":\"Old\",\"retryMaxTimes\":777}");
+	send_many(w, A, 3);
+	assert_int_equal(ask(w, A, REQ_UPDATE_CONSUMER_OFFSET,
+			     FIELDS(OFFSET_FIELDS, "commitOffset", "2"), ""), RES_SUCCESS);
+	char body[8000] = { 0 };
+	memset(body, 'x', sizeof(body) - 1);
+	for (int i = 0; i < 50; i++)
+		assert_int_equal(ask(w, A, REQ_SEND_MESSAGE_V2, SEND_FIELDS(""), body),
+				 RES_SUCCESS);
+	pass_ms(w, 30000);
+	assert_true(member_log(w->members[A])->begin > 0);
+	return w;
+}
+
+static void check_old_tables(struct world *w)
+{
+	await_set(w, 2);
+	pass_ms(w, 8000);
+	enum who master = serving_master(w);
+	assert_int_equal(ask(w, master, REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, NULL, ""), 0);
+	assert_true(answer_has(w, "\"retryMaxTimes\":777"));
+	assert_int_equal(ask(w, master, REQ_QUERY_CONSUMER_OFFSET, FIELDS(OFFSET_FIELDS), ""), 0);
+	assert_int_equal(w->offset, 2);
+	assert_int_equal(send_one(w, master, ""), RES_SUCCESS);
+}
+
+static const char *const table_files[] = { "config/topics.json", "config/subscriptionGroup.json",
+					   "config/consumerOffset.json" };
+
+static void longest_log_does_not_spread_incomplete_tables(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(table_files); i++) {
+		struct world *w = create_pair_with_old_tables();
+		crash(w, B, MOSAIC_CRASH_POWER);
+		create_group(w, "{\"groupName\":\"New\",\"retryMaxTimes\":888}");
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		assert_true(member_log(w->members[A])->end > member_log(w->members[B])->end);
+		lose_file(w, A, table_files[i]);
+		start(w, A);
+		start(w, B);
+		check_old_tables(w);
+		assert_int_equal(ask(w, B, REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, NULL, ""), 0);
+		assert_true(answer_has(w, "\"retryMaxTimes\":888"));
+		world_destroy(w);
+	}
+}
+
+static void clean_stop_does_not_prove_incomplete_tables(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(table_files); i++) {
+		struct world *w = create_pair_with_old_tables();
+		crash(w, B, MOSAIC_CRASH_PROCESS);
+		stop(w, A);
+		lose_file(w, A, table_files[i]);
+		start(w, A);
+		pass_ms(w, 10000);
+		start(w, B);
+		check_old_tables(w);
 		world_destroy(w);
 	}
 }
@@ -319,6 +402,8 @@ int main(void)
 		cmocka_unit_test(slave_without_a_record_serves_no_consumer),
 		cmocka_unit_test(replica_without_deletions_lets_another_one_lead),
 		cmocka_unit_test(master_without_deletions_revives_no_message),
+		cmocka_unit_test(longest_log_does_not_spread_incomplete_tables),
+		cmocka_unit_test(clean_stop_does_not_prove_incomplete_tables),
 		cmocka_unit_test(slave_without_deletions_keeps_its_topics),
 		cmocka_unit_test(slave_without_ids_and_epochs_is_no_stranger),
 		cmocka_unit_test(replica_without_ids_founds_no_second_group),

@@ -283,10 +283,18 @@ static bool has_newer_tables(const struct state_copy *s)
 	return s->was_empty || s->copy->topics_counter > s->tables->topics->version.counter;
 }
 
+/* With failover, the copied log has all changes and offsets that this replica's tables lack. */
+static bool has_better_tables(const struct state_copy *s)
+{
+	const struct changes *own = s->tables->changes;
+	return s->copy->is_incomplete && own->has_failover && own->lost_tables == 0 &&
+	       !s->was_empty;
+}
+
 static void restore_round(struct state_copy *s)
 {
 	bool is_first = s->tables_epoch == 0;
-	bool takes_tables = is_first && has_newer_tables(s);
+	bool takes_tables = is_first && has_newer_tables(s) && !has_better_tables(s);
 	if (takes_tables && s->is_legacy)
 		legacy_poll_take_tables(&s->legacy);
 	else if (takes_tables)
@@ -294,7 +302,8 @@ static void restore_round(struct state_copy *s)
 	if (s->copy->stamp == NO_STAMP)
 		changes_set_stamp(s->tables->changes, NO_STAMP);
 	polled_state_forget(&s->polled);
-	(void)polled_state_take_offsets(&s->polled, s->copy);
+	if (!has_better_tables(s))
+		(void)polled_state_take_offsets(&s->polled, s->copy);
 	if (is_first) {
 		save_tables(s);
 		return;

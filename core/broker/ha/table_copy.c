@@ -59,6 +59,7 @@ void table_copy_write(const struct table_copy *copy, const struct tables *t, str
 	jw_put_bool(&w, "isSnapshot", copy->is_snapshot);
 	jw_put_bool(&w, "needsSnapshot", copy->needs_snapshot);
 	jw_put_bool(&w, "lacksOffsets", copy->lacks_offsets);
+	jw_put_bool(&w, "isIncomplete", copy->is_incomplete);
 	jw_put_i64(&w, "tables", copy->tables);
 	for (uint32_t i = 0; i < N_COPY_TEXTS; i++)
 		jw_put_i64(&w, length_keys[i], (int64_t)copy->texts[i].len);
@@ -110,6 +111,7 @@ bool table_copy_read(struct table_copy *copy, struct mosaic_slice bytes)
 		.is_snapshot = json_get_bool(head, "isSnapshot", false),
 		.needs_snapshot = json_get_bool(head, "needsSnapshot", false),
 		.lacks_offsets = json_get_bool(head, "lacksOffsets", false),
+		.is_incomplete = json_get_bool(head, "isIncomplete", false),
 		.tables = (uint32_t)get_unsigned(head, "tables") & ALL_TABLES,
 		.features = features_get(head, "features"),
 		.head = head,

@@ -38,6 +38,7 @@ struct table_copy {
 	bool is_snapshot;
 	bool needs_snapshot; /* the requester has applied all records, but a checksum differs */
 	bool lacks_offsets;  /* the sender has lost its offsets file, and wants the requester's */
+	bool is_incomplete;  /* the sender has lost a metadata file, and has not restored it */
 	uint32_t features;   /* the sender's FEATURE_BITs; set by table_copy_read() */
 	uint32_t tables;     /* TABLE_BITs of the tables in the snapshot */
 	struct mosaic_slice texts[N_COPY_TEXTS];

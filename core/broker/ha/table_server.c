@@ -29,6 +29,7 @@ static void write_copy(const struct table_server *s, const struct table_request 
 				   .apache_end = t->deleted->list.apache_end,
 				   .stamp = t->changes->stamps[TABLE_TOPICS],
 				   .offsets_stamp = t->changes->stamps[TABLE_OFFSETS],
+				   .is_incomplete = t->changes->lost_tables != 0,
 				   .topics_counter = t->topics->version.counter };
 	struct buf texts[N_COPY_TEXTS] = { 0 };
 	struct json_writer w;

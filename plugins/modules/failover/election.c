@@ -133,6 +133,69 @@ static struct election_result copy_back_or(const struct election *e, enum electi
 	return result;
 }
 
+/* Returns true if `shorter`, whose log is a prefix of the log of `longer`, should copy the rest and
+ * win in its place. Otherwise the incomplete tables of `longer` would replace the complete ones. */
+static bool should_take_over_log(const struct replica_report *shorter,
+				 const struct replica_report *longer)
+{
+	return longer->lacks_tables && shorter->may_copy_back && !shorter->has_damage &&
+	       !shorter->is_broken && shorter->tip.end > 0 && shorter->tip.end < longer->tip.end &&
+	       (int64_t)shorter->tip.end >= longer->log_begin;
+}
+
+/* Returns the report of another member that still has its original store, or NULL. */
+static const struct replica_report *rival_report(const struct election *e,
+						 const struct group_replica *entry)
+{
+	const struct replica_report *peer = entry ? report_of(e, entry) : NULL;
+	return peer && membership_member(e->record, peer->store) ? peer : NULL;
+}
+
+/* Returns the member with the longest log, or NULL if none is longer than the candidate's. */
+static const struct group_replica *longest_rival(const struct election *e)
+{
+	const struct group_replica *longest = NULL;
+	struct replica_tip tip = e->self->tip;
+	for (uint32_t i = 0; i < e->record->n_in_sync; i++) {
+		const struct group_replica *entry = other_member(e, i);
+		const struct replica_report *peer = rival_report(e, entry);
+		if (peer && lineage_compare(e->record, peer->tip, tip) > 0) {
+			longest = entry;
+			tip = peer->tip;
+		}
+	}
+	return longest;
+}
+
+/* Compares the candidate with the other unproven members. The result has no peer if it wins. */
+static struct election_result rank_members(const struct election *e)
+{
+	const struct group_replica *longest = longest_rival(e);
+	if (longest) {
+		const struct replica_report *peer = report_of(e, longest);
+		if (peer->contains_ours && should_take_over_log(e->self, peer))
+			return (struct election_result){ ELECTION_COPY_BACK, longest, NULL };
+		return wait_for(longest, "this replica does not become master yet, because another "
+					 "replica ('waits_for') has a longer commit log");
+	}
+	for (uint32_t i = 0; i < e->record->n_in_sync; i++) {
+		const struct group_replica *entry = other_member(e, i);
+		const struct replica_report *peer = rival_report(e, entry);
+		if (!peer)
+			continue;
+		bool is_equal = lineage_compare(e->record, peer->tip, e->self->tip) == 0;
+		if ((is_equal && e->self->has_damage && !peer->has_damage) ||
+		    (peer->is_in_ours && should_take_over_log(peer, e->self)))
+			return wait_for(entry,
+					"this replica has damaged data, so it waits for an "
+					"undamaged replica ('waits_for') to become master");
+		if (is_equal && e->self->has_damage == peer->has_damage && !peer->is_broken &&
+		    has_more_history(peer, e->self))
+			return wait_for_history(entry);
+	}
+	return (struct election_result){ .step = ELECTION_STAND_UNPROVEN };
+}
+
 /* Rule F6. A member whose entry has another store by now has responded with a new disk. */
 static struct election_result judge_unproven(const struct election *e)
 {
@@ -155,19 +218,10 @@ static struct election_result judge_unproven(const struct election *e)
 					"this replica may have lost messages, so it waits for a "
 					"replica that has every acknowledged message ('waits_for') "
 					"to become master");
-		int order = lineage_compare(record, peer->tip, e->self->tip);
-		if (order > 0)
-			return wait_for(entry, "this replica does not become master yet, because "
-					       "another replica ('waits_for') has a longer commit "
-					       "log");
-		if (order == 0 && e->self->has_damage && !peer->has_damage)
-			return wait_for(entry,
-					"this replica has damaged data, so it waits for an "
-					"undamaged replica ('waits_for') to become master");
-		if (order == 0 && e->self->has_damage == peer->has_damage && !peer->is_broken &&
-		    has_more_history(peer, e->self))
-			return wait_for_history(entry);
 	}
+	struct election_result ranking = rank_members(e);
+	if (ranking.peer)
+		return ranking;
 	for (uint32_t i = 0; i < record->n_replicas && e->is_rolled_back; i++) {
 		const struct group_replica *entry = &record->replicas[i];
 		if (entry->store != e->self->store && view_of(e, entry)->state != PEER_ANSWERED)

@@ -31,6 +31,8 @@ static void request_ended(struct question *q, enum question_outcome outcome)
 	if (json_is_object(report)) {
 		peer->view.state = PEER_ANSWERED;
 		peer->view.report = replica_report_read(report);
+		struct replica_tip tip = peer->view.report.tip;
+		peer->view.report.is_in_ours = replica_has(p->replica, tip.epoch, tip.end);
 	}
 	json_decref(root);
 	p->responded(p);

@@ -20,8 +20,10 @@ void replica_report_write(const struct replica_report *report, struct json_write
 	jw_array_end(w);
 	jw_put_bool(w, "isBroken", report->is_broken);
 	jw_put_bool(w, "lacksMaster", report->lacks_master);
+	jw_put_bool(w, "lacksTables", report->lacks_tables);
 	jw_put_i64(w, "leadsTerm", report->leads_term);
 	jw_put_i64(w, "logBegin", report->log_begin);
+	jw_put_bool(w, "mayCopyBack", report->may_copy_back);
 	jw_put_bool(w, "missesRecord", report->misses_record);
 	jw_put_i64(w, "store", (int64_t)report->store);
 	jw_put_i64(w, "tablesChecksum", report->tables_checksum);
@@ -50,6 +52,8 @@ struct replica_report replica_report_read(const json_t *object)
 		.ailments = (uint32_t)json_get_i64(object, "ailments", 0),
 		.contains_ours = json_get_bool(object, "containsYours", false),
 		.has_damage = json_get_bool(object, "hasDamage", false),
+		.lacks_tables = json_get_bool(object, "lacksTables", false),
+		.may_copy_back = json_get_bool(object, "mayCopyBack", false),
 		.is_broken = json_get_bool(object, "isBroken", false),
 		.lacks_master = json_get_bool(object, "lacksMaster", false),
 		.misses_record = json_get_bool(object, "missesRecord", false),

@@ -37,7 +37,10 @@ struct replica_report {
 	int64_t tables_checksum; /* 0 unless the request asked for it */
 	uint32_t ailments;       /* bits of enum ailment (health.h) */
 	bool contains_ours;      /* its log begins with the whole log of the requester */
+	bool is_in_ours;         /* the reverse; not sent, but set by the requester */
 	bool has_damage;         /* in its log or its metadata files */
+	bool lacks_tables;       /* it has lost a metadata file */
+	bool may_copy_back;      /* it would copy a longer log before an election (rule F6) */
 	bool is_broken;          /* its log accepts no writes */
 	bool lacks_master;       /* it considers the master lost */
 	bool misses_record;      /* it has found that the coordinator lacks the record */

@@ -7,6 +7,7 @@ struct replica_report failover_report(const struct broker_service *n)
 	const struct replication *r = &n->replication;
 	const struct failover_session *session = &n->config.session;
 	const struct group_record *record = failover_record(n);
+	bool lacks_tables = n->broker->tables.changes->lost_tables != 0;
 	struct replica_report report = {
 		.store = replication_store_number(n),
 		.incarnation = session->incarnation,
@@ -17,14 +18,17 @@ struct replica_report failover_report(const struct broker_service *n)
 		.tip = replica_tip(&r->replica),
 		.log_begin = (int64_t)log_begin(n->log),
 		.ha_port = r->replica.listen_port,
-		.has_damage = damage_is_known(log_bytes(n->log)) ||
-			      n->broker->tables.changes->lost_tables != 0,
+		.has_damage = damage_is_known(log_bytes(n->log)) || lacks_tables,
+		.lacks_tables = lacks_tables,
+		.may_copy_back = !session->has_copy_back_failed,
 		.is_broken = log_is_broken(n->log),
 		.ailments = failover_ailments(n),
 		.lacks_master = r->failover->watch.state != MASTER_ALIVE,
 		.misses_record = failover_misses_record(n) || election_is_provisional(record),
 	};
-	memcpy(report.inherited, session->inherited, sizeof(report.inherited));
+	/* Rule F5: a clean stop proves nothing about a store that has lost files since. */
+	if (!lacks_tables)
+		memcpy(report.inherited, session->inherited, sizeof(report.inherited));
 	return report;
 }
 
