@@ -723,10 +723,62 @@ static bool local_reset_moves_nobody(struct world *w)
 	return consume_at(w, A, "G", "20") == RES_PULL_OFFSET_MOVED && committed(w, A) == 12;
 }
 
+static bool local_reset_moves_nobody_in_a_static_topic(struct world *w)
+{
+	assert_int_equal(ask(w, A, REQ_UPDATE_AND_CREATE_STATIC_TOPIC,
+			     FIELDS("topic", TOPIC, "readQueueNums", "1", "writeQueueNums", "1",
+				    "perm", "6", "topicFilterType", "SINGLE_TAG"),
+			     "{\"totalQueues\":1,\"bname\":\"b0\",\"hostedQueues\":{0:[{\"bname\":"
+			     "\"b0\",\"queueId\":0}]}}"), RES_SUCCESS);
+	return local_reset_moves_nobody(w);
+}
+
+/* A reset that stayed pending would make the master ignore the commit. */
+static bool accepts_commits_after_healing(struct world *w)
+{
+	heal(w);
+	pass_ms(w, 10000);
+	return commit(w, A, "20") == RES_SUCCESS && committed(w, A) == 20;
+}
+
+/* Resets the group while B still counts as in sync, and does not wait for the response. */
+static void begin_local_reset(struct world *w, const char *group)
+{
+	part(w, A, B);
+	begin_asking(w, A, REQ_INVOKE_BROKER_TO_RESET_OFFSET,
+		     FIELDS("topic", TOPIC, "group", group, "timestamp", "0", "queueId", "0",
+			    "offset", "12"), "");
+	pass_ms(w, 100);
+	question_cancel(&w->question);
+}
+
+/* A pop consumer has no position to lose, and the pop's record follows the reset in the log. */
+static bool pop_ends_a_local_reset(struct world *w)
+{
+	begin_local_reset(w, "G");
+	(void)ask(w, A, REQ_POP_MESSAGE,
+		  FIELDS(QUEUE_OF("G"), "maxMsgNums", "1", "initMode", "0", "invisibleTime", "5000",
+			 "pollTime", "0", "bornTime", "0"), "");
+	return accepts_commits_after_healing(w);
+}
+
+static bool reported_reset_ends_while_another_is_local(struct world *w)
+{
+	assert_int_equal(consume_at(w, A, "Other", "19"), RES_SUCCESS);
+	assert_int_equal(reset(w, A, "12"), RES_SUCCESS);
+	assert_int_equal(consume_at(w, A, "G", "20"), RES_PULL_OFFSET_MOVED);
+	begin_local_reset(w, "Other");
+	assert_int_equal(consume_at(w, A, "G", "12"), RES_SUCCESS);
+	return accepts_commits_after_healing(w);
+}
+
 static void a_reset_is_reported_only_when_it_is_replicated(void **state)
 {
 	(void)state;
 	check(STRICT_PAIR, local_reset_moves_nobody, TELLS_LOCAL_RESET);
+	check(STRICT_PAIR, local_reset_moves_nobody_in_a_static_topic, TELLS_LOCAL_RESET);
+	check(STRICT_PAIR, pop_ends_a_local_reset, NO_MUTANT);
+	check(STRICT_PAIR, reported_reset_ends_while_another_is_local, NO_MUTANT);
 }
 
 /* ---- F15: history ---- */

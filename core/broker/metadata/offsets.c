@@ -167,24 +167,25 @@ void offsets_end_reset(struct offsets *o, struct mosaic_slice topic, struct mosa
 	document_changed(o->document);
 }
 
-/* With failover, only the master delivers resets, so that their end is in the log. */
+/* With failover, only the master delivers resets, so that their end is in the log. The consumer
+ * drops its position, so the reset must be replicated first, as one that was reported is. */
 static int64_t deliverable_reset(const struct offsets *o, struct mosaic_slice topic,
 				 struct mosaic_slice group, int32_t queue_id)
 {
 	const struct changes *changes = o->topics->changes;
-	return o->has_master || (changes->is_slave && changes->has_failover)
-		       ? -1
-		       : offsets_peek_reset(o, topic, group, queue_id);
+	int64_t offset = offsets_peek_reset(o, topic, group, queue_id);
+	if (offset < 0 || o->has_master || (changes->is_slave && changes->has_failover))
+		return -1;
+	bool was_reported = offset_of(&o->told_table, topic, group, queue_id) == offset;
+	return was_reported || !changes_may_lose_reset(changes) ? offset : -1;
 }
 
 int64_t offsets_tell_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 			   int32_t queue_id)
 {
 	int64_t offset = deliverable_reset(o, topic, group, queue_id);
-	/* The consumer drops its position, so the next master must know the new one. */
-	if (offset < 0 || changes_may_lose_reset(o->topics->changes))
-		return -1;
-	set_offset(&o->told_table, topic, group, queue_id, offset);
+	if (offset >= 0)
+		set_offset(&o->told_table, topic, group, queue_id, offset);
 	return offset;
 }
 

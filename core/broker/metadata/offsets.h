@@ -101,7 +101,7 @@ int64_t offsets_take_reset(struct offsets *o, struct mosaic_slice topic, struct 
 /* Returns the offset of a pending reset, or -1. */
 int64_t offsets_peek_reset(const struct offsets *o, struct mosaic_slice topic,
 			   struct mosaic_slice group, int32_t queue_id);
-/* Ends a pending reset that another replica has delivered. */
+/* Ends a pending reset that a pop has applied, or that another replica has delivered. */
 void offsets_end_reset(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 		       int32_t queue_id);
 void offsets_forget_delivered(struct offsets *o);

@@ -131,7 +131,7 @@ static int find_fresh(struct take *t)
 	if (t->fresh != stored)
 		commit(t, t->fresh);
 	if (!t->pop->only_looks) /* it has had its effect: no later pull is to go back to it */
-		offsets_take_reset(offsets, queue_topic(q), t->pop->key.group, q->queue_id);
+		offsets_end_reset(offsets, queue_topic(q), t->pop->key.group, q->queue_id);
 	if (!t->lane)
 		return 0;
 	int rc = follow_offset(t, t->fresh, stored < first);
