@@ -80,23 +80,12 @@ struct member *group_find_master(struct cluster *c)
 	int64_t term = -1;
 	for (struct member *m = c->brokers; m < c->brokers + c->config.n_brokers; m++) {
 		const struct broker_service *b = serving(m);
-		if (b && is_master(b) && b->replication.roster.log_term > term) {
+		if (b && is_master(b) && roster_served_term(&b->replication.roster) > term) {
 			master = m;
-			term = b->replication.roster.log_term;
+			term = roster_served_term(&b->replication.roster);
 		}
 	}
 	return master;
-}
-
-bool group_is_lone_rival(struct cluster *c, const struct member *m)
-{
-	struct mosaic_replica slave;
-	if (m != group_find_master(c) || log_replica_at(serving(m)->log, 0, &slave))
-		return false;
-	for (const struct member *old = c->brokers; old < c->brokers + c->config.n_brokers; old++)
-		if (old != m && serving(old) && is_master(serving(old)))
-			return true;
-	return false;
 }
 
 /* ---- in the end ---- */

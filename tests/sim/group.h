@@ -18,8 +18,6 @@ bool group_bears_power_cut(struct cluster *c, struct member *m);
 void group_promote(struct cluster *c, const struct member *m);
 /* Returns the serving master with the highest term, or NULL if no replica serves as master. */
 struct member *group_find_master(struct cluster *c);
-/* Returns true if `m` is the newest master and has no slave yet, while an older master is alive. */
-bool group_is_lone_rival(struct cluster *c, const struct member *m);
 /* One is the master, and all others follow it. */
 bool group_is_whole(const struct cluster *c);
 /* When nothing is sent any more. C5, C8: all have the same log and the same epochs. */

@@ -315,6 +315,72 @@ static void the_other_slave_waits_for_a_candidate_that_went_silent(void **state)
 	world_destroy(w);
 }
 
+/* B is promoted and fails while the others are down. They return and acknowledge two messages. */
+static void miss_promotion(struct world *w)
+{
+	promote(w, B);
+	assert_true(is_master(w, B));
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	start(w, C);
+	start(w, A);
+	pass_ms(w, 5000);
+	send_many(w, A, 2);
+}
+
+static void a_promotion_that_no_slave_joined_keeps_later_acknowledgements(void **state)
+{
+	static const enum who absentees[] = { A, C, OTHER };
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(absentees); i++) {
+		struct world *w = trio_create(SYNC);
+		send_many(w, A, 3);
+		stop(w, A);
+		stop(w, C);
+		miss_promotion(w);
+		if (absentees[i] != OTHER)
+			crash(w, absentees[i], MOSAIC_CRASH_PROCESS);
+		start(w, B);
+		pass_ms(w, SETTLE_MS);
+		send_many(w, B, 1);
+		assert_int_equal(count_messages(w, B), 6);
+		world_destroy(w);
+	}
+}
+
+static void a_provisional_master_steps_down_for_a_newer_log(void **state)
+{
+	struct world *w = trio_create(SYNC);
+	struct command c = { .w = w, .is_forced = true };
+	(void)state;
+	send_many(w, A, 3);
+	stop(w, A);
+	stop(w, C);
+	member_back_up(w->members[A]);
+	start(w, A);
+	pass_ms(w, 5000);
+	send_many(w, A, 1);
+	uint32_t epoch = roster_of(w, A)->epoch;
+	member_restore_backup(w->members[A]); /* now only B has that message */
+	promote(w, B);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	start(w, C);
+	/* The backup lacks that epoch, and each start draws a higher one. */
+	while (w->members[A]->state == MEMBER_DOWN) {
+		start(w, A);
+		if (roster_of(w, A)->epoch <= epoch)
+			stop(w, A);
+	}
+	pass_ms(w, 5000);
+	send_many(w, A, 2);
+	start(w, B);
+	pass_ms(w, SETTLE_MS);
+	assert_false(is_master(w, B));
+	assert_int_equal(run(&c), 0);
+	pass_ms(w, SETTLE_MS);
+	assert_int_equal(count_messages(w, B), 5);
+	world_destroy(w);
+}
+
 static void an_isolated_slave_refuses_its_promotion(void **state)
 {
 	struct world *w = trio_create(SYNC);
@@ -621,6 +687,8 @@ int main(void)
 		cmocka_unit_test(no_slave_confirms_writes_during_a_forced_promotion),
 		cmocka_unit_test(the_other_slave_resumes_if_a_forced_promotion_is_refused),
 		cmocka_unit_test(the_other_slave_waits_for_a_candidate_that_went_silent),
+		cmocka_unit_test(a_promotion_that_no_slave_joined_keeps_later_acknowledgements),
+		cmocka_unit_test(a_provisional_master_steps_down_for_a_newer_log),
 		cmocka_unit_test(an_isolated_slave_refuses_its_promotion),
 		cmocka_unit_test(a_handover_ends_by_itself_if_the_command_is_killed),
 		cmocka_unit_test(a_handover_ends_by_itself_after_a_fault_at_any_step),

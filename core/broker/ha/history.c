@@ -31,7 +31,7 @@ enum log_history history_at_opening(const struct roster *roster, const struct ro
 	if (roster->was_slave)
 		return is_handover(roster, roll, end) ? LOG_HISTORY_INTACT
 						      : LOG_HISTORY_MAY_BE_SHORTER;
-	if (roster->may_lack)
+	if (roster->may_lack || roster->is_provisional)
 		return LOG_HISTORY_MAY_BE_SHORTER;
 	return do_replicas_agree(roll) ? LOG_HISTORY_INTACT : LOG_HISTORY_UNKNOWN;
 }

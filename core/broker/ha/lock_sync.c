@@ -58,8 +58,8 @@ bool lock_sync_may_grant(const struct lock_sync *s)
 		return false;
 	if (rc->tables->self->is_slave)
 		return rc->is_lowest_id && roll_call_is_master_gone(rc);
-	/* A master that waits for its slaves after a crash is fenced, but it serves consumers. */
-	return rc->roster->may_lack || !identity_is_fenced(rc->tables->self);
+	/* A master that waits for its slaves is fenced, but it serves consumers. */
+	return rc->awaits_slaves || !identity_is_fenced(rc->tables->self);
 }
 
 /* ---- copying a grant ---- */

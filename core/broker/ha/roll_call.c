@@ -147,6 +147,8 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	jw_put_i64(w, "id", rc->tables->self->broker_id);
 	jw_put_cstr(w, "leader", rc->roster->leader);
 	jw_put_i64(w, "logTerm", rc->roster->log_term);
+	if (rc->roster->is_provisional)
+		jw_put_bool(w, "provisional", true);
 	jw_put_bool(w, "servesTableCopies", true);
 	jw_put_i64(w, "term", rc->roster->term);
 	jw_put_i64(w, "topicsCounter", rc->tables->topics->version.counter);
@@ -173,6 +175,7 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->has_ours = json_get_bool(ours, "hasYours", false);
 	s->id = json_get_i64(ours, "id", 0);
 	s->is_in_ours = replica_has(rc->replica, s->epoch, s->end);
+	s->is_provisional = json_get_bool(ours, "provisional", false);
 	s->log_term = json_get_i64(ours, "logTerm", 0);
 	take_history(s, ours);
 	roster_hear(rc->roster, json_get_i64(ours, "term", 0), leader ? leader : "",

@@ -39,6 +39,7 @@ struct roll_call {
 	uint64_t master_ns; /* when another broker last answered or asked as the master */
 	/* Results of the last complete poll; both are false if no NameServer responded. */
 	bool is_master_unlisted, is_lowest_id;
+	bool awaits_slaves; /* set by a master that refuses sends for that reason */
 	struct lock_sync *lock_sync;
 	struct dialer dialer;
 	struct question members[ROSTER_MOST]; /* private from here */

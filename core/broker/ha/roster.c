@@ -101,9 +101,17 @@ void roster_lead(struct roster *r, const char *address)
 	int64_t now_ms = (int64_t)host_wall_ms(r->host);
 	if (r->was_slave) {
 		int64_t step = 1 + (int64_t)(r->host->random(r->host) % TERM_STEP_MS);
-		r->epoch_before = r->epoch;
+		if (!r->is_provisional)
+			r->epoch_before = r->epoch;
 		roster_hear(r, now_ms > r->term ? now_ms : r->term + step, address, 0);
 	}
+	serve(r, false, r->is_provisional ? r->log_term : r->term);
+}
+
+void roster_confirm(struct roster *r, uint32_t epoch)
+{
+	r->is_provisional = false;
+	r->epoch_before = epoch - 1;
 	serve(r, false, r->term);
 }
 
@@ -112,11 +120,13 @@ void roster_lead_elected(struct roster *r, int64_t term, uint32_t epoch)
 	roster_set_epoch_before(r, epoch - 1);
 	roster_set_may_lack(r, false);
 	roster_end_handover(r);
+	r->is_provisional = false;
 	serve(r, false, term);
 }
 
 void roster_follow(struct roster *r, int64_t log_term)
 {
+	r->is_provisional = false;
 	serve(r, true, log_term);
 	roster_set_may_lack(r, false);
 }
@@ -170,6 +180,8 @@ static void roster_save(void *table, struct buf *out)
 	for (uint32_t i = 0; i < r->n; i++)
 		jw_put_i64(&w, r->members[i].address, r->members[i].id);
 	jw_object_end(&w);
+	if (r->is_provisional)
+		jw_put_bool(&w, "provisional", true);
 	jw_put_i64(&w, "term", r->term);
 	forwarded_write(&r->timers, &w);
 	jw_put_bool(&w, "wasSlave", r->was_slave);
@@ -190,6 +202,7 @@ static int roster_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	r->epoch_before = (uint32_t)json_get_i64(root, "epochBefore", 0);
 	r->self->group_id = (uint64_t)json_get_i64(root, "groupId", 0);
 	r->may_lack = json_get_bool(root, "mayLack", false);
+	r->is_provisional = json_get_bool(root, "provisional", false);
 	r->timers = forwarded_read(root);
 	r->handover = handover_read(root);
 	json_object_foreach (json_object_get(root, "members"), address, id)

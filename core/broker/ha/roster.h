@@ -33,6 +33,7 @@ struct roster {
 	uint32_t epoch_before; /* the same, when the master of log_term was promoted */
 	bool was_slave;   /* when it served last: to open as a master is a promotion */
 	bool may_lack;    /* a master has crashed, and too few slaves were asked since */
+	bool is_provisional; /* promoted by force, but no slave has joined yet (README.md, 9) */
 	struct forwarded timers; /* what a slave has delivered for its master */
 	struct handover handover;
 	/* For automatic failover (failover/memory.h); both may be NULL. Without them, the next save
@@ -58,6 +59,13 @@ void roster_expire(struct roster *r);
 void roster_hear(struct roster *r, int64_t term, const char *leader, uint32_t epoch);
 /* This broker serves as the master; after a promotion in a new term. */
 void roster_lead(struct roster *r, const char *address);
+/* Ends a provisional promotion. `epoch` is the first one that the master will write. */
+void roster_confirm(struct roster *r, uint32_t epoch);
+/* Returns the term that a slave enters when it copies from this broker. */
+static inline int64_t roster_served_term(const struct roster *r)
+{
+	return r->is_provisional ? r->term : r->log_term;
+}
 /* Records that this broker serves as the master of a term that the group record has given it. */
 void roster_lead_elected(struct roster *r, int64_t term, uint32_t epoch);
 /* It serves as a slave, whose log is of this term. */

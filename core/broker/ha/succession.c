@@ -111,12 +111,12 @@ enum verdict succession_judge(const struct candidate *c, const struct roll *roll
 	if (c->roster->handover.state == HANDOVER_ACCEPTED) {
 		if (!is_offer_confirmed(c, roll))
 			return VERDICT_NO_OFFER;
-	} else if (c->roster->was_slave) {
+	} else if (c->roster->was_slave || c->roster->is_provisional) {
 		*who = find_newer_diverged(c, roll);
 		if (*who)
 			return VERDICT_STALE;
 		/* The others would keep acknowledging writes without knowing the new term. */
-		if (c->acks_need_slaves && is_cut_off(roll))
+		if (c->roster->was_slave && c->acks_need_slaves && is_cut_off(roll))
 			return VERDICT_ISOLATED;
 	}
 	*who = c->has_only_changes ? find_stranded(c, roll) : NULL;
@@ -206,9 +206,20 @@ bool succession_may_draw_group_id(const struct roll *roll, uint32_t epoch)
 	return has_copy;
 }
 
+/* Returns true if a provisional master will copy this slave's log, or step down because of it. */
+static bool is_needed_by(const struct standing *master, int64_t log_term, uint32_t epoch)
+{
+	if (master->is_in_ours)
+		return log_term >= master->log_term || epoch > master->epoch_before;
+	return log_term != master->log_term ? log_term > master->log_term : epoch > master->epoch;
+}
+
 enum replica_cuts succession_cuts(const struct roster *roster, uint32_t epoch,
 				  const struct standing *master)
 {
+	if (master->is_provisional && strcmp(master->address, roster->leader) == 0)
+		return is_needed_by(master, roster->log_term, epoch) ? REPLICA_CUTS_NOTHING
+								     : REPLICA_CUTS_ANYTHING;
 	if (master->log_term < roster->term)
 		return REPLICA_CUTS_NOTHING; /* it has been replaced, and will find out */
 	bool comes_for_it = master->is_in_ours && epoch > master->epoch_before;

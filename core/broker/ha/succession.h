@@ -14,6 +14,7 @@ struct standing {
 	char address[ROSTER_ADDRESS];
 	enum question_outcome outcome; /* not ANSWERED: all that follows is 0 */
 	bool is_master;
+	bool is_provisional; /* as in its roster */
 	uint64_t group_id; /* 0 if it has none */
 	bool has_record; /* a group record decides its role (automatic failover) */
 	bool confirms_offer; /* it hands the master role over to this broker */

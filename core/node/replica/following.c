@@ -235,7 +235,8 @@ void following_judge(struct broker_service *n)
 	if (!is_linked) {
 		replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);
 	} else if (replica_copies(&link)) {
-		roster_follow(&r->roster, master->log_term);
+		if (!master->is_provisional)
+			roster_follow(&r->roster, master->log_term);
 		roster_set_epoch_before(&r->roster, master->epoch_before);
 		slave_progress_update(n);
 		replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);

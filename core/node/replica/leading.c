@@ -104,7 +104,34 @@ static bool must_wait(struct broker_service *n)
 	if (status.wanted == 0 || status.is_alone || (r->roster.n == 0 && status.counted > 0) ||
 	    succession_has_quorum(&r->roster, &r->roll_call.roll, status.wanted))
 		roster_set_may_lack(&r->roster, false);
-	return r->roster.may_lack;
+	return r->roster.may_lack || r->roster.is_provisional || r->is_confirming;
+}
+
+static void confirmation_saved(struct mosaic_req *save)
+{
+	struct replication *r = CONTAINER_OF(save, struct replication, confirmation);
+	r->is_confirming = save->status != 0;
+	save->done = NULL;
+	r->called_ns = 0; /* the next poll opens the fence */
+	if (!r->is_confirming && r->beat.due_ns != 0)
+		r->roster.host->timer_start(r->roster.host, &r->beat, 0);
+}
+
+/* A slave in sync has nothing that this log lacks, and no longer confirms the old master's writes.
+ * The log must not grow before its term is saved, or a crash would rank it too low. */
+static void confirm_promotion(struct broker_service *n)
+{
+	struct replication *r = &n->replication;
+	struct mosaic_replication_status status = log_replication(n->log);
+	if (r->roster.is_provisional && !succession_is_replaced(&r->roster, n->address) &&
+	    (status.counted > 0 || status.wanted == 0 || status.is_alone)) {
+		roster_confirm(&r->roster, r->replica.file.epochs.highest);
+		r->is_confirming = true;
+	}
+	if (r->is_confirming && !r->confirmation.done) {
+		r->confirmation = (struct mosaic_req){ .done = confirmation_saved };
+		document_saved(r->roster.document, &r->confirmation);
+	}
 }
 
 static void serve(struct broker_service *n, enum verdict verdict)
@@ -130,6 +157,8 @@ static void serve(struct broker_service *n, enum verdict verdict)
 	if (b->role == ROLE_WAITING && !is_paused)
 		broker_set_role(b, ROLE_WAITING, ROLE_MASTER, BROKER_MASTER_ID);
 	r->awaits_old_master &= host_now_ns(r->roster.host) - r->leads_since_ns < GIVES_WAY_NS;
+	r->roll_call.awaits_slaves =
+		r->roster.may_lack || (waits && !is_cut_off && !r->awaits_old_master);
 	bool refuses = is_cut_off || is_paused || r->awaits_old_master;
 	fence_set(&r->fence, refuses ? FENCE_REFUSES : FENCE_OPEN, &n->handler);
 }
@@ -160,7 +189,7 @@ void leading_begin(struct broker_service *n)
 	n->broker->config.self.fence_ctx = &n->replication.fence;
 	n->replication.leads_since_ns = host_now_ns(roster->host);
 	serve(n, leading_verdict(n, &who));
-	n->broker->opens_waiting = roster->may_lack;
+	n->broker->opens_waiting = roster->may_lack || roster->is_provisional;
 	if (roster->may_lack)
 		log_waiting(&n->replication);
 }
@@ -232,7 +261,8 @@ enum replication_part leading_choose(struct broker_service *n)
 	}
 	/* What a promoted slave lacks, the operator has given up. */
 	bool has_lost_messages = verdict == VERDICT_RESTORE && who->end > r->replica.loaded.end;
-	if (!r->roster.was_slave && (r->replica.has_crashed || has_lost_messages))
+	bool is_promoted = r->roster.was_slave || r->roster.is_provisional;
+	if (!is_promoted && (r->replica.has_crashed || has_lost_messages))
 		roster_set_may_lack(&r->roster, true);
 	if (verdict == VERDICT_RESTORE) {
 		leading_begin_restore(n, who);
@@ -242,6 +272,10 @@ enum replication_part leading_choose(struct broker_service *n)
 		history_at_opening(&r->roster, &r->roll_call.roll, r->replica.loaded.end);
 	r->awaits_old_master =
 		r->roster.was_slave && succession_is_master_silent(&r->roster, &r->roll_call.roll);
+	/* With a third replica, the old master can still get its writes confirmed. */
+	r->roster.is_provisional |= r->roster.was_slave && r->roster.n > 1 &&
+				    r->roster.handover.state == HANDOVER_NONE &&
+				    log_gate(n->log)->repl_gates;
 	roster_end_handover(&r->roster);
 	roster_lead(&r->roster, n->address);
 	n->broker->config.registrar.term = r->roster.term;
@@ -264,6 +298,8 @@ void leading_judge(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
 	const struct standing *who;
+	if (r->part == PART_LEADS)
+		confirm_promotion(n);
 	enum verdict verdict = leading_verdict(n, &who);
 	if (verdict_demotes(verdict)) {
 		broker_end_requests(n->broker);

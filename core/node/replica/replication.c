@@ -398,7 +398,7 @@ void replication_info(const struct broker_service *n,
 	if (r->repair)
 		REPAIR(n)->info(r->repair, put, to);
 	put(to, "mosaicAwaitsOldMaster", r->awaits_old_master);
-	put(to, "mosaicTerm", r->roster.log_term);
+	put(to, "mosaicTerm", roster_served_term(&r->roster));
 	if (!r->has_replica)
 		return;
 	if (n->config.failover.is_enabled)

@@ -50,6 +50,8 @@ struct replication {
 	bool is_cut_off;               /* as the log says */
 	uint64_t leads_since_ns;
 	bool awaits_old_master;        /* that may still take messages */
+	struct mosaic_req confirmation; /* saves the end of a provisional promotion */
+	bool is_confirming;
 	struct standing source;        /* the slave that it restores from */
 	struct state_copy *state_copy; /* of a slave, and of a master that restores */
 	struct stand_in *stand_in;     /* of a slave */

@@ -7,7 +7,6 @@ static const struct {
 } table[N_EXEMPTIONS] = {
 	[EXEMPT_LOST_ASYNC] = { "lost-async", false },
 	[EXEMPT_LOST_FORCED] = { "lost-forced", false },
-	[EXEMPT_LOST_OLD_MASTER] = { "lost-old-master", false },
 	[EXEMPT_LOST_LOCAL_CHANGE] = { "lost-local-change", false },
 	[EXEMPT_REPEAT_UNSAVED_COMMIT] = { "repeat-unsaved-commit", true },
 	[EXEMPT_REPEAT_REWIND] = { "repeat-rewind", true },

@@ -57,10 +57,6 @@ static void record_outage(struct run *r, const struct member *m, enum outage out
 		episode_allow_loss(e, is_async && m == group_find_master(r->cluster)
 					      ? EXEMPT_LOST_ASYNC
 					      : EXEMPT_LOST_LOCAL_CHANGE);
-	/* The third replica can follow the old master again, which then acknowledges writes. */
-	if (e->has_forced_promotion && !e->has_failover && r->cluster->config.n_brokers > 2 &&
-	    r->cluster->config.copies != COPIES_TWO_DURABLE && group_is_lone_rival(r->cluster, m))
-		episode_allow_loss(e, EXEMPT_LOST_OLD_MASTER);
 	if (destroys_data(&r->cluster->config, outage))
 		r->impaired = m;
 }
