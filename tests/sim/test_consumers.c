@@ -129,6 +129,29 @@ static void a_forced_promotion_checks_every_consumer(void **state)
 	world_destroy(w);
 }
 
+/* A consumer that read a new message at offset 10 from A would skip the one that B has there. */
+static void a_crashed_master_reuses_no_offset_during_a_promotion(void **state)
+{
+	(void)state;
+	for (uint64_t ms = 1; ms < 4000; ms *= 2) {
+		struct world *w = with_messages(ASYNC);
+		member_back_up(w->members[A]);
+		send_many(w, A, 1);
+		pass_ms(w, 100);
+		crash(w, A, MOSAIC_CRASH_POWER);
+		member_restore_backup(w->members[A]);
+		assert_int_equal(ask(w, B, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=0"),
+				 RES_SUCCESS);
+		pass_ms(w, ms);
+		start(w, A);
+		if (send_one(w, A, "") == RES_SUCCESS) {
+			pass_ms(w, 10000);
+			assert_int_equal(count_messages(w, A), 12);
+		}
+		world_destroy(w);
+	}
+}
+
 static void a_slave_lets_its_master_check_an_offset_after_a_crash(void **state)
 {
 	struct world *w = with_messages(ASYNC);
@@ -290,6 +313,7 @@ int main(void)
 		cmocka_unit_test(a_restart_without_replicas_checks_push_consumers),
 		cmocka_unit_test(a_crash_without_replication_checks_every_consumer),
 		cmocka_unit_test(a_forced_promotion_checks_every_consumer),
+		cmocka_unit_test(a_crashed_master_reuses_no_offset_during_a_promotion),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_after_a_crash),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_of_a_recreated_topic),
 		cmocka_unit_test(a_former_master_grants_no_lock),

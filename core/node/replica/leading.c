@@ -24,6 +24,8 @@
 /* By then an old master has ended the roll call that it was in, and another one: it has heard of
  * the promotion, or knows that it is cut off. */
 #define GIVES_WAY_NS (2 * ROLL_ANSWER_NS + FENCE_BEAT_NS)
+/* A promoted slave reopens its store and polls a silent master in this time. */
+#define REOPENS_NS (2 * ROLL_ANSWER_NS)
 
 static bool has_acked(struct broker_service *n)
 {
@@ -249,6 +251,16 @@ static bool has_source_changed(const struct replication *r)
 
 /* ---- verdicts ---- */
 
+/* A slave's port is closed while it reopens for a promotion. A master that has lost the end of its
+ * log would meanwhile reuse offsets of that slave's messages, which consumers then skip. */
+static bool polls_again(struct broker_service *n)
+{
+	const struct replication *r = &n->replication;
+	return r->roster.may_lack && !log_gate(n->log)->repl_gates && r->roster.n > 0 &&
+	       !succession_has_quorum(&r->roster, &r->roll_call.roll, 1) &&
+	       host_now_ns(r->roster.host) - r->opened_ns < REOPENS_NS;
+}
+
 enum replication_part leading_choose(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
@@ -268,6 +280,8 @@ enum replication_part leading_choose(struct broker_service *n)
 		leading_begin_restore(n, who);
 		return PART_RESTORES;
 	}
+	if (polls_again(n))
+		return PART_UNDECIDED;
 	n->broker->config.self.history =
 		history_at_opening(&r->roster, &r->roll_call.roll, r->replica.loaded.end);
 	r->awaits_old_master =

@@ -217,6 +217,11 @@ static void roster_saved(struct mosaic_req *req)
 static void open_as(struct broker_service *n, enum replication_part part)
 {
 	struct replication *r = &n->replication;
+	if (part == PART_UNDECIDED) {
+		r->roster.host->timer_start(r->roster.host, &r->beat, FENCE_BEAT_NS);
+		return;
+	}
+	r->roster.host->timer_stop(r->roster.host, &r->beat);
 	r->part = part;
 	if (part == PART_FOLLOWS)
 		following_start(n);
@@ -297,6 +302,7 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 	roll_call_init(&r->roll_call);
 	r->fence = (struct fence){ .host = host, .woke = woke, .ctx = n };
 	r->beat = (struct mosaic_timer){ .fire = beat, .data = n };
+	r->opened_ns = r->roll_call.master_ns;
 	r->has_replica = true;
 	r->waiter = req;
 	r->err = err;

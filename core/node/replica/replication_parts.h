@@ -57,7 +57,7 @@ int64_t leading_give_way(struct broker_service *n, enum verdict verdict,
 			 const struct standing *who);
 /* Prepares to copy the longer log of `slave`, before the plugin opens. */
 void leading_begin_restore(struct broker_service *n, const struct standing *slave);
-/* After the first roll call: what a broker with the master's id opens as. */
+/* Returns the part in which a broker with the master's id opens; PART_UNDECIDED to poll again. */
 enum replication_part leading_choose(struct broker_service *n);
 /* The plugin is open as that of a master, and the broker is about to serve. */
 void leading_begin(struct broker_service *n);
