@@ -88,6 +88,12 @@ struct member *group_find_master(struct cluster *c)
 	return master;
 }
 
+bool group_is_blank_master(const struct member *m)
+{
+	const struct broker_service *b = serving(m);
+	return b && is_master(b) && b->replication.replica.loaded.end == 0;
+}
+
 /* ---- in the end ---- */
 
 /* With automatic failover, the record must name the running process of every replica, and every

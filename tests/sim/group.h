@@ -18,6 +18,8 @@ bool group_bears_power_cut(struct cluster *c, struct member *m);
 void group_promote(struct cluster *c, const struct member *m);
 /* Returns the serving master with the highest term, or NULL if no replica serves as master. */
 struct member *group_find_master(struct cluster *c);
+/* Returns true if `m` serves as a master whose log was empty when it opened. */
+bool group_is_blank_master(const struct member *m);
 /* One is the master, and all others follow it. */
 bool group_is_whole(const struct cluster *c);
 /* When nothing is sent any more. C5, C8: all have the same log and the same epochs. */

@@ -1,4 +1,5 @@
 /* Consumer offsets and queue locks while the replicas of a group restart and change their roles. */
+#include "disk.h"
 #include "sim/scene.h"
 #include <stdio.h>
 
@@ -150,6 +151,36 @@ static void a_crashed_master_reuses_no_offset_during_a_promotion(void **state)
 		}
 		world_destroy(w);
 	}
+}
+
+static int32_t query_offset(struct world *w, enum who at)
+{
+	return ask(w, at, REQ_QUERY_CONSUMER_OFFSET,
+		   FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0"), "");
+}
+
+static void an_interrupted_restore_reports_no_lowered_offset(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
+	assert_int_equal(ask(w, A, REQ_UPDATE_CONSUMER_OFFSET,
+			     FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0",
+				    "commitOffset", "10"), ""), RES_SUCCESS);
+	pass_ms(w, 12000);
+	lose_disk(w, A);
+	member_start_in(w->members[A], 0);
+	while (!member_log(w->members[A]) || member_log(w->members[A])->end == 0)
+		cluster_run(&w->cluster, MS_NS / 100);
+	crash(w, A, MOSAIC_CRASH_POWER);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	start(w, A);
+	assert_int_equal(query_offset(w, A), RES_SYSTEM_ERROR);
+	start(w, B);
+	pass_ms(w, 10000);
+	assert_int_equal(query_offset(w, A), RES_SUCCESS);
+	assert_int_equal(w->offset, 10);
+	world_destroy(w);
 }
 
 static void a_slave_lets_its_master_check_an_offset_after_a_crash(void **state)
@@ -314,6 +345,7 @@ int main(void)
 		cmocka_unit_test(a_crash_without_replication_checks_every_consumer),
 		cmocka_unit_test(a_forced_promotion_checks_every_consumer),
 		cmocka_unit_test(a_crashed_master_reuses_no_offset_during_a_promotion),
+		cmocka_unit_test(an_interrupted_restore_reports_no_lowered_offset),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_after_a_crash),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_of_a_recreated_topic),
 		cmocka_unit_test(a_former_master_grants_no_lock),

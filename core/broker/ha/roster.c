@@ -156,6 +156,14 @@ void roster_set_may_lack(struct roster *r, bool may_lack)
 	if (r->may_lack != may_lack)
 		document_changed(r->document);
 	r->may_lack = may_lack;
+	r->is_restoring &= may_lack;
+}
+
+void roster_set_restoring(struct roster *r, bool is_restoring)
+{
+	if (r->is_restoring != is_restoring)
+		document_changed(r->document);
+	r->is_restoring = is_restoring;
 }
 
 /* ---- the document ---- */
@@ -182,6 +190,8 @@ static void roster_save(void *table, struct buf *out)
 	jw_object_end(&w);
 	if (r->is_provisional)
 		jw_put_bool(&w, "provisional", true);
+	if (r->is_restoring)
+		jw_put_bool(&w, "restoring", true);
 	jw_put_i64(&w, "term", r->term);
 	forwarded_write(&r->timers, &w);
 	jw_put_bool(&w, "wasSlave", r->was_slave);
@@ -203,6 +213,7 @@ static int roster_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	r->self->group_id = (uint64_t)json_get_i64(root, "groupId", 0);
 	r->may_lack = json_get_bool(root, "mayLack", false);
 	r->is_provisional = json_get_bool(root, "provisional", false);
+	r->is_restoring = json_get_bool(root, "restoring", false);
 	r->timers = forwarded_read(root);
 	r->handover = handover_read(root);
 	json_object_foreach (json_object_get(root, "members"), address, id)

@@ -33,6 +33,7 @@ struct roster {
 	uint32_t epoch_before; /* the same, when the master of log_term was promoted */
 	bool was_slave;   /* when it served last: to open as a master is a promotion */
 	bool may_lack;    /* a master has crashed, and too few slaves were asked since */
+	bool is_restoring; /* with may_lack: it has begun to copy its log back from a slave */
 	bool is_provisional; /* promoted by force, but no slave has joined yet (README.md, 9) */
 	struct forwarded timers; /* what a slave has delivered for its master */
 	struct handover handover;
@@ -78,6 +79,7 @@ void roster_resume_if_withdrawn(struct roster *r);
 /* Ends a saved handover when the broker starts to serve as the master. */
 void roster_end_handover(struct roster *r);
 void roster_set_may_lack(struct roster *r, bool may_lack);
+void roster_set_restoring(struct roster *r, bool is_restoring);
 /* The lowest id of a slave that no other member has. */
 int64_t roster_free_id(const struct roster *r);
 /* The same, but never `taken`. The roster counts the latest master's id as free, although a master

@@ -54,7 +54,7 @@ struct offsets {
 	bool had_light_copy; /* that file was kept up to date when the table was last saved */
 	struct data_version version;
 	uint64_t opened_ns; /* earlier_life.h: when the broker opened */
-	bool is_provisional; /* the master of a provisional record, which may hide the real group */
+	bool is_provisional; /* a replica that has not joined yet may have the real offsets */
 	bool opened_empty;  /* the log had never had a record then */
 	bool has_led;       /* the broker has accepted sends since it opened */
 	struct told_offsets *told; /* earlier_life.c; NULL until a client is told an offset */

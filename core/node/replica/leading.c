@@ -155,6 +155,8 @@ static void serve(struct broker_service *n, enum verdict verdict)
 			 "text=\"this broker has confirmed that it is the master, and sends are "
 			 "accepted again\"");
 	r->is_cut_off = is_cut_off;
+	/* The start after an interrupted restore has lowered the offsets to the partial log. */
+	b->tables.offsets->is_provisional = r->roster.is_restoring;
 	b->config.self.is_unsure = is_cut_off || waits || (lacks_slaves && !has_acked(n));
 	if (b->role == ROLE_WAITING && !is_paused)
 		broker_set_role(b, ROLE_WAITING, ROLE_MASTER, BROKER_MASTER_ID);
@@ -229,6 +231,7 @@ static void restored(void *ctx)
 	LOG_INFO(r->roster.host, "master_restored", "from=%s bytes=%" PRIu64, r->source.address,
 		 r->source.end - r->replica.loaded.end);
 	n->config.restored_to = r->source.end;
+	roster_set_restoring(&r->roster, false);
 	changes_forget_lost_tables(n->broker->tables.changes);
 	n->config.reopen(n->config.life_ctx);
 }
@@ -277,6 +280,7 @@ enum replication_part leading_choose(struct broker_service *n)
 	if (!is_promoted && (r->replica.has_crashed || has_lost_messages))
 		roster_set_may_lack(&r->roster, true);
 	if (verdict == VERDICT_RESTORE) {
+		roster_set_restoring(&r->roster, r->roster.may_lack);
 		leading_begin_restore(n, who);
 		return PART_RESTORES;
 	}

@@ -50,6 +50,7 @@ struct episode {
 	bool has_clean_end;  /* a broker was stopped, or handed over */
 	bool has_forced_promotion, has_power_cut, has_lost_disk;
 	bool has_unsure_master; /* a master could not know whether its log had become shorter */
+	bool has_blank_master;  /* a master lost its disk, and then served as a new one */
 	bool has_failover;      /* masters are elected, so fewer exemptions apply */
 	bool has_isolation;     /* a partition or a pause */
 };

@@ -21,7 +21,12 @@ static void supervise(struct sim_event *event)
 			member_set_disk_full(m, false);
 			member_start_in(m, 0);
 		}
-	sim_at(r->sim, event, r->sim->now_ns + SUPERVISOR_PERIOD_NS);
+	const struct member *emptied = r->episode.has_lost_disk ? r->impaired : NULL;
+	r->episode.has_blank_master |= emptied && group_is_blank_master(emptied);
+	/* A blank master may serve for only a moment. */
+	bool is_due = emptied && !r->episode.has_failover && emptied->state != MEMBER_UP &&
+		      r->return_ns[emptied->index] <= r->sim->now_ns;
+	sim_at(r->sim, event, r->sim->now_ns + (is_due ? MS_NS : SUPERVISOR_PERIOD_NS));
 }
 
 /* Returns true if the outage can take acknowledged messages from the replica. */

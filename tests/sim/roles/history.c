@@ -96,8 +96,8 @@ static bool may_repeat(const struct history *h, enum reader reader, const struct
 	     exemptions_use(x, EXEMPT_REPEAT_REWIND, episode_may_rewind(e)) ||
 	     exemptions_use(x, EXEMPT_REPEAT_RESET, is_reset && h->reset.has_queried_slave)))
 		return true;
-	/* A replica with an empty disk knows no offsets until it reaches another one. */
-	return exemptions_use(x, EXEMPT_REPEAT_EMPTY_DISK, r->has_restarted && e->has_lost_disk) ||
+	return exemptions_use(x, EXEMPT_REPEAT_EMPTY_DISK,
+			      r->has_restarted && e->has_blank_master && h->is_async) ||
 	       exemptions_use(x, EXEMPT_REPEAT_RECREATED, is_recreated);
 }
 

@@ -53,6 +53,7 @@ struct reset_record {
 struct history {
 	struct sim *sim;
 	const struct episode *episode;
+	bool is_async;
 	bool has_retention;
 	struct sent_message messages[HISTORY_MESSAGES]; /* by id, from 1 */
 	uint32_t last_id;

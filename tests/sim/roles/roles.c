@@ -84,6 +84,7 @@ void run_start(struct run *r, struct cluster *c, const struct scenario *sc)
 	r->history.sim = r->sim;
 	r->history.episode = &r->episode;
 	r->history.has_retention = c->config.keep_bytes != 0;
+	r->history.is_async = c->config.copies == COPIES_ASYNC;
 	r->exemptions.denied = sc->denied | (sc->has_failover ? exemptions_manual_only() : 0);
 	r->episode.exemptions = &r->exemptions;
 	r->episode.has_failover = c->config.has_failover;
