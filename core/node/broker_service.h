@@ -42,6 +42,7 @@ struct broker_service_config {
 	struct failover_options failover;
 	struct failover_session session; /* of automatic failover; the next opening gets a copy */
 	uint64_t restored_to; /* so far an earlier life has copied the log back from a slave */
+	uint64_t locks_known_ns; /* as in struct roll_call; 0 at the first opening */
 	bool has_just_offered; /* the broker is reopening to offer its role to a successor */
 	bool always_relays;       /* as a slave, it relays client requests to its master */
 	uint64_t relays_until_ns; /* a former master relays until this time in any case */

@@ -3,6 +3,8 @@
 #include "sim/scene.h"
 #include <stdio.h>
 
+#define LOCK_GRACE_MS 33000
+
 static void hand_over(struct world *w)
 {
 	assert_int_equal(ask(w, A, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=2"), RES_SUCCESS);
@@ -310,6 +312,52 @@ static void no_slave_confirms_a_released_lock(void **state)
 	}
 }
 
+static void a_replica_that_may_have_missed_a_lock_waits_until_it_expires(void **state)
+{
+	(void)state;
+	for (enum who first = A; first <= B; first++) {
+		struct world *w = with_messages(ASYNC);
+		stop(w, B);
+		assert_true(locks(w, A, "ann"));
+		stop(w, A);
+		start(w, first);
+		pass_ms(w, 10000);
+		assert_false(locks(w, first, "bob"));
+		start(w, first == A ? B : A);
+		pass_ms(w, 19000);
+		assert_false(locks(w, A, "bob"));
+		pass_ms(w, LOCK_GRACE_MS - 29000 + 100);
+		assert_true(locks(w, A, "bob"));
+		world_destroy(w);
+	}
+}
+
+static void a_rolling_restart_delays_no_lock(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	for (int who = B; who >= A; who--) {
+		stop(w, who);
+		start(w, who);
+		pass_ms(w, 200);
+	}
+	assert_true(locks(w, A, "ann"));
+	world_destroy(w);
+}
+
+static void a_provisional_master_grants_locks(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	start(w, C);
+	pass_ms(w, 3000);
+	stop(w, C);
+	stop(w, A);
+	promote(w, B);
+	assert_true(locks(w, B, "ann"));
+	world_destroy(w);
+}
+
 static void an_isolated_master_grants_no_lock(void **state)
 {
 	struct world *w = world_create(ASYNC);
@@ -329,6 +377,7 @@ static void a_master_that_waits_for_its_slave_grants_locks(void **state)
 	crash(w, B, MOSAIC_CRASH_PROCESS);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
 	start(w, A);
+	pass_ms(w, LOCK_GRACE_MS);
 	assert_int_equal(send_one(w, A, ""), RES_SERVICE_NOT_AVAILABLE);
 	assert_true(locks(w, A, "ann"));
 	world_destroy(w);
@@ -353,6 +402,9 @@ int main(void)
 		cmocka_unit_test(a_lock_of_the_last_moment_survives_a_failover),
 		cmocka_unit_test(only_the_first_slave_grants_locks),
 		cmocka_unit_test(no_slave_confirms_a_released_lock),
+		cmocka_unit_test(a_replica_that_may_have_missed_a_lock_waits_until_it_expires),
+		cmocka_unit_test(a_rolling_restart_delays_no_lock),
+		cmocka_unit_test(a_provisional_master_grants_locks),
 		cmocka_unit_test(an_isolated_master_grants_no_lock),
 		cmocka_unit_test(a_master_that_waits_for_its_slave_grants_locks),
 	};

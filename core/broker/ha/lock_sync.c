@@ -1,15 +1,22 @@
 #include "ha/lock_sync.h"
 #include "base/list.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "wire/codes.h"
+#include <stdio.h>
 #include <stdlib.h>
 
 #define COPY_TIMEOUT_NS (500 * MS_NS) /* the Java client waits 1 s for a lock */
+/* Clients rely on a lock for 30 s. The rest lets the others notice a replica that has opened. */
+#define GRACE_MS 33000
 #define WAITING_BYTES_MAX (16u << 20)
 
 struct lock_sync {
 	struct roll_call *rc;
-	char replicas[ROSTER_MOST][ROSTER_ADDRESS]; /* that responded to the last complete poll */
+	struct lock_replica {
+		char address[ROSTER_ADDRESS];
+		uint64_t poll_ns; /* when the latest poll had begun at the last contact */
+	} replicas[ROSTER_MOST]; /* in contact since the last complete poll began */
 	uint32_t n_replicas;
 	struct list grants;
 	size_t bytes; /* of those grants */
@@ -38,17 +45,85 @@ struct lock_sync *lock_sync_create(struct roll_call *roll_call)
 	struct lock_sync *s = mem_alloc(sizeof(*s));
 	s->rc = roll_call;
 	list_init(&s->grants);
+	/* A slave's master may have granted locks while the slave reopened. */
+	if (roll_call->locks_known_ns == 0 ||
+	    roll_call->tables->self->broker_id != BROKER_MASTER_ID)
+		roll_call->locks_known_ns = roll_call->master_ns + GRACE_MS * MS_NS;
 	return s;
+}
+
+/* ---- peer polls ---- */
+
+/* Sends all further grants to this replica. Returns false if it is not a known member. */
+static bool add_replica(struct lock_sync *s, struct mosaic_slice address)
+{
+	uint32_t i = 0;
+	while (i < s->n_replicas && !slice_is(address, s->replicas[i].address))
+		i++;
+	if (i == ROSTER_MOST || !roster_has(s->rc->roster, address))
+		return false;
+	s->n_replicas += i == s->n_replicas;
+	snprintf(s->replicas[i].address, ROSTER_ADDRESS, "%.*s", SLICE_ARG(address));
+	s->replicas[i].poll_ns = s->rc->began_ns;
+	return true;
 }
 
 void lock_sync_update(struct lock_sync *s)
 {
-	const struct roll *roll = &s->rc->roll;
-	s->n_replicas = 0;
-	for (uint32_t i = 0; i < roll->n; i++)
-		if (roll->others[i].outcome == QUESTION_ANSWERED)
-			memcpy(s->replicas[s->n_replicas++], roll->others[i].address,
-			       ROSTER_ADDRESS);
+	for (uint32_t i = s->n_replicas; i-- > 0;)
+		if (s->replicas[i].poll_ns < s->rc->began_ns)
+			s->replicas[i] = s->replicas[--s->n_replicas];
+}
+
+static int64_t grace_left_ms(const struct roll_call *rc)
+{
+	int64_t left_ns = (int64_t)(rc->locks_known_ns - host_now_ns(rc->tables->host));
+	return num_max(left_ns / (int64_t)MS_NS, 0);
+}
+
+/* Locks go from the master to its slaves, and to a replica that opens or lacks some. Those that a
+ * slave has granted go to the master until they come back from there. */
+void lock_sync_write(struct lock_sync *s, const struct header *poll, struct json_writer *w)
+{
+	const struct roll_call *rc = s->rc;
+	if (rc->tables->changes->has_failover)
+		return; /* the commit log carries the locks */
+	bool is_master = !rc->tables->self->is_slave;
+	bool to_master = slice_is(header_str(poll, "brokerId"), "0");
+	/* A slave cannot promise another slave that their master sends it the next grants. */
+	bool sends_all = is_master || header_bool(poll, "mosaicOpens", false) ||
+			 (header_bool(poll, "mosaicLacksLocks", false) &&
+			  (to_master || roll_call_is_master_gone(rc)));
+	bool gets_grants = add_replica(s, header_str(poll, "brokerAddr"));
+	jw_put_i64(w, "lockGraceMs", sends_all && gets_grants ? grace_left_ms(rc) : GRACE_MS);
+	jw_key(w, "locks");
+	locks_write(rc->tables->locks, sends_all, w);
+}
+
+void lock_sync_read(struct lock_sync *s, const struct standing *from, const json_t *response)
+{
+	struct roll_call *rc = s->rc;
+	const struct tables *t = rc->tables;
+	bool is_current = from->log_term >= rc->roster->term || from->is_provisional;
+	int64_t grace_ms = json_get_i64(response, "lockGraceMs", 0);
+	if (from->is_master && is_current && t->self->is_slave && grace_ms == 0)
+		locks_forget_copies(t->locks, rc->began_ns); /* later ones may be news */
+	if (t->changes->has_failover)
+		return;
+	(void)add_replica(s, slice_str(from->address));
+	locks_read(t->locks, json_object_get(response, "locks"));
+	if ((is_current || !from->is_master) && grace_ms >= 0 && grace_ms < grace_left_ms(rc))
+		rc->locks_known_ns = host_now_ns(t->host) + (uint64_t)grace_ms * MS_NS;
+}
+
+bool lock_sync_knows_all(const struct lock_sync *s)
+{
+	return s->rc->tables->changes->has_failover || grace_left_ms(s->rc) == 0;
+}
+
+bool lock_sync_has_replicas(const struct lock_sync *s)
+{
+	return !s->is_stopped && s->n_replicas > 0;
 }
 
 bool lock_sync_may_grant(const struct lock_sync *s)
@@ -106,7 +181,7 @@ static void grant_send(struct grant *g)
 	g->n_waiting = g->n_copies + 1; /* a copy may end inside question_ask() */
 	for (uint32_t i = 0; i < g->n_copies; i++) {
 		struct grant_copy *copy = &g->copies[i];
-		memcpy(copy->address, s->replicas[i], ROSTER_ADDRESS);
+		memcpy(copy->address, s->replicas[i].address, ROSTER_ADDRESS);
 		copy->question = (struct question){ .dialer = &s->rc->dialer,
 						    .address = copy->address,
 						    .code = REQ_LOCK_BATCH_MQ,
@@ -153,10 +228,7 @@ void lock_sync_respond(struct lock_sync *s, const struct ticket *to, struct mosa
 void lock_sync_release(struct lock_sync *s, const struct ticket *to, struct mosaic_slice group,
 		       struct mosaic_slice client_id, struct mosaic_slice body)
 {
-	if (s->is_stopped || s->n_replicas == 0)
-		reply_code(to, RES_SUCCESS);
-	else
-		grant_begin(s, to, group, client_id, body, true);
+	grant_begin(s, to, group, client_id, body, true);
 }
 
 void lock_sync_stop(struct lock_sync *s)

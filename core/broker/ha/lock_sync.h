@@ -23,7 +23,14 @@
 #define LOCK_SYNC_RELEASED "mosaicReleasedMQSet"
 
 struct lock_sync *lock_sync_create(struct roll_call *roll_call);
-/* Notes which replicas have responded. Call it when a peer poll ends. */
+/* Add the locks to the response to a peer poll, and take them from such a response. */
+void lock_sync_write(struct lock_sync *s, const struct header *poll, struct json_writer *w);
+void lock_sync_read(struct lock_sync *s, const struct standing *from, const json_t *response);
+/* Returns false during the grace period, in which this replica may only renew locks. */
+bool lock_sync_knows_all(const struct lock_sync *s);
+/* Returns true if grants and releases must be copied. */
+bool lock_sync_has_replicas(const struct lock_sync *s);
+/* Forgets the replicas that were not in contact. Call it when a peer poll ends. */
 void lock_sync_update(struct lock_sync *s);
 /* Returns true if this replica may grant and renew locks now. */
 bool lock_sync_may_grant(const struct lock_sync *s);

@@ -47,6 +47,8 @@ static void put_own_log(struct question *q, struct call_writer *cw)
 	/* A slave of an earlier version polls sooner when this changes. */
 	header_put_i64(&cw->w, "mosaicTopics", rc->tables->topics->version.counter);
 	header_put_bool(&cw->w, "mosaicOpens", !rc->replica->is_open);
+	if (!lock_sync_knows_all(rc->lock_sync))
+		header_put_bool(&cw->w, "mosaicLacksLocks", true);
 	if (is_forced_promotion(rc))
 		header_put_bool(&cw->w, "mosaicForced", true);
 }
@@ -63,29 +65,12 @@ static void hear_master(struct roll_call *rc, const struct header *question)
 		rc->master_opens(rc, header_str(question, "brokerAddr"));
 }
 
-/* Locks go from the master to its slaves, and back to a master that opens. Those that a slave has
- * given go to the master until they come back from there. */
 static void put_progress(struct roll_call *rc, const struct header *question, struct json_writer *w)
 {
 	jw_key(w, "delayCursors");
 	levels_write_cursors(rc->levels, w);
 	forwarded_write(&rc->roster->timers, w);
-	if (rc->tables->changes->has_failover)
-		return; /* the commit log carries the locks */
-	jw_key(w, "locks");
-	locks_write(rc->tables->locks,
-		    !rc->tables->self->is_slave || header_bool(question, "mosaicOpens", false), w);
-}
-
-/* Cursors count messages of the other log, which must be here too. */
-static void take_progress(struct roll_call *rc, const struct standing *s, const json_t *ours)
-{
-	if (s->is_master && rc->tables->self->is_slave)
-		locks_forget_copies(rc->tables->locks, rc->began_ns); /* later ones may be news */
-	if (!rc->tables->changes->has_failover)
-		locks_read(rc->tables->locks, json_object_get(ours, "locks"));
-	if (!s->is_master && s->is_in_ours)
-		levels_take_cursors(rc->levels, json_object_get(ours, "delayCursors"));
+	lock_sync_write(rc->lock_sync, question, w);
 }
 
 static bool is_of_this_log(const struct roll_call *rc, const struct forwarded *f)
@@ -181,8 +166,10 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	roster_hear(rc->roster, json_get_i64(ours, "term", 0), leader ? leader : "",
 		    (uint32_t)json_get_i64(ours, "highestEpoch", 0));
 	roll_call_hear_timers(rc, forwarded_read(ours));
-	if (s->log_term >= rc->roster->term)
-		take_progress(rc, s, ours);
+	lock_sync_read(rc->lock_sync, s, ours);
+	/* Cursors count messages of the other log, which must be here too. */
+	if (s->log_term >= rc->roster->term && !s->is_master && s->is_in_ours)
+		levels_take_cursors(rc->levels, json_object_get(ours, "delayCursors"));
 }
 
 static bool is_of_this_group(const struct roll_call *rc, const json_t *ours)

@@ -27,6 +27,7 @@ struct roll_call {
 	struct levels *levels;
 	const struct timer_port *timers;
 	const struct replica *replica;
+	uint64_t locks_known_ns; /* until then, clients may hold locks that this replica lacks */
 	void (*done)(struct roll_call *rc); /* `roll` is complete; never inside a call */
 	/* A broker that opens as a master is about to hear where this log ends. */
 	void (*master_opens)(struct roll_call *rc, struct mosaic_slice address);

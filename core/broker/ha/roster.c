@@ -30,6 +30,14 @@ void roster_add(struct roster *r, const char *address, int64_t id)
 	m->id = id;
 }
 
+bool roster_has(const struct roster *r, struct mosaic_slice address)
+{
+	for (uint32_t i = 0; i < r->n; i++)
+		if (slice_is(address, r->members[i].address))
+			return true;
+	return false;
+}
+
 void roster_remove(struct roster *r, uint32_t index)
 {
 	r->members[index] = r->members[--r->n];

@@ -52,6 +52,7 @@ void roster_init(struct roster *r, const struct tables *tables, struct identity 
 void roster_set_group_id(struct roster *r, uint64_t id);
 /* A NameServer names this replica. */
 void roster_add(struct roster *r, const char *address, int64_t id);
+bool roster_has(const struct roster *r, struct mosaic_slice address);
 /* Forgets the member at this index. The last member takes the index. */
 void roster_remove(struct roster *r, uint32_t index);
 /* Forgets whom no NameServer has named for a day. */

@@ -34,6 +34,7 @@ static void lock_queues(struct control *c, const struct request *req, const json
 {
 	struct lock_sync *sync = c->roll_call ? c->roll_call->lock_sync : NULL;
 	bool may_grant = !sync || lock_sync_may_grant(sync), has_new = false;
+	bool may_grant_new = may_grant && (!sync || lock_sync_knows_all(sync));
 	struct locks *locks = c->tables.locks;
 	struct mosaic_slice group, client_id;
 	struct lock_queue queue;
@@ -55,7 +56,8 @@ static void lock_queues(struct control *c, const struct request *req, const json
 		if (!lock_queue_read(entry, &queue))
 			continue;
 		bool is_held = locks_confirm(locks, group, &queue, client_id);
-		if (may_grant ? !locks_take(locks, group, &queue, client_id) : !is_held)
+		if ((!is_held && !may_grant_new) ||
+		    (may_grant && !locks_take(locks, group, &queue, client_id)))
 			continue;
 		has_new |= !is_held;
 		lock_queue_write(&queue, &w);
@@ -103,7 +105,7 @@ void lock_on_lock(void *control, struct request *req)
 static void unlock_queues(struct control *c, const struct request *req, const json_t *body)
 {
 	struct lock_sync *sync = c->roll_call ? c->roll_call->lock_sync : NULL;
-	bool has_released = false;
+	bool has_replicas = sync && lock_sync_has_replicas(sync);
 	struct mosaic_slice group, client_id;
 	struct lock_queue queue;
 	struct buf out = BUF_INIT;
@@ -117,22 +119,24 @@ static void unlock_queues(struct control *c, const struct request *req, const js
 		return;
 	}
 	jw_init(&w, &out);
-	jw_object(&w);
-	jw_key(&w, LOCK_SYNC_RELEASED);
-	jw_array(&w);
 	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
 		if (!lock_queue_read(entry, &queue) ||
-		    !locks_release(c->tables.locks, group, &queue, client_id))
+		    !locks_release(c->tables.locks, group, &queue, client_id) || !has_replicas)
 			continue;
-		has_released = true;
+		if (out.len == 0) {
+			jw_object(&w);
+			jw_key(&w, LOCK_SYNC_RELEASED);
+			jw_array(&w);
+		}
 		lock_queue_write(&queue, &w);
+	}
+	if (out.len == 0) {
+		reply_code(&req->ticket, RES_SUCCESS);
+		return;
 	}
 	jw_array_end(&w);
 	jw_object_end(&w);
-	if (sync && has_released)
-		lock_sync_release(sync, &req->ticket, group, client_id, buf_slice(&out));
-	else
-		reply_code(&req->ticket, RES_SUCCESS);
+	lock_sync_release(sync, &req->ticket, group, client_id, buf_slice(&out));
 	buf_free(&out);
 }
 

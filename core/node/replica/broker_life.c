@@ -161,6 +161,7 @@ static void stopped(struct mosaic_req *step)
 		memset(life->config.session.inherited, 0, sizeof(life->config.session.inherited));
 	}
 	life->config.restored_to = life->service.config.restored_to;
+	life->config.locks_known_ns = life->service.replication.roll_call.locks_known_ns;
 	life->config.has_just_offered = life->service.config.has_just_offered;
 	life->config.relays_until_ns = life->service.config.relays_until_ns;
 	broker_service_kind.destroy(&life->service);

@@ -159,10 +159,7 @@ static int check_master(const struct broker_service *n, const char *successor,
 			struct mosaic_error *err)
 {
 	const struct replication *r = &n->replication;
-	bool is_member = false;
-	for (uint32_t i = 0; i < r->roster.n; i++)
-		is_member |= strcmp(r->roster.members[i].address, successor) == 0;
-	if (!is_member)
+	if (!roster_has(&r->roster, slice_str(successor)))
 		return err_set(err, MOSAIC_E_NOTFOUND, "%s is not a known slave of this master",
 			       successor);
 	if (r->roster.handover.state != HANDOVER_NONE)

@@ -192,6 +192,8 @@ void leading_begin(struct broker_service *n)
 	n->broker->config.self.is_fenced = fence_is_closed;
 	n->broker->config.self.fence_ctx = &n->replication.fence;
 	n->replication.leads_since_ns = host_now_ns(roster->host);
+	if (roster->n == 0 || n->replication.replica.loaded.end == 0) /* no group, or a new one */
+		n->replication.roll_call.locks_known_ns = n->replication.leads_since_ns;
 	serve(n, leading_verdict(n, &who));
 	n->broker->opens_waiting = roster->may_lack || roster->is_provisional;
 	if (roster->may_lack)

@@ -295,6 +295,7 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 					   .levels = n->broker->levels,
 					   .timers = n->broker->timers,
 					   .replica = &r->replica,
+					   .locks_known_ns = n->config.locks_known_ns,
 					   .done = roll_called,
 					   .master_opens = following_master_opens,
 					   .promotion_begins = candidate_wait_begin,

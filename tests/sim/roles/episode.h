@@ -52,7 +52,7 @@ struct episode {
 	bool has_unsure_master; /* a master could not know whether its log had become shorter */
 	bool has_blank_master;  /* a master lost its disk, and then served as a new one */
 	bool has_failover;      /* masters are elected, so fewer exemptions apply */
-	bool has_isolation;     /* a partition or a pause */
+	bool has_isolation;     /* a partition or a broker's pause */
 };
 
 void episode_add_fault(struct episode *e, uint64_t now_ns);

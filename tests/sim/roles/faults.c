@@ -105,7 +105,7 @@ void fault_partition(struct run *r, const struct member *m)
 void fault_pause(struct run *r, const struct member *m, uint64_t ns)
 {
 	episode_add_fault(&r->episode, r->sim->now_ns);
-	r->episode.has_isolation = true;
+	r->episode.has_isolation |= m->is_broker;
 	sim_say(r->sim, "%s is paused for %.3f s", m->node->name, (double)ns / 1e9);
 	sim_node_pause(m->node, ns);
 }

@@ -16,14 +16,10 @@ static void enter_episode(struct lockers *l)
 		memset(l->clients[i].locks, 0, sizeof(l->clients[i].locks));
 }
 
-/* Locks are kept in memory, and the master copies each new one to the slaves that it reaches. So
- * they survive one fault, unless that fault separates running brokers from each other, or
- * leaves a slave with an empty disk that grants locks while the group has no master. With
- * automatic failover, locks are in the commit log and survive every fault. */
+/* A replica cannot tell a dead peer from an unreachable one, nor a lost disk from a new group. */
 static bool may_lose_lock(const struct episode *e)
 {
-	return exemptions_use(e->exemptions, EXEMPT_LOCK,
-			      e->n_faults > 1 || e->has_isolation || e->has_lost_disk);
+	return exemptions_use(e->exemptions, EXEMPT_LOCK, e->has_isolation || e->has_blank_master);
 }
 
 static void check_granted(struct locker *self, uint32_t queue)
