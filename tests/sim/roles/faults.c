@@ -107,7 +107,9 @@ void fault_pause(struct run *r, const struct member *m, uint64_t ns)
 	episode_add_fault(&r->episode, r->sim->now_ns);
 	r->episode.has_isolation |= m->is_broker;
 	sim_say(r->sim, "%s is paused for %.3f s", m->node->name, (double)ns / 1e9);
-	sim_node_pause(m->node, ns);
+	/* A shortened pause would let new events overtake those that it has already postponed. */
+	if (r->sim->now_ns + ns > m->node->paused_until)
+		sim_node_pause(m->node, ns);
 }
 
 void fault_full_disk(struct run *r, struct member *m)
