@@ -345,6 +345,22 @@ static void a_rolling_restart_delays_no_lock(void **state)
 	world_destroy(w);
 }
 
+/* A and B can both open as masters, because neither finds the other's port open. */
+static void a_starting_master_grants_no_lock_while_a_slave_may_be_promoted(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	start(w, C);
+	pass_ms(w, 3000);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	stop(w, B);
+	start(w, A);
+	assert_false(locks(w, A, "ann"));
+	pass_ms(w, 4000);
+	assert_true(locks(w, A, "ann"));
+	world_destroy(w);
+}
+
 static void a_provisional_master_grants_locks(void **state)
 {
 	struct world *w = with_messages(SYNC);
@@ -404,6 +420,7 @@ int main(void)
 		cmocka_unit_test(no_slave_confirms_a_released_lock),
 		cmocka_unit_test(a_replica_that_may_have_missed_a_lock_waits_until_it_expires),
 		cmocka_unit_test(a_rolling_restart_delays_no_lock),
+		cmocka_unit_test(a_starting_master_grants_no_lock_while_a_slave_may_be_promoted),
 		cmocka_unit_test(a_provisional_master_grants_locks),
 		cmocka_unit_test(an_isolated_master_grants_no_lock),
 		cmocka_unit_test(a_master_that_waits_for_its_slave_grants_locks),

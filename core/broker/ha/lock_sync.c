@@ -48,7 +48,7 @@ struct lock_sync *lock_sync_create(struct roll_call *roll_call)
 	/* A slave's master may have granted locks while the slave reopened. */
 	if (roll_call->locks_known_ns == 0 ||
 	    roll_call->tables->self->broker_id != BROKER_MASTER_ID)
-		roll_call->locks_known_ns = roll_call->master_ns + GRACE_MS * MS_NS;
+		roll_call->locks_known_ns = roll_call->opened_ns + GRACE_MS * MS_NS;
 	return s;
 }
 
@@ -118,7 +118,13 @@ void lock_sync_read(struct lock_sync *s, const struct standing *from, const json
 
 bool lock_sync_knows_all(const struct lock_sync *s)
 {
-	return s->rc->tables->changes->has_failover || grace_left_ms(s->rc) == 0;
+	const struct roll_call *rc = s->rc;
+	if (rc->tables->changes->has_failover)
+		return true;
+	/* A slave that seems down may be reopening as a master, and would grant locks too. */
+	bool may_have_rival = rc->was_master && s->n_replicas < rc->roster->n &&
+			      host_now_ns(rc->tables->host) - rc->opened_ns < ROLL_REOPENS_NS;
+	return !may_have_rival && grace_left_ms(rc) == 0;
 }
 
 bool lock_sync_has_replicas(const struct lock_sync *s)

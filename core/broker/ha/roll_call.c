@@ -65,14 +65,6 @@ static void hear_master(struct roll_call *rc, const struct header *question)
 		rc->master_opens(rc, header_str(question, "brokerAddr"));
 }
 
-static void put_progress(struct roll_call *rc, const struct header *question, struct json_writer *w)
-{
-	jw_key(w, "delayCursors");
-	levels_write_cursors(rc->levels, w);
-	forwarded_write(&rc->roster->timers, w);
-	lock_sync_write(rc->lock_sync, question, w);
-}
-
 static bool is_of_this_log(const struct roll_call *rc, const struct forwarded *f)
 {
 	return f->end > 0 && replica_has(rc->replica, f->epoch, f->end);
@@ -141,7 +133,10 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	if (!identity_refuses(rc->tables->self, question, &refusal))
 		hear_master(rc, question);
 	put_history(rc, w);
-	put_progress(rc, question, w);
+	jw_key(w, "delayCursors");
+	levels_write_cursors(rc->levels, w);
+	forwarded_write(&rc->roster->timers, w);
+	lock_sync_write(rc->lock_sync, question, w);
 }
 
 static void take_standing(struct roll_call *rc, struct standing *s, const json_t *ours)
@@ -349,7 +344,7 @@ void roll_call_init(struct roll_call *rc)
 	const struct registrar_config *c = rc->config;
 	rc->servers = mem_alloc((c->n_namesrv + 1) * sizeof(*rc->servers));
 	rc->end = (struct mosaic_timer){ .fire = ended, .data = rc };
-	rc->master_ns = host_now_ns(rc->tables->host);
+	rc->opened_ns = rc->master_ns = host_now_ns(rc->tables->host);
 	rc->was_master = !rc->roster->was_slave;
 	rc->lock_sync = lock_sync_create(rc);
 	dialer_init(&rc->dialer, rc->tables->host, c->transport_ops, c->transport, NULL);

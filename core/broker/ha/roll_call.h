@@ -18,6 +18,7 @@
 #include "delay/levels.h"
 
 #define ROLL_ANSWER_NS (2 * SECOND_NS)
+#define ROLL_REOPENS_NS (2 * ROLL_ANSWER_NS) /* a promoted slave reopens and polls in this time */
 #define ROLL_GONE_NS (5 * SECOND_NS) /* longer than a restart or a handover */
 
 struct roll_call {
@@ -37,6 +38,7 @@ struct roll_call {
 
 	struct roll roll;
 	bool is_running;
+	uint64_t opened_ns;
 	uint64_t master_ns; /* when another broker last answered or asked as the master */
 	/* Results of the last complete poll; both are false if no NameServer responded. */
 	bool is_master_unlisted, is_lowest_id;

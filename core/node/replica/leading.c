@@ -24,8 +24,6 @@
 /* By then an old master has ended the roll call that it was in, and another one: it has heard of
  * the promotion, or knows that it is cut off. */
 #define GIVES_WAY_NS (2 * ROLL_ANSWER_NS + FENCE_BEAT_NS)
-/* A promoted slave reopens its store and polls a silent master in this time. */
-#define REOPENS_NS (2 * ROLL_ANSWER_NS)
 
 static bool has_acked(struct broker_service *n)
 {
@@ -263,7 +261,7 @@ static bool polls_again(struct broker_service *n)
 	const struct replication *r = &n->replication;
 	return r->roster.may_lack && !log_gate(n->log)->repl_gates && r->roster.n > 0 &&
 	       !succession_has_quorum(&r->roster, &r->roll_call.roll, 1) &&
-	       host_now_ns(r->roster.host) - r->opened_ns < REOPENS_NS;
+	       host_now_ns(r->roster.host) - r->roll_call.opened_ns < ROLL_REOPENS_NS;
 }
 
 enum replication_part leading_choose(struct broker_service *n)

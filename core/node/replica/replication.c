@@ -303,7 +303,6 @@ static void replicate(void *ctx, struct mosaic_req *req, struct mosaic_error *er
 	roll_call_init(&r->roll_call);
 	r->fence = (struct fence){ .host = host, .woke = woke, .ctx = n };
 	r->beat = (struct mosaic_timer){ .fire = beat, .data = n };
-	r->opened_ns = r->roll_call.master_ns;
 	r->has_replica = true;
 	r->waiter = req;
 	r->err = err;

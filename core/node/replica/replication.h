@@ -41,7 +41,7 @@ struct replication {
 	enum replication_part part;
 	struct roster roster;
 	struct roll_call roll_call;
-	uint64_t opened_ns, called_ns;
+	uint64_t called_ns;
 	uint64_t woke_ns; /* when the process last resumed after a pause */
 	struct mosaic_timer beat;
 	struct table_server table_server;
