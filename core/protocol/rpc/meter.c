@@ -62,7 +62,7 @@ static struct meter_cell *recent_cell(struct request_meter *m, struct meter_key 
 {
 	uint32_t sum = (uint32_t)key.request + (uint32_t)key.response + !!key.is_long_polling;
 	struct meter_cell **slot = &m->recent[sum % ARRAY_LEN(m->recent)];
-	if (!has_key(*slot, key))
+	if (UNLIKELY(!has_key(*slot, key)))
 		*slot = cell_of(m, key);
 	return *slot;
 }
@@ -189,9 +189,7 @@ static void count_refusal(struct request_meter *m, int32_t request, int32_t resp
 void meter_response(struct request_meter *m, const struct ticket *to, int32_t code)
 {
 	struct meter_key key = { to->code, code, to->waits_for == WAITS_FOR_MESSAGES };
-	struct meter_cell *cell = m->last;
-	if (UNLIKELY(!has_key(cell, key)))
-		m->last = cell = recent_cell(m, key);
+	struct meter_cell *cell = recent_cell(m, key);
 	if (cell && !is_ticket_of(m->current, to)) {
 		time_deferred(m, to, cell);
 	} else if (cell && cell->n_in_burst++ == 0) {

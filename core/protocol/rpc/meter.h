@@ -46,8 +46,7 @@ struct request_meter {
 	void (*refused)(void *ctx, int32_t request, int32_t response);
 	void *ctx;
 
-	struct map cells;        /* struct meter_key -> struct meter_cell */
-	struct meter_cell *last; /* the most recently used cell */
+	struct map cells;             /* struct meter_key -> struct meter_cell */
 	struct meter_cell *recent[8]; /* a direct-mapped cache of `cells` */
 	const struct request *current; /* the request that is being handled, or NULL */
 	const struct request *resumed; /* the kept request that is being handled again, or NULL */
