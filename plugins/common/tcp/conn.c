@@ -9,6 +9,7 @@ struct mosaic_conn *tcp_conn_create(struct mosaic_transport *t, enum tcp_state s
 	if (!c)
 		return NULL;
 	c->transport = t;
+	c->fd = -1;
 	c->state = (uint8_t)state;
 	c->frames.room = &t->frame_room;
 	link_init(&c->link);
@@ -71,7 +72,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 	}
 }
 
-static void resume_parked(struct mosaic_transport *t)
+__attribute__((noinline)) static void resume_parked(struct mosaic_transport *t)
 {
 	for (uint32_t n = t->n_waiting; n < RESUMED_MAX && !link_alone(&t->parked); n++) {
 		struct mosaic_conn *c = CONTAINER(t->parked.next, struct mosaic_conn, deferred);
@@ -82,9 +83,11 @@ static void resume_parked(struct mosaic_transport *t)
 
 void tcp_input_turn(struct mosaic_transport *t)
 {
-	resume_parked(t);
+	if (!link_alone(&t->parked))
+		resume_parked(t);
 	t->n_waiting = t->n_closes = 0;
-	tcp_close_ended(t);
+	if (!link_alone(&t->closing))
+		tcp_close_ended(t);
 	t->turn++;
 	t->turn_bytes = 0;
 	t->goes_on = t->is_short;
@@ -108,6 +111,8 @@ void tcp_conn_set_reading(struct mosaic_conn *c, bool on)
 int tcp_conn_begin(struct mosaic_conn *c)
 {
 	int rc = uv_tcp_nodelay(&c->tcp, 1);
+	if (rc == 0)
+		rc = uv_fileno((uv_handle_t *)&c->tcp, &c->fd);
 	if (rc != 0)
 		return rc;
 	c->active_ms = uv_now(c->transport->loop);

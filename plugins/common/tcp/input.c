@@ -150,7 +150,7 @@ static int first_bytes(struct mosaic_conn *c, const uint8_t *bytes, uint32_t len
 	return select_protocol(c, bytes[n]) ? n : TCP_PROXY_BAD;
 }
 
-static void probe(struct mosaic_conn *c, uint8_t *bytes, uint32_t len)
+__attribute__((noinline)) static void probe(struct mosaic_conn *c, uint8_t *bytes, uint32_t len)
 {
 	bool was_kept = c->frames.part_len > 0; /* an unfinished PROXY header */
 	if (was_kept) {

@@ -1,7 +1,7 @@
 /*
  * Output of a connection: a list of pieces, each a run of bytes in a chunk or a span of the caller.
- * What a turn of the loop produced leaves before the next poll with one writev; the rest is libuv's
- * to write, and its completion continues here.
+ * What a turn of the loop produced leaves before the next poll with one system call; the rest is
+ * libuv's to write, and its completion continues here.
  *
  *   1. pending is the sum of the pieces' lengths, plus the ciphertext that a layer is writing.
  *   2. A chunk is freed when no piece lives in it and nothing is appended to it any more; when the
@@ -10,6 +10,7 @@
  */
 #include "tcp.h"
 
+#include <errno.h>
 #include <string.h>
 
 #define MAX_IOV 128u             /* pieces per write */
@@ -59,7 +60,7 @@ void tcp_chunks_free(struct mosaic_transport *t)
 }
 
 /* The chunk being filled, with room for need more bytes; NULL: no memory. */
-static struct tcp_chunk *chunk_for(struct mosaic_conn *c, uint32_t need)
+static inline struct tcp_chunk *chunk_for(struct mosaic_conn *c, uint32_t need)
 {
 	if (c->chunk && c->chunk->size - c->chunk->used >= need)
 		return c->chunk;
@@ -113,7 +114,7 @@ static void pop(struct mosaic_conn *c)
 }
 
 /* n bytes have left. */
-static void consume(struct mosaic_conn *c, size_t n)
+static inline void consume(struct mosaic_conn *c, size_t n)
 {
 	while (c->first && n >= c->first->len) {
 		n -= c->first->len;
@@ -228,14 +229,14 @@ static char *unconst(const uint8_t *ptr)
 	return (char *)(uintptr_t)ptr;
 }
 
-static uint32_t gather(const struct mosaic_conn *c, uv_buf_t *bufs, size_t *bytes)
+static inline uint32_t gather(const struct mosaic_conn *c, uv_buf_t *bufs, size_t *bytes)
 {
 	uint32_t n = 0;
 	*bytes = 0;
 	for (const struct tcp_piece *p = c->first; p && n < MAX_IOV; p = p->next) {
 		if (n > 0 && *bytes + p->len > MAX_WRITE)
 			break;
-		bufs[n++] = uv_buf_init(unconst(p->ptr), p->len);
+		bufs[n++] = (uv_buf_t){ .base = unconst(p->ptr), .len = p->len };
 		*bytes += p->len;
 	}
 	return n;
@@ -278,23 +279,32 @@ static void write_later(struct mosaic_conn *c)
 	c->inflight = (uint32_t)bytes;
 }
 
+/* Unlike uv_try_write(), these calls bypass the kernel's file layer. Returns as send() does. */
+static ssize_t send_now(const struct mosaic_conn *c, uv_buf_t *bufs, uint32_t n)
+{
+	if (n == 1)
+		return send(c->fd, bufs->base, bufs->len, MSG_NOSIGNAL);
+	/* libuv guarantees that uv_buf_t has the layout of struct iovec. */
+	struct msghdr message = { .msg_iov = (struct iovec *)bufs, .msg_iovlen = n };
+	return sendmsg(c->fd, &message, MSG_NOSIGNAL);
+}
+
 static void write_plain(struct mosaic_conn *c)
 {
 	uv_buf_t bufs[MAX_IOV];
 	size_t bytes;
 	while (c->first && !c->writing && c->state != TCP_ENDED) {
 		c->is_undecided = false;
-		uint32_t n = gather(c, bufs, &bytes);
-		int rc = uv_try_write((uv_stream_t *)&c->tcp, bufs, n);
-		if (rc < 0 && rc != UV_EAGAIN) {
-			tcp_conn_end(c, MOSAIC_E_IO, uv_strerror(rc));
+		ssize_t sent = send_now(c, bufs, gather(c, bufs, &bytes));
+		if (sent < 0 && errno != EAGAIN && errno != ENOBUFS && errno != EINTR) {
+			tcp_conn_end(c, MOSAIC_E_IO, uv_strerror(uv_translate_sys_error(errno)));
 			return;
 		}
-		if (rc > 0) {
+		if (sent > 0) {
 			tcp_conn_active(c);
-			consume(c, (size_t)rc);
+			consume(c, (size_t)sent);
 		}
-		if (rc < 0 || (size_t)rc < bytes)
+		if (sent < (ssize_t)bytes)
 			write_later(c);
 	}
 }
@@ -314,7 +324,7 @@ void tcp_output_flush(struct mosaic_conn *c)
 }
 
 /* After output has left: goes on where back-pressure had stopped. */
-static void drained(struct mosaic_conn *c)
+static inline void drained(struct mosaic_conn *c)
 {
 	uint64_t high = c->transport->options.high_pending;
 	if (c->state != TCP_OPEN)
@@ -331,12 +341,11 @@ static void drained(struct mosaic_conn *c)
 		tcp_input_resume(c);
 }
 
-/* Before poll. The core may write more in writable() and in frames that were held: a few passes. */
-void tcp_output_turn(uv_prepare_t *prepare)
+/* The core may write more in writable() and in frames that were held, so this takes a few passes.
+ * It is not inlined, because most transports of a process have no output in most iterations. */
+__attribute__((noinline)) static void flush_dirty(struct mosaic_transport *t)
 {
-	struct mosaic_transport *t = CONTAINER(prepare, struct mosaic_transport, prepare);
 	struct link now;
-	tcp_input_turn(t);
 	link_init(&now);
 	for (int pass = 0; pass < PASSES && !link_alone(&t->dirty); pass++) {
 		while (!link_alone(&t->dirty))
@@ -348,6 +357,15 @@ void tcp_output_turn(uv_prepare_t *prepare)
 			drained(c);
 		}
 	}
+}
+
+/* Runs before each poll. */
+void tcp_output_turn(uv_prepare_t *prepare)
+{
+	struct mosaic_transport *t = CONTAINER(prepare, struct mosaic_transport, prepare);
+	tcp_input_turn(t);
+	if (!link_alone(&t->dirty))
+		flush_dirty(t);
 	bool has_work =
 		!link_alone(&t->dirty) || !link_alone(&t->parked) || !link_alone(&t->closing);
 	if (has_work && !t->nudged) {

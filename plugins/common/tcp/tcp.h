@@ -198,6 +198,7 @@ struct mosaic_conn {
 	char why[96];
 	struct mosaic_address peer;
 	struct sockaddr_in6 socket; /* if `proxied`: the proxy's address, IPv4 or IPv6 */
+	int fd;                     /* of `tcp`, from tcp_conn_begin() until the connection ends */
 	uv_tcp_t tcp;
 	union {
 		uv_connect_t connect; /* while TCP_CONNECTING */

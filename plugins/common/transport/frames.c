@@ -128,7 +128,8 @@ static int fill_part(struct frames_run *run, uint32_t upto, uint32_t limit)
 }
 
 /* The frame whose beginning was kept. */
-static int complete_part(struct frames_run *run, uint8_t **frame, uint32_t *len)
+__attribute__((noinline)) static int complete_part(struct frames_run *run, uint8_t **frame,
+						   uint32_t *len)
 {
 	struct frames *f = run->frames;
 	int rc = fill_part(run, WORD, UINT32_MAX);
