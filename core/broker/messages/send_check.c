@@ -68,8 +68,8 @@ static void find_lettered(struct send *s, const struct header *h,
 			  const struct mosaic_slice **values)
 {
 	for (const struct field *f = h->fields, *end = f + h->n_fields; f < end; f++) {
-		uint32_t letter = f->key.len == 1 ? (uint32_t)(f->key.ptr[0] - 'a') : UINT32_MAX;
-		if (letter < ARRAY_LEN(send_fields) && f->value.ptr)
+		size_t letter = LIKELY(f->key.len == 1) ? (size_t)f->key.ptr[0] - 'a' : SIZE_MAX;
+		if (LIKELY(letter < ARRAY_LEN(send_fields) && f->value.ptr))
 			values[letter] = &f->value;
 		else if (slice_is(f->key, FIELD_MAY_REPEAT))
 			s->may_repeat = num_parse_bool(f->value);

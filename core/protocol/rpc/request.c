@@ -86,9 +86,9 @@ struct kept_request *request_keep_in(void *memory, size_t bytes, const struct re
 	uint8_t *at = (uint8_t *)kept + fixed;
 	rebase(&kept->req.body, &at);
 	rebase(&kept->req.header.remark, &at);
-	for (uint32_t i = 0; i < h->n_fields; i++) {
-		rebase(&kept->req.header.fields[i].key, &at);
-		rebase(&kept->req.header.fields[i].value, &at);
+	for (struct field *f = kept->req.header.fields, *end = f + h->n_fields; f < end; f++) {
+		rebase(&f->key, &at);
+		rebase(&f->value, &at);
 	}
 	ASSERT(at == (uint8_t *)kept + bytes);
 	return kept;

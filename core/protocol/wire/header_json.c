@@ -15,6 +15,9 @@
 #include "wire/scan.h"
 
 #define SKIP_DEPTH_MAX 64
+/* take_compact_fields() leaves the last bytes of a header to the general code. It can therefore
+ * read a block of 16 bytes, and then ":"0"," and one more byte, without checking for the end. */
+#define COMPACT_MARGIN 24
 
 struct json_scan {
 	uint8_t *at, *end;
@@ -299,21 +302,26 @@ static __attribute__((noinline)) bool take_any_i32(struct json_scan *s, int32_t 
 	return !text.ptr || num_parse_i32(text, out) == 0;
 }
 
-static inline bool take_i32(struct json_scan *s, int32_t *out)
+__attribute__((always_inline)) static inline bool take_i32(struct json_scan *s, int32_t *out)
 {
 	uint8_t *p = s->at;
-	uint64_t value = 0;
+	uint64_t value = 0, n = 0;
 	/* A header ends with a brace, so plain digits stop before its end. */
-	for (unsigned digit; (digit = *p - (unsigned)'0') <= 9; p++)
+#pragma GCC unroll 10
+	for (; n < 10; n++) {
+		uint64_t digit = (uint64_t)p[n] - '0';
+		if (digit > 9)
+			break;
 		value = 10 * value + digit;
-	if (p == s->at || p - s->at > 10 || value > INT32_MAX || (*p != ',' && *p != '}'))
+	}
+	if (n == 0 || value > INT32_MAX || (p[n] != ',' && p[n] != '}'))
 		return take_any_i32(s, out);
 	*out = (int32_t)value;
-	s->at = p;
+	s->at = p + n;
 	return true;
 }
 
-static bool take_language(struct json_scan *s, uint8_t *out)
+static __attribute__((noinline)) bool take_any_language(struct json_scan *s, uint8_t *out)
 {
 	struct mosaic_slice text;
 	int32_t number;
@@ -326,14 +334,24 @@ static bool take_language(struct json_scan *s, uint8_t *out)
 	return true;
 }
 
-/* Returns true if the `len` bytes at `p`, at most 4, are `text`. Four bytes must be readable. */
-static inline bool is_at(const uint8_t *p, const char text[static 4], unsigned len)
+__attribute__((always_inline)) static inline bool take_language(struct json_scan *s, uint8_t *out)
 {
-	uint32_t word, wanted, mask = 0;
+	uint8_t *name = s->at + 1;
+	uint8_t *name_end = *s->at == '"' ? find_special(name, s->end, '"') : s->end;
+	if (name_end == s->end || *name_end != '"' || *name <= '9')
+		return take_any_language(s, out);
+	*out = language_of_name(slice(name, (size_t)(name_end - name)));
+	s->at = name_end + 1;
+	return true;
+}
+
+/* Returns true if the three bytes at `p` are `text`. Four bytes must be readable. */
+static inline bool is_at(const uint8_t *p, const char text[static 4])
+{
+	uint32_t word, wanted;
 	memcpy(&word, p, 4);
 	memcpy(&wanted, text, 4);
-	memset(&mask, 0xFF, len);
-	return (word & mask) == wanted;
+	return (word & 0xFFFFFF) == wanted; /* little-endian, as in wire/scan.h */
 }
 
 /*
@@ -344,34 +362,30 @@ static inline bool is_at(const uint8_t *p, const char text[static 4], unsigned l
 static struct field *take_compact_fields(struct json_scan *s, struct field *f,
 					 const struct field *limit)
 {
-	uint8_t *p = s->at, *end = s->end, *taken = p;
-	if (*p != '"')
+	if (s->end - s->at < COMPACT_MARGIN || *s->at != '"')
 		return f;
-	while (f != limit && end - p >= 8) {
+	uint8_t *key = s->at + 1, *last = s->end - COMPACT_MARGIN;
+	while (f != limit && key <= last) {
 		/* The keys of a send have one letter, and most of its values one digit. */
-		uint8_t *key = p + 1, *key_end = key + 1;
-		if (*key < 'a' || !is_at(key_end, "\":\"", 3)) {
-			key_end = find_special(key, end, '"');
-			if (end - key_end < 6 || !is_at(key_end, "\":\"", 3))
+		uint8_t *key_end = key + 1;
+		if (!is_at(key_end, "\":\"") || *key < 'a') {
+			key_end = scan_blocks(key, last, '"', '\\');
+			if (!key_end || !is_at(key_end, "\":\""))
 				break;
 		}
 		uint8_t *value = key_end + 3, *value_end = value + 1;
-		f->key = slice(key, (size_t)(key_end - key));
-		if (*value_end != '"' || (uint8_t)(*value - '0') > 9)
-			value_end = find_special(value, end, '"');
-		f->value = slice(value, (size_t)(value_end - value));
-		taken = value_end + 1;
-		if (UNLIKELY(value_end == end || *value_end != '"')) {
-			if (!unescape(s, '"', value_end, &f->value))
-				return NULL;
-			taken = s->at;
-		}
-		f++;
-		if (end - taken < 2 || memcmp(taken, ",\"", 2) != 0)
+		if ((*value_end != '"' || (uint8_t)(*value - '0') > 9) &&
+		    !(value_end = scan_blocks(value, last, '"', '\\')))
 			break;
-		p = taken + 1;
+		f->key = slice(key, (size_t)(key_end - key));
+		f->value = slice(value, (size_t)(value_end - value));
+		s->at = value_end + 1;
+		if (UNLIKELY(!is_at(value_end, "\",\"")))
+			return *value_end == '"' || unescape(s, '"', value_end, &f->value) ? f + 1
+											   : NULL;
+		f++;
+		key = value_end + 3;
 	}
-	s->at = taken;
 	return f;
 }
 
@@ -474,7 +488,7 @@ int header_decode_json(uint8_t *bytes, uint32_t len, struct header *out)
 {
 	while (len > 0 && is_blank(bytes[len - 1]))
 		len--;
-	if (len == 0 || bytes[len - 1] != '}') /* take_i32() relies on this */
+	if (len == 0 || bytes[len - 1] != '}') /* for take_i32() and take_language() */
 		return MOSAIC_E_CORRUPT;
 	struct json_scan s = { bytes, bytes + len };
 	int more = peek(&s) == '{' ? first_member(&s, '}') : -1;

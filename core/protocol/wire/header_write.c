@@ -29,14 +29,9 @@ static inline bool has_room_escaped(struct header_writer *w, struct mosaic_slice
 	return has_room(w, escape_len(text) + more);
 }
 
-static void put_text(struct header_writer *w, const char *text, size_t len)
-{
-	uint8_t *at = w->at;
-	w->at = at + len;
-	memcpy(at, text, len);
-}
-
-#define PUT_TEXT(w, text) put_text(w, text, sizeof(text) - 1)
+/* Copies a string literal to `p`, and returns the end of the copy. */
+#define COPY_TEXT(p, text) mempcpy(p, text, sizeof(text) - 1)
+#define PUT_TEXT(w, text) ((w)->at = COPY_TEXT((w)->at, text))
 
 static void begin_binary(struct header_writer *w, int32_t code)
 {
@@ -189,32 +184,31 @@ static void end_json(struct header_writer *w)
 {
 	if (!has_room(w, 96)) /* the longest: two full integers and NODE_JS take 64 */
 		return;
+	uint8_t *p = w->at;
 	if (w->has_fields)
-		*w->at++ = '}';
-	PUT_TEXT(w, ",\"flag\":");
-	w->at += num_format_i64(w->at, w->flag);
-	PUT_TEXT(w, ",\"language\":\"");
-	if (w->language == LANGUAGE_JAVA) /* as in every response */
-		PUT_TEXT(w, "JAVA");
-	else
-		put_text(w, language_name(w->language), strlen(language_name(w->language)));
-	PUT_TEXT(w, "\",\"opaque\":");
-	w->at += num_format_i64(w->at, w->opaque);
+		*p++ = '}';
+	if (w->flag == HEADER_RESPONSE && w->language == LANGUAGE_JAVA) { /* every response */
+		p = COPY_TEXT(p, ",\"flag\":1,\"language\":\"JAVA\",\"opaque\":");
+	} else {
+		p = COPY_TEXT(p, ",\"flag\":");
+		p = COPY_TEXT(p + num_format_i64(p, w->flag), ",\"language\":\"");
+		p = mempcpy(p, language_name(w->language), strlen(language_name(w->language)));
+		p = COPY_TEXT(p, "\",\"opaque\":");
+	}
+	w->at = p + num_format_i64(p, w->opaque);
 	if (w->remark.ptr) {
 		if (!has_room_escaped(w, w->remark, 24))
 			return;
-		PUT_TEXT(w, ",\"remark\":\"");
-		w->at = escape_put(w->at, w->remark);
-		*w->at++ = '"';
+		p = escape_put(COPY_TEXT(w->at, ",\"remark\":\""), w->remark);
+		w->at = COPY_TEXT(p, "\"");
 	}
 	if (!has_room(w, 64))
 		return;
-	PUT_TEXT(w, ",\"serializeTypeCurrentRPC\":\"JSON\",\"version\":");
+	p = COPY_TEXT(w->at, ",\"serializeTypeCurrentRPC\":\"JSON\",\"version\":");
 	if (w->version == VERSION_V5_3_3)
-		PUT_TEXT(w, TEXT_OF(VERSION_V5_3_3));
+		w->at = COPY_TEXT(p, TEXT_OF(VERSION_V5_3_3) "}");
 	else
-		w->at += num_format_i64(w->at, w->version);
-	*w->at++ = '}';
+		w->at = COPY_TEXT(p + num_format_i64(p, w->version), "}");
 }
 
 uint32_t header_end(struct header_writer *w, uint32_t body_len)

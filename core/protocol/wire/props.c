@@ -124,11 +124,14 @@ struct props_labels props_labels(struct mosaic_slice props)
 
 static inline bool has_key(const struct props_edit *edit, uint32_t i, const struct prop_key *key)
 {
+	const uint8_t *name = edit->pairs[i].name.ptr, *text = (const uint8_t *)key->text;
+	/* key_of() replaces the usual names with their constants. */
 	return edit->pairs[i].hash == key->hash && edit->pairs[i].name.len == key->len &&
-	       short_equal(edit->pairs[i].name.ptr, (const uint8_t *)key->text, key->len);
+	       (name == text || short_equal(name, text, key->len));
 }
 
-static uint32_t search_bucket(const struct props_edit *edit, const struct prop_key *key)
+static __attribute__((noinline)) uint32_t search_bucket(const struct props_edit *edit,
+							const struct prop_key *key)
 {
 	uint32_t i = edit->first[key->hash & (edit->n_buckets - 1)];
 	while (i > 0 && !has_key(edit, i - 1, key))

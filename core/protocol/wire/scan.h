@@ -77,6 +77,24 @@ static inline size_t scan_either(const uint8_t *p, size_t len, uint8_t a, uint8_
 	return scan_either_from(p, 0, len, a, b);
 }
 
+/* A cheaper search for callers that can do without the end of their text. Examines the blocks of 16
+ * bytes that start no later than `last`. Returns the first `a` or `b` in them, or NULL. */
+static inline uint8_t *scan_blocks(uint8_t *p, const uint8_t *last, uint8_t a, uint8_t b)
+{
+	for (; p <= last; p += 16) {
+#ifdef __SSE2__
+		unsigned found = scan_block(p, a, b);
+		if (__builtin_expect(found != 0, 1))
+			return p + (unsigned)__builtin_ctz(found);
+#else
+		size_t at = scan_either_scalar(p, 16, a, b);
+		if (at < 16)
+			return p + at;
+#endif
+	}
+	return NULL;
+}
+
 static inline bool scan_is_plain_scalar(uint64_t word)
 {
 	uint64_t below_blank = (word - SCAN_ONES * 0x20) & ~word;

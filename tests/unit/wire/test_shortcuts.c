@@ -12,6 +12,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
+#include <unistd.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -63,6 +65,9 @@ static void vector_and_scalar_search_find_the_first_match(void **state)
 			first++;
 		assert_int_equal(scan_either(text, len, '"', '\\'), first);
 		assert_int_equal(scan_either_scalar(text, len, '"', '\\'), first);
+		if (len >= 16)
+			assert_ptr_equal(scan_blocks(text, text + len - 16, '"', '\\'),
+					 first < len - len % 16 ? text + first : NULL);
 		size_t from = pick(&seed, len + 1);
 		assert_int_equal(scan_either_from(text, from, len, '"', '\\'),
 				 from + scan_either_scalar(text + from, len - from, '"', '\\'));
@@ -324,7 +329,8 @@ static void put_json_member(uint64_t *seed, struct buf json[2])
 	static const char *const values[] = { "0",        "999999999", "2147483647", "-5",
 					      "\"12\"",   "null",      "\"JAVA\"",   "\"JSON\"",
 					      "310",      "2147483648",
-					      "18446744073709551617", "00000000001", "\"cPP\"" };
+					      "18446744073709551617", "00000000001", "\"cPP\"",
+					      "\"G\\u004f\"", "\"9\"", "'GO'" };
 	const char *key = keys[pick(seed, ARRAY_LEN(keys))];
 	const char *value = values[pick(seed, ARRAY_LEN(values))];
 	buf_printf(&json[0], "\"%s\":%s,", key, value);
@@ -384,6 +390,26 @@ static void compact_headers_decode_as_headers_with_blanks_do(void **state)
 	assert_in_range(n_valid, ROUNDS / 8, ROUNDS / 3);
 }
 
+static void no_header_is_read_beyond_its_end(void **state)
+{
+	static const char json[] = "{\"code\":1,\"extFields\":{\"a\":\"1\",\"fifteen letters\":"
+				   "\"2\",\"b\":\"fifteen letters\",\"c\":\"\\u0001\"},\"flag\":0,"
+				   "\"language\":\"GO\",\"opaque\":1234567890}";
+	size_t page = (size_t)sysconf(_SC_PAGESIZE);
+	uint8_t *memory = mmap(NULL, 2 * page, PROT_NONE, MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+	struct header h;
+	int rc = -1;
+	(void)state;
+	assert_int_equal(mprotect(memory, page, PROT_READ | PROT_WRITE), 0);
+	for (uint32_t len = 1; len < sizeof(json); len++) {
+		uint8_t *bytes = memcpy(memory + page - len, json, len);
+		bytes[len - 1] = '}'; /* any other end is refused at once */
+		rc = header_decode(bytes, len, SERIALIZE_JSON, &h);
+	}
+	assert_int_equal(rc, 0);
+	assert_int_equal(munmap(memory, 2 * page), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -400,6 +426,7 @@ int main(void)
 		cmocka_unit_test(well_known_names_do_not_share_a_bit),
 		cmocka_unit_test(base64_is_encoded_as_bit_by_bit),
 		cmocka_unit_test(compact_headers_decode_as_headers_with_blanks_do),
+		cmocka_unit_test(no_header_is_read_beyond_its_end),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
