@@ -391,7 +391,8 @@ static void a_refusal_is_counted_and_logged_with_its_reason(void **state)
 		fake_conn_oneway(c, code, NO_BODY, NULL);
 	fake_host_run(&r.host);
 	assert_int_equal(map_count(&meter.cells), 2);
-	assert_int_equal(meter.last->n_refused, 100);
+	const struct meter_key unknown = { INT32_MIN, RES_REQUEST_CODE_NOT_SUPPORTED, 0 };
+	assert_int_equal(cell_of(&meter, unknown)->n_refused, 100);
 	rig_close(&r);
 	meter_free(&meter);
 }
@@ -433,8 +434,9 @@ static void a_ticket_without_an_arrival_time_is_not_slow(void **state)
 	struct peer peer = { .listener = &r.listener };
 	meter_response(&meter, &(struct ticket){ .peer = &peer }, RES_SYSTEM_ERROR);
 	assert_false(fake_host_logged(&r.host, "slow_request"));
-	assert_int_equal(meter.last->n_refused, 1);
-	assert_int_equal(meter.last->durations.sum, 0);
+	const struct meter_key unknown = { INT32_MIN, RES_SYSTEM_ERROR, 0 };
+	assert_int_equal(cell_of(&meter, unknown)->n_refused, 1);
+	assert_int_equal(cell_of(&meter, unknown)->durations.sum, 0);
 	rig_close(&r);
 	meter_free(&meter);
 }
