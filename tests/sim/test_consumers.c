@@ -185,6 +185,23 @@ static void an_interrupted_restore_reports_no_lowered_offset(void **state)
 	world_destroy(w);
 }
 
+/* The consumer would skip the message that B has at the same offset. */
+static void a_replaced_master_does_not_serve_its_tail(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	stop(w, B);
+	send_many(w, A, 1);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	start(w, B);
+	promote(w, B);
+	send_many(w, B, 1);
+	part(w, A, B);
+	start(w, A);
+	assert_int_equal(lite_pull_at(w, A, "10"), RES_PULL_RETRY_IMMEDIATELY);
+	world_destroy(w);
+}
+
 static void a_slave_lets_its_master_check_an_offset_after_a_crash(void **state)
 {
 	struct world *w = with_messages(ASYNC);
@@ -374,6 +391,25 @@ static void a_provisional_master_grants_locks(void **state)
 	world_destroy(w);
 }
 
+static void a_former_master_does_not_revive_a_released_lock(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	start(w, C);
+	pass_ms(w, 3000);
+	assert_true(locks(w, A, "ann"));
+	assert_int_equal(ask(w, A, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=3"), RES_SUCCESS);
+	part(w, A, B);
+	pass_ms(w, 4000);
+	request_queue(w, B, REQ_UNLOCK_BATCH_MQ, "ann"); /* A misses this release */
+	promote(w, B);
+	for (int i = 0; i < 20; i++) {
+		assert_false(locks(w, C, "ann"));
+		pass_ms(w, 500);
+	}
+	world_destroy(w);
+}
+
 static void an_isolated_master_grants_no_lock(void **state)
 {
 	struct world *w = world_create(ASYNC);
@@ -411,6 +447,7 @@ int main(void)
 		cmocka_unit_test(a_forced_promotion_checks_every_consumer),
 		cmocka_unit_test(a_crashed_master_reuses_no_offset_during_a_promotion),
 		cmocka_unit_test(an_interrupted_restore_reports_no_lowered_offset),
+		cmocka_unit_test(a_replaced_master_does_not_serve_its_tail),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_after_a_crash),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_of_a_recreated_topic),
 		cmocka_unit_test(a_former_master_grants_no_lock),
@@ -422,6 +459,7 @@ int main(void)
 		cmocka_unit_test(a_rolling_restart_delays_no_lock),
 		cmocka_unit_test(a_starting_master_grants_no_lock_while_a_slave_may_be_promoted),
 		cmocka_unit_test(a_provisional_master_grants_locks),
+		cmocka_unit_test(a_former_master_does_not_revive_a_released_lock),
 		cmocka_unit_test(an_isolated_master_grants_no_lock),
 		cmocka_unit_test(a_master_that_waits_for_its_slave_grants_locks),
 	};

@@ -7,8 +7,7 @@
 #include <stdlib.h>
 
 #define COPY_TIMEOUT_NS (500 * MS_NS) /* the Java client waits 1 s for a lock */
-/* Clients rely on a lock for 30 s. The rest lets the others notice a replica that has opened. */
-#define GRACE_MS 33000
+#define GRACE_MS 33000 /* clients rely on a lock for 30 s, and peers notice a replica in 3 s */
 #define WAITING_BYTES_MAX (16u << 20)
 
 struct lock_sync {
@@ -111,6 +110,8 @@ void lock_sync_read(struct lock_sync *s, const struct standing *from, const json
 	if (t->changes->has_failover)
 		return;
 	(void)add_replica(s, slice_str(from->address));
+	if (t->self->is_slave && !from->is_master && !roll_call_is_master_gone(rc))
+		return; /* that slave may have missed a release */
 	locks_read(t->locks, json_object_get(response, "locks"));
 	if ((is_current || !from->is_master) && grace_ms >= 0 && grace_ms < grace_left_ms(rc))
 		rc->locks_known_ns = host_now_ns(t->host) + (uint64_t)grace_ms * MS_NS;
@@ -119,12 +120,10 @@ void lock_sync_read(struct lock_sync *s, const struct standing *from, const json
 bool lock_sync_knows_all(const struct lock_sync *s)
 {
 	const struct roll_call *rc = s->rc;
-	if (rc->tables->changes->has_failover)
-		return true;
 	/* A slave that seems down may be reopening as a master, and would grant locks too. */
 	bool may_have_rival = rc->was_master && s->n_replicas < rc->roster->n &&
 			      host_now_ns(rc->tables->host) - rc->opened_ns < ROLL_REOPENS_NS;
-	return !may_have_rival && grace_left_ms(rc) == 0;
+	return rc->tables->changes->has_failover || (!may_have_rival && grace_left_ms(rc) == 0);
 }
 
 bool lock_sync_has_replicas(const struct lock_sync *s)

@@ -85,6 +85,7 @@ void roster_hear(struct roster *r, int64_t term, const char *leader, uint32_t ep
 {
 	if (term > r->term && term < INT64_MAX - TERM_STEP_MS) {
 		r->term = term;
+		r->self->has_old_term = r->log_term < term;
 		snprintf(r->leader, sizeof(r->leader), "%s", leader);
 		document_changed(r->document);
 	}
@@ -100,6 +101,7 @@ static void serve(struct roster *r, bool is_slave, int64_t log_term)
 		document_changed(r->document);
 	r->was_slave = is_slave;
 	r->log_term = log_term;
+	r->self->has_old_term = log_term < r->term;
 }
 
 /* A term is named by its time: of two slaves that were promoted without hearing of each other, the
@@ -165,13 +167,6 @@ void roster_set_may_lack(struct roster *r, bool may_lack)
 		document_changed(r->document);
 	r->may_lack = may_lack;
 	r->is_restoring &= may_lack;
-}
-
-void roster_set_restoring(struct roster *r, bool is_restoring)
-{
-	if (r->is_restoring != is_restoring)
-		document_changed(r->document);
-	r->is_restoring = is_restoring;
 }
 
 /* ---- the document ---- */

@@ -80,7 +80,6 @@ void roster_resume_if_withdrawn(struct roster *r);
 /* Ends a saved handover when the broker starts to serve as the master. */
 void roster_end_handover(struct roster *r);
 void roster_set_may_lack(struct roster *r, bool may_lack);
-void roster_set_restoring(struct roster *r, bool is_restoring);
 /* The lowest id of a slave that no other member has. */
 int64_t roster_free_id(const struct roster *r);
 /* The same, but never `taken`. The roster counts the latest master's id as free, although a master

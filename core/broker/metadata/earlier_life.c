@@ -300,6 +300,9 @@ static __attribute__((noinline)) int64_t judge_pull(struct tables *t, const stru
 	bool redirects = self->is_slave && !self->is_master_gone;
 	if (identity_may_lack(self) && c->offset > q->max_offset)
 		return -1; /* the pull waits: another replica may have the message */
+	bool may_differ = self->has_old_term && self->history != LOG_HISTORY_INTACT;
+	if (redirects && may_differ && !t->changes->has_failover && is_consumer(t, c))
+		return c->offset;
 	/* Only the master lifts a valid end, and would move the consumer back after this pull. */
 	if (redirects && c->offset == valid_end_of(t, c) && is_consumer(t, c))
 		return c->offset;

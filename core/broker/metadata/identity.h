@@ -22,6 +22,7 @@ struct identity {
 	bool is_slave;                  /* it copies its master, who may know more */
 	bool is_unsure; /* a master that has not heard whether another replica has more */
 	bool is_master_gone;      /* of a slave: redirecting a consumer to the master is futile */
+	bool has_old_term;        /* its log may end with messages that a promotion has given up */
 	enum log_history history; /* as the replicas show it; a slave has its master's value */
 	const char *address;            /* what clients dial: "127.0.0.1:10911" */
 	struct host_address store_host; /* the same, as stored in records and message ids */

@@ -231,7 +231,9 @@ static void restored(void *ctx)
 	LOG_INFO(r->roster.host, "master_restored", "from=%s bytes=%" PRIu64, r->source.address,
 		 r->source.end - r->replica.loaded.end);
 	n->config.restored_to = r->source.end;
-	roster_set_restoring(&r->roster, false);
+	if (r->roster.is_restoring)
+		document_changed(r->roster.document);
+	r->roster.is_restoring = false;
 	changes_forget_lost_tables(n->broker->tables.changes);
 	n->config.reopen(n->config.life_ctx);
 }
@@ -280,7 +282,8 @@ enum replication_part leading_choose(struct broker_service *n)
 	if (!is_promoted && (r->replica.has_crashed || has_lost_messages))
 		roster_set_may_lack(&r->roster, true);
 	if (verdict == VERDICT_RESTORE) {
-		roster_set_restoring(&r->roster, r->roster.may_lack);
+		r->roster.is_restoring = r->roster.may_lack;
+		document_changed(r->roster.document);
 		leading_begin_restore(n, who);
 		return PART_RESTORES;
 	}
