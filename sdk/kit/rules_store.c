@@ -77,6 +77,21 @@ static void append_marked(struct store *s, const struct trial *t, struct mosaic_
 	store_append(s, stream, len, salt);
 }
 
+static void check_gradual_sync(struct store *s, const struct trial *t)
+{
+	struct mosaic_req req;
+	uint32_t n_done;
+	if (!s->ops->sync_queues_gradually)
+		return;
+	append_marked(s, t, store_queue(s, "T", 4), 200, 4);
+	trial_expect(&req, &n_done);
+	int32_t rc = s->ops->sync_queues_gradually(s->store, &req);
+	if (trial_ended(s->kit, "sync_queues_gradually()", rc, &req, &n_done) != 0)
+		trial_broken("sync_queues_gradually() failed although no system call failed; the "
+			     "sync was expected to succeed");
+	durable_check("sync_queues_gradually()");
+}
+
 static void a_sync_covers_what_it_was_asked_for(const struct trial *t)
 {
 	struct store s;
@@ -99,6 +114,7 @@ static void a_sync_covers_what_it_was_asked_for(const struct trial *t)
 		trial_broken("sync_queues() failed although no system call failed; sync_queues() "
 			     "was expected to succeed");
 	durable_check("sync_queues()");
+	check_gradual_sync(&s, t);
 	if (store_sync(&s, s.log, store_end(&s, s.log) + 1) != MOSAIC_E_INVAL)
 		trial_broken("a sync up to an offset beyond the end of the commit log returned the "
 			     "wrong status; sync() must return MOSAIC_E_INVAL for such an offset");

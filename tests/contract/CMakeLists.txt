@@ -31,7 +31,7 @@ mosaic_test(kit_store_pacing kit_store_pacing.c contract
 target_link_options(kit_store_pacing PRIVATE -Wl,--wrap=nanosleep)
 mosaic_test(kit_store_writeback kit_store_writeback.c contract
 	LIBS kit_support plugin_store_mmap plugin_store_uring)
-foreach(call sync_file_range syncfs fdatasync openat fstatfs)
+foreach(call sync_file_range syncfs fdatasync fsync pwritev openat fstatfs)
 	target_link_options(kit_store_writeback PRIVATE -Wl,--wrap=${call})
 endforeach()
 mosaic_test(kit_store_stalls kit_store_stalls.c contract

@@ -119,7 +119,7 @@ static void closing_is_not_paced(void **state)
 	assert_int_equal(n_write_pauses, 3);
 }
 
-static void the_work_around_syncfs_is_paced_while_the_log_grows(void **state)
+static void the_check_after_syncfs_is_paced_while_the_log_grows(void **state)
 {
 	struct store_kit k;
 	struct statfs fs;
@@ -130,7 +130,7 @@ static void the_work_around_syncfs_is_paced_while_the_log_grows(void **state)
 		case_skip("the store uses syncfs only on ext4 and XFS");
 	}
 	pauses_of_sync(&k, N_QUEUES, ENTRY_BYTES);
-	assert_true(n_sync_pauses > N_QUEUES * 3 / 2); /* two passes over the files */
+	assert_true(n_sync_pauses > N_QUEUES * 3 / 4);
 	clock_ns += UINT64_C(100000000);
 	pauses_of_sync(&k, N_QUEUES, ENTRY_BYTES);
 	assert_int_equal(n_sync_pauses, 0);
@@ -143,7 +143,7 @@ int main(void)
 		KIT_RULE(small_writes_are_paced_while_the_log_grows),
 		KIT_RULE(the_queue_writer_has_a_lower_priority),
 		KIT_RULE(closing_is_not_paced),
-		KIT_RULE(the_work_around_syncfs_is_paced_while_the_log_grows),
+		KIT_RULE(the_check_after_syncfs_is_paced_while_the_log_grows),
 	};
 	size_t n = sizeof(rules) / sizeof(rules[0]);
 	return kit_run(&mosaic_plugin_store_mmap, rules, n) +

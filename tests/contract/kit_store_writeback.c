@@ -12,6 +12,7 @@
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/prctl.h>
+#include <sys/uio.h>
 #include <sys/vfs.h>
 #include <cmocka.h>
 
@@ -21,21 +22,22 @@
 
 extern const struct mosaic_plugin mosaic_plugin_store_mmap, mosaic_plugin_store_uring;
 
-enum call { OPEN, START_WRITEBACK, SYNCFS, CHECK_WRITEBACK, FDATASYNC, N_CALLS };
+enum call { OPEN, WRITE, START_WRITEBACK, SYNCFS, CHECK_WRITEBACK, FDATASYNC, FSYNC, N_CALLS };
 
 static atomic_uint n_calls[N_CALLS], n_started_before_syncfs;
 static atomic_int next_errno[N_CALLS]; /* like the kernel, the test reports an error only once */
 static atomic_uint_fast64_t clock_ns;
 
-/* Counts a call of the thread that syncs queues. Returns true, with errno set, if it must fail. */
+/* Counts a call that writes or syncs queues. Returns true, with errno set, if it must fail. */
 static bool fails(enum call call)
 {
 	char name[16] = "";
 	prctl(PR_GET_NAME, name);
-	if (strcmp(name, "store-slow") != 0)
+	bool is_write = call == WRITE || call == START_WRITEBACK;
+	if (strcmp(name, is_write ? "store-queues" : "store-slow") != 0)
 		return false;
-	n_calls[call]++;
 	errno = atomic_exchange(&next_errno[call], 0);
+	n_calls[call]++;
 	return errno != 0;
 }
 
@@ -64,6 +66,18 @@ WRAP(syncfs, int fd)
 WRAP(fdatasync, int fd)
 {
 	return fails(FDATASYNC) ? -1 : __real_fdatasync(fd);
+}
+
+WRAP(fsync, int fd)
+{
+	return fails(FSYNC) ? -1 : __real_fsync(fd);
+}
+
+ssize_t __real_pwritev(int fd, const struct iovec *iov, int n, off_t at);
+ssize_t __wrap_pwritev(int fd, const struct iovec *iov, int n, off_t at);
+ssize_t __wrap_pwritev(int fd, const struct iovec *iov, int n, off_t at)
+{
+	return fails(WRITE) ? -1 : __real_pwritev(fd, iov, n, at);
 }
 
 WRAP(fstatfs, int fd, struct statfs *fs)
@@ -95,6 +109,8 @@ static void start(struct store_kit *k, void **state, int32_t n_queues)
 	kit_open_at(k, 0);
 	kit_append(k, k->log, 100);
 	append_to_queues(k, n_queues);
+	assert_int_equal(kit_sync_queues(k), 0); /* creates the files */
+	append_to_queues(k, n_queues);
 }
 
 static void expect_success(struct store_kit *k, unsigned n_fdatasyncs)
@@ -105,9 +121,9 @@ static void expect_success(struct store_kit *k, unsigned n_fdatasyncs)
 	kit_fini(k);
 }
 
-static void expect_final_failure(struct store_kit *k)
+static void expect_final_failure(struct store_kit *k, int32_t status)
 {
-	assert_int_equal(kit_sync_queues(k), MOSAIC_E_IO);
+	assert_int_equal(kit_sync_queues(k), status);
 	assert_int_equal(kit_close(k), MOSAIC_E_FATAL);
 	assert_int_equal(kit_open(k), 0);
 	assert_false(k->open_req.was_clean);
@@ -167,8 +183,106 @@ static void a_write_error_is_final_also_after_a_shortage_of_descriptors(void **s
 		start(&k, state, call == FDATASYNC ? FEW_QUEUES : MANY_QUEUES);
 		next_errno[OPEN] = i % 2 ? EMFILE : 0;
 		next_errno[call] = EIO;
-		expect_final_failure(&k);
+		expect_final_failure(&k, call == START_WRITEBACK ? MOSAIC_E_FATAL : MOSAIC_E_IO);
 	}
+}
+
+static void a_full_disk_during_write_back_is_final(void **state)
+{
+	struct store_kit k;
+	start(&k, state, MANY_QUEUES);
+	next_errno[START_WRITEBACK] = ENOSPC;
+	expect_final_failure(&k, MOSAIC_E_FATAL);
+}
+
+static void await_calls(struct store_kit *k, enum call call, unsigned n)
+{
+	for (int i = 0; i < 6000 && n_calls[call] < n; i++)
+		loop_host_turn(&k->h, 10);
+	assert_int_equal(n_calls[call], n);
+}
+
+static void a_new_directory_is_synced_after_a_sync_that_met_a_full_disk(void **state)
+{
+	struct store_kit k;
+	start(&k, state, 1);
+	kit_append(&k, kit_queue(&k, "new", 0), ENTRY_BYTES);
+	await_calls(&k, WRITE, 1);
+	next_errno[WRITE] = ENOSPC;
+	assert_int_equal(kit_sync_queues(&k), MOSAIC_E_NOSPACE);
+	assert_int_equal(kit_sync_queues(&k), 0);
+	assert_int_equal(n_calls[FSYNC], 4); /* queue, topic, consumequeue and store */
+	expect_success(&k, 2);
+}
+
+/* ---- gradual syncs ---- */
+
+struct gradual {
+	struct store_kit k;
+	struct mosaic_req req;
+	uint32_t n_done;
+};
+
+static void start_gradual(struct gradual *g, void **state, int32_t n_queues)
+{
+	start(&g->k, state, n_queues);
+	kit_expect(&g->req, &g->n_done);
+	assert_int_equal(g->k.ops->sync_queues_gradually(g->k.store, &g->req), MOSAIC_PENDING);
+	loop_host_turn(&g->k.h, 0);
+}
+
+static void await_gradual(struct gradual *g, unsigned n_writes)
+{
+	kit_wait(&g->k, &g->n_done);
+	assert_int_equal(g->req.status, 0);
+	assert_int_equal(n_calls[WRITE], n_writes);
+}
+
+static void a_gradual_sync_follows_the_clock_and_the_log_until_appends_stop(void **state)
+{
+	struct gradual g;
+	start_gradual(&g, state, MANY_QUEUES);
+	kit_append(&g.k, kit_queue(&g.k, "new", 0), ENTRY_BYTES); /* gets no file yet */
+	kit_append(&g.k, g.k.log, 200 << 10);
+	await_calls(&g.k, WRITE, 2);
+	clock_ns += UINT64_C(20000000);
+	await_calls(&g.k, WRITE, 10);
+	assert_int_equal(g.n_done, 0);
+	clock_ns += UINT64_C(100000000);
+	await_gradual(&g, MANY_QUEUES);
+	assert_int_equal(n_calls[CHECK_WRITEBACK], MANY_QUEUES);
+	expect_success(&g.k, 1);
+}
+
+static void few_queues_are_synced_at_once(void **state)
+{
+	struct gradual g;
+	start_gradual(&g, state, FEW_QUEUES);
+	await_gradual(&g, FEW_QUEUES);
+	expect_success(&g.k, FEW_QUEUES);
+}
+
+static void another_sync_ends_the_pauses_of_a_gradual_sync(void **state)
+{
+	struct gradual g;
+	struct mosaic_req drop;
+	uint32_t n_dropped;
+	start_gradual(&g, state, MANY_QUEUES);
+	kit_expect(&drop, &n_dropped);
+	assert_true(g.k.ops->stream_drop(kit_queue(&g.k, "T", MANY_QUEUES - 1), &drop) >= 0);
+	kit_wait(&g.k, &n_dropped);
+	assert_int_equal(kit_sync_queues(&g.k), 0);
+	await_gradual(&g, MANY_QUEUES - 1);
+	expect_success(&g.k, 0);
+}
+
+static void closing_ends_the_pauses_of_a_gradual_sync(void **state)
+{
+	struct gradual g;
+	start_gradual(&g, state, MANY_QUEUES);
+	assert_int_equal(kit_close(&g.k), 0);
+	await_gradual(&g, MANY_QUEUES);
+	kit_fini(&g.k);
 }
 
 int main(void)
@@ -179,6 +293,12 @@ int main(void)
 		KIT_RULE(after_an_error_of_syncfs_each_file_is_synced),
 		KIT_RULE(a_shortage_of_descriptors_only_delays_the_sync),
 		KIT_RULE(a_write_error_is_final_also_after_a_shortage_of_descriptors),
+		KIT_RULE(a_full_disk_during_write_back_is_final),
+		KIT_RULE(a_new_directory_is_synced_after_a_sync_that_met_a_full_disk),
+		KIT_RULE(a_gradual_sync_follows_the_clock_and_the_log_until_appends_stop),
+		KIT_RULE(few_queues_are_synced_at_once),
+		KIT_RULE(another_sync_ends_the_pauses_of_a_gradual_sync),
+		KIT_RULE(closing_ends_the_pauses_of_a_gradual_sync),
 	};
 	size_t n = sizeof(rules) / sizeof(rules[0]);
 	return kit_run(&mosaic_plugin_store_mmap, rules, n) +

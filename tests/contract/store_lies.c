@@ -64,6 +64,11 @@ static int32_t open_store(struct mosaic_store *store, struct mosaic_store_open *
 	return real->open(store, req);
 }
 
+static int32_t sync_queues_gradually(struct mosaic_store *store, struct mosaic_req *req)
+{
+	return lies("no-gradual-sync") ? 0 : real->sync_queues_gradually(store, req);
+}
+
 static int32_t sync_queues(struct mosaic_store *store, struct mosaic_req *req)
 {
 	return lies("no-queue-sync") ? 0 : real->sync_queues(store, req);
@@ -95,6 +100,7 @@ __attribute__((constructor)) static void fill(void)
 	ops.open = open_store;
 	ops.doc_save = save;
 	ops.sync_queues = sync_queues;
+	ops.sync_queues_gradually = sync_queues_gradually;
 	ops.stream_at = stream_at;
 	ops.write = write_index;
 	ops.write_out = lies("unchecked-write-out") ? write_out_anything : NULL;

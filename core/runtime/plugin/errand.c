@@ -33,6 +33,7 @@ struct errand {
 		ANSWERED
 	} state;
 	bool was_named; /* as one that takes long */
+	bool may_wait;  /* taking long is not a sign of a stall */
 	bool is_sync;   /* a flush plugin's */
 	bool is_save;
 	bool returned_zero; /* the call reported that it was already complete */
@@ -70,7 +71,7 @@ static void look(struct mosaic_timer *timer)
 		struct errand *e = LIST_ENTRY(it, struct errand, link);
 		if (e->since_ns == 0)
 			e->since_ns = now;
-		if (now - e->since_ns < GUARD_SILENT_NS || e->was_named)
+		if (now - e->since_ns < GUARD_SILENT_NS || e->was_named || e->may_wait)
 			continue;
 		e->was_named = true;
 		LOG_WARN(g->host, "plugin_is_silent",
@@ -91,7 +92,7 @@ uint64_t guard_longest_wait_ns(struct guard *g)
 		struct errand *e = LIST_ENTRY(it, struct errand, link);
 		if (e->since_ns == 0)
 			e->since_ns = now_ns;
-		if (e->since_ns < since_ns && strcmp(e->what, "room") != 0)
+		if (e->since_ns < since_ns && !e->may_wait)
 			since_ns = e->since_ns;
 	}
 	return now_ns - since_ns;
@@ -225,7 +226,7 @@ static struct errand *take_errand(struct guard *g, const char *what, struct mosa
 	e->size = size;
 	e->since_ns = 0;
 	e->state = CALLED;
-	e->was_named = e->is_sync = e->is_save = e->returned_zero = false;
+	e->was_named = e->may_wait = e->is_sync = e->is_save = e->returned_zero = false;
 	memcpy(e->copy, req, size);
 	struct mosaic_req *copy = (struct mosaic_req *)e->copy;
 	copy->done = answered;
@@ -249,7 +250,7 @@ void *errand_begin_stream(struct guard *g, const char *what, bool may_wait, stru
 			  size_t size)
 {
 	struct errand *e = take_errand(g, what, req, size);
-	e->was_named = may_wait;
+	e->may_wait = may_wait;
 	return e->copy;
 }
 

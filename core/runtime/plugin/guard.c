@@ -62,6 +62,15 @@ static int32_t store_sync_queues(struct mosaic_store *store, struct mosaic_req *
 	return errand_asked(copy, REAL(g)->sync_queues(g->instance, copy));
 }
 
+/* Is slow by design. If it is overdue, the checkpoint calls sync_queues(), which is timed. */
+static int32_t store_sync_queues_gradually(struct mosaic_store *store, struct mosaic_req *req)
+{
+	struct guard *g = of_store(store);
+	struct mosaic_req *copy =
+		errand_begin_stream(g, "sync_queues_gradually", true, req, sizeof(*req));
+	return errand_asked(copy, REAL(g)->sync_queues_gradually(g->instance, copy));
+}
+
 static int32_t store_doc_load(struct mosaic_store *store, struct mosaic_doc *doc)
 {
 	struct guard *g = of_store(store);
@@ -120,6 +129,8 @@ int guard_store(struct guard *g, const struct plugin_instance *place,
 	g->ops.store.ops.doc_save = store_doc_save;
 	if (g->ops.store.ops.space)
 		g->ops.store.ops.space = store_space;
+	if (g->ops.store.ops.sync_queues_gradually)
+		g->ops.store.ops.sync_queues_gradually = store_sync_queues_gradually;
 	*ops = &g->ops.store.ops;
 	int rc = REAL(g)->create(&g->api, place->options, &store, &why);
 	if (rc != 0)

@@ -76,7 +76,8 @@ NODISCARD int guard_transport(struct transport_guard *g, const struct plugin_ins
 			      struct mosaic_transport **out, struct mosaic_error *err);
 
 /* Returns the age of the oldest request that the plugin has not completed, or 0. A wait for space
- * does not count. A request about a stream counts from the first call that finds it. */
+ * or a gradual sync does not count. A request about a stream counts from the first call that finds
+ * it. */
 uint64_t guard_longest_wait_ns(struct guard *g);
 
 #endif

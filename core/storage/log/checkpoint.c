@@ -10,6 +10,7 @@
  * to find that many queues. */
 #define SYNC_MORE_NS (SECOND_NS / 2)
 #define SYNC_MORE_BYTES (UINT64_C(32) << 20)
+#define GRADUAL_OVERDUE_NS (35 * SECOND_NS) /* store.h allows 30 s */
 
 static void checkpoint_tick(struct mosaic_timer *timer);
 static void checkpoint_work(struct checkpoint *c);
@@ -100,22 +101,51 @@ static void their_records_synced(struct mosaic_req *req)
 	checkpoint_work(c);
 }
 
-static void units_synced(struct mosaic_req *req)
+static void units_take_result(struct checkpoint *c, int status)
 {
-	struct checkpoint *c = req->data;
-	c->is_busy = false;
-	if (req->status < 0) {
+	if (status < 0) {
 		units_failed(c);
-		checkpoint_work(c);
 		return;
 	}
 	c->are_units_synced = true;
 	c->is_changed |= c->file.logics_ms != c->units.store_ms;
 	c->file.logics_ms = c->units.store_ms;
+}
+
+/* Returns true if the pending gradual sync is for the current mark, `units`. */
+static bool awaits_gradual_sync(const struct checkpoint *c)
+{
+	return c->is_gradual_pending && c->has_units && !c->is_urgent;
+}
+
+static void units_synced_gradually(struct mosaic_req *req)
+{
+	struct checkpoint *c = req->data;
+	if (awaits_gradual_sync(c))
+		units_take_result(c, req->status);
+	c->is_gradual_pending = false;
+	checkpoint_work(c);
+}
+
+/* Abandons the mark of a gradual sync that must not be waited for. An urgent sync follows. */
+static void supersede_gradual_sync(struct checkpoint *c)
+{
+	if (awaits_gradual_sync(c) &&
+	    (c->closed || c->is_hurried ||
+	     host_now_ns(c->log->host) - c->synced_ns >= GRADUAL_OVERDUE_NS)) {
+		c->has_units = false;
+		c->is_hurried = true;
+	}
+}
+
+static void units_synced(struct mosaic_req *req)
+{
+	struct checkpoint *c = req->data;
+	units_take_result(c, req->status);
 	/* Who is in a hurry does not wait until the flush policy comes to the records. */
 	c->records_sync = (struct mosaic_sync){ .req = { .done = their_records_synced, .data = c },
 						.upto = c->units.end };
-	c->is_busy = c->is_urgent && !c->closed &&
+	c->is_busy = c->are_units_synced && c->is_urgent && !c->closed &&
 		     commit_log_sync(c->log, &c->records_sync) == MOSAIC_PENDING;
 	checkpoint_work(c);
 }
@@ -125,12 +155,19 @@ static int units_sync(struct checkpoint *c)
 	struct commit_log *log = c->log;
 	c->units = mark_now(c);
 	c->has_units = true;
-	c->is_urgent = c->is_hurried;
+	c->is_urgent = c->is_hurried || c->is_gradual_pending;
 	c->are_units_synced = c->are_their_records_synced = c->is_hurried = false;
 	c->synced_end = c->reveal->end;
 	c->synced_ns = host_now_ns(log->host);
-	c->sync = (struct mosaic_req){ .done = units_synced, .data = c };
-	return log->ops->sync_queues(log->store, &c->sync);
+	if (c->is_urgent || c->closed || !log->ops->sync_queues_gradually) {
+		c->is_busy = true;
+		c->sync = (struct mosaic_req){ .done = units_synced, .data = c };
+		return log->ops->sync_queues(log->store, &c->sync);
+	}
+	c->gradual_sync = (struct mosaic_req){ .done = units_synced_gradually, .data = c };
+	int rc = log->ops->sync_queues_gradually(log->store, &c->gradual_sync);
+	c->is_gradual_pending = rc >= 0;
+	return rc;
 }
 
 static void checkpoint_saved(struct mosaic_req *req)
@@ -175,11 +212,11 @@ static void checkpoint_work(struct checkpoint *c)
 		return;
 	bool may_write = !c->is_failed && !c->log->is_broken;
 	checkpoint_adopt(c);
+	supersede_gradual_sync(c);
 	if (c->closed && c->are_units_synced)
 		c->has_units = false; /* the watermark does not move any more */
 	int rc = 0;
 	if (may_write && units_are_due(c)) {
-		c->is_busy = true;
 		rc = units_sync(c);
 		if (rc < 0)
 			units_failed(c);
@@ -192,7 +229,7 @@ static void checkpoint_work(struct checkpoint *c)
 		c->is_busy = false;
 		c->is_failed = true;
 	}
-	if (c->closed && !c->is_busy)
+	if (c->closed && !c->is_busy && !c->is_gradual_pending)
 		c->closed(c);
 	else if (!c->closed && !c->log->is_broken && c->timer.due_ns == 0 &&
 		 is_anything_left(c))

@@ -5,7 +5,7 @@
  *
  *   checkpoint_grown  the log has grown: a timer runs until there is nothing left to say
  *   mark_now          what the log looks like; what begins to be made durable now covers that
- *   units_sync        the store syncs the queues
+ *   units_sync        the store syncs the queues; gradually, unless something waits for that
  *   checkpoint_adopt  a mark is durable: the document may say so
  *   checkpoint_save
  *
@@ -43,10 +43,11 @@ struct checkpoint {
 	uint64_t synced_ns;
 	bool is_changed, is_hurried, is_busy, is_failed;
 	bool is_urgent; /* `units` was made in a hurry */
+	bool is_gradual_pending; /* does not set is_busy: the document is saved meanwhile */
 	bool may_save; /* the second since the last save is over */
 	void (*closed)(struct checkpoint *c);
 	struct mosaic_timer timer;
-	struct mosaic_req sync;
+	struct mosaic_req sync, gradual_sync;
 	struct mosaic_sync records_sync;
 	struct mosaic_doc doc;
 	uint8_t content[CHECKPOINT_BYTES];

@@ -200,9 +200,11 @@ void cqueue_commit(struct cqueue *q, uint32_t len)
 	q->room_left -= len;
 	q->end += len;
 	cqueue_mark_dirty(q);
-	if (is_first)
-		cqueue_first(q);
-	if (q->end - q->written >= WRITE_AT && !q->is_writing && !q->is_full) {
+	/* A new queue gets its file at once, so that a role change need not create it. If there are
+	 * many, the next checkpoint creates them gradually instead. */
+	bool is_due = q->end - q->written >= WRITE_AT ||
+		      (is_first && q->base.store->n_dirty <= QUEUES_MANY);
+	if (is_due && !q->is_writing && !q->is_full) {
 		q->write_to = q->end;
 		cqueue_write(q);
 	}

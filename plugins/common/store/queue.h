@@ -15,6 +15,9 @@
 #define QUEUE_FOLDER "consumequeue"
 #define QUEUE_PATH_BYTES 512 /* a file name is at most 255 bytes */
 #define QUEUE_FILES_MOST 256 /* open at the same time, of all queues */
+/* With more unsynced queues than this, their file work is spread over time, and one syncfs() is
+ * cheaper than a sync of each file. */
+#define QUEUES_MANY 256
 
 /* For whoever has to do with a file that cannot be read. */
 #define QUEUE_REMEDY                                                                              \
@@ -71,7 +74,6 @@ struct cqueue {
 	uint64_t filler_from; /* filler up to `begin` is still to be written; == begin: none */
 	uint64_t sized_file;  /* the file that starts here has its full size; UINT64_MAX: none */
 	uint64_t trimmed_upto; /* files below this are still being deleted */
-	struct cqueue *first_next;  /* in store->firsts */
 	struct queue_cut *cut;     /* waits for the write under way, then runs */
 	struct queue_delete *drop; /* when dropped: runs after both */
 	struct cqueue *zombie_next; /* in store->zombies when dropped */
@@ -80,10 +82,9 @@ struct cqueue {
 	uint32_t n_cuts;       /* what was read before one is not what the queue has */
 	uint32_t n_trims;      /* under way */
 	bool is_writing;       /* a write is under way */
-	bool is_first;         /* it is one of store->n_firsts */
-	bool is_waiting_first; /* in store->firsts */
 	bool is_full;          /* there was no room for the last write, or no descriptor */
 	bool is_new;           /* a file was made since the last sync */
+	bool is_in_large_batch; /* its next write is part of a sync of many queues */
 	bool is_dropped;
 };
 _Static_assert(offsetof(struct cqueue, dirty_link) + sizeof(struct cqueue **) <= 128,
@@ -143,8 +144,6 @@ bool cqueue_should_pace(struct mosaic_store *store);
 bool cqueue_awaits_deletion(const struct cqueue *q);
 /* Writes on as far as write_to asks for it, a part of one file per job. */
 void cqueue_write(struct cqueue *q);
-/* The queue has its first units: its folder and file are made soon, while nobody waits for them. */
-void cqueue_first(struct cqueue *q);
 /* store->queue_retry: queues that met a full disk are written again. */
 void cqueue_retry(struct mosaic_timer *timer);
 

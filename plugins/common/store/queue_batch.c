@@ -71,11 +71,11 @@ static void for_each_file(struct job *job, const struct batch_queue *b, int (*st
 	}
 }
 
-static void for_each_file_paced(struct job *job, int (*step)(int fd))
+static void check_writeback(struct job *job)
 {
 	const struct queue_batch *batch = (const struct queue_batch *)job;
 	for (uint32_t i = 0; i < batch->n && job->status == 0; i++) {
-		for_each_file(job, &batch->queues[i], step);
+		for_each_file(job, &batch->queues[i], io_written);
 		worker_pace(&job->store->slow);
 	}
 }
@@ -114,21 +114,17 @@ void batch_write_again(struct job *job)
  */
 static bool sync_file_system(struct job *job)
 {
-	/* syncfs() would have a kernel thread write all files without a pause, at about 20 us each.
-	 * That takes a processor away from the core thread. */
-	if (job->is_paced)
-		for_each_file_paced(job, io_start_writeback);
-	if (job->status != 0 || syncfs(job->store->dir_fd) != 0)
+	if (syncfs(job->store->dir_fd) != 0)
 		return false;
-	for_each_file_paced(job, io_written); /* before Linux 5.8, syncfs() reports no errors */
-	sync_folder(job, QUEUE_FOLDER);       /* reports a failed journal */
+	check_writeback(job);           /* before Linux 5.8, syncfs() reports no errors */
+	sync_folder(job, QUEUE_FOLDER); /* reports a failed journal */
 	return true;
 }
 
 void batch_sync_files(struct job *job)
 {
 	const struct queue_batch *batch = (const struct queue_batch *)job;
-	if (batch->n > SYNCFS_ABOVE && io_keeps_promises(job->store->dir_fd) &&
+	if (batch->n > QUEUES_MANY && io_keeps_promises(job->store->dir_fd) &&
 	    sync_file_system(job))
 		return;
 	for (uint32_t i = 0; i < batch->n; i++) /* not paced: each file waits for the disk */

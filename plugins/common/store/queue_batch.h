@@ -4,9 +4,6 @@
 
 #include "queue.h"
 
-/* Above this one call for the whole file system is cheaper than one per file. */
-#define SYNCFS_ABOVE 256
-
 struct batch_queue {
 	struct cqueue *queue;
 	uint64_t from, upto;             /* not durable, to become durable */
@@ -22,6 +19,11 @@ struct queue_batch {
 	struct cqueue *todo; /* dirty when the batch began, not looked at yet */
 	uint32_t n, first;  /* queues[first..] may still have bytes to write */
 	uint32_t n_settled;
+	uint32_t n_dirty;   /* queues in `todo` when the batch began */
+	uint32_t n_allowed; /* limit of `n`, which a gradual batch raises over time */
+	bool is_gradual;
+	uint64_t began_ns, began_log_end;
+	struct mosaic_timer tick;
 	enum { BATCH_WRITES, BATCH_SYNCS, BATCH_SETTLES } stage;
 	int32_t status;
 	bool writes_again;

@@ -179,7 +179,7 @@ int32_t cqueue_read(struct cqueue *q, uint64_t offset, uint32_t len, struct mosa
 	uint64_t limit = offset - offset % size + size;
 	limit = limit < q->end ? limit : q->end;
 	len = limit - offset < len ? (uint32_t)(limit - offset) : len;
-	struct chunk *chunk = q->head;
+	struct chunk *chunk = q->last && q->last->start <= offset ? q->last : q->head;
 	while (chunk && chunk->start + chunk->len <= offset)
 		chunk = chunk->next;
 	if (chunk && chunk->start <= offset && chunk->start + chunk->len >= offset + len)

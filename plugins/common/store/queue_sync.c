@@ -3,8 +3,13 @@
  * bounded number of queues at a time, and once after a crash write again what the cache may only
  * seem to have written; then the slow thread syncs the files. Batches run one after another; a
  * queue that grows meanwhile belongs to the next.
+ *
+ * A gradual batch takes only a few queues per timer tick. The entries of the others stay in memory
+ * meanwhile; after a crash, recovery rebuilds them from the commit log.
  */
 #include "queue_batch.h"
+
+#include "log_stream.h"
 
 #include <stdlib.h>
 
@@ -14,6 +19,13 @@
  * by every send. */
 #define QUEUES_A_TURN 256
 
+/* A gradual batch takes one queue per this much time or log growth, whichever comes first. A batch
+ * of more than GRADUAL_STEPS queues takes several, which limits the log that a recovery reads. */
+#define GRADUAL_STEP_NS UINT64_C(2000000)
+#define GRADUAL_STEP_BYTES (UINT64_C(100) << 10)
+#define GRADUAL_STEPS 10000
+#define GRADUAL_TICK_NS (2 * GRADUAL_STEP_NS)
+
 /* What was written by this batch is durable, or not: the queue is let go. */
 static void batch_settle(struct queue_batch *batch, const struct batch_queue *b)
 {
@@ -22,6 +34,7 @@ static void batch_settle(struct queue_batch *batch, const struct batch_queue *b)
 	if (batch->status == 0 && !q->is_dropped && !q->cut && b->upto <= q->end &&
 	    q->written >= b->upto && q->synced == b->from)
 		q->synced = b->upto;
+	q->is_new |= batch->status != 0 && b->is_new; /* its directory still needs a sync */
 	if (batch->status == 0 && b->again_upto == q->again_upto)
 		q->again_from = q->again_upto = 0;
 	if (batch->status == 0 && q->synced >= q->end) {
@@ -43,6 +56,7 @@ static void batch_settle_step(struct mosaic_store *store)
 	struct mosaic_req *req = batch->req;
 	int32_t status = batch->status;
 	store->batch = NULL;
+	store->host->timer_stop(store->host, &batch->tick);
 	free(batch->queues);
 	free(batch);
 	store_done(store, req, status);
@@ -74,7 +88,7 @@ static void batch_sync(struct queue_batch *batch)
 {
 	batch->job.run = batch_sync_files;
 	batch->job.done = batch_done;
-	batch->job.is_paced = batch->n > SYNCFS_ABOVE && cqueue_should_pace(batch->job.store);
+	batch->job.is_paced = batch->n > QUEUES_MANY && cqueue_should_pace(batch->job.store);
 	worker_submit(&batch->job.store->slow, &batch->job);
 }
 
@@ -105,11 +119,11 @@ static void batch_add(struct queue_batch *batch, struct cqueue *q)
 	batch->writes_again |= q->again_from < q->again_upto;
 }
 
-/* Looks at one more; false: there is none. */
+/* Looks at one more; false: there is none, or it is not due yet. */
 static bool batch_take(struct queue_batch *batch)
 {
 	struct cqueue *q = batch->todo;
-	if (!q)
+	if (!q || batch->n >= batch->n_allowed)
 		return false;
 	cqueue_undirty(q);
 	cqueue_mark_dirty(q); /* until the batch has settled it */
@@ -131,6 +145,7 @@ static bool batch_write(struct queue_batch *batch, struct batch_queue *b)
 		return false;
 	}
 	q->write_to = q->write_to > b->upto ? q->write_to : b->upto;
+	q->is_in_large_batch = batch->n_dirty > QUEUES_MANY;
 	cqueue_write(q);
 	batch->is_full |= !q->is_writing;
 	return q->is_writing;
@@ -166,7 +181,8 @@ void cqueue_batch_step(struct mosaic_store *store)
 	if (writing > 0)
 		return; /* its end comes here again */
 	if (batch->first < batch->n || batch->todo) {
-		batch_post(store);
+		if (batch->first < batch->n || batch->n < batch->n_allowed)
+			batch_post(store); /* otherwise the next tick continues */
 		return;
 	}
 	batch->stage = BATCH_SYNCS;
@@ -177,6 +193,38 @@ void cqueue_batch_step(struct mosaic_store *store)
 	batch->job.run = batch_write_again;
 	batch->job.done = again_done;
 	worker_submit(&store->queue_writer, &batch->job);
+}
+
+/* Returns how many queues a gradual batch should have taken by now. */
+static uint32_t gradual_quota(const struct queue_batch *batch)
+{
+	struct mosaic_store *store = batch->job.store;
+	if (store->batches_waiting || !cqueue_should_pace(store))
+		return UINT32_MAX;
+	uint64_t by_time = (store->host->now_ns(store->host) - batch->began_ns) / GRADUAL_STEP_NS;
+	uint64_t by_bytes = (store->log->end - batch->began_log_end) / GRADUAL_STEP_BYTES;
+	uint64_t steps = by_time > by_bytes ? by_time : by_bytes;
+	uint64_t n_queues = batch->n_dirty > GRADUAL_STEPS ? batch->n_dirty : GRADUAL_STEPS;
+	return steps < GRADUAL_STEPS ? (uint32_t)(steps * n_queues / GRADUAL_STEPS) : UINT32_MAX;
+}
+
+static void gradual_tick(struct mosaic_timer *timer)
+{
+	struct queue_batch *batch = timer->data;
+	struct mosaic_store *store = batch->job.store;
+	batch->n_allowed = gradual_quota(batch);
+	if (batch->todo)
+		store->host->timer_start(store->host, timer, GRADUAL_TICK_NS);
+	cqueue_batch_step_soon(store);
+}
+
+static void gradual_start(struct queue_batch *batch)
+{
+	const struct mosaic_store *store = batch->job.store;
+	batch->began_ns = store->host->now_ns(store->host);
+	batch->began_log_end = store->log->end;
+	batch->tick = (struct mosaic_timer){ .fire = gradual_tick, .data = batch };
+	gradual_tick(&batch->tick);
 }
 
 static void batch_start(struct mosaic_store *store)
@@ -197,7 +245,10 @@ static void batch_start(struct mosaic_store *store)
 		batch->todo = store->dirty;
 		batch->todo->dirty_link = &batch->todo;
 		store->dirty = NULL;
+		batch->n_dirty = store->n_dirty;
 	}
+	if (batch->is_gradual && batch->n_dirty > QUEUES_MANY)
+		gradual_start(batch);
 	cqueue_batch_step(store);
 }
 
@@ -214,7 +265,8 @@ static void batch_turn(struct mosaic_req *req)
 	store_close_step(store);
 }
 
-int32_t cqueue_sync(struct mosaic_store *store, struct cqueue *q, struct mosaic_req *req)
+static int32_t batch_request(struct mosaic_store *store, struct cqueue *q, bool is_gradual,
+			     struct mosaic_req *req)
 {
 	if (store->is_broken)
 		return MOSAIC_E_FATAL;
@@ -228,6 +280,8 @@ int32_t cqueue_sync(struct mosaic_store *store, struct cqueue *q, struct mosaic_
 	batch->job.waits_out = true;
 	batch->req = req;
 	batch->only = q;
+	batch->is_gradual = is_gradual;
+	batch->n_allowed = UINT32_MAX;
 	struct queue_batch **link = &store->batches_waiting;
 	while (*link)
 		link = &(*link)->next;
@@ -237,4 +291,14 @@ int32_t cqueue_sync(struct mosaic_store *store, struct cqueue *q, struct mosaic_
 	if (!store->batch) /* later: done() must not come inside of the call */
 		batch_post(store);
 	return MOSAIC_PENDING;
+}
+
+int32_t cqueue_sync(struct mosaic_store *store, struct cqueue *q, struct mosaic_req *req)
+{
+	return batch_request(store, q, false, req);
+}
+
+int32_t store_sync_queues_gradually(struct mosaic_store *store, struct mosaic_req *req)
+{
+	return batch_request(store, NULL, true, req);
 }

@@ -19,7 +19,6 @@
 
 #define WRITE_CHUNKS 16
 #define WRITE_RUN (100 * QUEUE_UNIT) /* who writes that much does it again soon */
-#define FIRSTS_AT_ONCE 8
 #define LOG_IDLE_NS UINT64_C(100000000) /* pacing ends this long after the last append */
 #define RETRY_NS UINT64_C(1000000000)
 
@@ -33,6 +32,7 @@ struct queue_write {
 	bool is_sized; /* the file is there with all of its size */
 	bool made_file;
 	bool closes_file; /* as soon as it is written: one of many with little to write */
+	bool starts_writeback;
 	int n;
 	struct iovec iov[WRITE_CHUNKS];
 	struct chunk *chunks[WRITE_CHUNKS];
@@ -94,6 +94,9 @@ static void write_run(struct job *job)
 		rc = write_filler(fd, w->filler_from - w->file_start, w->from - w->filler_from);
 	if (rc == 0)
 		rc = io_pwritev(fd, w->iov, w->n, w->from - w->file_start);
+	/* Final even on a full disk, because the kernel may have dropped older dirty pages. */
+	if (rc == 0 && w->starts_writeback && io_start_writeback(fd) != 0)
+		rc = EIO;
 	if (rc != 0)
 		job_fail(job, rc, "cannot write a consume queue");
 	if (w->closes_file && !w->file) {
@@ -130,8 +133,6 @@ void cqueue_retry(struct mosaic_timer *timer)
 			cqueue_write(q);
 }
 
-static void firsts_step(struct mosaic_store *store);
-
 static void write_done(struct job *job)
 {
 	struct queue_write *w = (struct queue_write *)job;
@@ -165,11 +166,6 @@ static void write_done(struct job *job)
 		cqueue_run_cut(q);
 	else if (goes_on)
 		cqueue_write(q);
-	if (q->is_first) {
-		q->is_first = false;
-		store->n_firsts--;
-		firsts_step(store);
-	}
 	cqueue_batch_step_soon(store);
 	cqueue_unref(q);
 }
@@ -214,6 +210,23 @@ bool cqueue_should_pace(struct mosaic_store *store)
 	return now < store->paces_until_ns && !store->is_closing;
 }
 
+/* Decides how the write keeps out of the core thread's way. */
+static void write_schedule(struct queue_write *w)
+{
+	struct mosaic_store *store = w->job.store;
+	const struct cqueue *q = w->queue;
+	bool is_small = w->to - w->from < WRITE_RUN;
+	/* It would drive out the file of a busier queue, closed by the core thread. */
+	w->closes_file = store->n_files >= QUEUE_FILES_MOST && is_small;
+	/* One of the many of a batch; else somebody may wait for room. */
+	w->job.is_patient = (store->batch || w->from == q->begin) && !q->room;
+	/* A large write is never delayed, because its queue is filling memory quickly. */
+	w->job.is_paced = w->job.is_patient && is_small && cqueue_should_pace(store);
+	/* syncfs() would have a kernel thread write all files without a pause, at about 20 us each.
+	 * That takes a processor away from the core thread. */
+	w->starts_writeback = q->is_in_large_batch && cqueue_should_pace(store);
+}
+
 void cqueue_write(struct cqueue *q)
 {
 	struct mosaic_store *store = q->base.store;
@@ -242,51 +255,9 @@ void cqueue_write(struct cqueue *q)
 	}
 	w->file = cqueue_file_find(q, w->file_start);
 	w->is_sized = w->file_start == q->sized_file;
-	bool is_small = w->to - w->from < WRITE_RUN;
-	/* It would drive out the file of a busier queue, closed by the core thread. */
-	w->closes_file = store->n_files >= QUEUE_FILES_MOST && is_small;
-	/* One of the many of a batch; else somebody may wait for room. */
-	w->job.is_patient = (store->batch || q->is_first) && !q->room;
-	/* A large write is never delayed, because its queue is filling memory quickly. */
-	w->job.is_paced = w->job.is_patient && is_small && cqueue_should_pace(store);
+	write_schedule(w);
+	q->is_in_large_batch = false;
 	q->is_writing = true;
 	q->refs++;
 	worker_submit(&store->queue_writer, &w->job);
-}
-
-/* ---- first units ---- */
-
-/* A folder and a file cost five writes: made one by one as the queues come, they are no burden to
- * the batch that makes 10,000 of them durable. Few at a time: the writes of busy queues wait on
- * the same thread. */
-static void firsts_step(struct mosaic_store *store)
-{
-	while (store->firsts && store->n_firsts < FIRSTS_AT_ONCE) {
-		struct cqueue *q = store->firsts;
-		store->firsts = q->first_next;
-		q->is_waiting_first = false;
-		if (!q->is_writing && !store->is_closing) {
-			q->write_to = q->end;
-			q->is_first = true;
-			cqueue_write(q);
-			q->is_first = q->is_writing;
-			store->n_firsts += q->is_first;
-		}
-		cqueue_unref(q);
-	}
-}
-
-void cqueue_first(struct cqueue *q)
-{
-	struct mosaic_store *store = q->base.store;
-	if (q->is_waiting_first)
-		return;
-	if (!store->firsts)
-		store->firsts_last = &store->firsts;
-	q->refs++;
-	q->is_waiting_first = true;
-	q->first_next = NULL;
-	*store->firsts_last = q;
-	store->firsts_last = &q->first_next;
-	firsts_step(store);
 }

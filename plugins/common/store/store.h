@@ -132,8 +132,6 @@ struct mosaic_store {
 
 	struct cqueue *dirty;                 /* queues whose end is not durable, in any order */
 	uint32_t n_dirty;                    /* with those that the batch has not looked at yet */
-	struct cqueue *firsts, **firsts_last; /* have first units, and soon a file */
-	uint32_t n_firsts;                   /* files that are being made for them */
 	struct cqueue *zombies;               /* dropped, files not yet deleted */
 	struct queue_file *lru_new, *lru_old;
 	uint32_t n_files;
@@ -232,6 +230,9 @@ int32_t store_write(struct mosaic_stream *stream, struct mosaic_write *write);
 int32_t store_repair(struct mosaic_stream *stream, struct mosaic_write *write);
 void store_distrust(struct mosaic_stream *stream, uint64_t from);
 
+/* queue_sync.c */
+int32_t store_sync_queues_gradually(struct mosaic_store *store, struct mosaic_req *req);
+
 /* space.c */
 int32_t store_space(struct mosaic_store *store, struct mosaic_space *space);
 
@@ -249,6 +250,7 @@ int32_t doc_save(struct mosaic_store *store, struct mosaic_doc *doc);
 		.reserve = store_reserve, .commit = store_commit, .room = store_room,             \
 		.start_at = store_start_at, .read = store_read, .unpin = store_unpin,             \
 		.sync = store_sync, .sync_queues = store_sync_queues,                             \
+		.sync_queues_gradually = store_sync_queues_gradually,                             \
 		.truncate = store_truncate, .trim = store_trim, .doc_load = doc_load,             \
 		.doc_release = doc_release, .doc_save = doc_save, .space = store_space,           \
 		.read_scattered = store_read_scattered, .repair = store_repair,                   \

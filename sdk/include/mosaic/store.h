@@ -29,6 +29,7 @@
  * What may be NULL in the table says so; the host asks nothing of it then.
  *
  * Kind change log, newest first:
+ *   1.5  sync_queues_gradually()
  *   1.4  limit_unwritten()
  *   1.3  write_out()
  *   1.2  repair()
@@ -44,7 +45,7 @@
 #include <mosaic/plugin.h>
 
 #define MOSAIC_STORE_MAJOR 1
-#define MOSAIC_STORE_MINOR 4
+#define MOSAIC_STORE_MINOR 5
 #define MOSAIC_KIND_STORE                                                                          \
 	.kind = MOSAIC_STORE, .kind_major = MOSAIC_STORE_MAJOR, .kind_minor = MOSAIC_STORE_MINOR,  \
 	.kind_minor_needed = MOSAIC_KIND_NEEDED(MOSAIC_STORE_MINOR)
@@ -301,6 +302,14 @@ struct mosaic_store_ops {
 	 * documentation states. A store with MOSAIC_STORE_CAP_CRASH does not need this function.
 	 */
 	void (*limit_unwritten)(struct mosaic_stream *commit_log, int32_t is_on);
+
+	/*
+	 * [core] since 1.5, may be NULL: like sync_queues(), for a periodic checkpoint that nothing
+	 * waits for. The store may spread the work over up to 30 seconds, so that it does not delay
+	 * appends. It should finish without further pauses when sync_queues() or close() is called.
+	 * The host has at most one such request pending.
+	 */
+	int32_t (*sync_queues_gradually)(struct mosaic_store *store, struct mosaic_req *req);
 };
 
 #ifdef __cplusplus

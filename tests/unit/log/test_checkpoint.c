@@ -239,6 +239,112 @@ static void a_close_tries_again_what_has_just_failed(void **state)
 	fixture_fini(&f);
 }
 
+/* ---- gradual syncs ---- */
+
+static struct mosaic_req *gradual;
+
+static int32_t hold_gradual_sync(struct mosaic_store *s, struct mosaic_req *req)
+{
+	(void)s;
+	assert_null(gradual);
+	gradual = req;
+	return MOSAIC_PENDING;
+}
+
+static void end_gradual_sync(struct fixture *f, int32_t status)
+{
+	disk_post(&f->disk, gradual, status);
+	gradual = NULL;
+	fake_host_advance_ms(&f->h, 2000);
+}
+
+/* Returns the message's store time. */
+static int64_t send_and_wait(struct fixture *f)
+{
+	assert_int_equal(fixture_send(f, "T", 0, "a", NULL), 0);
+	sync_log(f);
+	fake_host_advance_ms(&f->h, 7000);
+	return f->log->bytes.last_store_ms;
+}
+
+static int64_t start_gradual_sync(struct fixture *f)
+{
+	static struct mosaic_store_ops ops;
+	ops = disk_ops;
+	ops.sync_queues_gradually = hold_gradual_sync;
+	fixture_init(f);
+	assert_int_equal(fixture_open(f), 0);
+	f->log->bytes.ops = &ops;
+	int64_t store_ms = send_and_wait(f);
+	assert_non_null(gradual);
+	assert_int_equal(f->disk.n_queue_syncs, 0);
+	return store_ms;
+}
+
+static void a_gradual_sync_covers_only_earlier_entries_and_delays_no_save(void **state)
+{
+	(void)state;
+	struct fixture f;
+	int64_t first_ms = start_gradual_sync(&f);
+	int64_t second_ms = send_and_wait(&f);
+	assert_int_equal(saved(&f, 0), second_ms);
+	assert_int_equal(saved(&f, 8), 0);
+	end_gradual_sync(&f, 0);
+	assert_int_equal(saved(&f, 8), first_ms);
+	f.disk.queue_sync_status = MOSAIC_E_NOSPACE;
+	end_gradual_sync(&f, MOSAIC_E_NOSPACE);
+	assert_int_equal(saved(&f, 8), first_ms);
+	f.disk.queue_sync_status = 0;
+	fake_host_advance_ms(&f.h, 2000);
+	assert_int_equal(saved(&f, 8), second_ms);
+	fixture_fini(&f);
+}
+
+static void a_superseded_gradual_sync_does_not_confirm_a_newer_mark(void **state)
+{
+	(void)state;
+	struct fixture f;
+	start_gradual_sync(&f);
+	send_and_wait(&f);
+	f.disk.queue_sync_status = MOSAIC_E_NOSPACE;
+	disk_post(&f.disk, gradual, 0); /* completes while the urgent sync is pending */
+	gradual = NULL;
+	checkpoint_hurry(&f.log->checkpoint);
+	assert_int_equal(f.disk.n_queue_syncs, 1);
+	fake_host_run(&f.h);
+	assert_int_equal(f.log->checkpoint.file.logics_ms, 0);
+	fixture_fini(&f);
+}
+
+static void an_overdue_gradual_sync_is_superseded(void **state)
+{
+	(void)state;
+	struct fixture f;
+	int64_t store_ms = start_gradual_sync(&f);
+	fake_host_advance_ms(&f.h, 40000);
+	assert_int_equal(saved(&f, 8), store_ms);
+	store_ms = send_and_wait(&f);
+	assert_int_equal(saved(&f, 8), store_ms);
+	end_gradual_sync(&f, 0);
+	fixture_fini(&f);
+}
+
+static void closing_supersedes_a_gradual_sync(void **state)
+{
+	(void)state;
+	struct fixture f;
+	struct mosaic_req req = { .done = fixture_closed, .data = &f };
+	int64_t store_ms = start_gradual_sync(&f);
+	assert_int_equal(log_close(f.log, &req), MOSAIC_PENDING);
+	fake_host_run(&f.h);
+	assert_int_equal(saved(&f, 8), store_ms);
+	assert_false(f.is_closed);
+	end_gradual_sync(&f, 0);
+	assert_true(f.is_closed);
+	fixture_destroy_log(&f);
+	fixture_fini(&f);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -253,6 +359,10 @@ int main(void)
 		cmocka_unit_test(garbage_is_no_checkpoint),
 		cmocka_unit_test(queues_that_could_not_be_synced_are_synced_later),
 		cmocka_unit_test(a_close_tries_again_what_has_just_failed),
+		cmocka_unit_test(a_gradual_sync_covers_only_earlier_entries_and_delays_no_save),
+		cmocka_unit_test(a_superseded_gradual_sync_does_not_confirm_a_newer_mark),
+		cmocka_unit_test(an_overdue_gradual_sync_is_superseded),
+		cmocka_unit_test(closing_supersedes_a_gradual_sync),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -144,6 +144,7 @@ static int setup(void **state)
 							 .truncate = store_truncate,
 							 .room = store_room,
 							 .destroy = store_destroy };
+	f->plugin.ops.store.sync_queues_gradually = answer;
 	f->flush_plugin.desc =
 		(struct mosaic_plugin){ .name = "flush-wrong", .kind = MOSAIC_FLUSH };
 	f->flush_plugin.ops.flush = (struct mosaic_flush_ops){ .create = flush_create,
@@ -289,6 +290,17 @@ static void room_may_take_long(void **state)
 			 MOSAIC_PENDING);
 	fake_host_advance_ms(&f->host, 100000);
 	assert_int_equal(f->host.log.len, 0);
+}
+
+static void a_gradual_sync_is_not_a_stall(void **state)
+{
+	struct fixture *f = *state;
+	struct mosaic_store *real = f->guard.instance;
+	real->way = NEVER;
+	assert_int_equal(f->ops->sync_queues_gradually(f->store, &f->open.req), MOSAIC_PENDING);
+	fake_host_advance_ms(&f->host, 30000);
+	assert_int_equal(f->host.log.len, 0);
+	assert_int_equal(guard_longest_wait_ns(&f->guard), 0);
 }
 
 static int32_t not_on_core(const struct mosaic_host *host)
@@ -484,6 +496,7 @@ int main(void)
 		T(who_does_not_answer_is_named),
 		T(requests_about_a_stream_are_copies_too),
 		T(room_may_take_long),
+		T(a_gradual_sync_is_not_a_stall),
 		T(an_answer_on_another_thread_is_brought_home),
 		T(durable_is_what_a_sync_has_covered),
 		T(a_sync_that_failed_covers_nothing),
