@@ -202,6 +202,20 @@ static void a_replaced_master_does_not_serve_its_tail(void **state)
 	world_destroy(w);
 }
 
+/* An absent slave may have the topic. The record makes the response say "not replicated". */
+static void a_deletion_without_effect_or_slaves_needs_a_record(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	stop(w, B);
+	pass_ms(w, 5000);
+	uint64_t end = member_log(w->members[A])->end;
+	assert_int_equal(ask(w, A, REQ_DELETE_TOPIC_IN_BROKER, FIELDS("topic", "Unknown"), ""),
+			 RES_SUCCESS);
+	assert_true(member_log(w->members[A])->end > end);
+	world_destroy(w);
+}
+
 static void a_slave_lets_its_master_check_an_offset_after_a_crash(void **state)
 {
 	struct world *w = with_messages(ASYNC);
@@ -410,6 +424,23 @@ static void a_former_master_does_not_revive_a_released_lock(void **state)
 	world_destroy(w);
 }
 
+static void a_grant_reaches_a_slave_that_has_just_restarted(void **state)
+{
+	(void)state;
+	for (uint64_t ms = 2000; ms < 3000; ms += 200) {
+		struct world *w = with_messages(ASYNC);
+		stop(w, B);
+		pass_ms(w, ms);
+		start(w, B);
+		pass_ms(w, 100);
+		assert_true(locks(w, A, "ann"));
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		promote(w, B);
+		assert_false(locks(w, B, "bob"));
+		world_destroy(w);
+	}
+}
+
 static void an_isolated_master_grants_no_lock(void **state)
 {
 	struct world *w = world_create(ASYNC);
@@ -448,6 +479,7 @@ int main(void)
 		cmocka_unit_test(a_crashed_master_reuses_no_offset_during_a_promotion),
 		cmocka_unit_test(an_interrupted_restore_reports_no_lowered_offset),
 		cmocka_unit_test(a_replaced_master_does_not_serve_its_tail),
+		cmocka_unit_test(a_deletion_without_effect_or_slaves_needs_a_record),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_after_a_crash),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_of_a_recreated_topic),
 		cmocka_unit_test(a_former_master_grants_no_lock),
@@ -460,6 +492,7 @@ int main(void)
 		cmocka_unit_test(a_starting_master_grants_no_lock_while_a_slave_may_be_promoted),
 		cmocka_unit_test(a_provisional_master_grants_locks),
 		cmocka_unit_test(a_former_master_does_not_revive_a_released_lock),
+		cmocka_unit_test(a_grant_reaches_a_slave_that_has_just_restarted),
 		cmocka_unit_test(an_isolated_master_grants_no_lock),
 		cmocka_unit_test(a_master_that_waits_for_its_slave_grants_locks),
 	};

@@ -45,9 +45,8 @@ struct lock_sync *lock_sync_create(struct roll_call *roll_call)
 	s->rc = roll_call;
 	list_init(&s->grants);
 	/* A slave's master may have granted locks while the slave reopened. */
-	if (roll_call->locks_known_ns == 0 ||
-	    roll_call->tables->self->broker_id != BROKER_MASTER_ID)
-		roll_call->locks_known_ns = roll_call->opened_ns + GRACE_MS * MS_NS;
+	if (s->rc->locks_known_ns == 0 || s->rc->tables->self->broker_id != BROKER_MASTER_ID)
+		s->rc->locks_known_ns = s->rc->opened_ns + GRACE_MS * MS_NS;
 	return s;
 }
 
@@ -183,6 +182,7 @@ static void grant_send(struct grant *g)
 {
 	struct lock_sync *s = g->sync;
 	size_t header_bytes = CALL_ROOM + HEADER_FIELD_ROOM(64, g->group.len + g->client_id.len);
+	s->rc->dialer.period_ns = COPY_TIMEOUT_NS / 4; /* redials a restarted replica in time */
 	g->n_waiting = g->n_copies + 1; /* a copy may end inside question_ask() */
 	for (uint32_t i = 0; i < g->n_copies; i++) {
 		struct grant_copy *copy = &g->copies[i];

@@ -285,7 +285,7 @@ bool changes_may_lose_reset(const struct changes *c)
 
 void changes_confirm_role(struct changes *c)
 {
-	if (c->has_failover && list_empty(&c->pending))
+	if ((c->has_failover || gate_lacks_slaves(log_gate(c->log))) && list_empty(&c->pending))
 		changes_note(c, (struct table_change){ .kind = CHANGE_NOTHING });
 }
 

@@ -158,9 +158,9 @@ void changes_stop_master(struct changes *c);
 void changes_note(struct changes *c, struct table_change change);
 /* Records a body that changes no table, and clears `body`. The broker must be recording. */
 void changes_note_body(struct changes *c, struct buf *body);
-/* With failover, makes sure that a record is pending, for a request that has changed nothing. A
- * master that was replaced cannot replicate that record, so it confirms nothing that it merely
- * takes for a repeat (invariant M11). */
+/* With failover or too few slaves, makes sure that a record is pending, for a request that has
+ * changed nothing. A master with outdated tables cannot replicate that record, so it confirms
+ * nothing that it merely takes for a repeat (invariant M11). */
 void changes_confirm_role(struct changes *c);
 /* Returns true if a new record would reach the log soon. */
 static inline bool changes_can_append(const struct changes *c)
