@@ -72,7 +72,9 @@ function(mosaic_locked path)
 	list(TRANSFORM L_SHARES PREPEND module_)
 	list(APPEND libs ${L_SHARES})
 	foreach(lib ${libs})
-		target_compile_options(${lib} PRIVATE -fno-lto) # objcopy cannot rename in bytecode
+		if(NOT MOSAIC_ONLY_SIMULATOR)
+			target_compile_options(${lib} PRIVATE -fno-lto) # objcopy cannot rename in bytecode
+		endif()
 		list(APPEND objects $<TARGET_OBJECTS:${lib}>)
 	endforeach()
 

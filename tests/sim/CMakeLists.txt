@@ -16,8 +16,10 @@ foreach(name ${memory})
 endforeach()
 
 # The world without a cluster in it.
-add_library(sim_world STATIC simhost.c simnet.c
+add_library(sim_world STATIC simhost.c event_queue.c simnet.c
 	$<IF:$<BOOL:${MOSAIC_SANITIZE}>,simheap.c,simheap_regions.c>)
+# The compiler assumes that malloc() reads no variable that it can see, such as the current owner.
+set_source_files_properties(simheap_regions.c PROPERTIES COMPILE_OPTIONS -fno-lto)
 target_include_directories(sim_world PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(sim_world PRIVATE -Wno-conversion)
 target_link_libraries(sim_world PUBLIC all_features module_node jansson)

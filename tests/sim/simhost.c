@@ -82,84 +82,28 @@ void sim_print_lines(const struct sim *s)
 		fprintf(stderr, "  %s\n", s->lines[i % SIM_LINES]);
 }
 
-/* ---- the queue: a binary heap ---- */
-
-static bool is_before(struct sim_slot a, struct sim_slot b)
-{
-	if (LIKELY(a.due_ns != b.due_ns))
-		return a.due_ns < b.due_ns;
-	if (a.event->order_ns != b.event->order_ns)
-		return a.event->order_ns < b.event->order_ns;
-	return a.event->tie < b.event->tie;
-}
-
-static void place(struct sim *s, uint32_t i, struct sim_slot slot)
-{
-	s->queue[i] = slot;
-	slot.event->at = i + 1;
-}
-
-static void sift_up(struct sim *s, uint32_t i, struct sim_slot slot)
-{
-	while (i > 0 && is_before(slot, s->queue[(i - 1) / 2])) {
-		place(s, i, s->queue[(i - 1) / 2]);
-		i = (i - 1) / 2;
-	}
-	place(s, i, slot);
-}
-
-/* Moves the hole at i down to a leaf, and returns that leaf. */
-static uint32_t sink_hole(struct sim *s, uint32_t i)
-{
-	for (uint32_t child; (child = 2 * i + 1) < s->n_queue; i = child) {
-		if (child + 1 < s->n_queue)
-			child += is_before(s->queue[child + 1], s->queue[child]);
-		place(s, i, s->queue[child]);
-	}
-	return i;
-}
-
-static void queue_add(struct sim *s, struct sim_event *e)
-{
-	if (s->n_queue == s->cap_queue) {
-		uint32_t owner = heap_enter(HEAP_WORLD);
-		s->cap_queue = s->cap_queue ? s->cap_queue * 2 : 1024;
-		s->queue = realloc(s->queue, s->cap_queue * sizeof(*s->queue));
-		ASSERT(s->queue);
-		heap_enter(owner);
-	}
-	sift_up(s, s->n_queue++, (struct sim_slot){ e->due_ns, e });
-}
-
-static void queue_remove(struct sim *s, struct sim_event *e)
-{
-	uint32_t i = e->at - 1;
-	struct sim_slot last = s->queue[--s->n_queue];
-	e->at = 0;
-	if (last.event != e)
-		sift_up(s, sink_hole(s, i), last);
-}
+/* ---- events ---- */
 
 void sim_at(struct sim *s, struct sim_event *e, uint64_t due_ns)
 {
 	sim_cancel(s, e);
 	e->due_ns = e->order_ns = due_ns < s->now_ns ? s->now_ns : due_ns;
 	e->tie = sim_random(s);
-	queue_add(s, e);
+	event_queue_add(&s->queue, e, s->now_ns);
 }
 
 void sim_cancel(struct sim *s, struct sim_event *e)
 {
 	if (e->at != 0)
-		queue_remove(s, e);
+		event_queue_remove(&s->queue, e);
 }
 
 static void run_one(struct sim *s, struct sim_event *e)
 {
-	queue_remove(s, e);
+	event_queue_remove(&s->queue, e);
 	if (e->node && e->node->paused_until > s->now_ns) {
 		e->due_ns = e->node->paused_until;
-		queue_add(s, e);
+		event_queue_add(&s->queue, e, s->now_ns);
 		return;
 	}
 	s->n_events++;
@@ -171,13 +115,14 @@ static void run_one(struct sim *s, struct sim_event *e)
 void sim_run_until(struct sim *s, uint64_t until_ns)
 {
 	uint32_t at_once = 0;
-	while (!s->has_failed && s->n_queue > 0 && s->queue[0].due_ns <= until_ns) {
-		at_once = s->queue[0].due_ns > s->now_ns ? 0 : at_once + 1;
-		s->now_ns = s->queue[0].due_ns;
-		run_one(s, s->queue[0].event);
+	struct sim_event *e;
+	while (!s->has_failed && (e = event_queue_first(&s->queue)) && e->due_ns <= until_ns) {
+		at_once = e->due_ns > s->now_ns ? 0 : at_once + 1;
+		s->now_ns = e->due_ns;
 		if (at_once == EVENTS_AT_ONCE)
 			sim_fail(s, "%u events without the clock moving, the last of kind %c",
-				 at_once, s->n_queue > 0 ? s->queue[0].event->kind : '?');
+				 at_once, e->kind);
+		run_one(s, e);
 	}
 	if (!s->has_failed && s->now_ns < until_ns)
 		s->now_ns = until_ns;
@@ -552,16 +497,10 @@ void sim_node_boot(struct sim_node *n)
 static void drop_events(struct sim_node *n)
 {
 	struct sim *s = n->sim;
-	for (uint32_t i = 0; i < s->n_queue;) {
-		struct sim_event *e = s->queue[i].event;
-		if (e->node != n || !e->dies) {
-			i++;
-			continue;
-		}
-		queue_remove(s, e);
+	for (struct sim_event *e; (e = event_queue_find_dying(&s->queue, n));) {
+		event_queue_remove(&s->queue, e);
 		if (e->is_owned)
 			event_free(e);
-		i = 0; /* removing has moved others */
 	}
 	n->posts = n->last_post = NULL;
 }
@@ -636,8 +575,5 @@ void sim_fini(struct sim *s)
 			s->nodes[i].disk.destroy(&s->nodes[i].disk);
 	}
 	simnet_destroy(s->net);
-	for (uint32_t i = 0; i < s->n_queue; i++)
-		if (s->queue[i].event->is_owned)
-			free(s->queue[i].event);
-	free(s->queue);
+	event_queue_free(&s->queue);
 }

@@ -8,6 +8,7 @@
 
 #include "base/host.h"
 #include "node/hosts.h"
+#include "sim/event_queue.h"
 #include <mosaic/draft/disk.h>
 #include <mosaic/draft/network.h>
 
@@ -20,19 +21,6 @@
 struct sim;
 struct sim_node;
 struct sim_net;
-
-/* Storage is the owner's; zero it before the first use. */
-struct sim_event {
-	uint64_t due_ns;   /* when it runs: later than order_ns when its node was paused */
-	uint64_t order_ns; /* when it should */
-	uint64_t tie;
-	struct sim_node *node; /* that it waits for when that is paused; NULL: none */
-	void (*fire)(struct sim_event *event);
-	void *data;
-	uint32_t at;       /* position in the queue + 1, 0: not there */
-	char kind;         /* for the trace */
-	bool dies, is_owned; /* with its node; freed by the queue */
-};
 
 /* The host of one plugin instance, or of the core. */
 struct sim_host {
@@ -74,17 +62,10 @@ struct sim_node {
 	bool has_failed;
 };
 
-/* An element of the queue. With the copy of due_ns, a comparison rarely reads the event. */
-struct sim_slot {
-	uint64_t due_ns;
-	struct sim_event *event;
-};
-
 struct sim {
 	uint64_t seed, random;
 	uint64_t now_ns;
-	struct sim_slot *queue;
-	uint32_t n_queue, cap_queue;
+	struct event_queue queue;
 	uint64_t n_events, trace; /* hash of all that has happened */
 	struct sim_node nodes[SIM_NODES];
 	uint32_t n_nodes;

@@ -5,6 +5,7 @@
  */
 #include "wire/escape.h"
 #include "wire/json.h"
+#include "wire/scan.h"
 
 void jw_init(struct json_writer *w, struct buf *out)
 {
@@ -76,13 +77,14 @@ void jw_array_end(struct json_writer *w) { close_bracket(w, '[', ']'); }
 
 static void put_text(struct json_writer *w, struct mosaic_slice text)
 {
-	size_t n = escape_len(text);
+	size_t n = text.len;
 	uint8_t *at = buf_room(w->out, n + 2);
-	at[0] = at[n + 1] = '"';
-	if (n != text.len)
+	if (n > 0 && !scan_copy_plain(at + 1, text.ptr, n)) {
+		n = escape_len(text);
+		at = buf_room(w->out, n + 2);
 		escape_put(at + 1, text);
-	else if (n > 0)
-		memcpy(at + 1, text.ptr, n);
+	}
+	at[0] = at[n + 1] = '"';
 	w->out->len += n + 2;
 }
 
