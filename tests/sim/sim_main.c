@@ -20,6 +20,7 @@ static const char usage[] =
 	"  --runs N          how many seeds of each scenario (20)\n"
 	"  --seeds FILE      also the lines \"SCENARIO SEED\" of this file\n"
 	"  --twice           every run again, and its trace compared\n"
+	"  --swarm           failover-*: concentrate each episode on a few classes of faults\n"
 	"  --mutants         the scenarios that must fail, until they do\n"
 	"  --rule TEXT       report only failures that begin with TEXT\n"
 	"  --deny TEXT       fail instead of using an exemption whose name begins with TEXT\n"
@@ -30,7 +31,7 @@ struct options {
 	const char *scenario, *seeds, *rule;
 	int64_t seed, runs;
 	uint32_t denied;
-	bool twice, mutants, verbose;
+	bool twice, mutants, verbose, swarm;
 	struct cluster_plugins plugins;
 };
 
@@ -59,9 +60,10 @@ static void run_seed(const struct options *o, const struct scenario *sc, uint64_
 	if (o->rule)
 		chosen.rule = o->rule;
 	chosen.denied = o->denied;
+	chosen.is_swarm = o->swarm;
 	snprintf(abort_report, sizeof(abort_report),
 		 "FAILED: aborted\n  again with: sim --scenario %s --seed %" PRIu64
-		 " --runs 1 --verbose\n", sc->name, seed);
+		 " --runs 1 --verbose%s\n", sc->name, seed, o->swarm ? " --swarm" : "");
 	fflush(stdout);
 	scenario_run(&chosen, seed, &o->plugins, verbose, quiet, result);
 }
@@ -87,7 +89,8 @@ static void run_one(struct options *o, const struct scenario *sc, uint64_t seed,
 	if (r.has_failed) {
 		t->failed++;
 		printf("FAILED: %s\n  again with: sim --scenario %s --seed %" PRIu64
-		       " --runs 1 --verbose\n", r.failure, sc->name, seed);
+		       " --runs 1 --verbose%s\n", r.failure, sc->name, seed,
+		       o->swarm ? " --swarm" : "");
 		return;
 	}
 	if (!o->twice)
@@ -237,6 +240,7 @@ int main(int argc, char **argv)
 						 { "rule", required_argument, NULL, 'r' },
 						 { "deny", required_argument, NULL, 'd' },
 						 { "twice", no_argument, NULL, 't' },
+						 { "swarm", no_argument, NULL, 'w' },
 						 { "mutants", no_argument, NULL, 'm' },
 						 { "verbose", no_argument, NULL, 'v' },
 						 { "list", no_argument, NULL, 'l' },
@@ -260,6 +264,8 @@ int main(int argc, char **argv)
 			o.denied |= exemptions_named(optarg), bad |= !exemptions_named(optarg);
 		else if (ch == 't')
 			o.twice = true;
+		else if (ch == 'w')
+			o.swarm = true;
 		else if (ch == 'm')
 			o.mutants = true;
 		else if (ch == 'v')

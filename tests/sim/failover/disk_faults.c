@@ -67,11 +67,11 @@ static void lose_newest_segment(struct member *m)
 	ASSERT(stream_cut(log, begin));
 }
 
-void disk_faults_lose_files(struct member *m)
+void disk_faults_lose_files(struct member *m, uint32_t max_losses)
 {
 	struct sim *s = m->node->sim;
 	struct disk *disk = m->node->disk.state;
-	for (uint64_t n = disk ? sim_between(s, 1, 3) : 0; n > 0; n--) {
+	for (uint64_t n = disk ? sim_between(s, 1, max_losses) : 0; n > 0; n--) {
 		uint64_t kind = sim_below(s, 10);
 		if (kind < 7) {
 			lose_document(m, disk);

@@ -9,7 +9,7 @@
 /* Makes each sync take delay_ns. 0 ends the fault, also for a sync that is running. */
 void disk_faults_set_delay(struct member *m, uint64_t delay_ns);
 
-/* Deletes a few random files of a broker that is down. */
-void disk_faults_lose_files(struct member *m);
+/* Deletes random files of a broker that is down, in up to max_losses draws. */
+void disk_faults_lose_files(struct member *m, uint32_t max_losses);
 
 #endif

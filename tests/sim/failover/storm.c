@@ -2,6 +2,10 @@
  * An incident is up to eight faults in quick succession. It ends when all faults are repaired and
  * every replica is in the in-sync set again. An episode has several incidents, and ends with the
  * checks of roles/settle.c.
+ *
+ * With all classes of faults equally likely, a bug that needs three particular ones is rare. In a
+ * swarm run, each episode therefore omits about half of the classes. Its faults also destroy more
+ * files, and often interrupt changes of the metadata.
  */
 #include "sim/failover/storm.h"
 #include "base/mem.h"
@@ -27,6 +31,7 @@ struct storm {
 	struct sim_event watch;
 	uint32_t n_faults[N_FAULT_CLASSES];
 	uint32_t n_struck; /* faults in the present incident */
+	uint32_t omitted;  /* a bit for each class of faults that this episode omits */
 };
 
 static struct member *draw_victim(struct run *r)
@@ -120,7 +125,7 @@ static void take_down(struct storm *st, struct member *m, enum fault_class class
 	else if (class == CLASS_RESTORED_BACKUP)
 		member_restore_backup(m);
 	else if (class == CLASS_LOST_FILES)
-		disk_faults_lose_files(m);
+		disk_faults_lose_files(m, r->scenario->is_swarm ? 12 : 3);
 }
 
 /* Cuts the replica off from all nodes, from all servers, or from a random selection of servers.
@@ -197,9 +202,13 @@ static void strike_other(struct storm *st, struct member *m)
 static enum fault_class draw_class(const struct storm *st)
 {
 	struct sim *s = st->run.sim;
-	if (st->n_struck == 0 && !sim_chance(s, 3))
-		return sim_between(s, CLASS_POWER_CUT, CLASS_LOST_FILES);
-	return sim_between(s, CLASS_KILL, CLASS_OTHER);
+	enum fault_class class;
+	do
+		class = st->n_struck == 0 && !sim_chance(s, 3)
+				? sim_between(s, CLASS_POWER_CUT, CLASS_LOST_FILES)
+				: sim_between(s, CLASS_KILL, CLASS_OTHER);
+	while (st->omitted >> class & 1);
+	return class;
 }
 
 /* Notes a master that has logged possible_loss, also on the spare machine. */
@@ -288,9 +297,12 @@ static void await_recovery(struct storm *st)
 static void strike_several(struct storm *st)
 {
 	struct run *r = &st->run;
+	bool is_swarm = r->scenario->is_swarm;
 	st->n_struck = 0;
 	for (uint64_t n = sim_between(r->sim, 1, MOST_FAULTS); n > 0; n--) {
 		producer_hurry(&r->producer, sim_below(r->sim, 10));
+		if (is_swarm && sim_chance(r->sim, 3))
+			administrator_hurry(&r->administrator, sim_between(r->sim, 1, 4));
 		cluster_run(r->cluster, draw_duration(r->sim, 40 * MS_NS));
 		strike(st);
 		cluster_run(r->cluster, draw_length(r->sim) / n);
@@ -350,6 +362,8 @@ static void play_episode(struct storm *st)
 {
 	struct run *r = &st->run;
 	r->cluster->coordinator->faults = draw_coordinator_faults(r->sim);
+	if (r->scenario->is_swarm)
+		st->omitted = sim_random(r->sim) & ~(1U << CLASS_KILL);
 	producer_resume(&r->producer);
 	administrator_resume(&r->administrator);
 	r->consumers[READER_PUSH].sends_back = true;
