@@ -143,9 +143,9 @@ static void create_group(struct world *w, const char *body)
 }
 
 /* Returns a pair with a topic, a group and an offset whose change records have expired. */
-static struct world *create_pair_with_old_tables(void)
+static struct world *create_pair_with_old_tables(enum group_shape shape)
 {
-	struct world *w = group_create_stopped(STRICT_PAIR);
+	struct world *w = group_create_stopped(shape);
 	w->cluster.config.keep_bytes = w->cluster.config.slave_keep_bytes = 128 << 10;
 	w->cluster.config.is_greedy = true;
 	start(w, NAMESRV);
@@ -186,7 +186,7 @@ static void longest_log_does_not_spread_incomplete_tables(void **state)
 {
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(table_files); i++) {
-		struct world *w = create_pair_with_old_tables();
+		struct world *w = create_pair_with_old_tables(STRICT_PAIR);
 		crash(w, B, MOSAIC_CRASH_POWER);
 		create_group(w, "{\"groupName\":\"New\",\"retryMaxTimes\":888}");
 		crash(w, A, MOSAIC_CRASH_PROCESS);
@@ -205,7 +205,7 @@ static void clean_stop_does_not_prove_incomplete_tables(void **state)
 {
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(table_files); i++) {
-		struct world *w = create_pair_with_old_tables();
+		struct world *w = create_pair_with_old_tables(STRICT_PAIR);
 		crash(w, B, MOSAIC_CRASH_PROCESS);
 		stop(w, A);
 		lose_file(w, A, table_files[i]);
@@ -215,6 +215,48 @@ static void clean_stop_does_not_prove_incomplete_tables(void **state)
 		check_old_tables(w);
 		world_destroy(w);
 	}
+}
+
+/* Returns a pair in which B is down and outside the set, and A has restarted without a file. */
+static struct world *create_damaged_only_member(const char *file)
+{
+	struct world *w = create_pair_with_old_tables(PAIR);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	await_set(w, 1);
+	create_group(w, "{\"groupName\":\"New\",\"retryMaxTimes\":888}");
+	send_many(w, A, 2);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	lose_file(w, A, file);
+	start(w, A);
+	pass_ms(w, 10000);
+	return w;
+}
+
+static void only_member_gets_lost_tables_from_outside_the_set(void **state)
+{
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(table_files); i++) {
+		struct world *w = create_damaged_only_member(table_files[i]);
+		start(w, B);
+		check_old_tables(w);
+		assert_int_equal(count_messages(w, A), 56);
+		assert_int_equal(ask(w, A, REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, NULL, ""), 0);
+		assert_true(answer_has(w, "\"retryMaxTimes\":888"));
+		world_destroy(w);
+	}
+}
+
+static void only_member_leads_if_no_replica_has_its_lost_table(void **state)
+{
+	struct world *w = create_damaged_only_member("config/consumerOffset.json");
+	(void)state;
+	assert_int_equal(serving_master(w), NOBODY);
+	lose_disk(w, B);
+	start(w, B);
+	pass_ms(w, 8000);
+	await_set(w, 2);
+	assert_int_equal(count_messages(w, A), 55);
+	world_destroy(w);
 }
 
 /* The master's snapshot would look as if every topic had been recreated, which deletes offsets. */
@@ -404,6 +446,8 @@ int main(void)
 		cmocka_unit_test(master_without_deletions_revives_no_message),
 		cmocka_unit_test(longest_log_does_not_spread_incomplete_tables),
 		cmocka_unit_test(clean_stop_does_not_prove_incomplete_tables),
+		cmocka_unit_test(only_member_gets_lost_tables_from_outside_the_set),
+		cmocka_unit_test(only_member_leads_if_no_replica_has_its_lost_table),
 		cmocka_unit_test(slave_without_deletions_keeps_its_topics),
 		cmocka_unit_test(slave_without_ids_and_epochs_is_no_stranger),
 		cmocka_unit_test(replica_without_ids_founds_no_second_group),

@@ -196,6 +196,33 @@ static struct election_result rank_members(const struct election *e)
 	return (struct election_result){ .step = ELECTION_STAND_UNPROVEN };
 }
 
+static bool is_only_member(const struct group_record *record, uint64_t store)
+{
+	return record->n_in_sync == 1 && record->in_sync[0].store == store;
+}
+
+/* Rule F17, for the only member: a replica outside the set brings its own tables up to date by
+ * copying the member's log (judge_outsider()), and the member then copies those tables. */
+static struct election_result recover_tables(const struct election *e)
+{
+	const struct group_replica *awaited = NULL;
+	for (uint32_t i = 0; i < e->record->n_replicas; i++) {
+		const struct group_replica *entry = &e->record->replicas[i];
+		const struct replica_report *peer = report_of(e, entry);
+		if (entry->store == e->self->store)
+			continue;
+		if (peer && peer->is_in_ours && peer->contains_ours && !peer->has_damage)
+			return (struct election_result){ ELECTION_COPY_BACK, entry, NULL };
+		if (view_of(e, entry)->state != PEER_ANSWERED ||
+		    (peer && peer->is_in_ours && should_take_over_log(peer, e->self)))
+			awaited = entry;
+	}
+	if (!awaited)
+		return (struct election_result){ .step = ELECTION_STAND_UNPROVEN };
+	return wait_for(awaited, "this replica has lost a metadata file, so it waits for another "
+				 "replica ('waits_for') from which it can restore the file");
+}
+
 /* Rule F6. A member whose entry has another store by now has responded with a new disk. */
 static struct election_result judge_unproven(const struct election *e)
 {
@@ -229,12 +256,10 @@ static struct election_result judge_unproven(const struct election *e)
 					       "it waits for another replica ('waits_for') that "
 					       "may have later messages");
 	}
-	return copy_back_or(e, ELECTION_STAND_UNPROVEN);
-}
-
-static bool is_only_member(const struct group_record *record, uint64_t store)
-{
-	return record->n_in_sync == 1 && record->in_sync[0].store == store;
+	struct election_result result = copy_back_or(e, ELECTION_STAND_UNPROVEN);
+	bool needs_tables = e->self->lacks_tables && e->may_copy_back &&
+			    is_only_member(record, e->self->store);
+	return needs_tables && result.step == ELECTION_STAND_UNPROVEN ? recover_tables(e) : result;
 }
 
 bool election_is_rolled_back(const struct group_record *saved, const struct group_record *next,
@@ -256,6 +281,17 @@ static const struct group_replica *awaited_member(const struct election *e)
 	return awaited;
 }
 
+static struct election_result judge_outsider(const struct election *e)
+{
+	const struct group_replica *member = awaited_member(e);
+	const struct replica_report *peer = rival_report(e, member);
+	if (peer && is_only_member(e->record, peer->store) && peer->leads_term == 0 &&
+	    !record_stamp_is_later(peer->record, e->self->record) && peer->contains_ours &&
+	    should_take_over_log(e->self, peer))
+		return (struct election_result){ ELECTION_COPY_BACK, member, NULL };
+	return wait_for(member, "this replica is not in the in-sync set");
+}
+
 struct election_result election_judge(const struct election *e)
 {
 	const struct group_record *record = e->record;
@@ -270,7 +306,7 @@ struct election_result election_judge(const struct election *e)
 				"this replica cannot reach the master, but a NameServer can: check "
 				"the network between the replicas");
 	if (!membership_member(record, e->self->store))
-		return wait_for(awaited_member(e), "this replica is not in the in-sync set");
+		return judge_outsider(e);
 	return is_proven ? judge_proven(e) : judge_unproven(e);
 }
 
