@@ -309,7 +309,8 @@ static void strike_several(struct storm *st)
 	}
 }
 
-/* The time limit for a sick master holds only if the coordinator works and has the record. */
+/* The time limit for a sick master holds only if the coordinator works and has the record, and if
+ * no update from the previous incident is about to remove the successor from the in-sync set. */
 static void strike_sickness(struct storm *st)
 {
 	struct coord_memory *coordinator = st->run.cluster->coordinator;
@@ -332,7 +333,7 @@ static void play_incident(struct storm *st)
 	if (sim_chance(r->sim, INCIDENTS))
 		consumer_restart(&r->consumers[sim_below(r->sim, ARRAY_LEN(r->consumers))]);
 	if (sim_chance(r->sim, INCIDENTS * EPISODES) && group_is_whole(c) &&
-	    has_record(c))
+	    has_record(c) && !is_set_changing(c))
 		strike_sickness(st);
 	else
 		strike_several(st);
