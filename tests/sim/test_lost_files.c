@@ -217,6 +217,39 @@ static void clean_stop_does_not_prove_incomplete_tables(void **state)
 	}
 }
 
+/* A full disk keeps a change out of the log, so no replay adds it to the backup file. */
+static void check_start_with_backup_file(enum who damaged)
+{
+	struct world *w = create_pair_with_old_tables(STRICT_PAIR);
+	struct disk *disk = w->members[damaged]->node->disk.state;
+	struct disk_document *file = document_find(disk, "config/subscriptionGroup.json");
+	struct blob *old = blob_ref(file->now);
+	member_set_disk_full(w->members[A], true);
+	member_set_disk_full(w->members[B], true);
+	create_group(w, "{\"groupName\":\"New\",\"retryMaxTimes\":888}");
+	pass_ms(w, 4000);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	member_set_disk_full(w->members[A], false);
+	member_set_disk_full(w->members[B], false);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	lose_file(w, damaged, "config/subscriptionGroup.json");
+	assert_true(document_put(disk, "config/subscriptionGroup.json.bak", old, true, false));
+	blob_unref(old);
+	start(w, A);
+	start(w, B);
+	check_old_tables(w);
+	assert_int_equal(ask(w, A, REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG, NULL, ""), 0);
+	assert_true(answer_has(w, "\"retryMaxTimes\":888"));
+	world_destroy(w);
+}
+
+static void backup_file_does_not_count_as_a_complete_table(void **state)
+{
+	(void)state;
+	check_start_with_backup_file(A);
+	check_start_with_backup_file(B);
+}
+
 /* Returns a pair in which B is down and outside the set, and A has restarted without a file. */
 static struct world *create_damaged_only_member(const char *file)
 {
@@ -416,23 +449,47 @@ static void provisional_master_reports_no_missing_offset(void **state)
 	world_destroy(w);
 }
 
-/* A copy of the master's store, which could not reach the master, has claimed the entry. */
-static void master_takes_its_entry_back(void **state)
+static void move_entry_to_c(struct world *w, int64_t id)
 {
-	struct world *w = group_create(STRICT_PAIR);
 	struct group_record record = current_record(w);
 	struct buf text = BUF_INIT;
-	int64_t id = id_of(w, A);
-	(void)state;
 	snprintf(record.replicas[group_record_replica(&record, id) - record.replicas].address,
 		 GROUP_RECORD_ADDRESS_BYTES, "%s", w->members[C]->address);
 	record.version++;
 	group_record_encode(&record, &text);
 	coord_memory_set(w->cluster.coordinator, "b0", buf_slice(&text));
 	buf_free(&text);
+}
+
+/* A copy of the master's store, which could not reach the master, has claimed the entry. */
+static void master_takes_its_entry_back(void **state)
+{
+	struct world *w = group_create(STRICT_PAIR);
+	int64_t id = id_of(w, A);
+	(void)state;
+	move_entry_to_c(w, id);
 	pass_ms(w, 3000);
 	assert_int_equal(id_of(w, A), id);
 	assert_in_range(ms_until_acknowledged(w), 0, 100);
+	world_destroy(w);
+}
+
+/* A lost record could not be restored if it named a member at an address where nothing runs. */
+static void moved_replica_follows_only_once_the_record_has_its_address(void **state)
+{
+	struct world *w = group_create(STRICT_PAIR);
+	(void)state;
+	send_many(w, A, 1);
+	stop(w, B);
+	move_entry_to_c(w, id_of(w, B));
+	w->cluster.coordinator->faults.lost_swaps = 100;
+	start(w, B);
+	pass_ms(w, 6000);
+	assert_int_equal(id_of(w, B), 0);
+	assert_string_equal(w->members[B]->broker->service.replication.replica.master, "");
+	w->cluster.coordinator->faults.lost_swaps = 0;
+	(void)ms_until_acknowledged(w);
+	assert_true(is_member(w, B));
 	world_destroy(w);
 }
 
@@ -446,6 +503,7 @@ int main(void)
 		cmocka_unit_test(master_without_deletions_revives_no_message),
 		cmocka_unit_test(longest_log_does_not_spread_incomplete_tables),
 		cmocka_unit_test(clean_stop_does_not_prove_incomplete_tables),
+		cmocka_unit_test(backup_file_does_not_count_as_a_complete_table),
 		cmocka_unit_test(only_member_gets_lost_tables_from_outside_the_set),
 		cmocka_unit_test(only_member_leads_if_no_replica_has_its_lost_table),
 		cmocka_unit_test(slave_without_deletions_keeps_its_topics),
@@ -456,6 +514,7 @@ int main(void)
 		cmocka_unit_test(message_is_hidden_until_the_master_has_synced_it),
 		cmocka_unit_test(provisional_master_reports_no_missing_offset),
 		cmocka_unit_test(master_takes_its_entry_back),
+		cmocka_unit_test(moved_replica_follows_only_once_the_record_has_its_address),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

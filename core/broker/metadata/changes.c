@@ -66,7 +66,8 @@ void changes_find_lost_tables(struct changes *c)
 		/* A clean close saves all stamps. After a crash, an old one is normal. */
 		bool is_outdated = c->stamps[i] != NO_STAMP && c->stamps[i] < q->min_offset &&
 				   !log_has_crashed(c->log);
-		if (is_missing || is_outdated)
+		/* A .bak file may lack changes that have no record, as after a full disk. */
+		if (document_is_old(c->documents[i]) || is_outdated)
 			c->lost_tables |= TABLE_BIT(i);
 		/* Without checkpoints, an old reset or clone would be the final offset. */
 		if (is_missing && (i != TABLE_OFFSETS || c->has_failover))

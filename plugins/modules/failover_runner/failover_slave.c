@@ -80,12 +80,14 @@ static void permit_truncation(struct broker_service *n, const struct replica_rep
 				 : election_cuts(failover_record(n), r->roster.log_term));
 }
 
-/* Rule F14: a new replica copies nothing until the master's lease covers it. */
-static bool is_known_to_master(const struct broker_service *n, const struct replica_report *master)
+/* Rule F14: a new replica copies nothing until the master's lease covers it. One that has moved
+ * first enters its address, or it could join the set under an address where no poll reaches it. */
+static bool may_begin_to_copy(const struct broker_service *n, const struct replica_report *master)
 {
 	const struct group_record *record = failover_record(n);
 	return membership_entry_at(record, n->address) &&
-	       !record_stamp_is_later(record_stamp_of(record), master->record);
+	       (log_end(n->log) > 0 ||
+		!record_stamp_is_later(record_stamp_of(record), master->record));
 }
 
 static void follow(struct broker_service *n, const struct group_replica *master,
@@ -98,7 +100,7 @@ static void follow(struct broker_service *n, const struct group_replica *master,
 			permit_truncation(n, report);
 		return;
 	}
-	if (!r->replica.master[0] && log_end(n->log) == 0 && !is_known_to_master(n, report))
+	if (!r->replica.master[0] && !may_begin_to_copy(n, report))
 		return;
 	r->failover->watch.ha_port = report->ha_port;
 	n->config.session.has_copy_back_failed = false;
