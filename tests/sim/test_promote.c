@@ -409,7 +409,7 @@ static void a_handover_survives_a_crash_of_both_brokers_at_any_moment(void **sta
 		assert_true(n_events < 2000);
 		assert_int_equal(request_handover(w, A, B), RES_SUCCESS);
 		for (uint64_t last = sim->n_events + n_events; sim->n_events < last;)
-			sim_run_until(sim, event_queue_first(&sim->queue)->due_ns);
+			sim_run_until(&w->cluster.sim, event_queue_first(&sim->queue)->due_ns);
 		was_complete = roster_of(w, B)->term > 0 && w->members[B]->broker->service.is_open;
 		begin_fault(w, RESTART_BOTH);
 		end_fault(w);
