@@ -229,7 +229,10 @@ struct log_topic opening_find_topic(void *broker, struct mosaic_slice name)
 {
 	const struct broker *b = OBJECT_OF(broker, broker, BROKER_MAGIC);
 	const struct topic *topic = topics_find(b->tables.topics, name);
-	struct log_topic answer = { TOPIC_UNKNOWN, deleted_topic_begin(b->tables.deleted, name) };
+	const struct deleted *deleted = b->tables.deleted;
+	bool knows_deletions = b->tables.topics->is_of_log && !document_is_old(deleted->document);
+	struct log_topic answer = { TOPIC_UNKNOWN, deleted_topic_begin(deleted, name),
+				    knows_deletions ? deleted->list.apache_end : UINT64_MAX };
 	bool has_stamp = b->tables.changes->stamps[TABLE_TOPICS] != NO_STAMP;
 	bool was_copy = (b->config.replicate || has_stamp) && b->tables.topics->is_of_log;
 	bool is_news = broker_is_copy(b) || was_copy || b->opening->are_topics_old ||

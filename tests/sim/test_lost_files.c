@@ -135,6 +135,31 @@ static void master_without_deletions_revives_no_message(void **state)
 	}
 }
 
+/* A store with many queues creates their files only at the next checkpoint. */
+static void outdated_topic_table_keeps_messages_that_have_no_queue_file(void **state)
+{
+	(void)state;
+	for (int is_deleted = 0; is_deleted <= 1; is_deleted++) {
+		struct world *w = world_create_stopped((struct cluster_config){ 0 });
+		start(w, NAMESRV);
+		start(w, OTHER);
+		pass_ms(w, 1000);
+		struct disk *disk = w->members[OTHER]->node->disk.state;
+		struct blob *old = blob_ref(document_find(disk, "config/topics.json")->now);
+		make_topic(w, OTHER);
+		send_many(w, OTHER, 3);
+		if (is_deleted)
+			(void)ask(w, OTHER, REQ_DELETE_TOPIC_IN_BROKER, FIELDS("topic", TOPIC), "");
+		crash(w, OTHER, MOSAIC_CRASH_PROCESS);
+		lose_queues(w, OTHER);
+		assert_true(document_put(disk, "config/topics.json", old, true, false));
+		blob_unref(old);
+		start(w, OTHER);
+		assert_int_equal(count_messages(w, OTHER), is_deleted ? 0 : 3);
+		world_destroy(w);
+	}
+}
+
 #define OFFSET_FIELDS "consumerGroup", "Old", "topic", TOPIC, "queueId", "0"
 
 static void create_group(struct world *w, const char *body)
@@ -501,6 +526,7 @@ int main(void)
 		cmocka_unit_test(slave_without_a_record_serves_no_consumer),
 		cmocka_unit_test(replica_without_deletions_lets_another_one_lead),
 		cmocka_unit_test(master_without_deletions_revives_no_message),
+		cmocka_unit_test(outdated_topic_table_keeps_messages_that_have_no_queue_file),
 		cmocka_unit_test(longest_log_does_not_spread_incomplete_tables),
 		cmocka_unit_test(clean_stop_does_not_prove_incomplete_tables),
 		cmocka_unit_test(backup_file_does_not_count_as_a_complete_table),

@@ -54,7 +54,7 @@ static bool index_fits(const struct queue *q, int64_t index)
 
 static bool is_deleted(const struct log *log, const struct message *m)
 {
-	struct log_topic topic = { TOPIC_KNOWN, 0 };
+	struct log_topic topic = { .is = TOPIC_KNOWN };
 	if (log->owner.find_topic)
 		topic = log->owner.find_topic(log->owner.ctx, m->topic);
 	return topic.is == TOPIC_ELSEWHERE || (uint64_t)m->phys_offset < topic.begin;

@@ -10,7 +10,7 @@
 static struct log_topic find_topic(const struct recovery *r, struct mosaic_slice name)
 {
 	return r->parts.find_topic ? r->parts.find_topic(r->parts.topics, name)
-				   : (struct log_topic){ TOPIC_KNOWN, 0 };
+				   : (struct log_topic){ .is = TOPIC_KNOWN };
 }
 
 static struct queue_recovery *rebuild_of(struct recovery *r, struct queue *q)
@@ -60,10 +60,14 @@ int rebuild_first_unit(struct queue *q, struct queue_unit *unit)
 bool rebuild_counts(struct recovery *r, const struct queue *q, const struct message *m)
 {
 	struct log_topic topic = q && q->recovery ? q->recovery->topic : find_topic(r, m->topic);
-	if ((uint64_t)m->phys_offset < topic.begin)
+	uint64_t at = (uint64_t)m->phys_offset, resume = r->checkpoint->resume;
+	if (at < topic.begin)
 		return false;
+	bool may_be_new = !r->found.was_clean && at >= topic.new_from &&
+			  (resume == UINT64_MAX || at > resume);
 	bool counts = topic.is == TOPIC_KNOWN ||
-		      (topic.is == TOPIC_UNKNOWN && map_get(&r->found.with_queues, m->topic));
+		      (topic.is == TOPIC_UNKNOWN &&
+		       (may_be_new || map_get(&r->found.with_queues, m->topic)));
 	r->units.n_ignored += !counts;
 	return counts;
 }

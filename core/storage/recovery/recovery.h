@@ -39,7 +39,8 @@ struct log_open_req {
  *   TOPIC_UNKNOWN
  *     and has a queue     those from begin on   keep their units, and get those that are missing
  *                                               behind them: the owner's table is an older one
- *     and has none        none: it was deleted
+ *     and has none        none: it was deleted. After a crash, those from new_from on that follow
+ *                         the checkpoint count, because their queues may not have had files yet
  *   TOPIC_ELSEWHERE       none                  stay as they are
  *
  * A queue with units below begin is one that was deleted, and does not count as there.
@@ -47,6 +48,7 @@ struct log_open_req {
 struct log_topic {
 	enum { TOPIC_UNKNOWN, TOPIC_KNOWN, TOPIC_ELSEWHERE } is;
 	uint64_t begin; /* records below are of an earlier topic of this name, and deleted */
+	uint64_t new_from; /* from this offset on, the owner knows of every deletion */
 };
 
 /* What is recovered. */
