@@ -357,6 +357,7 @@ static void a_replica_that_may_have_missed_a_lock_waits_until_it_expires(void **
 		start(w, first == A ? B : A);
 		pass_ms(w, 19000);
 		assert_false(locks(w, A, "bob"));
+		assert_true(was_logged(w, "queue_locks_delayed"));
 		pass_ms(w, LOCK_GRACE_MS - 29000 + 100);
 		assert_true(locks(w, A, "bob"));
 		world_destroy(w);

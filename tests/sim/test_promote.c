@@ -320,6 +320,7 @@ static void miss_promotion(struct world *w)
 {
 	promote(w, B);
 	assert_true(is_master(w, B));
+	assert_true(was_logged(w, "master_waits slaves=any"));
 	crash(w, B, MOSAIC_CRASH_PROCESS);
 	start(w, C);
 	start(w, A);

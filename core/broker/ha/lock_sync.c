@@ -17,6 +17,7 @@ struct lock_sync {
 		uint64_t poll_ns; /* when the latest poll had begun at the last contact */
 	} replicas[ROSTER_MOST]; /* in contact since the last complete poll began */
 	uint32_t n_replicas;
+	bool has_logged_grace;
 	struct list grants;
 	size_t bytes; /* of those grants */
 	bool is_stopped;
@@ -123,6 +124,16 @@ bool lock_sync_knows_all(const struct lock_sync *s)
 	bool may_have_rival = rc->was_master && s->n_replicas < rc->roster->n &&
 			      host_now_ns(rc->tables->host) - rc->opened_ns < ROLL_REOPENS_NS;
 	return rc->tables->changes->has_failover || (!may_have_rival && grace_left_ms(rc) == 0);
+}
+
+void lock_sync_log_grace(struct lock_sync *s)
+{
+	if (!s->has_logged_grace)
+		LOG_WARN(s->rc->tables->host, "queue_locks_delayed",
+			 "text=\"clients may still hold queue locks from before this broker "
+			 "started, so it grants no new ones for up to %d seconds. Orderly "
+			 "consumers wait until then\"", GRACE_MS / 1000);
+	s->has_logged_grace = true;
 }
 
 bool lock_sync_has_replicas(const struct lock_sync *s)

@@ -56,6 +56,8 @@ static void lock_queues(struct control *c, const struct request *req, const json
 		if (!lock_queue_read(entry, &queue))
 			continue;
 		bool is_held = locks_confirm(locks, group, &queue, client_id);
+		if (!is_held && may_grant && !may_grant_new)
+			lock_sync_log_grace(sync);
 		if ((!is_held && !may_grant_new) ||
 		    (may_grant && !locks_take(locks, group, &queue, client_id)))
 			continue;

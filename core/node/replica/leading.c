@@ -196,6 +196,10 @@ void leading_begin(struct broker_service *n)
 	n->broker->opens_waiting = roster->may_lack || roster->is_provisional;
 	if (roster->may_lack)
 		log_waiting(&n->replication);
+	else if (roster->is_provisional)
+		LOG_WARN(roster->host, "master_waits",
+			 "slaves=any text=\"this master was promoted by force, and rejects sends "
+			 "until a slave is in sync with it. Start another replica\"");
 }
 
 /* ---- getting back what was lost ---- */
