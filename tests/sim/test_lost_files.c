@@ -140,10 +140,12 @@ static void outdated_topic_table_keeps_messages_that_have_no_queue_file(void **s
 {
 	(void)state;
 	for (int is_deleted = 0; is_deleted <= 1; is_deleted++) {
-		struct world *w = world_create_stopped((struct cluster_config){ 0 });
-		start(w, NAMESRV);
+		struct world *w = world_create(ASYNC);
 		start(w, OTHER);
-		pass_ms(w, 1000);
+		assert_int_equal(ask(w, OTHER, REQ_UPDATE_AND_CREATE_TOPIC,
+				     FIELDS("topic", "Old", "readQueueNums", "1", "writeQueueNums",
+					    "1", "perm", "6", "topicFilterType", "SINGLE_TAG"), ""),
+				 RES_SUCCESS);
 		struct disk *disk = w->members[OTHER]->node->disk.state;
 		struct blob *old = blob_ref(document_find(disk, "config/topics.json")->now);
 		make_topic(w, OTHER);

@@ -289,6 +289,12 @@ static bool master_without_its_file_erases_nothing(struct world *w)
 	assert_true(document_put(disk, "config/consumerOffset.json.bak", empty, true, false));
 	blob_unref(empty);
 	start(w, B);
+	pass_ms(w, 3000);
+	assert_int_equal(serving_master(w), NOBODY); /* rule F17, which an operator overrides */
+	assert_int_equal(ask(w, B, REQ_MOSAIC_HAND_OVER,
+			     FIELDS("successor", w->members[B]->address, "forced", "true"), ""),
+			 RES_SUCCESS);
+	pass_ms(w, 7000);
 	assert_int_equal(await_master(w), B);
 	assert_int_equal(committed(w, B), -1);
 	start(w, A);
