@@ -150,6 +150,22 @@ static void a_poll_does_not_anticipate_a_deletion(void **state)
 	world_destroy(w);
 }
 
+static void a_poll_does_not_anticipate_a_deletion_with_manual_failover(void **state)
+{
+	struct world *w = add_group(world_create(SYNC));
+	(void)state;
+	recreate_topic(w);
+	pass_ms(w, POLL_MS);
+	member_set_disk_full(w->members[B], true);
+	request_change(w, REQ_DELETE_TOPIC_IN_BROKER, TOPIC);
+	pass_ms(w, POLL_MS);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	member_set_disk_full(w->members[B], false);
+	promote(w, B);
+	assert_int_equal(consume_at(w, B, "25"), RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
 static void a_late_deletion_record_keeps_newer_valid_ends(void **state)
 {
 	struct world *w = world_create(SYNC_TWO);
@@ -210,6 +226,7 @@ int main(void)
 		cmocka_unit_test(an_interrupted_deletion_is_completed),
 		cmocka_unit_test(a_deletion_is_undone_after_the_loss_of_its_file),
 		cmocka_unit_test(a_poll_does_not_anticipate_a_deletion),
+		cmocka_unit_test(a_poll_does_not_anticipate_a_deletion_with_manual_failover),
 		cmocka_unit_test(a_late_deletion_record_keeps_newer_valid_ends),
 		cmocka_unit_test(a_replay_drops_the_offsets_of_an_unrecorded_deletion),
 	};

@@ -154,11 +154,11 @@ static bool return_progress(struct state_copy *s)
 	return true;
 }
 
-/* Such offsets may reflect a topic's deletion that never reaches this slave. If it were elected, it
- * would have the topic without its offsets and valid ends. The log supplies them instead (M9). */
+/* Such offsets may reflect a topic's deletion that never reaches this slave. As a master, it would
+ * have the topic without its offsets and valid ends. A later poll or the log supplies them. */
 static bool are_offsets_ahead(const struct state_copy *s)
 {
-	return s->is_elected && s->copy->offsets_stamp > s->tables->changes->stamps[TABLE_TOPICS];
+	return s->copy->offsets_stamp > s->tables->changes->stamps[TABLE_TOPICS];
 }
 
 static void take_polled(struct state_copy *s)
