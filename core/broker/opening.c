@@ -9,6 +9,7 @@
 #include "broker/opening.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/num.h"
 #include "broker/feature_host.h"
 #include "broker/unfinished.h"
 #include "delay/levels.h"
@@ -231,8 +232,9 @@ struct log_topic opening_find_topic(void *broker, struct mosaic_slice name)
 	const struct topic *topic = topics_find(b->tables.topics, name);
 	const struct deleted *deleted = b->tables.deleted;
 	bool knows_deletions = b->tables.topics->is_of_log && !document_is_old(deleted->document);
+	int64_t new_from = num_max(b->tables.topics->saved_at, (int64_t)deleted->list.apache_end);
 	struct log_topic answer = { TOPIC_UNKNOWN, deleted_topic_begin(deleted, name),
-				    knows_deletions ? deleted->list.apache_end : UINT64_MAX };
+				    knows_deletions ? (uint64_t)new_from : UINT64_MAX };
 	bool has_stamp = b->tables.changes->stamps[TABLE_TOPICS] != NO_STAMP;
 	bool was_copy = (b->config.replicate || has_stamp) && b->tables.topics->is_of_log;
 	bool is_news = broker_is_copy(b) || was_copy || b->opening->are_topics_old ||

@@ -98,6 +98,7 @@ struct topics {
 	/* Of a slave: the table knows of the queues of all records below. DOCUMENT_NO_POSITION: it
 	 * is this broker's own. */
 	uint64_t told_upto;
+	int64_t saved_at; /* the log's end when the loaded file was written; -1: not known */
 	bool is_of_log;     /* the document was written by this broker, for this log */
 };
 

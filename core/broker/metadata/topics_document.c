@@ -43,6 +43,8 @@ static void topics_save(void *table, struct buf *out)
 	jw_key(&w, "dataVersion");
 	data_version_write(&t->version, &w);
 	deletions_write_log(deletions, &w);
+	if (deletions->log != 0)
+		document_put_position(t->log, &w);
 	changes_put_stamp(t->changes, TABLE_TOPICS, &w);
 	if (t->told_upto != DOCUMENT_NO_POSITION)
 		jw_put_i64(&w, "mosaicToldUpto", (int64_t)t->told_upto);
@@ -139,6 +141,7 @@ static int topics_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	data_version_read(&t->version, json_object_get(root, "dataVersion"));
 	changes_read_stamp(t->changes, TABLE_TOPICS, root);
 	t->told_upto = (uint64_t)json_get_i64(root, "mosaicToldUpto", (int64_t)t->told_upto);
+	t->saved_at = (int64_t)document_position(root);
 	t->is_of_log = deletions_take_topics(&t->deleted->list, root);
 	json_object_foreach(json_object_get(root, "topicConfigTable"), name, config) {
 		if (strlen(name) > TOPIC_NAME_LOADED_MAX)

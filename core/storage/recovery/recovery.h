@@ -48,7 +48,7 @@ struct log_open_req {
 struct log_topic {
 	enum { TOPIC_UNKNOWN, TOPIC_KNOWN, TOPIC_ELSEWHERE } is;
 	uint64_t begin; /* records below are of an earlier topic of this name, and deleted */
-	uint64_t new_from; /* from this offset on, the owner knows of every deletion */
+	uint64_t new_from; /* records from here on are newer than the owner's table */
 };
 
 /* What is recovered. */
