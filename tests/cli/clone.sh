@@ -3,22 +3,16 @@
 # test. The commands use fixed ports, so they get a network namespace of their own.
 # Set $root and $build, and source this file after `set -e`.
 # shellcheck disable=SC2154 # the caller sets root and build
+# shellcheck source=tests/support/namespaces.sh
+. "$root/tests/support/namespaces.sh"
 
-# clone_isolate ARGUMENT...: runs the calling script again, in the namespace.
-clone_isolate() {
-	local isolated=(unshare --net --pid --fork --kill-child --mount-proc)
-	if [ -z "${MOSAIC_IN_LAB:-}" ]; then
-		"${isolated[@]}" true || { echo "skipped: this user cannot create namespaces"; exit 77; }
-		MOSAIC_IN_LAB=yes exec "${isolated[@]}" "$0" "$@"
-	fi
-	ip link set lo up
-}
-
-# clone_enter: creates the clone, and prints its file `output` and its logs if the script fails.
+# clone_enter ARGUMENT...: runs the calling script again in the namespace, and creates the clone there. If the
+# script fails, the clone's file `output` and its logs are printed.
 clone_enter() {
-	folder=$(mktemp -d)
+	namespaces_enter "" "$@"
+	ip link set lo up
 	exec 3>&1
-	trap '[ $? = 0 ] || tail -n 30 "$folder/output" "$folder"/build/{run,cluster/*}/log >&3; rm -rf "$folder"' EXIT
+	trap '[ $? = 0 ] || tail -n 30 "$folder/output" "$folder"/build/{run,cluster/*}/log >&3' EXIT
 	cd "$folder" || exit
 	mkdir -p build/cluster
 	ln -s "$build" build/release
