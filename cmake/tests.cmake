@@ -23,6 +23,11 @@ function(mosaic_run name label)
 	if(label MATCHES "^(sim|robust|fault|crash|soak|released|thread|system)$")
 		set(cost 10) # the long ones begin first, so that no core waits for them in the end
 	endif()
+	if(MOSAIC_SANITIZE STREQUAL "address")
+		# GCC 12's LeakSanitizer crashes at exit if a plugin's thread-local block happens to begin
+		# 16 bytes into a page (google/sanitizers issue 1322). The blocks are scanned either way.
+		list(APPEND R_ENV LSAN_OPTIONS=intercept_tls_get_addr=0)
+	endif()
 	set(timeout 1200)
 	set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${timeout} COST ${cost} SKIP_RETURN_CODE 77
 		ENVIRONMENT "MOSAIC_BUILD=${CMAKE_BINARY_DIR};MOSAIC_SOURCE=${CMAKE_SOURCE_DIR};${R_ENV}")
