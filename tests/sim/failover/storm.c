@@ -271,11 +271,15 @@ static void watch(struct sim_event *event)
 	sim_at(r->sim, event, r->sim->now_ns + 50 * MS_NS);
 }
 
-/* The original of an admitted copy must also have taken its entry in the record back. */
+/* The original of an admitted copy must also have taken its entry in the record back, and the
+ * replicas must have saved that record. In a whole group, they all have the same version. */
 static bool has_recovered(const struct storm *st)
 {
-	return cluster_is_up(st->run.cluster) && group_is_whole(st->run.cluster) &&
-	       !intruder_is_in_record(&st->intruder);
+	struct cluster *c = st->run.cluster;
+	if (!cluster_is_up(c) || !group_is_whole(c) || intruder_is_in_record(&st->intruder))
+		return false;
+	const struct failover *f = c->brokers[0].broker->service.replication.failover;
+	return !membership_entry_at(&f->memory.record, st->intruder.member->address);
 }
 
 static void await_recovery(struct storm *st)
