@@ -45,10 +45,11 @@ static bool must_exist(const struct history *h, const struct snapshot *master,
 	return m->acked_ns != 0 && !episode_excuses_loss(h->episode, x);
 }
 
-static bool must_be_gone(const struct history *h, const struct sent_message *m)
+/* Returns true if a confirmed deletion, which survives this loss, has removed the message. */
+static bool was_deleted(const struct history *h, const struct sent_message *m, enum loss loss)
 {
 	uint64_t stored_ns = m->acked_ns != 0 ? m->acked_ns : m->settled_ns;
-	return stored_ns != 0 && stored_ns < h->deletions[m->queue].certain_ns[h->episode->loss];
+	return stored_ns != 0 && stored_ns < h->deletions[m->queue].certain_ns[loss];
 }
 
 static void check_stored(const struct history *h, const struct snapshot *master, uint32_t id,
@@ -66,7 +67,7 @@ static void check_stored(const struct history *h, const struct snapshot *master,
 		findings_add(f, "moved: message %u of " WHERE " was at offset %" PRId64
 			     " and is now at %" PRId64, id, WHERE_ARGS(m->queue), m->offset,
 			     offset);
-	if (must_be_gone(h, m))
+	if (was_deleted(h, m, h->episode->loss))
 		findings_add(f, "undeleted: message %u was deleted with topic %s, but master %s "
 			     "serves it", id, queue_topics[m->queue], master->replica);
 }
@@ -82,20 +83,23 @@ static void check_queue_end(const struct history *h, const struct snapshot *mast
 
 /* ---- what consumers must have received ---- */
 
-/* Both exemptions can hide only offsets that the consumer had already passed. */
-static bool may_skip(const struct history *h, enum reader reader, enum test_queue queue,
+/* These exemptions can hide only offsets that the consumer had already passed. */
+static bool may_skip(const struct history *h, enum reader reader, const struct sent_message *m,
 		     int64_t offset, struct exemptions *x)
 {
 	const struct episode *e = h->episode;
-	const struct reader_record *r = &h->readers[reader][queue];
+	const struct reader_record *r = &h->readers[reader][m->queue];
 	if (reader == READER_POP || offset >= r->highest)
 		return false;
 	/* The administrator chose an offset from before the loss, and so moved the group
 	 * forward. */
-	bool is_reset_forward = reader == READER_PUSH && queue == QUEUE_BUSY_0 &&
+	bool is_reset_forward = reader == READER_PUSH && m->queue == QUEUE_BUSY_0 &&
 				h->reset.began_ns != 0 && h->reset.outcome != OUTCOME_REFUSED &&
 				offset < h->reset.offset;
-	return exemptions_use(x, EXEMPT_SKIP_RESET_AFTER_LOSS,
+	bool is_revived = e->has_forced_promotion && h->deletions[m->queue].is_recreated &&
+			  was_deleted(h, m, LOSS_NONE);
+	return exemptions_use(x, EXEMPT_SKIP_DELETED, is_revived) ||
+	       exemptions_use(x, EXEMPT_SKIP_RESET_AFTER_LOSS,
 			      e->loss == LOSS_ANY && is_reset_forward) ||
 	       exemptions_use(x, EXEMPT_SKIP_STALE_SLAVE, r->has_read_deleted && e->n_faults > 0);
 }
@@ -112,7 +116,7 @@ static void check_received(const struct history *h, uint32_t id, int64_t offset,
 	const struct sent_message *m = &h->messages[id];
 	for (enum reader r = 0; r < N_READERS && m->settled_ns == 0; r++)
 		if (reader_subscribes(r, m->queue) && m->delivered_ns[r] == 0 &&
-		    !may_skip(h, r, m->queue, offset, &f->exemptions))
+		    !may_skip(h, r, m, offset, &f->exemptions))
 			findings_add(f, "skipped: group %s never receives message %u at offset %"
 				     PRId64 " of " WHERE, reader_groups[r], id, offset,
 				     WHERE_ARGS(m->queue));
