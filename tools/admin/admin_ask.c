@@ -192,8 +192,7 @@ bool admin_is_master(struct admin *a, const struct admin_broker *b)
 	if (b->id == 0)
 		return true;
 	(void)err_set(&a->err, MOSAIC_E_CLOSED,
-		      "the command needs the broker's master, but only a slave is registered with "
-		      "the NameServer");
+		      "the command needs the broker's master, but %s is a slave", b->address);
 	admin_miss(a, b->name,
 		   "nothing was changed on this broker; run the command again when the broker's "
 		   "master is reachable");
