@@ -111,8 +111,9 @@ static void check_replication(struct doctor *d, const struct survey *s,
 			      "The replica %s reports that the coordinator has lost the group "
 			      "record, which names the master and the in-sync replicas. Automatic "
 			      "failover is not possible. Start all replicas of the group at their "
-			      "former addresses. The replicas then write the record "
-			      "back.", r->address);
+			      "former addresses. The replicas then write the record back. If that "
+			      "is impossible, run \"mosaic promote %s --force\".",
+			      r->address, s->name);
 		doctor_fix_on(d, "each stopped replica", WORDS("systemctl", "start", "mosaic"));
 	}
 }
@@ -258,6 +259,19 @@ static void check_features(struct doctor *d, const struct survey *s)
 	}
 }
 
+/* Such a slave replicates like the others, so nothing else shows the mistake before a failure. */
+static void check_failover_option(struct doctor *d, const struct survey *s,
+				  const struct surveyed_replica *r)
+{
+	if (!has_group_record(s) || survey_metric(r, "mosaicFailover") == 1)
+		return;
+	doctor_report(d, SEVERITY_WARNING, "failover_unavailable/option", s->name,
+		      "The group uses automatic failover, but the replica %s does not. It cannot "
+		      "be elected or join the in-sync set. Add \"failover\" to its configuration, "
+		      "and restart it.", r->address);
+	doctor_fix_on(d, r->address, WORDS("systemctl", "restart", "mosaic"));
+}
+
 void doctor_check_replicas(struct doctor *d, const struct survey *s)
 {
 	bool is_refused = false;
@@ -274,6 +288,7 @@ void doctor_check_replicas(struct doctor *d, const struct survey *s)
 		doctor_check_archive(d, s, r);
 		if (r->status)
 			check_replication(d, s, r);
+		check_failover_option(d, s, r);
 		check_counters(d, s, r);
 	}
 }

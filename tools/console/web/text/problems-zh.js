@@ -32,7 +32,9 @@ export const problemsZh = {
 	'failover_unavailable/namesrv': '该 NameServer 的协调器不可用（{0}），因此副本组无法通过该 NameServer 进行故障转移。',
 	failover_unavailable: '副本 {0} 无法连接协调器，因此无法自动故障转移。请启动过半数的 NameServer。',
 	'failover_unavailable/record':
-		'副本 {0} 报告协调器丢失了记载主节点和同步副本的组记录，因此无法自动故障转移。请在原地址上启动该组的所有副本，它们会重新写入该记录。',
+		'副本 {0} 报告协调器丢失了记载主节点和同步副本的组记录，因此无法自动故障转移。请在原地址上启动该组的所有副本，它们会重新写入该记录。如果无法做到，请运行 "mosaic promote {1} --force"。',
+	'failover_unavailable/option':
+		'该组使用自动故障转移，但副本 {0} 没有启用，因此它不能当选，也不能加入同步副本集合。请在它的配置中添加 "failover"，然后重启。',
 	damaged_messages: 'Broker {0} 跳过了已损坏的消息（至今 {1} 条）。请检查磁盘，然后停止 Broker 并校验其存储。',
 	timers_late: 'Broker {0} 投递定时消息延迟了 {1} 秒。请检查该 Broker 是否过载。',
 	sends_failed:
