@@ -16,7 +16,8 @@ static const char usage[] =
 	"could not be checked, what may be lost, and the settings that differ on the new master.\n"
 	"  --force               promote even if no master responds, the slave has damaged\n"
 	"                        messages, or a replica has messages that the master lacks.\n"
-	"                        Messages that the promoted slave does not have are lost\n"
+	"                        Messages that the promoted slave does not have are lost.\n"
+	"                        Also replaces a lost group record; a running master then stays\n"
 	"  --dry-run             only print the chosen slave, its log offset and what may be lost\n"
 	NAMESRV_USAGE
 	"Both brokers keep their new roles across restarts, until their configured ids change.\n"

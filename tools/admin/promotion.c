@@ -63,7 +63,9 @@ static int set_id(const struct promotion_plan *plan, const struct surveyed_repli
 		int64_t now = current_id(plan, r);
 		if (now >= 0 && (now == 0) == (id == 0))
 			return 0;
-		if (now > 0 && has_reopened)
+		/* With automatic failover, a new master first opens under a temporary id. */
+		bool is_temporary = survey_metric(r, "mosaicFailover") == 1 && now != r->id;
+		if (now > 0 && has_reopened && !is_temporary)
 			return err_set(err, MOSAIC_E_AGAIN,
 				       "%s remains a slave because it can still reach another "
 				       "broker that is the master or has newer messages. The event "
@@ -198,6 +200,16 @@ static void await_old_master(const struct promotion_plan *plan)
 			return;
 }
 
+/* A master that replaces a lost group record has the id 0 before and after its election. */
+static bool has_won(const struct promotion_plan *plan)
+{
+	const struct surveyed_replica *r = plan->slave;
+	if (r->is_master &&
+	    metric(plan, r, "mosaicRecordVersion") <= survey_metric(r, "mosaicRecordVersion"))
+		return false;
+	return current_id(plan, r) == 0;
+}
+
 /* With automatic failover, ids cannot be changed. The slave swaps the group record instead. */
 static int force_election(const struct promotion_plan *plan)
 {
@@ -211,7 +223,7 @@ static int force_election(const struct promotion_plan *plan)
 		return rc;
 	uint64_t deadline_ns = step_deadline(plan);
 	do {
-		if (current_id(plan, plan->slave) == 0)
+		if (has_won(plan))
 			return 0;
 	} while (poll_again(plan, deadline_ns));
 	return err_set(&plan->promotion->err, MOSAIC_E_TIMEOUT,

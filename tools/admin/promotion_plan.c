@@ -269,6 +269,19 @@ static int plan_handover(struct promotion_plan *plan)
 			      : 0;
 }
 
+/* Without the group record, no handover is possible. The master itself is promoted by force. */
+static void plan_new_record(struct promotion_plan *plan)
+{
+	struct promotion *p = plan->promotion;
+	plan->slave = plan->master;
+	plan->master = NULL;
+	snprintf(p->chosen, sizeof(p->chosen), "%s", plan->slave->address);
+	promotion_print(p, "The coordinator has lost the group record. The master %s replaces it, "
+			   "and rejects sends for about ten seconds", p->chosen);
+	(void)report_other_logs(plan, plan->slave);
+	(void)report_unchecked(plan, NULL, ", if it has replaced this master");
+}
+
 /* ---- without a master ---- */
 
 /* Returns the replica that was the master last, or NULL if that is not known. */
@@ -361,6 +374,11 @@ int promotion_plan_make(struct promotion_plan *plan)
 	struct promotion *p = plan->promotion;
 	print_unresponsive(plan);
 	int rc = find_master(plan);
+	if (rc == 0 && p->is_forced && plan->master &&
+	    survey_metric(plan->master, "mosaicRecordMissing") == 1) {
+		plan_new_record(plan);
+		return 0;
+	}
 	if (rc == 0)
 		rc = check_no_handover(plan);
 	if (rc == 0)

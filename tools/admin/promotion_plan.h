@@ -7,7 +7,7 @@
 struct promotion_plan {
 	struct promotion *promotion;
 	const struct survey *survey;
-	const struct surveyed_replica *master; /* NULL if no current master responds */
+	const struct surveyed_replica *master; /* hands over; NULL for a forced promotion */
 	const struct surveyed_replica *slave;  /* the replica to promote */
 	bool brokers_hand_over;                /* both support MOSAIC_HAND_OVER */
 };

@@ -295,7 +295,8 @@ static struct election_result judge_outsider(const struct election *e)
 struct election_result election_judge(const struct election *e)
 {
 	const struct group_record *record = e->record;
-	bool is_proven = membership_is_proven(record, e->self);
+	/* Even an old backup is proven by its own copy of the record. */
+	bool is_proven = !e->replaces_record && membership_is_proven(record, e->self);
 	if (e->self->is_broken)
 		return wait_for(awaited_member(e), "this replica cannot write its commit log");
 	if (e->is_forced)

@@ -24,6 +24,7 @@ struct election {
 	enum master_state master;
 	uint64_t masterless_ns; /* how long the state has not been MASTER_ALIVE */
 	bool is_forced;         /* by `mosaic promote --force` */
+	bool replaces_record;   /* forced, and `record` is only the saved copy of a lost one */
 	bool may_copy_back;
 	bool is_rolled_back; /* see election_is_rolled_back() */
 };

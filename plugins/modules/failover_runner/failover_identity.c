@@ -210,8 +210,11 @@ bool failover_is_admitted(struct broker_service *n)
 	/* Once registered, a slave without a record follows the master by the manual rules. */
 	bool is_unchecked = was_standalone(n) && !failover_has_coordinator(n) &&
 			    (f->refused_ns != 0 || failover_now(n) - f->opened_ns < FIRST_READ_NS);
-	registrar_withhold(n->broker->registrar,
-			   is_elsewhere || is_unchecked || a->refusal.kind != REFUSAL_NONE);
+	/* Without the record, a store that has moved cannot enter its address. It registers anyway,
+	 * so that `mosaic promote --force` finds it. */
+	bool is_stranded = a->has_moved && result == ADMISSION_MOVED && failover_misses_record(n);
+	registrar_withhold(n->broker->registrar, (is_elsewhere && !is_stranded) || is_unchecked ||
+							 a->refusal.kind != REFUSAL_NONE);
 	/* A stranger's own group still works without a coordinator, so it keeps its role there. */
 	return result == ADMISSION_MOVED && refusal.kind != REFUSAL_COPY;
 }

@@ -227,7 +227,8 @@ static void maintain_record(struct broker_service *n)
 bool failover_master_step(struct broker_service *n)
 {
 	const struct failover *f = failover_of(n);
-	if (is_replaced(n)) {
+	/* To replace a lost record, a master needs a forced term, so it stands again. */
+	if (is_replaced(n) || n->config.session.forced_until_ns != 0) {
 		step_down(n);
 		return false;
 	}

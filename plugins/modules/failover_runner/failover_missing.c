@@ -59,8 +59,8 @@ static void report_wait(struct broker_service *n, const char *awaited, bool is_o
 			 "waits_for=%s text=\"the failover coordinator has lost the group record "
 			 "(the master and in-sync set of this replica group). The replica in "
 			 "'waits_for' may have the newest copy, but is not responding. Start that "
-			 "replica so that the record can be restored. If the group has no master, "
-			 "you can instead run 'mosaic promote %s --force'\"",
+			 "replica so that the record can be restored. If it has moved or is lost "
+			 "permanently, run 'mosaic promote %s --force'\"",
 			 awaited, n->broker->config.self.name);
 }
 

@@ -133,18 +133,20 @@ bool failover_resign_step(struct broker_service *n, const struct in_sync_view *v
 
 /* ---- MOSAIC_HAND_OVER ---- */
 
-/* Rule F14: a master that has never read this replica's entry does not wait for its lease. */
-static bool may_be_unknown_to_master(struct broker_service *n)
+/* Returns a replica that may have messages although this one has none, or NULL. It would discard
+ * its log after a promotion. If it is a master, its lease may not cover this replica (rule F14). */
+static const struct group_replica *find_replica_to_protect(struct broker_service *n)
 {
 	const struct group_record *record = failover_record(n);
-	const struct group_replica *master = group_record_replica(record, record->master);
-	const struct group_replica *own = membership_entry_at(record, n->address);
-	if (!master || log_end(n->log) > 0 || (own && group_record_member(record, own->id)))
-		return false;
-	struct peer_view view =
-		peer_poll_ask(&failover_of(n)->poll, (uint32_t)(master - record->replicas),
-			      master->address, FAILOVER_RELAXED_NS);
-	return view.state == PEER_SILENT || view.state == PEER_PENDING;
+	struct peer_view views[GROUP_RECORD_MAX_REPLICAS];
+	if (log_end(n->log) > 0)
+		return NULL;
+	failover_poll_all(n, FAILOVER_RELAXED_NS, views);
+	for (uint32_t i = 0; i < record->n_replicas; i++)
+		if (record->replicas[i].store != replication_store_number(n) &&
+		    (views[i].state != PEER_ANSWERED || views[i].report.tip.end > 0))
+			return &record->replicas[i];
+	return NULL;
 }
 
 static int force_promotion(struct broker_service *n, struct mosaic_error *err)
@@ -159,12 +161,14 @@ static int force_promotion(struct broker_service *n, struct mosaic_error *err)
 			       group_record_replica(record, w->master)
 				       ? group_record_replica(record, w->master)->address
 				       : "");
-	if (may_be_unknown_to_master(n))
+	const struct group_replica *other = find_replica_to_protect(n);
+	if (other)
 		return err_set(err, MOSAIC_E_AGAIN,
-			       "forced promotion refused: this replica has no messages, and its "
-			       "unreachable master may still acknowledge sends. To start an empty "
-			       "group, stop all replicas and run \"mosaic admin coordinator "
-			       "delete-record\"");
+			       "forced promotion refused: this replica has no messages, but %s may "
+			       "have some. Start that replica. To start an empty group instead, "
+			       "stop all replicas, empty their stores, and run \"mosaic admin "
+			       "coordinator delete-record %s\"",
+			       other->address, n->broker->config.self.name);
 	n->config.session.forced_until_ns = failover_now(n) + FORCED_NS;
 	failover_wake(n);
 	return 0;
@@ -177,8 +181,11 @@ int failover_hand_over(struct broker_service *n, const char *successor, bool is_
 	struct resignation *r = &failover_of(n)->resignation;
 	bool is_master = n->replication.part == PART_LEADS;
 	bool is_self = strcmp(successor, n->address) == 0;
-	if (is_self && is_master)
+	if (is_self && is_master) {
+		if (is_forced && failover_misses_record(n))
+			n->config.session.forced_until_ns = failover_now(n) + FORCED_NS;
 		return 0;
+	}
 	if (!failover_has_coordinator(n))
 		return err_set(err, MOSAIC_E_AGAIN, "the failover coordinator is unavailable: %s",
 			       record_client_problem(&failover_of(n)->client));

@@ -190,6 +190,12 @@ static void watch_master(struct broker_service *n, uint64_t period_ns)
 
 /* ---- standing ---- */
 
+static bool is_forced_without_record(const struct broker_service *n)
+{
+	uint64_t until_ns = n->config.session.forced_until_ns;
+	return until_ns != 0 && failover_now(n) < until_ns && failover_misses_record(n);
+}
+
 static void stand(struct broker_service *n, const struct election *e, enum election_step step)
 {
 	struct group_record next = *e->record;
@@ -199,10 +205,13 @@ static void stand(struct broker_service *n, const struct election *e, enum elect
 	failover_put_options(n, &next);
 	n->config.session.history =
 		step == ELECTION_STAND ? LOG_HISTORY_INTACT : LOG_HISTORY_MAY_BE_SHORTER;
-	if (e->is_forced && failover_misses_record(n))
-		failover_replace_missing(n, &next);
-	else
+	if (!e->replaces_record) {
 		failover_swap(n, &next);
+		return;
+	}
+	const struct group_replica self = failover_own_entry(n, next.master);
+	if (membership_enter(&next, &self, e->peers)) /* its store may have moved */
+		failover_replace_missing(n, &next);
 }
 
 static void log_wait(struct broker_service *n, struct election_result result)
@@ -236,6 +245,7 @@ static void judge_election(struct broker_service *n, uint64_t period_ns)
 				    .master = w->state,
 				    .masterless_ns = w->lost_ns ? failover_now(n) - w->lost_ns : 0,
 				    .is_forced = failover_now(n) < session->forced_until_ns,
+				    .replaces_record = is_forced_without_record(n),
 				    .is_rolled_back = failover_of(n)->memory.is_rolled_back,
 				    .may_copy_back = !session->has_copy_back_failed };
 	struct election_result result = election_judge(&e);
@@ -291,7 +301,8 @@ bool failover_slave_step(struct broker_service *n)
 	watch_master(n, period_ns);
 	bool is_entered = entry && strcmp(entry->address, n->address) == 0;
 	session->has_entered |= is_entered;
-	if (!is_entered)
+	bool enters_as_master = entry && is_forced_without_record(n);
+	if (!is_entered && !enters_as_master)
 		enter_record(n);
 	else if (f->watch.state != MASTER_ALIVE || failover_now(n) < session->forced_until_ns)
 		judge_election(n, period_ns);
