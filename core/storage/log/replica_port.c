@@ -273,6 +273,7 @@ static struct mosaic_replication_role role_of(const struct replica *r)
 			 (r->cuts == REPLICA_CUTS_ANYTHING ? MOSAIC_ROLE_MAY_FORGET : 0u),
 		.master_begin = r->master_begin,
 		.set = is_slave ? NULL : r->set,
+		.max_epoch = is_slave ? r->elected_epoch : 0,
 	};
 }
 

@@ -67,7 +67,7 @@ struct replica {
 	bool was_closed;  /* cleanly, even if its queues then had to be rebuilt as after a crash */
 	uint32_t known_epoch;      /* of other replicas: a master takes a higher one */
 	/* With automatic failover, the epoch in the group record; otherwise 0. A master opens with
-	 * this epoch, and a slave refuses a master of a lower epoch. */
+	 * this epoch, and a slave refuses a master of any other epoch. */
 	uint32_t elected_epoch;
 	const struct mosaic_replica_set *set; /* with which a master opens; may be NULL */
 	enum replica_cuts cuts;

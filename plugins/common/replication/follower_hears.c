@@ -78,6 +78,9 @@ static const char *objection(const struct mosaic_replication *r, const struct re
 		return "the broker at the master's address is not a master";
 	if (w->epoch < known_epoch(r))
 		return "the broker at the master's address has been replaced by a newer master";
+	if (r->max_epoch != 0 && w->epoch > r->max_epoch)
+		return "the broker at the master's address became master in an election that this "
+		       "slave has not confirmed";
 	return NULL;
 }
 

@@ -106,9 +106,11 @@ static int32_t store_set_of(struct mosaic_replication *r,
 static void take_role(struct mosaic_replication *r, const struct mosaic_replication_role *role)
 {
 	struct mosaic_replication_log log = repl_look(r);
+	int has_max_epoch = role->struct_size > offsetof(struct mosaic_replication_role, max_epoch);
 	r->role = role->role;
 	r->flags = role->flags;
 	r->epoch = role->epoch;
+	r->max_epoch = has_max_epoch ? role->max_epoch : 0;
 	r->master_begin = role->master_begin;
 	r->end = log.end;
 	r->follower.last_epoch = log.n_epochs > 0 ? log.epochs[log.n_epochs - 1].number : 0;

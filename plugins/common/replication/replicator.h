@@ -72,7 +72,7 @@ struct mosaic_replication {
 	const struct mosaic_host *host;
 	const struct mosaic_replication_port *port;
 	struct repl_settings settings;
-	uint32_t role, flags, epoch;
+	uint32_t role, flags, epoch, max_epoch;
 	char address[256]; /* of the master */
 	uint64_t master_begin;
 	uint64_t end;      /* of the log */

@@ -44,6 +44,7 @@
  *           in `level_ns`. Both sides call port->changed() as soon as their connection closes.
  *
  * Kind change log, newest first:
+ *   1.3  adds `max_epoch` to the role
  *   1.2  adds `group_id` to the port, and flushed()
  *   1.1  adds write_out() to the port
  *   1.0  adds the capability SET with REPL-08 to REPL-13, `set` in the role, `position` in
@@ -58,7 +59,7 @@
 #include <mosaic/transport.h>
 
 #define MOSAIC_REPLICATION_MAJOR 1
-#define MOSAIC_REPLICATION_MINOR 2
+#define MOSAIC_REPLICATION_MINOR 3
 #define MOSAIC_KIND_REPLICATION                                                                   \
 	.kind = MOSAIC_REPLICATION, .kind_major = MOSAIC_REPLICATION_MAJOR,                       \
 	.kind_minor = MOSAIC_REPLICATION_MINOR,                                                   \
@@ -107,6 +108,10 @@ struct mosaic_replication_role {
 	/* Since 1.0. Master: the in-sync set, as if require() had been called with it. NULL keeps
 	 * the present set, if there is one. Always NULL for a plugin without the capability SET. */
 	const struct mosaic_replica_set *set;
+	/* Since 1.3. Slave: a master with a higher epoch should be refused, because the core has
+	 * not checked its election. It may be a damaged store at the same address. 0: no limit. */
+	uint32_t max_epoch;
+	uint32_t reserved0;
 };
 
 /* Bytes from `start` on are of this epoch, up to the start of the next. Never grows. */
