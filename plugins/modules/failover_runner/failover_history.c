@@ -166,16 +166,10 @@ static bool would_skip(struct broker_service *n, const struct header *request)
 	return false;
 }
 
-static bool is_consuming(int32_t code)
-{
-	return code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE ||
-	       code == REQ_POP_MESSAGE || code == REQ_NOTIFICATION;
-}
-
 bool failover_history_refuses(struct broker_service *n, const struct request *req)
 {
 	struct missing_history *h = &failover_of(n)->history;
-	if (!is_consuming(req->header.code) || !is_missing(n) || !would_skip(n, &req->header))
+	if (!is_missing(n) || !would_skip(n, &req->header))
 		return false;
 	if (!has_waiting_consumer(n))
 		h->waiting_ns = failover_now(n);

@@ -172,9 +172,9 @@ static void log_lone_master(struct broker_service *n)
 	    failover_is_log_due(n, &f->entry_logged_ns))
 		LOG_WARN(failover_host(n), "group_awaits_second_replica",
 			 "text=\"this broker is the first replica of a new group with automatic "
-			 "failover, and rejects sends until a second replica has started. Start "
-			 "another broker with the same broker name and a 'failover' section in its "
-			 "configuration\"");
+			 "failover, and rejects sends and pulls until a second replica has "
+			 "started. Start another broker with the same broker name and a 'failover' "
+			 "section in its configuration\"");
 }
 
 /* After a pause of the process, the fence holds requests until the record was read again. */

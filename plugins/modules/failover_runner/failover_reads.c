@@ -1,5 +1,5 @@
 /*
- * Keeps consumers away from a slave that may be outdated (invariant M12). Such a slave may have a
+ * Keeps consumers away from a replica that may be outdated (invariant M12). It may still have a
  * topic that was deleted and created again since. A consumer that read the old topic would receive
  * deleted messages, and would then skip as many messages of the new topic.
  */
@@ -44,13 +44,25 @@ static void redirect_to_master(const struct request *req, int64_t offset)
 	reply_end_copy(&r, slice(NULL, 0));
 }
 
+/* The master of a provisional record may be an old backup of a group that still exists. */
+static bool master_refuses_read(struct broker_service *n, const struct request *req)
+{
+	if (!election_is_provisional(failover_record(n)))
+		return failover_history_refuses(n, req);
+	reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
+		     "service not available now: this master's store may be outdated, so it serves "
+		     "consumers only after a second replica of its group has started");
+	return true;
+}
+
 bool failover_refuses_read(struct broker_service *n, const struct request *req)
 {
 	int32_t code = req->header.code;
 	bool is_pull = code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE;
+	bool is_pop = code == REQ_POP_MESSAGE || code == REQ_NOTIFICATION;
 	int64_t offset = 0;
 	if (n->replication.part == PART_LEADS)
-		return failover_history_refuses(n, req);
+		return (is_pull || is_pop) && master_refuses_read(n, req);
 	if (code == REQ_UPDATE_CONSUMER_OFFSET) {
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: with automatic failover, only the master "
