@@ -43,6 +43,15 @@ static struct question question_for(struct record_server *s, int32_t code)
 				  .data = s };
 }
 
+static void cancel_swap(struct record_client *c)
+{
+	for (struct record_server *s = c->servers; s < c->servers + c->config->n_namesrv; s++) {
+		if (s->is_swapping)
+			question_cancel(&s->swap);
+		s->is_swapping = false;
+	}
+}
+
 static void note_refusal(struct record_server *s)
 {
 	s->refused_ns = s->asked_ns;
@@ -70,6 +79,10 @@ static bool take_text(struct record_server *s, struct mosaic_slice text)
 	buf_clear(&s->text);
 	buf_append_slice(&s->text, text);
 	s->stamp = record_stamp_of(&record);
+	/* A copy of the swap that is still waiting for a connection could succeed after the
+	 * coordinator has lost its data, and would bring back an outdated record. */
+	if (record_stamp_is_later(s->stamp, c->swap_base))
+		cancel_swap(c);
 	if (text.len > 0)
 		c->received(c, &record, buf_slice(&s->text));
 	return true;
@@ -177,15 +190,6 @@ static void put_swap(struct question *q, struct call_writer *cw)
 	header_put_i64(&cw->w, RECORD_FIELD_EXPECTED_BYTES, (int64_t)c->expected_bytes);
 }
 
-static void cancel_swap(struct record_client *c)
-{
-	for (struct record_server *s = c->servers; s < c->servers + c->config->n_namesrv; s++) {
-		if (s->is_swapping)
-			question_cancel(&s->swap);
-		s->is_swapping = false;
-	}
-}
-
 bool record_client_may_swap(const struct record_client *c, struct record_stamp base)
 {
 	uint64_t pause_ns = SWAP_REPEAT_NS;
@@ -243,7 +247,8 @@ struct refusal record_client_refusal(const struct record_client *c, uint64_t sin
 }
 
 bool record_client_misses(const struct record_client *c, uint64_t since_ns,
-			  struct record_stamp known, struct mosaic_slice *found)
+			  struct record_stamp known, struct mosaic_slice known_text,
+			  struct mosaic_slice *found)
 {
 	const struct record_server *best = NULL;
 	for (uint32_t i = 0; i < c->config->n_namesrv; i++) {
@@ -253,7 +258,9 @@ bool record_client_misses(const struct record_client *c, uint64_t since_ns,
 			best = s;
 	}
 	*found = best ? buf_slice(&best->text) : slice(NULL, 0);
-	return best && (best->text.len == 0 || record_stamp_is_later(known, best->stamp));
+	if (!best || record_stamp_is_later(best->stamp, known))
+		return false;
+	return found->len == 0 || !slice_eq(*found, known_text);
 }
 
 bool record_client_lost_master(const struct record_client *c, uint64_t since_ns,

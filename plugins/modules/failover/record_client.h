@@ -58,10 +58,12 @@ uint64_t record_client_read_ns(const struct record_client *c);
 struct refusal record_client_refusal(const struct record_client *c, uint64_t since_ns);
 /* Returns true if a NameServer has read the coordinator for a request sent after since_ns. */
 bool record_client_has_read(const struct record_client *c, uint64_t since_ns);
-/* Returns true if such reads exist, and each of them found no record or an earlier one than
- * `known`. *found receives the latest of the results, and borrows from the client. */
+/* Returns true if such reads exist, and found neither the known record nor a later one. A
+ * coordinator that has lost its data can issue a version twice, so the texts are compared too.
+ * *found receives the latest of the results, and borrows from the client. */
 bool record_client_misses(const struct record_client *c, uint64_t since_ns,
-			  struct record_stamp known, struct mosaic_slice *found);
+			  struct record_stamp known, struct mosaic_slice known_text,
+			  struct mosaic_slice *found);
 /* Returns true if NameServers have responded since since_ns, and each of them has lost its
  * connection to this master or has received no request from it for silence_ns. */
 bool record_client_lost_master(const struct record_client *c, uint64_t since_ns,

@@ -9,8 +9,10 @@
 
 static bool find_missing(const struct broker_service *n, struct mosaic_slice *found)
 {
-	return record_client_misses(&n->replication.failover->client, failover_recent_ns(n),
-				    record_stamp_of(failover_record(n)), found);
+	const struct failover *f = n->replication.failover;
+	return record_client_misses(&f->client, failover_recent_ns(n),
+				    record_stamp_of(&f->memory.record), buf_slice(&f->memory.text),
+				    found);
 }
 
 void failover_replace_missing(struct broker_service *n, struct group_record *next)
