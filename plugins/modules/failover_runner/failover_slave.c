@@ -190,10 +190,14 @@ static void watch_master(struct broker_service *n, uint64_t period_ns)
 
 /* ---- standing ---- */
 
+static bool is_forced(const struct broker_service *n)
+{
+	return failover_now(n) < n->config.session.forced_until_ns;
+}
+
 static bool is_forced_without_record(const struct broker_service *n)
 {
-	uint64_t until_ns = n->config.session.forced_until_ns;
-	return until_ns != 0 && failover_now(n) < until_ns && failover_misses_record(n);
+	return failover_misses_record(n) && is_forced(n);
 }
 
 static void stand(struct broker_service *n, const struct election *e, enum election_step step)
@@ -244,7 +248,7 @@ static void judge_election(struct broker_service *n, uint64_t period_ns)
 				    .timeout_ns = n->config.failover.timeout_ns,
 				    .master = w->state,
 				    .masterless_ns = w->lost_ns ? failover_now(n) - w->lost_ns : 0,
-				    .is_forced = failover_now(n) < session->forced_until_ns,
+				    .is_forced = is_forced(n),
 				    .replaces_record = is_forced_without_record(n),
 				    .is_rolled_back = failover_of(n)->memory.is_rolled_back,
 				    .may_copy_back = !session->has_copy_back_failed };
@@ -304,7 +308,7 @@ bool failover_slave_step(struct broker_service *n)
 	bool enters_as_master = entry && is_forced_without_record(n);
 	if (!is_entered && !enters_as_master)
 		enter_record(n);
-	else if (f->watch.state != MASTER_ALIVE || failover_now(n) < session->forced_until_ns)
+	else if (f->watch.state != MASTER_ALIVE || is_forced(n))
 		judge_election(n, period_ns);
 	return is_urgent(n);
 }
