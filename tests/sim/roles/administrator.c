@@ -1,5 +1,6 @@
 #include "sim/roles/administrator.h"
 #include "base/num.h"
+#include "node/replica/relay_link.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -21,6 +22,9 @@ static enum outcome outcome_of(const struct response *response, bool is_commit)
 			return OUTCOME_REFUSED;
 		return response->remark.len == 0 ? OUTCOME_REPLICATED : OUTCOME_LOCAL;
 	case RES_SYSTEM_ERROR:
+		/* As after a timeout, the request may still be on its way to the master. */
+		if (has_remark(response, RELAY_BROKEN_REMARK))
+			return OUTCOME_UNANSWERED;
 		return has_remark(response, "from slave broker") ? OUTCOME_REFUSED : OUTCOME_FAILED;
 	case CODE_CLOSED:
 	case CODE_TIMED_OUT:
