@@ -1,4 +1,5 @@
 #include "sim/failover_scene.h"
+#include "disk.h"
 #include <stdio.h>
 
 #define PATIENCE_MS 20000
@@ -35,6 +36,14 @@ struct group_record current_record(struct world *w)
 	if (text.len > 0)
 		assert_int_equal(group_record_decode(text, &record, &err), 0);
 	return record;
+}
+
+void set_record(struct world *w, const struct group_record *record)
+{
+	struct buf text = BUF_INIT;
+	group_record_encode(record, &text);
+	coord_memory_set(w->cluster.coordinator, "b0", buf_slice(&text));
+	buf_free(&text);
 }
 
 int64_t id_of(struct world *w, enum who who)
@@ -89,6 +98,21 @@ void isolate(struct world *w, enum who who)
 	for (enum who other = A; other < MEMBERS; other++)
 		if (other != who)
 			part(w, who, other);
+}
+
+void lose_file(struct world *w, enum who who, const char *name)
+{
+	for (int i = 0; i < 2; i++) {
+		char path[80];
+		snprintf(path, sizeof(path), "%s%s", name, i == 0 ? "" : ".bak");
+		struct disk_document *doc = document_find(w->members[who]->node->disk.state, path);
+		assert_true(doc || i > 0);
+		if (!doc)
+			return;
+		blob_unref(doc->now);
+		blob_unref(doc->safe);
+		doc->now = doc->safe = NULL;
+	}
 }
 
 void heal(struct world *w)

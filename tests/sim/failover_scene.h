@@ -20,6 +20,7 @@ struct world *group_create(enum group_shape shape);
 
 /* Returns the record that the coordinator has. Its version is 0 if there is none. */
 struct group_record current_record(struct world *w);
+void set_record(struct world *w, const struct group_record *record);
 /* Returns the id of the replica's entry in the record, or 0. */
 int64_t id_of(struct world *w, enum who who);
 bool is_member(struct world *w, enum who who);
@@ -31,6 +32,8 @@ void await_set(struct world *w, uint32_t n);
 /* Cuts the replica off from all other servers, but not from the client. */
 void isolate(struct world *w, enum who who);
 void heal(struct world *w);
+/* Deletes a metadata file and its .bak. */
+void lose_file(struct world *w, enum who who, const char *name);
 /* Sends to the serving master until one send is acknowledged. Returns the elapsed time. */
 uint64_t ms_until_acknowledged(struct world *w);
 /* Requests the lock of one queue. Returns true if the client gets it. */

@@ -438,12 +438,9 @@ static void handover_pauses_sends_briefly(void **state)
 static void want(struct world *w, enum who successor)
 {
 	struct group_record record = current_record(w);
-	struct buf text = BUF_INIT;
 	record.wanted = id_of(w, successor);
 	record.version++;
-	group_record_encode(&record, &text);
-	coord_memory_set(w->cluster.coordinator, "b0", buf_slice(&text));
-	buf_free(&text);
+	set_record(w, &record);
 }
 
 static void wanted_replica_takes_over_unless_it_is_down(void **state)

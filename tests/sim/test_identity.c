@@ -155,14 +155,6 @@ static bool serves(struct world *w, int64_t n)
 	       send_one(w, master, "") == RES_SUCCESS;
 }
 
-static void set_record(struct world *w, const struct group_record *record)
-{
-	struct buf text = BUF_INIT;
-	group_record_encode(record, &text);
-	coord_memory_set(w->cluster.coordinator, "b0", buf_slice(&text));
-	buf_free(&text);
-}
-
 /* The brokers that start next find NameServers that have this record, or none. */
 static void replace_namesrvs(struct world *w, const struct group_record *record)
 {

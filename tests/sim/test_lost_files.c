@@ -3,21 +3,6 @@
 #include "sim/failover_scene.h"
 #include <stdio.h>
 
-static void lose_file(struct world *w, enum who who, const char *name)
-{
-	for (int i = 0; i < 2; i++) {
-		char path[80];
-		snprintf(path, sizeof(path), "%s%s", name, i == 0 ? "" : ".bak");
-		struct disk_document *doc = document_find(w->members[who]->node->disk.state, path);
-		assert_true(doc || i > 0);
-		if (!doc)
-			return;
-		blob_unref(doc->now);
-		blob_unref(doc->safe);
-		doc->now = doc->safe = NULL;
-	}
-}
-
 static void slave_without_epochs_copies_the_log_again(void **state)
 {
 	struct world *w = group_create(STRICT_PAIR);
@@ -479,13 +464,10 @@ static void provisional_master_reports_no_missing_offset(void **state)
 static void move_entry_to_c(struct world *w, int64_t id)
 {
 	struct group_record record = current_record(w);
-	struct buf text = BUF_INIT;
 	snprintf(record.replicas[group_record_replica(&record, id) - record.replicas].address,
 		 GROUP_RECORD_ADDRESS_BYTES, "%s", w->members[C]->address);
 	record.version++;
-	group_record_encode(&record, &text);
-	coord_memory_set(w->cluster.coordinator, "b0", buf_slice(&text));
-	buf_free(&text);
+	set_record(w, &record);
 }
 
 /* A copy of the master's store, which could not reach the master, has claimed the entry. */

@@ -20,15 +20,6 @@ static void replace_file(struct disk_document *doc, struct blob *content)
 	doc->safe = content ? blob_ref(content) : NULL;
 }
 
-static void lose_file(struct world *w, enum who who, const char *name)
-{
-	char backup[80];
-	snprintf(backup, sizeof(backup), "%s.bak", name);
-	replace_file(file_of(w, who, name), NULL);
-	if (file_of(w, who, backup))
-		replace_file(file_of(w, who, backup), NULL);
-}
-
 static void stop_polls(struct world *w, enum who who)
 {
 	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[who]->node);

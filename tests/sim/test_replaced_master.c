@@ -100,7 +100,6 @@ static void consumer_ahead_of_the_old_master_is_not_moved_back(void **state)
 static void winner_with_an_outdated_epoch_stands_again(void **state)
 {
 	struct world *w = group_create(STRICT_PAIR);
-	struct buf text = BUF_INIT;
 	(void)state;
 	send_many(w, A, 2);
 	struct group_record record = current_record(w);
@@ -108,9 +107,7 @@ static void winner_with_an_outdated_epoch_stands_again(void **state)
 	record.term++;
 	record.epoch--;
 	record.master = id_of(w, B);
-	group_record_encode(&record, &text);
-	coord_memory_set(w->cluster.coordinator, "b0", buf_slice(&text));
-	buf_free(&text);
+	set_record(w, &record);
 	pass_ms(w, 3000);
 	(void)ms_until_acknowledged(w);
 	assert_true(current_record(w).term > record.term);

@@ -1,0 +1,120 @@
+/* A group whose coordinator loses its data, together with a second fault. */
+#include "disk.h"
+#include "sim/failover_scene.h"
+
+/* Starts A without any trace of its group, so that it leads under a provisional record. */
+static void start_as_provisional_master(struct world *w)
+{
+	lose_file(w, A, "config/mosaicRoster.json");
+	crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
+	coord_memory_wipe(w->cluster.coordinator);
+	start(w, NAMESRV);
+	start(w, A);
+	await_set(w, 1);
+	assert_int_equal(current_record(w).created_ms, 0);
+}
+
+/* B has stored the last message, but is cut off before it learns that the message is visible. */
+static void slave_does_not_truncate_for_an_unconfirmed_master(void **state)
+{
+	struct world *w = group_create(PAIR);
+	struct sim *s = &w->cluster.sim;
+	(void)state;
+	send_many(w, A, 2);
+	pass_ms(w, 7000);
+	member_back_up(w->members[A]);
+	uint64_t end = member_log(w->members[B])->end;
+	begin_asking(w, A, REQ_SEND_MESSAGE_V2, SEND_FIELDS(""), "last");
+	while (member_log(w->members[B])->end == end)
+		sim_run_until(s, s->now_ns + 1000);
+	simnet_block(s->net, w->members[A]->node, w->members[B]->node);
+	assert_int_equal(await_answer(w), RES_SUCCESS);
+	isolate(w, B);
+	crash(w, A, MOSAIC_CRASH_POWER);
+	member_restore_backup(w->members[A]);
+	start_as_provisional_master(w);
+	heal(w);
+	part(w, B, NAMESRV);
+	pass_ms(w, 10000);
+	heal(w);
+	await_set(w, 2);
+	assert_int_equal(count_messages(w, serving_master(w)), 3);
+	world_destroy(w);
+}
+
+/* A consumer that read the deleted messages would skip as many messages of the new topic. */
+static void provisional_master_serves_no_deleted_message(void **state)
+{
+	struct world *w = group_create(PAIR);
+	(void)state;
+	send_many(w, A, 3);
+	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
+	pass_ms(w, 7000);
+	member_back_up(w->members[A]);
+	assert_int_equal(ask(w, A, REQ_DELETE_TOPIC_IN_BROKER, FIELDS("topic", TOPIC), ""),
+			 RES_SUCCESS);
+	make_topic(w, A);
+	send_many(w, A, 1);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	member_restore_backup(w->members[A]);
+	start_as_provisional_master(w);
+	assert_int_equal(pull_at(w, A, "0"), RES_SERVICE_NOT_AVAILABLE);
+	start(w, B);
+	await_set(w, 2);
+	assert_int_equal(pull_at(w, serving_master(w), "0"), RES_SUCCESS);
+	assert_int_equal(count_messages(w, serving_master(w)), 1);
+	world_destroy(w);
+}
+
+/* No swap of the master would succeed, because a swap compares bytes. */
+static void other_record_with_the_same_version_is_replaced(void **state)
+{
+	struct world *w = group_create(TRIO);
+	struct group_record other = current_record(w);
+	(void)state;
+	other.timeout_ms++;
+	set_record(w, &other);
+	pass_ms(w, 3000);
+	assert_int_equal(current_record(w).timeout_ms, other.timeout_ms - 1);
+	crash(w, C, MOSAIC_CRASH_PROCESS);
+	await_set(w, 2);
+	send_many(w, A, 1);
+	world_destroy(w);
+}
+
+/* A request is sent again if its connection breaks. By then, the record in it may be outdated. */
+static void completed_write_back_is_not_sent_again(void **state)
+{
+	struct world *w = group_create_stopped(PAIR);
+	struct member *slow = cluster_add_namesrv(&w->cluster);
+	(void)state;
+	member_start_in(slow, 0);
+	start(w, NAMESRV);
+	start(w, A);
+	start(w, B);
+	await_set(w, 2);
+	pass_ms(w, 2000);
+	sim_node_pause(slow->node, 60 * SECOND_NS);
+	coord_memory_wipe(w->cluster.coordinator);
+	assert_true(await_log(w, "group_record_restored"));
+	pass_ms(w, 600);
+	assert_int_not_equal(current_record(w).version, 0);
+	coord_memory_wipe(w->cluster.coordinator);
+	member_kill(slow, MOSAIC_CRASH_PROCESS);
+	member_start_in(slow, 0);
+	pass_ms(w, 1000);
+	assert_int_equal(current_record(w).version, 0);
+	await_set(w, 2);
+	world_destroy(w);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(slave_does_not_truncate_for_an_unconfirmed_master),
+		cmocka_unit_test(provisional_master_serves_no_deleted_message),
+		cmocka_unit_test(other_record_with_the_same_version_is_replaced),
+		cmocka_unit_test(completed_write_back_is_not_sent_again),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
