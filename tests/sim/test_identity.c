@@ -520,6 +520,15 @@ static bool ids_are_edited_during_the_upgrade(struct world *w)
 	return serves(w, 3);
 }
 
+static bool id_is_edited_after_the_roster_was_lost(struct world *w)
+{
+	stop(form_pair(w), A);
+	lose_file(w, A, "config/mosaicRoster.json");
+	edit_id(A, id_of(w, A)); /* any other id would make the broker reopen */
+	start(w, A);
+	return serves(w, 3) && is_member(w, A);
+}
+
 static bool removed_replica_is_forgotten(struct world *w)
 {
 	char id[24];
@@ -794,6 +803,7 @@ static const struct scene {
 	SCENE(copy_with_another_id_becomes_a_new_replica, PAIR, 0, 0),
 	SCENE(ids_are_edited, PAIR, 0, F12_FOLLOWS_CONFIGURED_ID),
 	SCENE(ids_are_edited_during_the_upgrade, PAIR, 0, 0),
+	SCENE(id_is_edited_after_the_roster_was_lost, STRICT_PAIR, 0, 0),
 	SCENE(removed_replica_is_forgotten, TRIO, 0, 0),
 	SCENE(backup_elects_itself, STRICT_PAIR, 0, F13_RANKS_BY_EPOCH),
 	SCENE(backup_has_a_record_of_its_own, PAIR, 0, F13_WRITES_BACK_ALONE),

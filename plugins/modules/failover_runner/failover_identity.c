@@ -25,6 +25,10 @@ static uint64_t first_store_id(const struct broker_service *n)
 	uint64_t base = id - (uint64_t)n->config.settings.self.broker_id;
 	if (base == 0) /* its file is lost */
 		return identity_draw_id(failover_host(n));
+	/* Only a saved record proves that this store had an entry. A running replica also keeps its
+	 * id because the replication plugin already uses it. */
+	if (n->config.session.has_opened)
+		return id;
 	for (uint32_t i = 0; i < record->n_replicas && !group_record_store(record, id); i++)
 		if (record->replicas[i].store - base < LARGEST_CONFIGURED_ID &&
 		    strcmp(record->replicas[i].address, n->address) == 0)
