@@ -1,5 +1,6 @@
 /* A group whose coordinator loses its data, together with a second fault. */
 #include "disk.h"
+#include "failover_runner/failover_priv.h"
 #include "sim/failover_scene.h"
 
 /* Starts A without any trace of its group, so that it leads under a provisional record. */
@@ -12,6 +13,16 @@ static void start_as_provisional_master(struct world *w)
 	start(w, A);
 	await_set(w, 1);
 	assert_int_equal(current_record(w).created_ms, 0);
+}
+
+static void set_polling(struct world *w, enum who who, bool is_on)
+{
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[who]->node);
+	struct broker_service *n = &w->members[who]->broker->service;
+	failover_host(n)->timer_stop(failover_host(n), &failover_of(n)->step);
+	failover_of(n)->is_running = is_on;
+	failover_wake(n);
+	sim_leave(&w->cluster.sim, was);
 }
 
 /* B has stored the last message, but is cut off before it learns that the message is visible. */
@@ -33,10 +44,10 @@ static void slave_does_not_truncate_for_an_unconfirmed_master(void **state)
 	crash(w, A, MOSAIC_CRASH_POWER);
 	member_restore_backup(w->members[A]);
 	start_as_provisional_master(w);
+	set_polling(w, B, false); /* so the replication plugin reaches A first */
 	heal(w);
-	part(w, B, NAMESRV);
 	pass_ms(w, 10000);
-	heal(w);
+	set_polling(w, B, true);
 	await_set(w, 2);
 	assert_int_equal(count_messages(w, serving_master(w)), 3);
 	world_destroy(w);
