@@ -98,10 +98,10 @@ static bool may_skip(const struct history *h, enum reader reader, const struct s
 				offset < h->reset.offset;
 	bool is_revived = e->has_forced_promotion && h->deletions[m->queue].is_recreated &&
 			  was_deleted(h, m, LOSS_NONE);
-	return exemptions_use(x, EXEMPT_SKIP_DELETED, is_revived) ||
-	       exemptions_use(x, EXEMPT_SKIP_RESET_AFTER_LOSS,
+	return exemptions_use(x, EXEMPT_SKIP_RESET_AFTER_LOSS,
 			      e->loss == LOSS_ANY && is_reset_forward) ||
-	       exemptions_use(x, EXEMPT_SKIP_STALE_SLAVE, r->has_read_deleted && e->n_faults > 0);
+	       exemptions_use(x, EXEMPT_SKIP_STALE_SLAVE, r->has_read_deleted && e->n_faults > 0) ||
+	       exemptions_use(x, EXEMPT_SKIP_DELETED, is_revived);
 }
 
 static bool may_lose_reset(const struct history *h, struct exemptions *x)
