@@ -174,7 +174,8 @@ static void log_lone_master(struct broker_service *n)
 			 "text=\"this broker is the first replica of a new group with automatic "
 			 "failover, and rejects sends and pulls until a second replica has "
 			 "started. Start another broker with the same broker name and a 'failover' "
-			 "section in its configuration\"");
+			 "section in its configuration. If the group has run before, start its "
+			 "surviving stores before any empty one\"");
 }
 
 /* After a pause of the process, the fence holds requests until the record was read again. */

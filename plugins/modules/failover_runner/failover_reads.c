@@ -44,35 +44,53 @@ static void redirect_to_master(const struct request *req, int64_t offset)
 	reply_end_copy(&r, slice(NULL, 0));
 }
 
+static bool is_pull(int32_t code)
+{
+	return code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE;
+}
+
+static bool consumes_queue(int32_t code)
+{
+	return is_pull(code) || code == REQ_POP_MESSAGE || code == REQ_NOTIFICATION;
+}
+
+/* Returns true if the response has messages, or an offset to which a consumer may seek. */
+static bool reads_queue(int32_t code)
+{
+	return consumes_queue(code) || code == REQ_POP_LITE_MESSAGE || code == REQ_PEEK_MESSAGE ||
+	       code == REQ_GET_MIN_OFFSET || code == REQ_GET_MAX_OFFSET ||
+	       code == REQ_SEARCH_OFFSET_BY_TIMESTAMP;
+}
+
 /* The master of a provisional record may be an old backup of a group that still exists. */
 static bool master_refuses_read(struct broker_service *n, const struct request *req)
 {
 	if (!election_is_provisional(failover_record(n)))
-		return failover_history_refuses(n, req);
+		return consumes_queue(req->header.code) && failover_history_refuses(n, req);
+	if (!reads_queue(req->header.code))
+		return false;
 	reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
 		     "service not available now: this master's store may be outdated, so it serves "
-		     "consumers only after a second replica of its group has started");
+		     "consumers only after a second replica with 'failover' has started");
 	return true;
 }
 
 bool failover_refuses_read(struct broker_service *n, const struct request *req)
 {
 	int32_t code = req->header.code;
-	bool is_pull = code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE;
-	bool is_pop = code == REQ_POP_MESSAGE || code == REQ_NOTIFICATION;
 	int64_t offset = 0;
 	if (n->replication.part == PART_LEADS)
-		return (is_pull || is_pop) && master_refuses_read(n, req);
+		return master_refuses_read(n, req);
 	if (code == REQ_UPDATE_CONSUMER_OFFSET) {
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: with automatic failover, only the master "
 			     "stores consumer offsets; commit the offset to the master");
 		return true;
 	}
-	if ((!is_pull && code != REQ_QUERY_CONSUMER_OFFSET) || is_up_to_date(n))
+	if ((!is_pull(code) && code != REQ_QUERY_CONSUMER_OFFSET) || is_up_to_date(n))
 		return false;
 	/* Without a master, a redirected client would return at once. An error makes it pause. */
-	if (is_pull && !n->broker->config.self.is_master_gone &&
+	if (is_pull(code) && !n->broker->config.self.is_master_gone &&
 	    header_i64(&req->header, "queueOffset", &offset) == 0)
 		redirect_to_master(req, offset);
 	else
