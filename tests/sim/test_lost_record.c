@@ -1,16 +1,17 @@
-/* A group whose coordinator loses its data, together with a second fault. */
+/* A group whose coordinator loses its data or is down, together with a second fault. */
 #include "disk.h"
 #include "failover_runner/failover_priv.h"
 #include "sim/failover_scene.h"
 
-/* Starts A without any trace of its group, so that it leads under a provisional record. */
-static void start_as_provisional_master(struct world *w)
+#define ROSTER "config/mosaicRoster.json"
+
+/* Erases the coordinator's data, and starts a replica that has no saved record. */
+static void start_as_provisional_master(struct world *w, enum who who)
 {
-	lose_file(w, A, "config/mosaicRoster.json");
 	crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
 	coord_memory_wipe(w->cluster.coordinator);
 	start(w, NAMESRV);
-	start(w, A);
+	start(w, who);
 	await_set(w, 1);
 	assert_int_equal(current_record(w).created_ms, 0);
 }
@@ -43,7 +44,8 @@ static void slave_does_not_truncate_for_an_unconfirmed_master(void **state)
 	isolate(w, B);
 	crash(w, A, MOSAIC_CRASH_POWER);
 	member_restore_backup(w->members[A]);
-	start_as_provisional_master(w);
+	lose_file(w, A, ROSTER);
+	start_as_provisional_master(w, A);
 	set_polling(w, B, false); /* so the replication plugin reaches A first */
 	heal(w);
 	pass_ms(w, 10000);
@@ -68,8 +70,15 @@ static void provisional_master_serves_no_deleted_message(void **state)
 	send_many(w, A, 1);
 	crash(w, B, MOSAIC_CRASH_PROCESS);
 	member_restore_backup(w->members[A]);
-	start_as_provisional_master(w);
+	lose_file(w, A, ROSTER);
+	start_as_provisional_master(w, A);
 	assert_int_equal(pull_at(w, A, "0"), RES_SERVICE_NOT_AVAILABLE);
+	const int32_t codes[] = { REQ_POP_MESSAGE,    REQ_PEEK_MESSAGE,   REQ_POP_LITE_MESSAGE,
+				  REQ_GET_MIN_OFFSET, REQ_GET_MAX_OFFSET, REQ_NOTIFICATION,
+				  REQ_SEARCH_OFFSET_BY_TIMESTAMP };
+	for (size_t i = 0; i < ARRAY_LEN(codes); i++)
+		assert_int_equal(ask(w, A, codes[i], FIELDS("topic", TOPIC, "queueId", "0"), ""),
+				 RES_SERVICE_NOT_AVAILABLE);
 	start(w, B);
 	await_set(w, 2);
 	assert_int_equal(pull_at(w, serving_master(w), "0"), RES_SUCCESS);
@@ -119,6 +128,43 @@ static void completed_write_back_is_not_sent_again(void **state)
 	world_destroy(w);
 }
 
+static void empty_provisional_master_gives_way(void **state)
+{
+	struct world *w = group_create(PAIR);
+	(void)state;
+	send_many(w, A, 3);
+	stop(w, A);
+	await_set(w, 1);
+	stop(w, B);
+	lose_disk(w, A);
+	start_as_provisional_master(w, A);
+	stop(w, A);
+	lose_file(w, B, ROSTER);
+	start_as_provisional_master(w, B);
+	start(w, A);
+	await_set(w, 2);
+	assert_int_equal(count_messages(w, serving_master(w)), 3);
+	world_destroy(w);
+}
+
+static void slave_follows_a_master_that_has_turned_failover_off(void **state)
+{
+	struct world *w = group_create(PAIR);
+	(void)state;
+	send_many(w, A, 2);
+	w->cluster.coordinator->faults.is_down = true;
+	stop(w, A);
+	w->members[A]->has_failover = false;
+	start(w, A);
+	pass_ms(w, 8000);
+	send_many(w, A, 1);
+	w->cluster.coordinator->faults.is_down = false;
+	pass_ms(w, 10000);
+	assert_int_equal(count_messages(w, A), 3);
+	assert_int_equal(count_messages(w, B), 3);
+	world_destroy(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -126,6 +172,8 @@ int main(void)
 		cmocka_unit_test(provisional_master_serves_no_deleted_message),
 		cmocka_unit_test(other_record_with_the_same_version_is_replaced),
 		cmocka_unit_test(completed_write_back_is_not_sent_again),
+		cmocka_unit_test(empty_provisional_master_gives_way),
+		cmocka_unit_test(slave_follows_a_master_that_has_turned_failover_off),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

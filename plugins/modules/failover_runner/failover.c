@@ -74,10 +74,23 @@ static void come_under_record(struct broker_service *n)
 	failover_adopt_ids(n);
 }
 
+/* The versions of two replicas' provisional records are unrelated. A replica without messages gives
+ * way, because as the master it would shut out the other one's messages. */
+static bool gives_way_to(const struct broker_service *n, const struct group_record *other)
+{
+	const struct group_record *own = failover_record(n);
+	uint64_t store = replication_store_number(n);
+	return election_is_provisional(own) && membership_entry(own, store) &&
+	       election_is_provisional(other) && !membership_entry(other, store) &&
+	       failover_has_no_messages(n);
+}
+
 static void record_received(struct record_client *c, const struct group_record *record,
 			    struct mosaic_slice text)
 {
 	struct failover *f = CONTAINER_OF(c, struct failover, client);
+	if (gives_way_to(f->service, record))
+		f->memory.record.version = 0;
 	if (!failover_memory_take(&f->memory, record, text))
 		return;
 	f->is_seed = false;

@@ -32,6 +32,11 @@ bool failover_has_won(const struct broker_service *n)
 	       record->term > n->config.session.led_term;
 }
 
+bool failover_has_no_messages(const struct broker_service *n)
+{
+	return log_revealed(n->log) == 0 || replica_has_only_changes(&n->replication.replica);
+}
+
 bool failover_is_log_due(const struct broker_service *n, uint64_t *logged_ns)
 {
 	if (*logged_ns != 0 && failover_now(n) - *logged_ns < FAILOVER_LOG_AGAIN_NS)

@@ -59,6 +59,8 @@ bool failover_may_swap(const struct broker_service *n);
 void failover_swap(struct broker_service *n, struct group_record *next);
 /* Returns true if the coordinator has lacked the record for longer than a read may be outdated. */
 bool failover_misses_record(const struct broker_service *n);
+/* Returns true if the log has no message that consumers could have seen. */
+bool failover_has_no_messages(const struct broker_service *n);
 /* Returns this replica's entry for a record. */
 struct group_replica failover_own_entry(const struct broker_service *n, int64_t id);
 /* Draws a term and an epoch above all that this replica knows. */
