@@ -37,9 +37,9 @@ static const struct mosaic_option options[] = {
 
 struct copy_request {
 	uint64_t magic, replica, incarnation;
-	uint64_t role_epoch, accepts_slave; /* from the slave's role */
-	uint64_t end;                       /* acknowledges the log up to this offset */
-	struct mosaic_epoch last_epoch;     /* number 0: the slave's log has no epoch */
+	uint64_t role_epoch, max_epoch, accepts_slave; /* from the slave's role */
+	uint64_t end;                   /* acknowledges the log up to this offset */
+	struct mosaic_epoch last_epoch; /* number 0: the slave's log has no epoch */
 	char group[128];
 };
 
@@ -358,6 +358,7 @@ static struct copy_reply judge(const struct mosaic_replication *r,
 				    .end = log.end, .visible = r->visible };
 	bool is_master = r->role.role == MOSAIC_ROLE_MASTER;
 	if (strncmp(request->group, r->port->group, sizeof(request->group) - 1) != 0 ||
+	    (request->max_epoch != 0 && r->role.epoch > request->max_epoch) ||
 	    (is_master ? request->role_epoch > r->role.epoch : !request->accepts_slave)) {
 		reply.verdict = REFUSED;
 	} else if (request->end == 0 && last->number == 0) {
@@ -553,6 +554,7 @@ static void store_reply(struct copy_link *l)
 					.replica = r->port->replica,
 					.incarnation = r->port->incarnation,
 					.role_epoch = r->role.epoch,
+					.max_epoch = r->role.max_epoch,
 					.accepts_slave = r->role.flags & MOSAIC_ROLE_FROM_SLAVE,
 					.end = log.end,
 					.last_epoch = last_epoch(&log) };
@@ -704,7 +706,8 @@ static int32_t change_role(struct mosaic_replication *r, const struct mosaic_rep
 	r->n_slaves = 0;
 	r->role = (struct mosaic_replication_role){ .role = role->role,
 						    .flags = role->flags,
-						    .epoch = role->epoch };
+						    .epoch = role->epoch,
+						    .max_epoch = role->max_epoch };
 	snprintf(r->address, sizeof(r->address), "%s", role->master ? role->master : "");
 	r->master = (struct mosaic_replica){ .level_ns = now(r) };
 	snprintf(r->master.address, sizeof(r->master.address), "%.63s", r->address);
