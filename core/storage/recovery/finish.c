@@ -182,6 +182,18 @@ static void move_resume(struct recovery *r)
 		f->n_units += (uint64_t)q->max_offset;
 }
 
+static void save_checkpoint(struct recovery *r, const char *failure)
+{
+	checkpoint_file_write(r->checkpoint, r->parts.clock, r->content);
+	r->step = cut_log;
+	r->doc = (struct mosaic_doc){ .req = *recovery_wait(r),
+				      .name = "checkpoint",
+				      .content = r->content,
+				      .len = sizeof(r->content) };
+	int rc = r->ops->doc_save(r->log->store, &r->doc);
+	recovery_waits(r, rc, failure);
+}
+
 /* The owner has the log cut. The checkpoint knows the bytes that go, and would take what is
  * appended there for durable: it forgets them first. */
 static void forget_end(struct recovery *r)
@@ -191,20 +203,23 @@ static void forget_end(struct recovery *r)
 	f->physic_ms = f->physic_ms < r->scan.newest_ms ? f->physic_ms : r->scan.newest_ms;
 	f->logics_ms = f->logics_ms < r->scan.newest_ms ? f->logics_ms : r->scan.newest_ms;
 	move_resume(r);
-	checkpoint_file_write(f, r->parts.clock, r->content);
-	r->step = cut_log;
-	r->doc = (struct mosaic_doc){ .req = *recovery_wait(r),
-				      .name = "checkpoint",
-				      .content = r->content,
-				      .len = sizeof(r->content) };
-	int rc = r->ops->doc_save(r->log->store, &r->doc);
-	recovery_waits(r, rc, "cannot save the checkpoint before truncating the commit log");
+	save_checkpoint(r, "cannot save the checkpoint before truncating the commit log");
+}
+
+/* The checkpoint's count lacks the entries of a restored topic, so they could hide the loss of as
+ * many others. A count that is too high only costs a full scan after a crash. */
+static void count_restored_units(struct recovery *r)
+{
+	r->checkpoint->n_units += r->outcome->units_made;
+	save_checkpoint(r, "cannot save the checkpoint after rebuilding consume queues");
 }
 
 void finish_log(struct recovery *r)
 {
 	if (r->start.is_cut)
 		forget_end(r);
+	else if (r->req->must_rebuild && r->checkpoint->resume != UINT64_MAX)
+		count_restored_units(r);
 	else
 		recovery_next(r, cut_log);
 }

@@ -511,6 +511,7 @@ struct fixture {
 	bool has_light_queues;
 	bool is_cut; /* the next time that it opens */
 	uint64_t cut_to;
+	bool must_rebuild;
 	const struct mosaic_replication_ops *repl_ops; /* NULL: none */
 	struct mosaic_replication *repl;
 	bool repl_holds; /* VISIBLE moves by log_watermark() alone */
@@ -621,6 +622,7 @@ static UNUSED int fixture_open(struct fixture *f)
 	f->open = (struct log_open_req){ .req = { .done = fixture_opened, .data = f },
 					 .is_cut = f->is_cut,
 					 .cut_to = f->cut_to,
+					 .must_rebuild = f->must_rebuild,
 					 .is_copy = f->is_copy };
 	assert_int_equal(log_open(f->log, &f->open), MOSAIC_PENDING);
 	fake_host_run(&f->h);

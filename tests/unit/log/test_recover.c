@@ -904,6 +904,24 @@ static void lost_queue_is_rebuilt_after_a_truncation_and_a_crash(void **state)
 	world_destroy(w);
 }
 
+static void restored_topic_does_not_hide_a_lost_queue(void **state)
+{
+	(void)state;
+	struct world *w = world_with_a_quiet_topic();
+	log_drop_topic(w->f.log, slice_str("B"));
+	send(w, "A", 0);
+	fixture_stop(&w->f, CLEAN);
+	w->f.must_rebuild = true;
+	assert_int_equal(fixture_open(&w->f), 0);
+	w->f.must_rebuild = false;
+	fixture_stop(&w->f, CRASH);
+	fixture_disk_queue(&w->f, "Q", 0)->is_dropped = true;
+	assert_int_equal(fixture_open(&w->f), 0);
+	check(w);
+	assert_int_equal(w->n, 202);
+	world_destroy(w);
+}
+
 /* Records were synced, units were not: those of a quiet queue may be missing far behind. */
 static void the_older_of_both_times_says_where_a_scan_begins(void **state)
 {
@@ -1258,6 +1276,7 @@ int main(void)
 		cmocka_unit_test(lost_queue_is_rebuilt_after_a_crash_without_hint),
 		cmocka_unit_test(lost_queue_is_rebuilt_if_the_log_lost_its_end_too),
 		cmocka_unit_test(lost_queue_is_rebuilt_after_a_truncation_and_a_crash),
+		cmocka_unit_test(restored_topic_does_not_hide_a_lost_queue),
 		cmocka_unit_test(queues_whose_log_is_elsewhere_stay_and_nothing_starts),
 		cmocka_unit_test(a_log_whose_last_files_are_elsewhere_is_not_cut),
 		cmocka_unit_test(queues_without_a_log_are_dropped),
