@@ -147,6 +147,38 @@ static void empty_provisional_master_gives_way(void **state)
 	world_destroy(w);
 }
 
+/* Each start as a provisional master raises A's epoch, of which the others do not learn. */
+static void provisional_epochs_above_the_records_are_discarded(void **state)
+{
+	struct world *w = group_create(TRIO);
+	(void)state;
+	send_many(w, A, 3);
+	stop(w, A);
+	await_set(w, 2);
+	stop(w, B);
+	stop(w, C);
+	struct group_record record = current_record(w);
+	lose_file(w, A, ROSTER);
+	start_as_provisional_master(w, A);
+	for (int i = 0; i < 10; i++) {
+		stop(w, A);
+		lose_file(w, A, "epochFileCheckpoint");
+		start(w, A);
+		await_set(w, 1);
+	}
+	uint32_t provisional_epoch = current_record(w).epoch;
+	stop(w, A);
+	set_record(w, &record);
+	start(w, B);
+	start(w, C);
+	await_set(w, 2);
+	assert_true(current_record(w).epoch < provisional_epoch);
+	start(w, A);
+	await_set(w, 3);
+	assert_int_equal(count_messages(w, A), 3);
+	world_destroy(w);
+}
+
 static void slave_follows_a_master_that_has_turned_failover_off(void **state)
 {
 	struct world *w = group_create(PAIR);
@@ -173,6 +205,7 @@ int main(void)
 		cmocka_unit_test(other_record_with_the_same_version_is_replaced),
 		cmocka_unit_test(completed_write_back_is_not_sent_again),
 		cmocka_unit_test(empty_provisional_master_gives_way),
+		cmocka_unit_test(provisional_epochs_above_the_records_are_discarded),
 		cmocka_unit_test(slave_follows_a_master_that_has_turned_failover_off),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -54,8 +54,10 @@ static bool has_lost_epochs(const struct broker_service *n)
 	const struct epochs *epochs = &n->replication.replica.file.epochs;
 	const struct group_record *record = failover_record(n);
 	/* An epoch above the record's may be that of a later master, if the record is outdated. */
+	int64_t log_term = n->replication.roster.log_term;
+	bool may_be_outdated = log_term == 0 || log_term > record->term;
 	for (uint32_t i = 0; i < epochs->n; i++)
-		if (epochs->list[i].number > record->epoch ||
+		if ((may_be_outdated && epochs->list[i].number > record->epoch) ||
 		    !lineage_is_foreign(record, epochs->list[i].number))
 			return false;
 	return true;
