@@ -49,19 +49,26 @@ static uint64_t draw_length(struct sim *s)
 				: draw_duration(s, 2 * SECOND_NS);
 }
 
-/* Returns true if the master has proposed a change of the record whose outcome is still open. */
-static bool is_set_changing(struct cluster *c)
+static bool has_open_swap(const struct member *m)
 {
-	const struct member *master = group_find_master(c);
-	if (!master)
-		return true;
-	const struct failover *f = master->broker->service.replication.failover;
+	if (!m->broker || m->broker->is_between)
+		return false;
+	const struct failover *f = m->broker->service.replication.failover;
 	return f->client.swap_ns != 0 &&
 	       !record_stamp_is_later(record_stamp_of(&f->memory.record), f->client.swap_base);
 }
 
+/* The master may be removing a slave, or a slave may be replacing the master. */
+static bool is_set_changing(struct cluster *c)
+{
+	for (uint32_t i = 0; i < c->config.n_brokers; i++)
+		if (has_open_swap(&c->brokers[i]))
+			return true;
+	return !group_find_master(c);
+}
+
 /* A set of two survives the loss of data at one replica. A pair that goes on alone has a set of
- * two only before its first fault, and only if the master is not removing the slave. */
+ * two only before its first fault, and only if neither replica is removing the other. */
 static bool survives_data_loss(const struct storm *st, const struct member *m)
 {
 	if (st->run.cluster->config.goes_on)
