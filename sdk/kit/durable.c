@@ -88,6 +88,11 @@ uint32_t durable_find(const void *bytes, size_t len)
 	return found;
 }
 
+bool durable_is_expected(uint32_t found)
+{
+	return (wanted & found) != 0;
+}
+
 void durable_synced(uint32_t found)
 {
 	n_folder_syncs += (found & FOLDER) != 0;

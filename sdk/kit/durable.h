@@ -24,6 +24,7 @@ void durable_check_document(void);
 /* For faults.c, on any thread. Which marks are there, as bits; then, that their sync has ended. */
 uint32_t durable_find(const void *bytes, size_t len);
 uint32_t durable_find_in_file(int fd);
+bool durable_is_expected(uint32_t marks);
 void durable_synced(uint32_t marks);
 
 #endif

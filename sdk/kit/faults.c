@@ -63,7 +63,8 @@ static ssize_t write_to(int fd, const struct iovec *iov, int n, off_t at, int fl
 /* marks: found before it begins; what is written meanwhile need not be covered. */
 static int sync_by(long call, uint32_t marks, long what, size_t len, int flags)
 {
-	if (fails(FAULT_SYNC) || syscall(call, what, len, flags) != 0)
+	if (fails(FAULT_SYNC) || (durable_is_expected(marks) && fails(FAULT_MARKED_SYNC)) ||
+	    syscall(call, what, len, flags) != 0)
 		return -1;
 	trial_step(); /* a slow disk is not a hang */
 	durable_synced(marks);

@@ -10,8 +10,9 @@
 enum fault {
 	FAULT_WRITE,
 	FAULT_SYNC,
-	FAULT_SEND,   /* to a socket; only counted */
-	FAULT_MALLOC, /* only counted, and not under a sanitizer */
+	FAULT_MARKED_SYNC, /* a sync that covers bytes given to durable_expect() */
+	FAULT_SEND,        /* to a socket; only counted */
+	FAULT_MALLOC,      /* only counted, and not under a sanitizer */
 	FAULTS
 };
 

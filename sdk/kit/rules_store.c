@@ -61,8 +61,8 @@ static bool survives_power(const struct trial *t)
 }
 
 /* Its first and its last bytes are looked for in what is synced. */
-static void append_marked(struct store *s, const struct trial *t, struct mosaic_stream *stream,
-			  uint64_t len, uint8_t salt)
+static void mark_next_append(struct store *s, const struct trial *t, struct mosaic_stream *stream,
+			     uint64_t len, uint8_t salt)
 {
 	uint8_t first[DURABLE_MARK], last[DURABLE_MARK];
 	uint64_t at = store_end(s, stream);
@@ -74,6 +74,12 @@ static void append_marked(struct store *s, const struct trial *t, struct mosaic_
 		durable_expect(first);
 		durable_expect(last);
 	}
+}
+
+static void append_marked(struct store *s, const struct trial *t, struct mosaic_stream *stream,
+			  uint64_t len, uint8_t salt)
+{
+	mark_next_append(s, t, stream, len, salt);
 	store_append(s, stream, len, salt);
 }
 
@@ -182,6 +188,8 @@ static bool fail_once(const struct trial *t, enum fault what)
 	if (store_sync(&s, s.log, 5000) != 0)
 		trial_broken("a sync failed although no system call failed; the sync was expected "
 			     "to succeed");
+	if (what == FAULT_MARKED_SYNC)
+		mark_next_append(&s, t, s.log, 5000, 1);
 	faults_set_all(what, 1);
 	uint64_t before = faults_seen(what);
 	bool is_synced = store_try_append(&s, s.log, 5000, 1) == 0 &&
@@ -189,7 +197,7 @@ static bool fail_once(const struct trial *t, enum fault what)
 	faults_set_all(what, 0);
 	if (is_synced) {
 		/* A write may have been one of zeros ahead; then the bytes are there. */
-		if (what == FAULT_SYNC && faults_seen(what) > before && !durable_is_unseen())
+		if (what != FAULT_WRITE && faults_seen(what) > before && !durable_is_unseen())
 			trial_broken("a sync succeeded although the system call returned EIO; the "
 				     "sync must fail with an error");
 		store_close(&s);
@@ -232,6 +240,9 @@ static void a_failure_is_final(const struct trial *t)
 		trial_skip("the plugin does not sync through the C library, so failures cannot be "
 			   "injected");
 	fail_once(t, FAULT_WRITE);
+	/* While every sync fails, an unrelated one, such as that of a preallocated segment, can
+	 * fail the store and hide that the result for the log's data is ignored. */
+	fail_once(t, FAULT_MARKED_SYNC);
 }
 
 /* ---- kill -9 ---- */

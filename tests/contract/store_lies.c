@@ -1,4 +1,5 @@
 /* Mutants of store-mmap: the same store with one lie, which LIE in the environment names. */
+#include <fcntl.h>
 #include <mosaic/store.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,6 +20,14 @@ static int lies(const char *name)
 	return lie && strcmp(lie, name) == 0;
 }
 
+static int sync_directory(void)
+{
+	int fd = open(".", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	int rc = fsync(fd);
+	close(fd);
+	return rc;
+}
+
 int __real_msync(void *at, size_t len, int flags);
 int __wrap_msync(void *at, size_t len, int flags);
 int __wrap_msync(void *at, size_t len, int flags)
@@ -26,6 +35,8 @@ int __wrap_msync(void *at, size_t len, int flags)
 	if (lies("no-sync"))
 		return 0;
 	int rc = __real_msync(at, lies("short-sync") ? 1 : len, flags);
+	if (lies("masked-sync")) /* reports the result of an unrelated sync */
+		return sync_directory();
 	return lies("deaf-sync") ? 0 : rc;
 }
 
