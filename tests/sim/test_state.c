@@ -246,14 +246,18 @@ static bool is_saved(const struct world *w, enum who who, const char *text)
 	return doc && doc->safe && memmem(doc->safe->bytes, doc->safe->len, text, strlen(text));
 }
 
-static bool returning_replica_saves_offsets_before_it_joins(struct world *w)
+/* Once the log has caught up, a poll also brings the offsets, but it races with the joining. */
+static bool returning_replica_saves_offsets_before_it_copies(struct world *w)
 {
+	const struct member *b = w->members[B];
 	stop(w, B);
 	await_set(w, 1);
 	assert_int_equal(commit(w, A, "12"), RES_SUCCESS);
-	start(w, B);
-	while (!is_member(w, B))
-		pass_ms(w, 1);
+	send_many(w, A, 1);
+	uint64_t end = member_log(w->members[A])->end;
+	member_start_in(w->members[B], 0);
+	while (b->state != MEMBER_UP || member_log(b)->end < end)
+		cluster_run(&w->cluster, MS_NS / 100);
 	return is_saved(w, B, "0:12");
 }
 
@@ -270,7 +274,7 @@ static bool new_disk_has_offsets_before_it_joins(struct world *w)
 static void a_snapshot_brings_the_offsets(void **state)
 {
 	(void)state;
-	check(PAIR, returning_replica_saves_offsets_before_it_joins, SNAPSHOT_LACKS_OFFSETS);
+	check(PAIR, returning_replica_saves_offsets_before_it_copies, SNAPSHOT_LACKS_OFFSETS);
 	check(PAIR, new_disk_has_offsets_before_it_joins, NO_MUTANT);
 }
 
