@@ -179,19 +179,84 @@ static void provisional_epochs_above_the_records_are_discarded(void **state)
 	world_destroy(w);
 }
 
-static void slave_follows_a_master_that_has_turned_failover_off(void **state)
+static void restart_without_failover(struct world *w, enum who who)
+{
+	stop(w, who);
+	w->members[who]->has_failover = false;
+	start(w, who);
+	pass_ms(w, 8000);
+}
+
+/* Without the coordinator, A cannot hand its role over when it stops. */
+static struct world *turn_failover_off_at_master_first(void)
+{
+	struct world *w = group_create(PAIR);
+	send_many(w, A, 2);
+	pass_ms(w, 2000);
+	w->cluster.coordinator->faults.is_down = true;
+	restart_without_failover(w, A);
+	return w;
+}
+
+static void master_without_failover_waits_for_an_electable_slave(void **state)
+{
+	struct world *w = turn_failover_off_at_master_first();
+	(void)state;
+	stop(w, B);
+	pass_ms(w, 8000);
+	assert_int_equal(send_one(w, A, ""), RES_SERVICE_NOT_AVAILABLE);
+	restart_without_failover(w, A);
+	assert_int_equal(send_one(w, A, ""), RES_SERVICE_NOT_AVAILABLE);
+	w->cluster.coordinator->faults.is_down = false;
+	start(w, B);
+	pass_ms(w, 15000);
+	send_many(w, B, 1);
+	assert_int_equal(count_messages(w, B), 3);
+	world_destroy(w);
+}
+
+static void wait_ends_when_the_slave_turns_failover_off(void **state)
+{
+	struct world *w = turn_failover_off_at_master_first();
+	(void)state;
+	assert_int_equal(send_one(w, A, ""), RES_SERVICE_NOT_AVAILABLE);
+	restart_without_failover(w, B);
+	send_many(w, A, 1);
+	stop(w, B);
+	restart_without_failover(w, A);
+	send_many(w, A, 1);
+	world_destroy(w);
+}
+
+static void wait_ends_when_the_slave_is_replaced(void **state)
+{
+	struct world *w = turn_failover_off_at_master_first();
+	(void)state;
+	assert_int_equal(id_of(w, B), 1);
+	stop(w, B);
+	w->members[C]->has_failover = false;
+	start(w, C);
+	pass_ms(w, 8000);
+	assert_int_equal(send_one(w, A, ""), RES_SERVICE_NOT_AVAILABLE);
+	assert_int_equal(ask(w, C, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=1"), RES_SUCCESS);
+	pass_ms(w, 8000);
+	send_many(w, A, 1);
+	world_destroy(w);
+}
+
+static void master_does_not_wait_for_a_slave_outside_the_set(void **state)
 {
 	struct world *w = group_create(PAIR);
 	(void)state;
 	send_many(w, A, 2);
-	w->cluster.coordinator->faults.is_down = true;
-	stop(w, A);
-	w->members[A]->has_failover = false;
-	start(w, A);
-	pass_ms(w, 8000);
+	pass_ms(w, 2000);
+	stop(w, B);
+	await_set(w, 1);
+	restart_without_failover(w, A);
 	send_many(w, A, 1);
-	w->cluster.coordinator->faults.is_down = false;
+	start(w, B);
 	pass_ms(w, 10000);
+	restart_without_failover(w, B);
 	assert_int_equal(count_messages(w, A), 3);
 	assert_int_equal(count_messages(w, B), 3);
 	world_destroy(w);
@@ -206,7 +271,10 @@ int main(void)
 		cmocka_unit_test(completed_write_back_is_not_sent_again),
 		cmocka_unit_test(empty_provisional_master_gives_way),
 		cmocka_unit_test(provisional_epochs_above_the_records_are_discarded),
-		cmocka_unit_test(slave_follows_a_master_that_has_turned_failover_off),
+		cmocka_unit_test(master_without_failover_waits_for_an_electable_slave),
+		cmocka_unit_test(wait_ends_when_the_slave_turns_failover_off),
+		cmocka_unit_test(wait_ends_when_the_slave_is_replaced),
+		cmocka_unit_test(master_does_not_wait_for_a_slave_outside_the_set),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

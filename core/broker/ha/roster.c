@@ -1,4 +1,6 @@
 #include "ha/roster.h"
+#include "base/err.h"
+#include "wire/group_record.h"
 #include <stdio.h>
 
 #define FORGET_NS (24 * 3600 * SECOND_NS)
@@ -18,6 +20,7 @@ static struct roster_member *place_for(struct roster *r, const char *address)
 	struct roster_member *m = r->n < ROSTER_MOST ? &r->members[r->n++] : oldest;
 	snprintf(m->address, sizeof(m->address), "%s", address);
 	m->id = -1;
+	m->is_electable = false;
 	return m;
 }
 
@@ -42,6 +45,13 @@ void roster_remove(struct roster *r, uint32_t index)
 {
 	r->members[index] = r->members[--r->n];
 	document_changed(r->document);
+}
+
+void roster_clear_electable(struct roster *r, struct roster_member *m)
+{
+	if (m->is_electable)
+		document_changed(r->document);
+	m->is_electable = false;
 }
 
 void roster_expire(struct roster *r)
@@ -138,6 +148,8 @@ void roster_follow(struct roster *r, int64_t log_term)
 {
 	r->is_provisional = false;
 	serve(r, true, log_term);
+	for (uint32_t i = 0; i < r->n; i++)
+		roster_clear_electable(r, &r->members[i]);
 	roster_set_may_lack(r, false);
 }
 
@@ -171,12 +183,39 @@ void roster_set_may_lack(struct roster *r, bool may_lack)
 
 /* ---- the document ---- */
 
+static void write_electable(const struct roster *r, struct json_writer *w)
+{
+	jw_key(w, "electable");
+	jw_object(w);
+	for (uint32_t i = 0; i < r->n; i++)
+		if (r->members[i].is_electable)
+			jw_put_bool(w, r->members[i].address, true);
+	jw_object_end(w);
+}
+
+/* Automatic failover has been turned off. A master keeps the in-sync set of its saved record. */
+static void drop_failover(struct roster *r, const json_t *failover)
+{
+	struct mosaic_error err = ERR_INIT;
+	struct group_record record;
+	document_changed(r->document);
+	if (r->was_slave ||
+	    group_record_decode(json_get_str(failover, "record"), &record, &err) != 0)
+		return;
+	for (uint32_t i = 0; i < record.n_in_sync; i++) {
+		const char *address = group_record_replica(&record, record.in_sync[i].id)->address;
+		if (roster_has(r, slice_str(address)))
+			place_for(r, address)->is_electable = true;
+	}
+}
+
 static void roster_save(void *table, struct buf *out)
 {
 	const struct roster *r = table;
 	struct json_writer w;
 	jw_init_pretty(&w, out);
 	jw_object(&w);
+	write_electable(r, &w);
 	jw_put_i64(&w, "epoch", r->epoch);
 	jw_put_i64(&w, "epochBefore", r->epoch_before);
 	if (r->save_more)
@@ -221,10 +260,13 @@ static int roster_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	r->handover = handover_read(root);
 	json_object_foreach (json_object_get(root, "members"), address, id)
 		roster_add(r, address, json_integer_value(id));
+	const json_t *electable = json_object_get(root, "electable");
+	for (struct roster_member *m = r->members; m < r->members + r->n; m++)
+		m->is_electable = json_get_bool(electable, m->address, false);
 	if (r->load_more)
 		r->load_more(r->more_ctx, root);
 	else if (json_object_get(root, "failover"))
-		document_changed(r->document);
+		drop_failover(r, json_object_get(root, "failover"));
 	json_decref(root);
 	return 0;
 }

@@ -20,6 +20,7 @@ struct roster_member {
 	char address[ROSTER_ADDRESS]; /* where clients dial it */
 	int64_t id;
 	uint64_t named_ns; /* when a NameServer last named it, or this broker opened */
+	bool is_electable; /* automatic failover may still promote it (README.md, 10) */
 };
 
 struct roster {
@@ -55,6 +56,7 @@ void roster_add(struct roster *r, const char *address, int64_t id);
 bool roster_has(const struct roster *r, struct mosaic_slice address);
 /* Forgets the member at this index. The last member takes the index. */
 void roster_remove(struct roster *r, uint32_t index);
+void roster_clear_electable(struct roster *r, struct roster_member *m);
 /* Forgets whom no NameServer has named for a day. */
 void roster_expire(struct roster *r);
 /* What is newer than the known counts. */

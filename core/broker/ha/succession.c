@@ -163,6 +163,16 @@ bool succession_has_quorum(const struct roster *roster, const struct roll *roll,
 	return n_heard > 0 && n_missing < acks;
 }
 
+bool succession_has_left_failover(const struct roll *roll, const struct roster_member *member)
+{
+	const struct standing *s = roll_find(roll, member->address);
+	for (uint32_t i = 0; !s && i < roll->n; i++)
+		if (roll->others[i].outcome == QUESTION_ANSWERED &&
+		    roll->others[i].id == member->id)
+			s = &roll->others[i];
+	return s && !s->has_record;
+}
+
 bool succession_is_master_silent(const struct roster *roster, const struct roll *roll)
 {
 	for (const struct roster_member *m = roster->members; m < roster->members + roster->n; m++)

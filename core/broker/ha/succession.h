@@ -84,6 +84,8 @@ bool succession_has_quorum(const struct roster *roster, const struct roll *roll,
 /* Returns true if the member is a slave and no replica with its id has responded. */
 bool succession_is_missing(const struct roster *roster, const struct roll *roll,
 			   const struct roster_member *member);
+/* Returns true if the member, or a replacement with its id, has responded and has no record. */
+bool succession_has_left_failover(const struct roll *roll, const struct roster_member *member);
 /* Whether one that was last known as the master may be at work behind a broken network. */
 bool succession_is_master_silent(const struct roster *roster, const struct roll *roll);
 /* Whether a slave is registered nowhere because another replica has its id. */

@@ -18,6 +18,7 @@ struct broker_service;
 struct lasting_admission {
 	struct refusal refusal; /* REFUSAL_NONE unless a refusal has lasted for a few seconds */
 	bool has_moved;         /* its store was last used at another address */
+	bool is_confirmed;      /* the coordinator has responded, and has no other group's record */
 };
 
 /* The state that lasts as long as the process, across reopenings of the broker. */

@@ -92,6 +92,19 @@ int64_t leading_give_way(struct broker_service *n, enum verdict verdict,
 	return id;
 }
 
+/* Returns true if a slave could still be elected without this master's new messages. */
+static bool awaits_electable(struct replication *r)
+{
+	bool awaits = false;
+	for (uint32_t i = 0; i < r->roster.n; i++) {
+		struct roster_member *m = &r->roster.members[i];
+		if (succession_has_left_failover(&r->roll_call.roll, m))
+			roster_clear_electable(&r->roster, m);
+		awaits |= m->is_electable;
+	}
+	return awaits;
+}
+
 /* Only where acknowledgements wait for slaves, and may not go on without them. A slave that no
  * NameServer knows cannot be asked: that it follows must do. */
 static bool must_wait(struct broker_service *n)
@@ -104,7 +117,8 @@ static bool must_wait(struct broker_service *n)
 	if (status.wanted == 0 || status.is_alone || (r->roster.n == 0 && status.counted > 0) ||
 	    succession_has_quorum(&r->roster, &r->roll_call.roll, status.wanted))
 		roster_set_may_lack(&r->roster, false);
-	return r->roster.may_lack || r->roster.is_provisional || r->is_confirming;
+	return awaits_electable(r) || r->roster.may_lack || r->roster.is_provisional ||
+	       r->is_confirming;
 }
 
 static void confirmation_saved(struct mosaic_req *save)
@@ -183,6 +197,18 @@ static void log_waiting(const struct replication *r)
 	buf_free(&slaves);
 }
 
+static void log_electable(const struct roster *roster)
+{
+	for (const struct roster_member *m = roster->members; m < roster->members + roster->n; m++)
+		if (m->is_electable)
+			LOG_WARN(roster->host, "master_waits",
+				 "slaves=%s id=%" PRId64 " text=\"automatic failover is off on "
+				 "this master, but could still promote the listed slave, so the "
+				 "master rejects sends. Restart that slave without 'failover'. If "
+				 "it is lost, start a new slave with its broker id\"",
+				 m->address, m->id);
+}
+
 void leading_begin(struct broker_service *n)
 {
 	const struct roster *roster = &n->replication.roster;
@@ -193,7 +219,9 @@ void leading_begin(struct broker_service *n)
 	if (roster->n == 0 || n->replication.replica.loaded.end == 0) /* no group, or a new one */
 		n->replication.roll_call.locks_known_ns = n->replication.leads_since_ns;
 	serve(n, leading_verdict(n, &who));
-	n->broker->opens_waiting = roster->may_lack || roster->is_provisional;
+	n->broker->opens_waiting =
+		roster->may_lack || roster->is_provisional || awaits_electable(&n->replication);
+	log_electable(roster);
 	if (roster->may_lack)
 		log_waiting(&n->replication);
 	else if (roster->is_provisional)

@@ -417,14 +417,6 @@ void replica_set_cuts(struct replica *r, enum replica_cuts cuts)
 		change_role_soon(r);
 }
 
-void replica_set_elected_epoch(struct replica *r, uint32_t epoch)
-{
-	if (r->elected_epoch == epoch)
-		return;
-	r->elected_epoch = epoch;
-	change_role_soon(r);
-}
-
 void replica_set_classic(struct replica *r, bool is_classic, uint64_t begin)
 {
 	if (r->is_classic != is_classic)

@@ -108,7 +108,6 @@ void replica_follow(struct replica *r, const char *master);
  * Before replica_follow. */
 void replica_set_classic(struct replica *r, bool is_classic, uint64_t begin);
 void replica_set_cuts(struct replica *r, enum replica_cuts cuts);
-void replica_set_elected_epoch(struct replica *r, uint32_t epoch); /* of an open slave */
 /* Lets the log grow by the bytes of all epochs up to `epoch`, because the master's tables of that
  * epoch are on disk; 0 stops it. The tables cover an empty log if it starts at or below `begin`. */
 void replica_set_tables(struct replica *r, uint32_t epoch, uint64_t begin);

@@ -109,14 +109,6 @@ static void follow(struct broker_service *n, const struct group_replica *master,
 	following_elected_master(n, master->address, report->ha_port, report->history);
 }
 
-/* A master that has restarted without automatic failover chooses its own epoch. If the slave
- * refused it, the slave would later be elected without that master's messages. */
-static uint32_t required_epoch(const struct broker_service *n, const struct group_replica *master)
-{
-	const struct standing *s = roll_find(&n->replication.roll_call.roll, master->address);
-	return s && s->is_master && !s->has_record ? 0 : failover_record(n)->epoch;
-}
-
 /* Judges a master that has not served yet. `is_reachable`: its machine responds to this slave. */
 static enum master_state observe_winner(struct broker_service *n, const char *address,
 					bool is_reachable)
@@ -145,7 +137,6 @@ static enum master_state observe_master(struct broker_service *n, uint64_t perio
 	struct mosaic_replica link;
 	if (!member || master->store == replication_store_number(n))
 		return MASTER_NONE;
-	replica_set_elected_epoch(&n->replication.replica, required_epoch(n, master));
 	bool copies = is_linked(n, &link);
 	if (copies) {
 		w->heard_ns = link.level_ns > w->heard_ns ? link.level_ns : w->heard_ns;
