@@ -271,6 +271,25 @@ static bool other_group_starts_during_an_outage_of_everything(struct world *w)
 	return is_refused(w, C, REFUSAL_STRANGER) && is_refused(w, OTHER, REFUSAL_STRANGER);
 }
 
+static bool other_group_reaches_a_restarted_namesrv_first(struct world *w)
+{
+	struct group_record ours = stop_pair(form_pair(w), A, B);
+	(void)form_other_group(w);
+	replace_namesrvs(w, &ours);
+	start_pair(w, A, B);
+	start_pair(w, C, OTHER);
+	stop(w, C); /* OTHER has been refused; C starts again without knowing that */
+	w->cluster.coordinator->faults.is_down = true;
+	simnet_block(w->cluster.sim.net, w->members[A]->node, w->members[NAMESRV]->node);
+	simnet_block(w->cluster.sim.net, w->members[B]->node, w->members[NAMESRV]->node);
+	crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
+	start(w, NAMESRV);
+	start(w, C);
+	pass_ms(w, SETTLE_MS);
+	heal(w);
+	return serves(w, 3) && !is_routed(w, C) && !is_routed(w, OTHER);
+}
+
 static bool other_group_meets_a_record_without_id(struct world *w)
 {
 	struct group_record ours = stop_pair(form_pair(w), A, B);
@@ -779,6 +798,7 @@ static const struct scene {
 	SCENE(other_group_uses_these_namesrvs, PAIR, OLD_NAMESRV, 0),
 	SCENE(other_group_starts_while_this_one_is_down, PAIR, 0, 0),
 	SCENE(other_group_starts_during_an_outage_of_everything, PAIR, 0, 0),
+	SCENE(other_group_reaches_a_restarted_namesrv_first, PAIR, 0, 0),
 	SCENE(other_group_meets_a_record_without_id, PAIR, 0, F11_ACCEPTS_STRANGERS),
 	SCENE(other_manual_group_uses_these_namesrvs, PAIR, 0, F11_ACCEPTS_STRANGERS),
 	SCENE(other_manual_master_registers_while_this_group_is_down, PAIR, 0, 0),

@@ -161,6 +161,7 @@ static void report_refusal(struct broker_service *n, const struct refusal *refus
 	if (a->refusal.kind == REFUSAL_NONE && failover_now(n) - f->refused_ns < LASTING_REFUSAL_NS)
 		return;
 	a->refusal = *refusal;
+	a->is_confirmed &= refusal->kind != REFUSAL_STRANGER;
 	if (failover_is_log_due(n, &f->refusal_logged_ns))
 		LOG_ERROR(failover_host(n), "replica_not_entered", "reason=%s",
 			  host_log_quote(quoted, sizeof(quoted), refusal->text));
@@ -174,6 +175,12 @@ static bool is_refused_for_good(const struct failover_session *session)
 	       !session->has_entered;
 }
 
+/* A NameServer that has not read the record yet admits the first group that registers. */
+static bool awaits_confirmation(const struct broker_service *n)
+{
+	return failover_governs(n) && !n->config.session.admission.is_confirmed;
+}
+
 void failover_open_admission(struct broker_service *n)
 {
 	struct failover_session *session = &n->config.session;
@@ -183,7 +190,7 @@ void failover_open_admission(struct broker_service *n)
 	if (!session->has_opened)
 		session->admission.has_moved = is_elsewhere && !is_home;
 	registrar_withhold(n->broker->registrar,
-			   is_elsewhere || was_standalone(n) ||
+			   is_elsewhere || was_standalone(n) || awaits_confirmation(n) ||
 				   session->admission.refusal.kind != REFUSAL_NONE);
 }
 
@@ -210,6 +217,7 @@ bool failover_is_admitted(struct broker_service *n)
 	} else {
 		f->refused_ns = f->refusal_logged_ns = 0;
 		a->refusal.kind = REFUSAL_NONE;
+		a->is_confirmed |= failover_has_coordinator(n);
 	}
 	/* Once registered, a slave without a record follows the master by the manual rules. */
 	bool is_unchecked = was_standalone(n) && !failover_has_coordinator(n) &&
@@ -218,6 +226,7 @@ bool failover_is_admitted(struct broker_service *n)
 	 * so that `mosaic promote --force` finds it. */
 	bool is_stranded = a->has_moved && result == ADMISSION_MOVED && failover_misses_record(n);
 	registrar_withhold(n->broker->registrar, (is_elsewhere && !is_stranded) || is_unchecked ||
+							 awaits_confirmation(n) ||
 							 a->refusal.kind != REFUSAL_NONE);
 	/* A stranger's own group still works without a coordinator, so it keeps its role there. */
 	return result == ADMISSION_MOVED && refusal.kind != REFUSAL_COPY;

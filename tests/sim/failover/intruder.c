@@ -4,13 +4,12 @@
 #include "sim/disk_copy.h"
 #include "sim/group.h"
 #include "support/coord_memory.h"
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define DAY_MS INT64_C(86400000)
 #define REFUSAL_NS (4 * SECOND_NS)
-#define EXCUSE_NS (30 * SECOND_NS) /* an outage of a NameServer, and the life of a cached route */
+#define STALE_ROUTE_NS (30 * SECOND_NS)
 
 /* ---- the other cluster ---- */
 
@@ -115,11 +114,6 @@ void intruder_start_stranger(struct intruder *in)
 	start_on(in, model, m->backup);
 }
 
-void intruder_excuse_routes(struct intruder *in)
-{
-	in->routes_excused_until_ns = in->member->node->sim->now_ns + EXCUSE_NS;
-}
-
 bool intruder_is_in_record(const struct intruder *in)
 {
 	const struct member *m = in->member;
@@ -127,25 +121,32 @@ bool intruder_is_in_record(const struct intruder *in)
 	return record.len > 0 && memmem(record.ptr, record.len, m->address, strlen(m->address));
 }
 
-void intruder_check(struct intruder *in, const struct agent *client)
+/* Returns what shows that the group has admitted the intruder, or NULL. */
+static const char *find_admission(struct intruder *in, const struct agent *client)
 {
 	const struct member *m = in->member;
-	struct sim *s = m->node->sim;
-	const char *kind = m->original ? "copy" : "stranger";
-	if (!intruder_is_running(in) || in->may_be_admitted)
-		return;
 	if (intruder_is_in_record(in))
-		sim_fail(s, "intruder: the group record lists the %s", kind);
-	for (int id = 0; id < AGENT_BROKER_IDS && s->now_ns > in->routes_excused_until_ns; id++)
-		if (client->route[id] == m->address)
-			sim_fail(s, "intruder: a route lists the %s", kind);
+		return "the group record lists it";
+	for (int id = 0; id < AGENT_BROKER_IDS; id++)
+		if (client->route[id] == m->address &&
+		    m->node->sim->now_ns > in->stale_route_until_ns)
+			return "a route lists it";
 	if (m->state != MEMBER_UP || m->broker->is_between)
-		return;
+		return NULL;
 	if (in->log_end == 0)
 		in->log_end = member_log(m)->end;
-	if (member_log(m)->end != in->log_end)
-		sim_fail(s, "intruder: the commit log of the %s ended at %" PRIu64
-			 " and now ends at %" PRIu64, kind, in->log_end, member_log(m)->end);
+	return member_log(m)->end != in->log_end ? "its commit log has changed" : NULL;
+}
+
+void intruder_check(struct intruder *in, const struct agent *client, struct exemptions *x)
+{
+	if (!intruder_is_running(in) || in->is_admitted)
+		return;
+	const char *evidence = find_admission(in, client);
+	in->is_admitted = evidence != NULL;
+	if (evidence && !exemptions_use(x, EXEMPT_COPY_ADMITTED, in->may_be_admitted))
+		sim_fail(in->member->node->sim, "intruder: the %s was admitted: %s",
+			 in->member->original ? "copy" : "stranger", evidence);
 }
 
 void intruder_stop(struct intruder *in)
@@ -155,7 +156,7 @@ void intruder_stop(struct intruder *in)
 	sim_cancel(in->member->node->sim, &in->member->event);
 	member_lose_disk(in->member);
 	if (in->may_be_admitted)
-		intruder_excuse_routes(in);
+		in->stale_route_until_ns = in->member->node->sim->now_ns + STALE_ROUTE_NS;
 	in->member->original = NULL;
-	in->may_be_admitted = false;
+	in->may_be_admitted = in->is_admitted = false;
 }

@@ -10,12 +10,13 @@
 #define SIM_FAILOVER_INTRUDER_H
 
 #include "sim/roles/agent.h"
+#include "sim/roles/exemptions.h"
 
 struct intruder {
 	struct member *member;
-	bool may_be_admitted;
+	bool may_be_admitted, is_admitted;
 	uint64_t log_end; /* when it first opened its store; 0 before that */
-	uint64_t routes_excused_until_ns;
+	uint64_t stale_route_until_ns; /* a route may still list an earlier copy at this address */
 };
 
 /* Adds the spare machine. Call it before any server of the cluster has run. */
@@ -28,10 +29,7 @@ bool intruder_is_in_record(const struct intruder *in);
 void intruder_start_copy(struct intruder *in, const struct member *original, bool may_be_admitted);
 void intruder_start_stranger(struct intruder *in);
 /* Fails the run if the intruder has been admitted, or is in the client's route. Call it often. */
-void intruder_check(struct intruder *in, const struct agent *client);
-/* Suspends the check of routes for a while. A NameServer that has restarted admits any broker
- * until it has read the record, and clients cache their routes. */
-void intruder_excuse_routes(struct intruder *in);
+void intruder_check(struct intruder *in, const struct agent *client, struct exemptions *x);
 void intruder_stop(struct intruder *in);
 
 #endif

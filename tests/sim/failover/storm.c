@@ -172,7 +172,6 @@ static void wipe_coordinator(struct storm *st)
 		member_start_in(&c->namesrvs[i], draw_duration(r->sim, SECOND_NS));
 	}
 	coord_memory_wipe(c->coordinator);
-	intruder_excuse_routes(&st->intruder);
 }
 
 static void request_handover(struct run *r, const struct member *successor)
@@ -197,7 +196,6 @@ static void strike_other(struct storm *st, struct member *m)
 		request_handover(r, &c->brokers[sim_below(r->sim, c->config.n_brokers)]);
 	} else if (kind < 5) {
 		fault_namesrv(r, &c->namesrvs[sim_below(r->sim, c->n_namesrvs)]);
-		intruder_excuse_routes(&st->intruder);
 	} else {
 		sim_say(r->sim, "the coordinator has no leader");
 		c->coordinator->faults.is_down = true;
@@ -274,7 +272,7 @@ static void watch(struct sim_event *event)
 		if (m->node->disk.state && sim_chance(r->sim, m->state == MEMBER_DOWN ? 40 : 400))
 			member_back_up(m);
 	note_unsure_master(r);
-	intruder_check(&st->intruder, &r->producer.agent);
+	intruder_check(&st->intruder, &r->producer.agent, &r->exemptions);
 	sim_at(r->sim, event, r->sim->now_ns + 50 * MS_NS);
 }
 

@@ -18,6 +18,7 @@ static const struct {
 	[EXEMPT_SKIP_STALE_SLAVE] = { "skip-stale-slave", false },
 	[EXEMPT_LOCK] = { "lock", false },
 	[EXEMPT_RUN_ENDED] = { "run-ended", false },
+	[EXEMPT_COPY_ADMITTED] = { "copy-admitted", true },
 };
 
 const char *exemption_name(enum exemption exemption)
