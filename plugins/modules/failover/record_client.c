@@ -237,6 +237,19 @@ bool record_client_has_read(const struct record_client *c, uint64_t since_ns)
 	return record_client_read_ns(c) > since_ns;
 }
 
+bool record_client_confirms(const struct record_client *c, uint64_t since_ns, bool is_long_missing)
+{
+	bool have_all_read = true, has_refusal = false;
+	for (uint32_t i = 0; i < c->config->n_namesrv; i++) {
+		const struct record_server *s = &c->servers[i];
+		if (s->found_ns > since_ns && s->text.len > 0)
+			return true;
+		have_all_read &= s->found_ns > since_ns;
+		has_refusal |= s->refused_ns > since_ns;
+	}
+	return !has_refusal && (have_all_read || is_long_missing);
+}
+
 struct refusal record_client_refusal(const struct record_client *c, uint64_t since_ns)
 {
 	for (const struct record_server *s = c->servers; s < c->servers + c->config->n_namesrv; s++)

@@ -58,6 +58,9 @@ uint64_t record_client_read_ns(const struct record_client *c);
 struct refusal record_client_refusal(const struct record_client *c, uint64_t since_ns);
 /* Returns true if a NameServer has read the coordinator for a request sent after since_ns. */
 bool record_client_has_read(const struct record_client *c, uint64_t since_ns);
+/* Returns true if the reads show that no other group has this broker name. One read without a
+ * record may be outdated, so all NameServers must agree unless the record `is_long_missing`. */
+bool record_client_confirms(const struct record_client *c, uint64_t since_ns, bool is_long_missing);
 /* Returns true if such reads exist, and found neither the known record nor a later one. A
  * coordinator that has lost its data can issue a version twice, so the texts are compared too.
  * *found receives the latest of the results, and borrows from the client. */

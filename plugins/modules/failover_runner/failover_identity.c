@@ -217,7 +217,8 @@ bool failover_is_admitted(struct broker_service *n)
 	} else {
 		f->refused_ns = f->refusal_logged_ns = 0;
 		a->refusal.kind = REFUSAL_NONE;
-		a->is_confirmed |= failover_has_coordinator(n);
+		a->is_confirmed |= record_client_confirms(&f->client, failover_recent_ns(n),
+							  failover_misses_record(n));
 	}
 	/* Once registered, a slave without a record follows the master by the manual rules. */
 	bool is_unchecked = was_standalone(n) && !failover_has_coordinator(n) &&
