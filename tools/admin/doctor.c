@@ -44,11 +44,13 @@ static void report_namesrv(struct doctor *d, const char *address, const json_t *
 	doctor_fix_on(d, address, WORDS("systemctl", "start", "mosaic"));
 }
 
-/* A NameServer without a coordinator refuses the request. */
-static void check_coordinator(struct doctor *d, const char *address)
+/* Returns true if it cannot serve reads. A NameServer without a coordinator refuses the request. */
+static bool check_coordinator(struct doctor *d, const char *address)
 {
 	json_t *status = admin_ask_json(d->admin, address, REQ_MOSAIC_GET_COORDINATOR, NULL);
-	if (slice_is(json_get_str(status, "state"), "unavailable")) {
+	struct mosaic_slice state = json_get_str(status, "state");
+	bool is_down = state.len > 0 && !slice_is(state, "leader") && !slice_is(state, "follower");
+	if (slice_is(state, "unavailable")) {
 		doctor_report(d, SEVERITY_WARNING, "failover_unavailable/namesrv", address,
 			      "The coordinator of this NameServer is unavailable (%.*s), so no "
 			      "replica group can fail over through this NameServer.",
@@ -56,6 +58,7 @@ static void check_coordinator(struct doctor *d, const char *address)
 		doctor_fix(d, WORDS("mosaic", "admin", "coordinator", "status"));
 	}
 	json_decref(status);
+	return is_down;
 }
 
 static void check_registration(struct doctor *d, json_t *views, const struct admin_broker *b)
@@ -75,12 +78,25 @@ static void check_registration(struct doctor *d, json_t *views, const struct adm
 	}
 }
 
-static void check_down_groups(struct doctor *d)
+static void report_unregistered(struct doctor *d, const char *check, const char *subject)
+{
+	doctor_report(d, SEVERITY_CRITICAL, check, subject,
+		      "No replica is registered, and the coordinator is not working. A restarted "
+		      "replica with automatic failover registers only after the coordinator has "
+		      "responded. Repair the coordinator, and start any stopped replicas.");
+	doctor_fix(d, WORDS("mosaic", "admin", "coordinator", "status"));
+}
+
+static void check_down_groups(struct doctor *d, bool is_coordinator_down)
 {
 	json_t *groups = admin_down_groups(d->admin), *group;
 	const char *name;
 	json_object_foreach(groups, name, group) {
 		const char *address = json_string_value(json_object_get(group, "address"));
+		if (is_coordinator_down) {
+			report_unregistered(d, "group_down", name);
+			continue;
+		}
 		doctor_report(d, SEVERITY_CRITICAL, "group_down", name,
 			      "All replicas of the broker are down, so its messages cannot be "
 			      "consumed. The last replica had the address %s. Start the replicas. "
@@ -98,20 +114,23 @@ static bool check_namesrvs(struct doctor *d)
 	const char *address;
 	json_t *views = json_object(), *view;
 	bool has_any = admin_each_namesrv(a, read_namesrv, views) > 0;
+	bool is_coordinator_down = has_any;
 	json_object_foreach(views, address, view)
 		if (json_object_get(view, "code"))
 			report_namesrv(d, address, view, !has_any);
 		else
-			check_coordinator(d, address);
+			is_coordinator_down &= check_coordinator(d, address);
 	bool has_brokers = has_any && admin_brokers(a) == 0;
-	if (has_any && !has_brokers) {
+	if (is_coordinator_down && !has_brokers) {
+		report_unregistered(d, "no_brokers", a->namesrv);
+	} else if (has_any && !has_brokers) {
 		doctor_report(d, SEVERITY_CRITICAL, "no_brokers", a->namesrv,
 			      "No broker is registered. Start a broker whose \"broker.namesrv\" "
 			      "lists this NameServer.");
 		doctor_fix_on(d, "the broker", WORDS("systemctl", "start", "mosaic"));
 	}
 	if (has_any)
-		check_down_groups(d);
+		check_down_groups(d, is_coordinator_down);
 	if (has_brokers)
 		ADMIN_EACH_BROKER(a, b)
 			check_registration(d, views, b);

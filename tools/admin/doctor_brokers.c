@@ -72,7 +72,8 @@ static void check_writable(struct doctor *d, const struct survey *s,
 		doctor_fix(d, WORDS("mosaic", "admin", "set", s->name, "brokerPermission=6"));
 	} else {
 		doctor_report(d, SEVERITY_CRITICAL, "sends_refused", s->name,
-			      "The master %s refuses sends, because %s. Start the missing slaves.",
+			      "The master %s refuses sends, because %s. Start the missing slaves. "
+			      "Any \"master_waits\" event in its log says what they need.",
 			      r->address, why);
 		doctor_fix_on(d, "each missing slave", WORDS("systemctl", "start", "mosaic"));
 	}

@@ -205,7 +205,8 @@ static void log_electable(const struct roster *roster)
 				 "slaves=%s id=%" PRId64 " text=\"automatic failover is off on "
 				 "this master, but could still promote the listed slave, so the "
 				 "master rejects sends. Restart that slave without 'failover'. If "
-				 "it is lost, start a new slave with its broker id\"",
+				 "it is lost, start a new slave with its broker id, and never "
+				 "start the old store again\"",
 				 m->address, m->id);
 }
 
