@@ -201,7 +201,8 @@ static bool take_aged(struct locks *l, struct mosaic_slice group, const struct l
 	struct lock *lock = g ? map_get(&g->queues, key) : NULL;
 	bool is_his = lock && slice_is(client_id, lock->client_id);
 	uint64_t now = host_now_ns(l->host);
-	bool is_newer = !lock || age_ns < now - lock->taken_ns;
+	/* A release and the next grant can arrive within one tick of the clock. */
+	bool is_newer = !lock || age_ns <= now - lock->taken_ns;
 	if (lock && !is_his && !lock_has_expired(l, lock) && !(is_copy && is_newer))
 		return false;
 	if (lock && lock->is_released && is_copy && !is_newer)

@@ -129,6 +129,21 @@ static void the_group_at_the_limit_is_refused_and_logged(void **state)
 	rig_close(&r);
 }
 
+static void a_copied_grant_follows_a_release_of_the_same_instant(void **state)
+{
+	const struct lock_queue queue = { slice_str("T"), slice_str("broker-a"), 0 };
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	struct locks *locks = r.broker->tables.locks;
+	locks_copy(locks, slice_str("G"), &queue, slice_str("a"));
+	assert_true(locks_release(locks, slice_str("G"), &queue, slice_str("a")));
+	locks_copy(locks, slice_str("G"), &queue, slice_str("b"));
+	assert_false(locks_take(locks, slice_str("G"), &queue, slice_str("a")));
+	assert_true(locks_confirm(locks, slice_str("G"), &queue, slice_str("b")));
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -136,6 +151,7 @@ int main(void)
 		cmocka_unit_test(only_the_owner_unlocks),
 		cmocka_unit_test(lock_expires_a_minute_after_it_was_last_asked_for),
 		cmocka_unit_test(the_group_at_the_limit_is_refused_and_logged),
+		cmocka_unit_test(a_copied_grant_follows_a_release_of_the_same_instant),
 		cmocka_unit_test(nonsense_is_answered),
 		cmocka_unit_test(a_request_names_a_few_thousand_queues_at_most),
 	};
