@@ -51,6 +51,11 @@ struct lock_sync *lock_sync_create(struct roll_call *roll_call)
 	return s;
 }
 
+void lock_sync_restart_grace(struct lock_sync *s)
+{
+	s->rc->locks_known_ns = host_now_ns(s->rc->tables->host) + GRACE_MS * MS_NS;
+}
+
 /* ---- peer polls ---- */
 
 /* Sends all further grants to this replica. Returns false if it is not a known member. */

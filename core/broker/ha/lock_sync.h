@@ -28,6 +28,8 @@ void lock_sync_write(struct lock_sync *s, const struct header *poll, struct json
 void lock_sync_read(struct lock_sync *s, const struct standing *from, const json_t *response);
 /* Returns false during the grace period, in which this replica may only renew locks. */
 bool lock_sync_knows_all(const struct lock_sync *s);
+/* For a master that becomes a slave while it opens: its closed port may have missed grants. */
+void lock_sync_restart_grace(struct lock_sync *s);
 /* Logs, once, that the grace period has denied a lock. */
 void lock_sync_log_grace(struct lock_sync *s);
 /* Returns true if grants and releases must be copied. */

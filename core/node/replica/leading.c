@@ -15,6 +15,7 @@
  * Failure modes: a slave that goes away during a restore is waited for, until the master restarts.
  */
 #include "ha/history.h"
+#include "ha/lock_sync.h"
 #include "handlers/settings.h"
 #include "node/replica/replication_parts.h"
 #include <inttypes.h>
@@ -307,6 +308,7 @@ enum replication_part leading_choose(struct broker_service *n)
 	enum verdict verdict = leading_verdict(n, &who);
 	if (verdict_demotes(verdict)) {
 		n->broker->config.self.broker_id = leading_give_way(n, verdict, who);
+		lock_sync_restart_grace(r->roll_call.lock_sync);
 		return PART_FOLLOWS;
 	}
 	/* What a promoted slave lacks, the operator has given up. */
