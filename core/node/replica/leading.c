@@ -112,8 +112,7 @@ static bool must_wait(struct broker_service *n)
 {
 	struct replication *r = &n->replication;
 	struct mosaic_replication_status status = log_replication(n->log);
-	/* A slave that has already copied from this master may have been empty. */
-	if (r->roster.may_lack && !status.is_alone && status.n_sent == 0 &&
+	if (r->roster.may_lack && !status.is_alone &&
 	    history_is_proven(&r->roster, &r->roll_call.roll, status.wanted))
 		n->broker->config.self.history = LOG_HISTORY_INTACT;
 	if (status.wanted == 0 || status.is_alone || (r->roster.n == 0 && status.counted > 0) ||
