@@ -45,6 +45,9 @@ void history_deleted(struct history *h, enum test_queue queue, enum outcome outc
 	struct deletion_record *d = &h->deletions[queue];
 	if (outcome != OUTCOME_REFUSED)
 		d->until_ns = outcome == OUTCOME_UNANSWERED ? UINT64_MAX : h->sim->now_ns;
+	for (uint32_t id = 1; id <= h->last_id && d->until_ns == h->sim->now_ns; id++)
+		if (h->messages[id].queue == queue && h->messages[id].deleted_ns == 0)
+			h->messages[id].deleted_ns = d->until_ns;
 	for (enum loss loss = 0; loss < N_LOSSES; loss++)
 		if (outcome_survives(outcome, loss))
 			d->certain_ns[loss] = d->began_ns;
@@ -108,8 +111,7 @@ void history_delivered(struct history *h, enum reader reader, struct sent_messag
 		sim_fail(h->sim, "repeated: group %s receives message %u at offset %" PRId64
 			 " of %s:%d again", reader_groups[reader], (uint32_t)(m - h->messages),
 			 offset, queue_topics[m->queue], queue_id_of(m->queue));
-	const struct deletion_record *d = &h->deletions[m->queue];
-	if (m->sent_ns < d->until_ns && d->until_ns < requested_ns)
+	if (m->deleted_ns != 0 && m->deleted_ns < requested_ns)
 		h->readers[reader][m->queue].has_read_deleted = true;
 	m->delivered_ns[reader] = h->sim->now_ns;
 	h->n_delivered++;

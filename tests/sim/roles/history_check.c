@@ -163,6 +163,7 @@ void history_settle(struct history *h, const struct snapshot *master)
 		struct sent_message *m = &h->messages[id];
 		m->is_retired = found[id] == NOT_FOUND;
 		m->offset = found[id];
+		m->deleted_ns = 0;
 		if (h->episode->loss == LOSS_ANY) /* its lease may end in the next episode */
 			m->pop_acked_ns = 0;
 		if (!m->is_retired && m->settled_ns == 0)
