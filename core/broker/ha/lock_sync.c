@@ -9,6 +9,7 @@
 #define COPY_TIMEOUT_NS (500 * MS_NS) /* the Java client waits 1 s for a lock */
 #define GRACE_MS 33000 /* clients rely on a lock for 30 s, and peers notice a replica in 3 s */
 #define WAITING_BYTES_MAX (16u << 20)
+#define STOPPING "service not available now: the broker is stopping"
 
 struct lock_sync {
 	struct roll_call *rc;
@@ -98,7 +99,10 @@ void lock_sync_write(struct lock_sync *s, const struct header *poll, struct json
 	bool sends_all = is_master || header_bool(poll, "mosaicOpens", false) ||
 			 (header_bool(poll, "mosaicLacksLocks", false) &&
 			  (to_master || roll_call_is_master_gone(rc)));
-	bool gets_grants = add_replica(s, header_str(poll, "brokerAddr"));
+	struct mosaic_slice address = header_str(poll, "brokerAddr");
+	/* A connection attempt that began while the slave's host was down can outlast a copy. */
+	bool gets_grants = add_replica(s, address) &&
+			   (to_master || !dialer_is_connecting(&rc->dialer, address));
 	jw_put_i64(w, "lockGraceMs", sends_all && gets_grants ? grace_left_ms(rc) : GRACE_MS);
 	jw_key(w, "locks");
 	locks_write(rc->tables->locks, sends_all, w);
@@ -126,7 +130,8 @@ bool lock_sync_knows_all(const struct lock_sync *s)
 {
 	const struct roll_call *rc = s->rc;
 	/* A slave that seems down may be reopening as a master, and would grant locks too. */
-	bool may_have_rival = rc->was_master && s->n_replicas < rc->roster->n &&
+	bool has_met_master = !rc->tables->self->is_slave && rc->master_ns > rc->opened_ns;
+	bool may_have_rival = rc->was_master && (s->n_replicas < rc->roster->n || has_met_master) &&
 			      host_now_ns(rc->tables->host) - rc->opened_ns < ROLL_REOPENS_NS;
 	return rc->tables->changes->has_failover || (!may_have_rival && grace_left_ms(rc) == 0);
 }
@@ -143,7 +148,14 @@ void lock_sync_log_grace(struct lock_sync *s)
 
 bool lock_sync_has_replicas(const struct lock_sync *s)
 {
-	return !s->is_stopped && s->n_replicas > 0;
+	return s->n_replicas > 0;
+}
+
+bool lock_sync_refuses_release(const struct lock_sync *s, const struct ticket *to)
+{
+	if (s->is_stopped)
+		reply_remark(to, RES_SERVICE_NOT_AVAILABLE, STOPPING);
+	return s->is_stopped;
 }
 
 bool lock_sync_may_grant(const struct lock_sync *s)
@@ -260,8 +272,7 @@ void lock_sync_stop(struct lock_sync *s)
 		struct grant *g = LIST_ENTRY(it, struct grant, link);
 		for (uint32_t i = 0; i < g->n_copies; i++)
 			question_cancel(&g->copies[i].question);
-		reply_remark(&g->to, RES_SERVICE_NOT_AVAILABLE,
-			     "service not available now: the broker is stopping");
+		reply_remark(&g->to, RES_SERVICE_NOT_AVAILABLE, STOPPING);
 		grant_free(g);
 	}
 }

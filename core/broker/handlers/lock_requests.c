@@ -120,6 +120,8 @@ static void unlock_queues(struct control *c, const struct request *req, const js
 		c->lock_log->unlock(&c->tables, &req->ticket, group, client_id, body);
 		return;
 	}
+	if (has_replicas && lock_sync_refuses_release(sync, &req->ticket))
+		return;
 	jw_init(&w, &out);
 	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
 		if (!lock_queue_read(entry, &queue) ||

@@ -97,6 +97,8 @@ void dialer_get(struct dialer *d, const char *address, uint64_t timeout_ns, stru
 void dialer_cancel(struct dialer *d, struct dial_wait *wait);
 /* The open peer of an address, or NULL; makes no attempt. */
 struct peer *dialer_peek(struct dialer *d, const char *address);
+/* Returns true while a caller would wait for an earlier attempt to connect or to close. */
+bool dialer_is_connecting(const struct dialer *d, struct mosaic_slice address);
 /* Closes every connection; waiting callers get NULL. The dialer is empty when their closed()
  * ran. */
 void dialer_close(struct dialer *d);

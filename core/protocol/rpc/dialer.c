@@ -241,6 +241,12 @@ struct peer *dialer_peek(struct dialer *d, const char *address)
 	return l && l->peer && peer_is_open(l->peer) ? l->peer : NULL;
 }
 
+bool dialer_is_connecting(const struct dialer *d, struct mosaic_slice address)
+{
+	const struct dial_link *l = map_get(&d->links, address);
+	return l && l->peer && !peer_is_open(l->peer);
+}
+
 void dialer_close(struct dialer *d)
 {
 	struct map_entry *e;
