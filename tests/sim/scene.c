@@ -41,6 +41,16 @@ void lose_disk(struct world *w, enum who who)
 	member_lose_disk(w->members[who]);
 }
 
+void shorten_retention(struct world *w, enum who slave)
+{
+	stop(w, slave);
+	w->cluster.config.slave_keep_bytes = 128 << 10;
+	w->cluster.config.is_greedy = true;
+	start(w, slave);
+	w->cluster.config.slave_keep_bytes = 0;
+	w->cluster.config.is_greedy = false;
+}
+
 void damage(struct world *w, enum who who, const char *text)
 {
 	struct mosaic_stream *log = member_log(w->members[who]);

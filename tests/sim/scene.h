@@ -46,6 +46,7 @@ void start(struct world *w, enum who who);
 void crash(struct world *w, enum who who, uint32_t how); /* enum mosaic_disk_crash */
 void stop(struct world *w, enum who who);
 void lose_disk(struct world *w, enum who who);
+void shorten_retention(struct world *w, enum who slave); /* restarts it to keep 128 KiB */
 void damage(struct world *w, enum who who, const char *text); /* in its first segment */
 void part(struct world *w, enum who a, enum who b);
 

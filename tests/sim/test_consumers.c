@@ -95,6 +95,21 @@ static void a_quorum_that_crashed_too_proves_nothing(void **state)
 	world_destroy(w);
 }
 
+static void a_slave_cannot_vouch_for_what_it_has_just_copied(void **state)
+{
+	(void)state;
+	for (uint64_t ms = 0; ms < 1000; ms += 250) {
+		struct world *w = with_messages(SYNC);
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		lose_disk(w, B);
+		start(w, A);
+		pass_ms(w, ms);
+		start(w, B);
+		assert_offset_15(w, A, RES_PULL_OFFSET_MOVED, RES_PULL_OFFSET_MOVED);
+		world_destroy(w);
+	}
+}
+
 static void a_restart_without_replicas_checks_push_consumers(void **state)
 {
 	struct world *w = with_messages(ASYNC);
@@ -161,14 +176,37 @@ static int32_t query_offset(struct world *w, enum who at)
 		   FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0"), "");
 }
 
-static void an_interrupted_restore_reports_no_lowered_offset(void **state)
+static void consume_10(struct world *w)
 {
-	struct world *w = with_messages(SYNC);
-	(void)state;
 	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
 	assert_int_equal(ask(w, A, REQ_UPDATE_CONSUMER_OFFSET,
 			     FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0",
 				    "commitOffset", "10"), ""), RES_SUCCESS);
+}
+
+static void a_slave_moves_only_a_new_group_past_messages_that_it_has_deleted(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	consume_10(w);
+	shorten_retention(w, B);
+	pass_ms(w, 3000);
+	send_many(w, A, 2000);
+	pass_ms(w, 15000);
+	stop(w, A);
+	pass_ms(w, 10000);
+	assert_int_equal(lite_pull_at(w, B, "0"), RES_PULL_OFFSET_MOVED);
+	assert_int_equal(pull_at(w, B, "10"), RES_PULL_NOT_FOUND);
+	start(w, A);
+	assert_int_equal(pull_at(w, A, "10"), RES_SUCCESS);
+	world_destroy(w);
+}
+
+static void an_interrupted_restore_reports_no_lowered_offset(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	consume_10(w);
 	pass_ms(w, 12000);
 	lose_disk(w, A);
 	member_start_in(w->members[A], 0);
@@ -442,6 +480,24 @@ static void a_grant_reaches_a_slave_that_has_just_restarted(void **state)
 	}
 }
 
+/* A's connection attempt from the outage may still be pending when B is back. */
+static void a_slave_that_a_grant_may_not_reach_keeps_its_grace_period(void **state)
+{
+	(void)state;
+	for (uint64_t ms = 5000; ms < 9000; ms += 400) {
+		struct world *w = with_messages(ASYNC);
+		crash(w, B, MOSAIC_CRASH_POWER);
+		pass_ms(w, ms);
+		start(w, B);
+		pass_ms(w, 100);
+		assert_true(locks(w, A, "ann"));
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		promote(w, B);
+		assert_false(locks(w, B, "bob"));
+		world_destroy(w);
+	}
+}
+
 static void an_isolated_master_grants_no_lock(void **state)
 {
 	struct world *w = world_create(ASYNC);
@@ -474,10 +530,12 @@ int main(void)
 		cmocka_unit_test(a_clean_restart_keeps_offsets_from_the_slave),
 		cmocka_unit_test(a_crash_with_a_quorum_keeps_offsets_from_the_slave),
 		cmocka_unit_test(a_quorum_that_crashed_too_proves_nothing),
+		cmocka_unit_test(a_slave_cannot_vouch_for_what_it_has_just_copied),
 		cmocka_unit_test(a_restart_without_replicas_checks_push_consumers),
 		cmocka_unit_test(a_crash_without_replication_checks_every_consumer),
 		cmocka_unit_test(a_forced_promotion_checks_every_consumer),
 		cmocka_unit_test(a_crashed_master_reuses_no_offset_during_a_promotion),
+		cmocka_unit_test(a_slave_moves_only_a_new_group_past_messages_that_it_has_deleted),
 		cmocka_unit_test(an_interrupted_restore_reports_no_lowered_offset),
 		cmocka_unit_test(a_replaced_master_does_not_serve_its_tail),
 		cmocka_unit_test(a_deletion_without_effect_or_slaves_needs_a_record),
@@ -494,6 +552,7 @@ int main(void)
 		cmocka_unit_test(a_provisional_master_grants_locks),
 		cmocka_unit_test(a_former_master_does_not_revive_a_released_lock),
 		cmocka_unit_test(a_grant_reaches_a_slave_that_has_just_restarted),
+		cmocka_unit_test(a_slave_that_a_grant_may_not_reach_keeps_its_grace_period),
 		cmocka_unit_test(an_isolated_master_grants_no_lock),
 		cmocka_unit_test(a_master_that_waits_for_its_slave_grants_locks),
 	};

@@ -796,12 +796,7 @@ static void a_reset_is_reported_only_when_it_is_replicated(void **state)
 /* B keeps only its newest segments. */
 static void shorten_history(struct world *w)
 {
-	stop(w, B);
-	w->cluster.config.slave_keep_bytes = 128 << 10;
-	w->cluster.config.is_greedy = true;
-	start(w, B);
-	w->cluster.config.slave_keep_bytes = 0;
-	w->cluster.config.is_greedy = false;
+	shorten_retention(w, B);
 	await_set(w, current_record(w).n_replicas);
 	send_many(w, A, 2000);
 	pass_ms(w, 15000);

@@ -86,7 +86,10 @@ static void put_history(const struct roll_call *rc, struct json_writer *w)
 {
 	const struct replica *r = rc->replica;
 	bool is_unchanged = replica_tip(r).end == r->loaded.end;
-	jw_put_bool(w, "hasCrashed", is_unchanged && r->has_crashed);
+	/* What a slave has copied from a waiting master cannot prove that master's log complete. */
+	bool is_refilled = (r->has_crashed || r->loaded.end == 0) && !is_unchanged &&
+			   replica_tip(r).end <= rc->first_target;
+	jw_put_bool(w, "hasCrashed", (is_unchanged && r->has_crashed) || is_refilled);
 	jw_put_bool(w, "hasSteppedDown", is_unchanged && rc->was_master && r->was_closed);
 	jw_put_i64(w, "history", rc->tables->self->history);
 }

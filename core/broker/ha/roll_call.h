@@ -43,6 +43,7 @@ struct roll_call {
 	/* Results of the last complete poll; both are false if no NameServer responded. */
 	bool is_master_unlisted, is_lowest_id;
 	bool awaits_slaves; /* set by a master that refuses sends for that reason */
+	uint64_t first_target; /* set by a slave: its master's log end when it first connected */
 	struct lock_sync *lock_sync;
 	struct dialer dialer;
 	struct question members[ROSTER_MOST]; /* private from here */

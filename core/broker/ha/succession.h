@@ -28,9 +28,8 @@ struct standing {
 	bool has_archive;
 	uint32_t epoch_before; /* of a master: as in its roster */
 	uint32_t ha_port;
-	/* These two hold only while its log has not grown since it was opened. */
-	bool has_crashed;
-	bool has_stepped_down;    /* it was the master, and stopped cleanly */
+	bool has_crashed; /* or was empty, and has received nothing that was written since */
+	bool has_stepped_down;    /* it stopped cleanly as the master, and its log has not grown */
 	enum log_history history; /* of a master */
 	uint32_t acks; /* of a master: slaves that must confirm a message; 0 if not reported */
 };

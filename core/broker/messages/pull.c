@@ -190,6 +190,15 @@ static bool pull_is_reset(const struct pull *p, struct gather *g)
 	return reset >= 0;
 }
 
+/* The absent master may still have the messages, or new ones of a recreated topic. */
+static bool pull_awaits_master(const struct pull *p)
+{
+	const struct tables *t = &p->pulls->tables;
+	return t->self->is_slave && t->self->is_master_gone &&
+	       p->args.offset < queue_first_offset(p->queue) &&
+	       offsets_get(t->offsets, p->topic, p->group, p->queue_id) >= 0;
+}
+
 static int pull_gather(const struct pull *p, struct gather *g)
 {
 	g->want = (struct gather_want){
@@ -212,6 +221,8 @@ static int pull_gather(const struct pull *p, struct gather *g)
 	if (identity_may_lack(p->pulls->tables.self) && p->args.offset > p->queue->max_offset)
 		/* Another replica may have it. */
 		gather_nothing(g, RES_PULL_NOT_FOUND, "OFFSET_OVERFLOW_BADLY", p->args.offset);
+	else if (UNLIKELY(pull_awaits_master(p)))
+		gather_nothing(g, RES_PULL_NOT_FOUND, "OFFSET_TOO_SMALL", p->args.offset);
 	else if (p->turn.asks_again)
 		gather_stay(g);
 	else

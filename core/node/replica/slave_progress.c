@@ -19,6 +19,8 @@ void slave_progress_update(struct broker_service *n)
 	}
 	const struct standing *polled =
 		r->look.address ? roll_find(&r->roll_call.roll, r->look.address) : NULL;
+	if (!progress->has_target && !failover_governs(n))
+		r->roll_call.first_target = master.received;
 	bool is_same_term = progress->has_target && progress->term == r->roster.log_term;
 	uint32_t acks = is_same_term ? progress->acks : 0;
 	if (polled && polled->is_master)
