@@ -183,10 +183,11 @@ bool succession_is_master_silent(const struct roster *roster, const struct roll 
 	return false;
 }
 
-bool succession_is_id_taken(const struct roll *roll, int64_t id)
+bool succession_is_id_taken(const struct roll *roll, int64_t id, const char *address)
 {
-	for (uint32_t i = 0; i < roll->n && roll->is_id_named && !roll->is_named; i++)
-		if (roll->others[i].id == id)
+	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
+		if (s->id == id && roll->is_id_named &&
+		    (!roll->is_named || strcmp(s->address, address) < 0))
 			return true;
 	return false;
 }

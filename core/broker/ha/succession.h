@@ -87,8 +87,9 @@ bool succession_is_missing(const struct roster *roster, const struct roll *roll,
 bool succession_has_left_failover(const struct roll *roll, const struct roster_member *member);
 /* Whether one that was last known as the master may be at work behind a broken network. */
 bool succession_is_master_silent(const struct roster *roster, const struct roll *roll);
-/* Whether a slave is registered nowhere because another replica has its id. */
-bool succession_is_id_taken(const struct roll *roll, int64_t id);
+/* Returns true if a slave must leave its id to another replica that is registered with it. If each
+ * is registered at some NameServer, the lower address keeps the id. */
+bool succession_is_id_taken(const struct roll *roll, int64_t id, const char *address);
 /* Returns the group id of a replica whose log is a copy of this broker's log, or the reverse; or 0.
  * `epoch` is that of this broker's last record. */
 uint64_t succession_find_group_id(const struct roll *roll, uint32_t epoch);

@@ -187,7 +187,7 @@ static void make_id_unique(struct broker_service *n)
 {
 	const struct replication *r = &n->replication;
 	int64_t id = n->broker->config.self.broker_id;
-	if (!succession_is_id_taken(&r->roll_call.roll, id))
+	if (!succession_is_id_taken(&r->roll_call.roll, id, n->address))
 		return;
 	int64_t free_id = roster_free_id_other_than(&r->roster, id);
 	LOG_WARN(r->roster.host, "slave_takes_free_id",
