@@ -101,9 +101,11 @@ void lock_sync_write(struct lock_sync *s, const struct header *poll, struct json
 			  (to_master || roll_call_is_master_gone(rc)));
 	struct mosaic_slice address = header_str(poll, "brokerAddr");
 	/* A connection attempt that began while the slave's host was down can outlast a copy. */
-	bool gets_grants = add_replica(s, address) &&
-			   (to_master || !dialer_is_connecting(&rc->dialer, address));
+	bool is_reachable = to_master || !dialer_is_connecting(&rc->dialer, address);
+	bool gets_grants = add_replica(s, address) && is_reachable;
 	jw_put_i64(w, "lockGraceMs", sends_all && gets_grants ? grace_left_ms(rc) : GRACE_MS);
+	if (!is_reachable)
+		return; /* it would confirm a lock whose release it misses */
 	jw_key(w, "locks");
 	locks_write(rc->tables->locks, sends_all, w);
 }
