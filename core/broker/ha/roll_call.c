@@ -161,6 +161,10 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->is_provisional = json_get_bool(ours, "provisional", false);
 	s->log_term = json_get_i64(ours, "logTerm", 0);
 	take_history(s, ours);
+	/* By the end of the poll, a master that has lost its disk may have drawn another id. */
+	if (rc->tables->self->group_id == 0 && rc->replica->is_open &&
+	    succession_shares_log(s, replica_tip(rc->replica).epoch))
+		roster_set_group_id(rc->roster, s->group_id);
 	roster_hear(rc->roster, json_get_i64(ours, "term", 0), leader ? leader : "",
 		    (uint32_t)json_get_i64(ours, "highestEpoch", 0));
 	roll_call_hear_timers(rc, forwarded_read(ours));
@@ -293,17 +297,15 @@ static void give_up(struct roll_call *rc)
 
 /* A master that has lost its disk must still be recognized by its slaves. A group therefore gets
  * its id only once a slave has copied a message. With automatic failover, the record has the id. */
-static void acquire_group_id(struct roll_call *rc)
+static void draw_group_id(struct roll_call *rc)
 {
 	const struct identity *self = rc->tables->self;
 	if (self->group_id != 0 || !rc->replica->is_open)
 		return;
 	uint32_t epoch = replica_tip(rc->replica).epoch;
-	uint64_t id = succession_find_group_id(&rc->roll, epoch);
-	if (id == 0 && !rc->tables->changes->has_failover && rc->tables->changes->is_master &&
+	if (!rc->tables->changes->has_failover && rc->tables->changes->is_master &&
 	    succession_may_draw_group_id(&rc->roll, epoch) && replica_messages_end(rc->replica) > 0)
-		id = identity_draw_id(rc->tables->host);
-	roster_set_group_id(rc->roster, id);
+		roster_set_group_id(rc->roster, identity_draw_id(rc->tables->host));
 }
 
 static void ended(struct mosaic_timer *timer)
@@ -312,7 +314,7 @@ static void ended(struct mosaic_timer *timer)
 	give_up(rc);
 	if (rc->roll.has_namesrv)
 		roster_expire(rc->roster);
-	acquire_group_id(rc);
+	draw_group_id(rc);
 	rc->is_lowest_id = rc->roll.has_namesrv && !rc->roll.has_lower_id;
 	rc->is_master_unlisted = rc->roll.has_namesrv;
 	for (uint32_t i = 0; i < rc->config->n_namesrv; i++)

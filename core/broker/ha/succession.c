@@ -193,26 +193,18 @@ bool succession_is_id_taken(const struct roll *roll, int64_t id, const char *add
 }
 
 /* Epoch numbers are random, so unrelated logs share none. */
-static bool shares_log(const struct standing *s, uint32_t epoch)
+bool succession_shares_log(const struct standing *s, uint32_t epoch)
 {
 	return s->epoch != 0 && (s->is_in_ours || s->epoch == epoch);
-}
-
-uint64_t succession_find_group_id(const struct roll *roll, uint32_t epoch)
-{
-	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
-		if (s->group_id != 0 && shares_log(s, epoch))
-			return s->group_id;
-	return 0;
 }
 
 bool succession_may_draw_group_id(const struct roll *roll, uint32_t epoch)
 {
 	bool has_copy = false;
 	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++) {
-		if (s->outcome != QUESTION_ANSWERED || s->group_id != 0)
+		if (s->outcome != QUESTION_ANSWERED || s->group_id != 0 || s->is_master)
 			return false;
-		has_copy |= shares_log(s, epoch);
+		has_copy |= succession_shares_log(s, epoch);
 	}
 	return has_copy;
 }

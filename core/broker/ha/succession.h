@@ -90,11 +90,11 @@ bool succession_is_master_silent(const struct roster *roster, const struct roll 
 /* Returns true if a slave must leave its id to another replica that is registered with it. If each
  * is registered at some NameServer, the lower address keeps the id. */
 bool succession_is_id_taken(const struct roll *roll, int64_t id, const char *address);
-/* Returns the group id of a replica whose log is a copy of this broker's log, or the reverse; or 0.
- * `epoch` is that of this broker's last record. */
-uint64_t succession_find_group_id(const struct roll *roll, uint32_t epoch);
+/* Returns true if the replica's log is a copy of this broker's log, or the reverse. `epoch` is that
+ * of this broker's last record. */
+bool succession_shares_log(const struct standing *s, uint32_t epoch);
 /* Returns true if a master without a group id may draw one: every known replica has responded
- * without an id, and at least one of them has copied from this log. */
+ * as a slave without an id, and at least one of them has copied from this log. */
 bool succession_may_draw_group_id(const struct roll *roll, uint32_t epoch);
 /* The one with this address; NULL: it has not answered. */
 const struct standing *roll_find(const struct roll *roll, const char *address);
