@@ -125,6 +125,17 @@ static bool may_have_lost_offsets(const struct control *c)
 	return true;
 }
 
+/* A slave lowers offsets to its own log when it opens, so a consumer would repeat messages. At the
+ * end of the queue, that consumer misses nothing by waiting for a master. */
+static bool may_be_lowered(const struct tables *t, struct mosaic_slice topic, int32_t queue_id,
+			   int64_t offset)
+{
+	if (!t->offsets->are_lowered || !t->self->is_slave || t->changes->has_failover)
+		return false;
+	const struct queue *q = log_queue_find(t->log, topic, queue_id);
+	return offset >= (q ? q->visible : 0);
+}
+
 void offset_on_query(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
@@ -140,7 +151,8 @@ void offset_on_query(void *control, struct request *req)
 	int64_t offset = offsets_peek_reset(c->tables.offsets, topic, *group, queue_id);
 	if (offset < 0)
 		offset = offsets_get(c->tables.offsets, topic, *group, queue_id);
-	if (c->tables.offsets->is_provisional || (offset < 0 && may_have_lost_offsets(c)))
+	if (c->tables.offsets->is_provisional || (offset < 0 && may_have_lost_offsets(c)) ||
+	    may_be_lowered(&c->tables, topic, queue_id, offset))
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "another replica may have this consumer offset, but has not joined "
 			     "the replica group yet: retry");
@@ -181,6 +193,8 @@ static bool commit_of_earlier_life(struct control *c, const struct request *req,
 					    .offset = offset,
 					    .source = FROM_COMMIT,
 					    .peer = req->ticket.peer };
+	if (named.queue && header_bool(&req->header, "mosaicOnlyForward", false))
+		earlier_life_note_slave_read(&c->tables, &named);
 	return named.queue && earlier_life_commit(&c->tables, &named);
 }
 

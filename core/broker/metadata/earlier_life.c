@@ -245,6 +245,15 @@ static bool was_served(const struct tables *t, const struct named_offset *c,
 	return pulled >= (t->self->is_slave ? life->opened_end + 1 : 0);
 }
 
+/* The slaves of a master that opened empty have only messages that it has written since. */
+void earlier_life_note_slave_read(struct tables *t, const struct named_offset *c)
+{
+	const struct queue *q = c->queue;
+	if (t->offsets->opened_empty && c->offset <= q->max_offset)
+		offsets_pulled(t->offsets, queue_topic(q), c->group, q->queue_id, c->offset,
+			       &(uint32_t){ 0 });
+}
+
 /* Both functions return the offset at which the consumer begins again, or -1 for a trusted one. */
 static int64_t judge_by_opening(struct tables *t, const struct named_offset *c)
 {

@@ -47,6 +47,8 @@ struct named_offset {
 int64_t earlier_life_pull(struct tables *t, const struct named_offset *c);
 /* Trusts the consumer's offsets from now on, for example because it has followed a reset. */
 void earlier_life_trust(struct tables *t, const struct named_offset *c);
+/* Notes that a slave has served the group up to this offset. */
+void earlier_life_note_slave_read(struct tables *t, const struct named_offset *c);
 /* A commit of such an offset: the group has consumed what is left of that life, and nothing of what
  * came since. False: it is of this life, and nothing was done. */
 bool earlier_life_commit(struct tables *t, const struct named_offset *c);

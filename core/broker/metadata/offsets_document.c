@@ -329,5 +329,6 @@ void offsets_fit(struct offsets *o)
 		 "end of their queues: the commit log lost its newest messages or is an older "
 		 "copy. The affected consumer groups resume at the end of each queue\"",
 		 found.n, (long long)found.most, found.key, found.queue_id);
+	o->are_lowered = true;
 	offsets_changed(o);
 }
