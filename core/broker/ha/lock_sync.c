@@ -55,6 +55,7 @@ struct lock_sync *lock_sync_create(struct roll_call *roll_call)
 void lock_sync_restart_grace(struct lock_sync *s)
 {
 	s->rc->locks_known_ns = host_now_ns(s->rc->tables->host) + GRACE_MS * MS_NS;
+	locks_forget_copies(s->rc->tables->locks, UINT64_MAX); /* it may have missed releases too */
 }
 
 /* ---- peer polls ---- */
