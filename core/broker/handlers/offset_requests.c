@@ -125,15 +125,15 @@ static bool may_have_lost_offsets(const struct control *c)
 	return true;
 }
 
-/* A slave lowers offsets to its own log when it opens, so a consumer would repeat messages. At the
- * end of the queue, that consumer misses nothing by waiting for a master. */
+/* A slave lowers offsets to its own log when it opens, so a consumer would repeat messages. Without
+ * a master, only consumers at the end of a queue wait, because they miss nothing here. */
 static bool may_be_lowered(const struct tables *t, struct mosaic_slice topic, int32_t queue_id,
 			   int64_t offset)
 {
 	if (!t->offsets->are_lowered || !t->self->is_slave || t->changes->has_failover)
 		return false;
 	const struct queue *q = log_queue_find(t->log, topic, queue_id);
-	return offset >= (q ? q->visible : 0);
+	return !t->self->is_master_gone || offset >= (q ? q->visible : 0);
 }
 
 void offset_on_query(void *control, struct request *req)
