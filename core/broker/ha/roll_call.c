@@ -142,6 +142,13 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	lock_sync_write(rc->lock_sync, question, w);
 }
 
+static void adopt_group_id(struct roll_call *rc, const struct standing *s)
+{
+	if (rc->tables->self->group_id == 0 && rc->replica->is_open &&
+	    succession_shares_log(s, replica_tip(rc->replica).epoch))
+		roster_set_group_id(rc->roster, s->group_id);
+}
+
 static void take_standing(struct roll_call *rc, struct standing *s, const json_t *ours)
 {
 	const char *leader = json_string_value(json_object_get(ours, "leader"));
@@ -162,9 +169,8 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->log_term = json_get_i64(ours, "logTerm", 0);
 	take_history(s, ours);
 	/* By the end of the poll, a master that has lost its disk may have drawn another id. */
-	if (rc->tables->self->group_id == 0 && rc->replica->is_open &&
-	    succession_shares_log(s, replica_tip(rc->replica).epoch))
-		roster_set_group_id(rc->roster, s->group_id);
+	if (!rc->tables->changes->has_failover)
+		adopt_group_id(rc, s);
 	roster_hear(rc->roster, json_get_i64(ours, "term", 0), leader ? leader : "",
 		    (uint32_t)json_get_i64(ours, "highestEpoch", 0));
 	roll_call_hear_timers(rc, forwarded_read(ours));
@@ -297,12 +303,14 @@ static void give_up(struct roll_call *rc)
 
 /* A master that has lost its disk must still be recognized by its slaves. A group therefore gets
  * its id only once a slave has copied a message. With automatic failover, the record has the id. */
-static void draw_group_id(struct roll_call *rc)
+static void acquire_group_id(struct roll_call *rc)
 {
 	const struct identity *self = rc->tables->self;
 	if (self->group_id != 0 || !rc->replica->is_open)
 		return;
 	uint32_t epoch = replica_tip(rc->replica).epoch;
+	for (uint32_t i = 0; i < rc->roll.n && rc->tables->changes->has_failover; i++)
+		adopt_group_id(rc, &rc->roll.others[i]);
 	if (!rc->tables->changes->has_failover && rc->tables->changes->is_master &&
 	    succession_may_draw_group_id(&rc->roll, epoch) && replica_messages_end(rc->replica) > 0)
 		roster_set_group_id(rc->roster, identity_draw_id(rc->tables->host));
@@ -314,7 +322,7 @@ static void ended(struct mosaic_timer *timer)
 	give_up(rc);
 	if (rc->roll.has_namesrv)
 		roster_expire(rc->roster);
-	draw_group_id(rc);
+	acquire_group_id(rc);
 	rc->is_lowest_id = rc->roll.has_namesrv && !rc->roll.has_lower_id;
 	rc->is_master_unlisted = rc->roll.has_namesrv;
 	for (uint32_t i = 0; i < rc->config->n_namesrv; i++)
