@@ -130,6 +130,20 @@ enum verdict succession_judge(const struct candidate *c, const struct roll *roll
 	return is_cut_off(roll) ? VERDICT_PAUSE : VERDICT_LEAD;
 }
 
+bool succession_inherits(const struct roster *roster, const struct roll *roll,
+			 const struct standing *own, const char *address)
+{
+	const struct standing *promoted = roll_find(roll, roster->leader);
+	if (!promoted || promoted->log_term >= roster->term || promoted->epoch == 0 ||
+	    promoted->is_in_ours || !is_newer(own, promoted))
+		return false;
+	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
+		if (s->outcome != QUESTION_ANSWERED || s->id == BROKER_MASTER_ID ||
+		    is_newer(s, own) || (!is_newer(own, s) && strcmp(s->address, address) < 0))
+			return false;
+	return true;
+}
+
 const struct standing *roll_find(const struct roll *roll, const char *address)
 {
 	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)

@@ -78,6 +78,10 @@ static inline bool verdict_demotes(enum verdict verdict)
 	       verdict != VERDICT_DISCARD;
 }
 bool succession_is_replaced(const struct roster *roster, const char *address);
+/* Returns true if this slave must become the master: a provisional master has stepped down, every
+ * replica has responded as a slave, and `own` is the newest log. The lower address breaks a tie. */
+bool succession_inherits(const struct roster *roster, const struct roll *roll,
+			 const struct standing *own, const char *address);
 /* Whether each message that `acks` slaves have acknowledged is at one that has answered. */
 bool succession_has_quorum(const struct roster *roster, const struct roll *roll, uint32_t acks);
 /* Returns true if the member is a slave and no replica with its id has responded. */

@@ -198,6 +198,25 @@ static void make_id_unique(struct broker_service *n)
 	n->config.reopen(n->config.life_ctx);
 }
 
+/* The term of a provisional master deposes the old master even if the promotion then fails. */
+static bool inherit_promotion(struct broker_service *n)
+{
+	const struct replication *r = &n->replication;
+	struct replica_tip tip = replica_tip(&r->replica);
+	const struct standing own = { .log_term = r->roster.log_term, .epoch = tip.epoch,
+				      .end = tip.end };
+	if (n->config.failover.is_enabled ||
+	    !succession_inherits(&r->roster, &r->roll_call.roll, &own, n->address))
+		return false;
+	LOG_INFO(r->roster.host, "promotion_inherited",
+		 "from=%s text=\"the broker in 'from' was promoted by force, but has stepped down. "
+		 "This slave has the newest commit log of all replicas, and becomes the master\"",
+		 r->roster.leader);
+	settings_set_id(n->broker->settings, BROKER_MASTER_ID);
+	n->config.reopen(n->config.life_ctx);
+	return true;
+}
+
 /* A master with an empty disk writes metadata changes before a late slave restores it. A new slave
  * that has copied only these has nothing in common with the restored log, and nothing to lose. */
 static enum replica_cuts cuts_for(const struct replication *r, const struct standing *master)
@@ -220,6 +239,8 @@ void following_judge(struct broker_service *n)
 		r->look.found.has_archive = master->has_archive;
 		master_known(n, &r->look.found);
 	}
+	if (inherit_promotion(n))
+		return;
 	if (!failover_governs(n)) {
 		make_id_unique(n);
 		candidate_wait_judge(n);
