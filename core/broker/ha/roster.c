@@ -93,7 +93,7 @@ int64_t roster_free_id(const struct roster *r)
 
 void roster_hear(struct roster *r, int64_t term, const char *leader, uint32_t epoch)
 {
-	if (term > r->term && term < INT64_MAX - TERM_STEP_MS) {
+	if (term > r->term && term < INT64_MAX - TERM_STEP_MS - ROSTER_MOST) {
 		r->term = term;
 		r->self->has_old_term = r->log_term < term;
 		snprintf(r->leader, sizeof(r->leader), "%s", leader);
@@ -114,6 +114,15 @@ static void serve(struct roster *r, bool is_slave, int64_t log_term)
 	r->self->has_old_term = log_term < r->term;
 }
 
+/* Rounds a term up so that replicas promoted in the same millisecond get different ones. */
+static int64_t make_term_unique(const struct roster *r, int64_t term, const char *address)
+{
+	int64_t n_replicas = r->n + 1, rank = 0;
+	for (uint32_t i = 0; i < r->n; i++)
+		rank += strcmp(r->members[i].address, address) < 0;
+	return term + (rank + n_replicas - term % n_replicas) % n_replicas;
+}
+
 /* A term is named by its time: of two slaves that were promoted without hearing of each other, the
  * later one stays. If their clocks are behind the last term, chance keeps the two apart. */
 void roster_lead(struct roster *r, const char *address)
@@ -123,7 +132,8 @@ void roster_lead(struct roster *r, const char *address)
 		int64_t step = 1 + (int64_t)(r->host->random(r->host) % TERM_STEP_MS);
 		if (!r->is_provisional)
 			r->epoch_before = r->epoch;
-		roster_hear(r, now_ms > r->term ? now_ms : r->term + step, address, 0);
+		int64_t term = now_ms > r->term ? now_ms : r->term + step;
+		roster_hear(r, make_term_unique(r, term, address), address, 0);
 	}
 	serve(r, false, r->is_provisional ? r->log_term : r->term);
 }
