@@ -47,7 +47,7 @@ static void take_config(struct master_look *l, struct mosaic_slice body)
 
 static void ask(struct master_look *l);
 
-static void ask_later(struct master_look *l)
+void master_look_again(struct master_look *l)
 {
 	l->asks_config = l->is_known = false;
 	l->host->timer_start(l->host, &l->timer, PERIOD_NS);
@@ -59,13 +59,13 @@ static void answered(struct call *call)
 	if (call->status == MOSAIC_E_CANCELED || !l->address)
 		return;
 	if (call->status != 0 || call->response->code != RES_SUCCESS) {
-		ask_later(l);
+		master_look_again(l);
 		return;
 	}
 	if (l->asks_config) {
 		take_config(l, call->body);
 	} else if (!take_runtime(l, call->body)) {
-		ask_later(l);
+		master_look_again(l);
 		return;
 	} else if (l->found.is_classic && l->found.segment_bytes == 0) {
 		l->asks_config = true;
@@ -73,7 +73,7 @@ static void answered(struct call *call)
 		return;
 	}
 	if (l->found.is_classic || l->repeats)
-		ask_later(l);
+		master_look_again(l);
 	l->is_known = true;
 	l->known(l->ctx, &l->found);
 }
@@ -85,7 +85,7 @@ static void dialed(struct dial_wait *wait, struct peer *peer, const char *why)
 	struct call_writer cw;
 	(void)why;
 	if (!peer || !call_begin(&cw, peer, code, false, CALL_ROOM, 0)) {
-		ask_later(l);
+		master_look_again(l);
 		return;
 	}
 	if (!l->asks_config)

@@ -44,6 +44,8 @@ void master_look_init(struct master_look *l, const struct log *own, const struct
 		      const struct mosaic_transport_ops *ops, struct mosaic_transport *transport);
 /* known() runs as soon as it has answered, and whenever it has answered again. */
 void master_look_at(struct master_look *l, const char *address);
+/* Discards the result, and repeats the request after a pause. */
+void master_look_again(struct master_look *l);
 void master_look_stop(struct master_look *l);
 void master_look_fini(struct master_look *l); /* after the transport was closed */
 

@@ -32,6 +32,13 @@ static const char *missing_feature(const struct broker_service *n, const struct 
 	return features_explain_lack(master->features, n->broker->tables.absent_features);
 }
 
+/* Returns true for a master that missed a promotion. This slave must not confirm its writes. */
+static bool is_replaced(const struct replication *r, const struct master_log *master)
+{
+	return !master->is_classic && master->term < r->roster.log_term &&
+	       strcmp(r->look.address, r->roster.leader) != 0;
+}
+
 /* RocketMQ's masters cannot say where two logs have parted: what can be seen is looked at here. */
 static const char *why_not_follow(const struct broker_service *n, const struct master_log *master)
 {
@@ -64,6 +71,10 @@ static void master_known(void *ctx, const struct master_log *master)
 			replica_follow(&r->replica, NULL);
 		return;
 	}
+	if (is_replaced(r, master)) {
+		master_look_again(&r->look); /* it may be promoted again */
+		return;
+	}
 	if (!why && lacks_features(n))
 		state_copy_from(r->state_copy, r->look.address);
 	replica_set_classic(&r->replica, master->is_classic, master->begin);
@@ -93,7 +104,9 @@ void following_master_is(void *ctx, const char *address, const char *ha_address)
 		state_copy_from(r->state_copy, address);
 	else if (!r->candidate.has_master)
 		replica_follow(&r->replica, NULL);
-	if (r->replica.master[0] && !r->replica.is_classic)
+	bool may_be_replaced = !r->look.is_known && r->roster.log_term > 0 &&
+			       strcmp(address, r->roster.leader) != 0;
+	if (r->replica.master[0] && !r->replica.is_classic && !may_be_replaced)
 		replica_follow(&r->replica, ha_address); /* known already: only its port is new */
 }
 
