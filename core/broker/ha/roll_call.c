@@ -320,7 +320,8 @@ static void ended(struct mosaic_timer *timer)
 {
 	struct roll_call *rc = timer->data;
 	give_up(rc);
-	if (rc->roll.has_namesrv)
+	/* Without a master, a missing replica may have the only copy of a message. */
+	if (rc->roll.has_namesrv && !(rc->tables->self->is_slave && rc->is_master_unlisted))
 		roster_expire(rc->roster);
 	acquire_group_id(rc);
 	rc->is_lowest_id = rc->roll.has_namesrv && !rc->roll.has_lower_id;

@@ -133,9 +133,9 @@ enum verdict succession_judge(const struct candidate *c, const struct roll *roll
 bool succession_inherits(const struct roster *roster, const struct roll *roll,
 			 const struct standing *own, const char *address)
 {
-	const struct standing *promoted = roll_find(roll, roster->leader);
-	if (!promoted || promoted->log_term >= roster->term || promoted->epoch == 0 ||
-	    promoted->is_in_ours || !is_newer(own, promoted))
+	const struct standing *promoted =
+		strcmp(roster->leader, address) == 0 ? own : roll_find(roll, roster->leader);
+	if (roll->n < 2 || !promoted || promoted->log_term >= roster->term || promoted->epoch == 0)
 		return false;
 	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
 		if (s->outcome != QUESTION_ANSWERED || s->id == BROKER_MASTER_ID ||

@@ -28,7 +28,7 @@ struct standing {
 	bool has_archive;
 	uint32_t epoch_before; /* of a master: as in its roster */
 	uint32_t ha_port;
-	bool has_crashed; /* or was empty, and has received nothing that was written since */
+	bool has_crashed; /* it started empty or after a crash, and has no later record */
 	bool has_stepped_down;    /* it stopped cleanly as the master, and its log has not grown */
 	enum log_history history; /* of a master */
 	uint32_t acks; /* of a master: slaves that must confirm a message; 0 if not reported */

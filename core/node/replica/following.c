@@ -211,17 +211,17 @@ static void make_id_unique(struct broker_service *n)
 	n->config.reopen(n->config.life_ctx);
 }
 
-/* The term of a provisional master deposes the old master even if the promotion then fails. */
+/* Returns true if this slave reopens to replace a provisional master (ha/README.md, 9). */
 static bool inherit_promotion(struct broker_service *n)
 {
 	const struct replication *r = &n->replication;
 	struct replica_tip tip = replica_tip(&r->replica);
 	const struct standing own = { .log_term = r->roster.log_term, .epoch = tip.epoch,
 				      .end = tip.end };
-	if (n->config.failover.is_enabled ||
+	if (n->config.failover.is_enabled || !log_gate(n->log)->repl_gates ||
 	    !succession_inherits(&r->roster, &r->roll_call.roll, &own, n->address))
 		return false;
-	LOG_INFO(r->roster.host, "promotion_inherited",
+	LOG_WARN(r->roster.host, "promotion_inherited",
 		 "from=%s text=\"the broker in 'from' was promoted by force, but has stepped down. "
 		 "This slave has the newest commit log of all replicas, and becomes the master\"",
 		 r->roster.leader);

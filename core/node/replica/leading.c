@@ -76,6 +76,11 @@ int64_t leading_give_way(struct broker_service *n, enum verdict verdict,
 			  "id=%" PRId64 " text=\"promotion to master refused: this broker reaches "
 			  "no other replica and no NameServer, so it remains a slave. To promote "
 			  "it, restore its network connection and repeat the promotion\"", id);
+	else if (verdict == VERDICT_STALE && roster->is_provisional)
+		LOG_ERROR(roster->host, "not_promoted",
+			  "replica=%s id=%" PRId64 " text=\"this master steps down, because the "
+			  "broker in 'replica' has newer messages. When all replicas respond, the "
+			  "one with the newest commit log becomes the master\"", who->address, id);
 	else if (verdict == VERDICT_STALE)
 		LOG_ERROR(roster->host, "not_promoted",
 			  "replica=%s id=%" PRId64 " text=\"promotion to master refused: this "
