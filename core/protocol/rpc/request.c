@@ -244,6 +244,16 @@ static size_t whole_characters(const char *text, size_t len)
 	return n > 0 && (uint8_t)text[n - 1] >= 0xC0 ? n - 1 : len;
 }
 
+/* Java clients before 5.0 treat any error of an offset query as "no offset", and skip their
+ * backlog. They retry only after a timeout. */
+static bool must_withhold(const struct ticket *to, int32_t code)
+{
+	return to->code == REQ_QUERY_CONSUMER_OFFSET && to->version > 0 &&
+	       to->version < VERSION_V5_0_0 &&
+	       (code == RES_SYSTEM_ERROR || code == RES_SYSTEM_BUSY ||
+		code == RES_SERVICE_NOT_AVAILABLE);
+}
+
 void reply_remark(const struct ticket *to, int32_t code, const char *format, ...)
 {
 	char text[REMARK_MAX];
@@ -256,7 +266,9 @@ void reply_remark(const struct ticket *to, int32_t code, const char *format, ...
 	if (len >= sizeof(text))
 		len = whole_characters(text, sizeof(text) - 1);
 	meter_log_refusal(to, code, slice(text, len));
-	if (!reply_begin(&r, to, code, (uint32_t)(HEADER_ROOM + HEADER_FIELD_ROOM(6, len)), 0))
+	struct ticket ticket = *to;
+	ticket.oneway |= must_withhold(to, code);
+	if (!reply_begin(&r, &ticket, code, (uint32_t)(HEADER_ROOM + HEADER_FIELD_ROOM(6, len)), 0))
 		return;
 	header_put_remark(&r.w, slice(text, len));
 	reply_end(&r);

@@ -56,6 +56,43 @@ static void a_remark_with_any_characters_survives(void **state)
 	teardown(&f);
 }
 
+static void answer_with_requested_code(struct fixture *f, struct request *req)
+{
+	int32_t code;
+	(void)f;
+	assert_int_equal(header_i32(&req->header, "code", &code), 0);
+	reply_remark(&req->ticket, code, "no");
+}
+
+static void an_old_client_gets_no_transient_error_for_an_offset_query(void **state)
+{
+	static const struct {
+		int32_t request, version;
+		const char *code;
+		bool has_response;
+	} cases[] = {
+		{ REQ_QUERY_CONSUMER_OFFSET, VERSION_V4_9_4, "1", false },
+		{ REQ_QUERY_CONSUMER_OFFSET, VERSION_V4_9_4, "2", false },
+		{ REQ_QUERY_CONSUMER_OFFSET, VERSION_V4_9_4, "14", false },
+		{ REQ_QUERY_CONSUMER_OFFSET, VERSION_V4_9_4, "22", true },
+		{ REQ_QUERY_CONSUMER_OFFSET, VERSION_V5_0_0, "1", true },
+		{ REQ_QUERY_CONSUMER_OFFSET, 0, "1", true },
+		{ REQ_PULL_MESSAGE, VERSION_V4_9_4, "1", true },
+	};
+	struct fixture f;
+	struct fake_frame frame;
+	(void)state;
+	setup(&f);
+	f.on_request = answer_with_requested_code;
+	struct mosaic_conn *c = fake_net_dial(f.net, "here:1");
+	for (size_t i = 0; i < ARRAY_LEN(cases); i++) {
+		fake_conn_version(c, cases[i].version);
+		fake_conn_request(c, cases[i].request, slice_str(""), "code", cases[i].code, NULL);
+		assert_int_equal(fake_conn_next(c, &frame), cases[i].has_response);
+	}
+	teardown(&f);
+}
+
 static void answer_with_long_remark(struct fixture *f, struct request *req)
 {
 	char text[10001];
@@ -254,6 +291,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(fields_and_body_arrive_as_written),
 		cmocka_unit_test(a_remark_with_any_characters_survives),
+		cmocka_unit_test(an_old_client_gets_no_transient_error_for_an_offset_query),
 		cmocka_unit_test(a_long_remark_is_cut_between_characters),
 		cmocka_unit_test(fields_beyond_the_room_become_code_1_and_an_error_in_the_log),
 		cmocka_unit_test(a_oneway_request_gets_no_answer_not_even_an_error),
