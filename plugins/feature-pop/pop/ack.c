@@ -108,6 +108,19 @@ void pop_answer_when_kept(struct journal *journal, const struct request *req)
 	journal_owe(journal, &req->ticket, owed);
 }
 
+/* Returns true if only a replaced master can have popped the message. This master will deliver it
+ * again, so the ack must not succeed. With failover, such a pop fails. */
+static bool is_of_replaced_master(const struct pops *pops, const struct entry *e, int64_t pop_ms)
+{
+	const struct changes *changes = pops->tables.changes;
+	if (!changes->is_replicated || changes->has_failover)
+		return false;
+	const struct lane *lane =
+		account_lane(ledger_find(&pops->ledger, e->topic, e->group), e->queue_id);
+	const struct lease *lease = lane ? lane_find(lane, e->offset) : NULL;
+	return lease ? pop_ms > lease->last_pop_ms : lane && e->offset >= lane->next;
+}
+
 void pop_on_ack(void *service, struct request *req)
 {
 	struct pops *pops = pops_for(service, req);
@@ -116,6 +129,12 @@ void pop_on_ack(void *service, struct request *req)
 	struct entry e;
 	if (!pops || !read_receipt(pops, req, &e, &receipt, &lease))
 		return;
+	if (!lease && is_of_replaced_master(pops, &e, receipt.pop_ms)) {
+		reply_remark(&req->ticket, RES_NO_MESSAGE,
+			     "the receipt handle is no longer valid: the message will be delivered "
+			     "again, because the master has changed or the offset was reset");
+		return;
+	}
 	add_ack(pops, &e);
 	pop_answer_when_kept(&pops->journal, req);
 }
