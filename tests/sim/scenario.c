@@ -308,13 +308,25 @@ static void run_faults(struct cluster *c, const struct scenario *sc)
 	finish(c);
 }
 
+static void warm_up(struct cluster *c)
+{
+	client_set_rate(&c->clients[0], 100 * MS_NS, 1);
+	cluster_run(c, 12 * SECOND_NS);
+}
+
+/* keepUnconsumed protects only groups that have a saved offset for the topic. */
+static void run_trimmed(struct cluster *c, const struct scenario *sc)
+{
+	await_routes(c);
+	warm_up(c);
+	run_faults(c, sc);
+}
+
 static void run_group(struct cluster *c, const struct scenario *sc)
 {
 	await_group(c);
-	if (sc->warms_up) {
-		client_set_rate(&c->clients[0], 100 * MS_NS, 1);
-		cluster_run(c, 12 * SECOND_NS);
-	}
+	if (sc->warms_up)
+		warm_up(c);
 	for (uint32_t i = 0; i < CLUSTER_CLIENTS; i++)
 		c->clients[i].strays = true;
 	run_faults(c, sc);
@@ -512,7 +524,7 @@ const struct scenario scenarios[] = {
 	  .faults = FAULT_STOP | FAULT_NAMESRV | FAULT_RESET, .run = run_faults },
 	{ .name = "trimmed", .about = "kills, and old segments go when they are consumed",
 	  .faults = FAULT_KILL | FAULT_STOP | FAULT_PAUSE, .keep_bytes = 128 * 1024,
-	  .run = run_faults },
+	  .run = run_trimmed },
 	{ .name = "deleted", .about = "a topic is deleted, brokers die, it is made again",
 	  .faults = FAULT_KILL | FAULT_POWER, .flush_sync = true, .run = run_deleted },
 	{ .name = "dead", .about = "a broker is gone for long: NameServers forget it in time",

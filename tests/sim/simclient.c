@@ -564,7 +564,8 @@ static void puller_go(struct puller *p)
 	bool pulls = p->knows_offset || c->is_auditing;
 	if (p->is_busy || p->is_audited || c->node->sim->has_failed)
 		return;
-	if (c->is_paused) {
+	/* The model cannot order a query and a commit that overlap on two connections. */
+	if (c->is_paused || (!pulls && p->is_committing && c->config.model->n_replicas == 0)) {
 		puller_later(p);
 		return;
 	}
