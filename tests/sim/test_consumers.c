@@ -196,7 +196,7 @@ static void a_slave_moves_only_a_new_group_past_messages_that_it_has_deleted(voi
 	stop(w, A);
 	pass_ms(w, 10000);
 	assert_int_equal(lite_pull_at(w, B, "0"), RES_PULL_OFFSET_MOVED);
-	assert_int_equal(pull_at(w, B, "10"), RES_PULL_NOT_FOUND);
+	assert_int_equal(pull_at(w, B, "10"), RES_SERVICE_NOT_AVAILABLE);
 	start(w, A);
 	assert_int_equal(pull_at(w, A, "10"), RES_SUCCESS);
 	world_destroy(w);

@@ -37,7 +37,7 @@ static void replace_offsets(struct polled_state *p, struct mosaic_slice text)
 	document_changed(offsets->document);
 	if (rc != 0)
 		log_ignored(p, REQ_GET_ALL_CONSUMER_OFFSET, &err);
-	offsets->are_lowered = false;
+	offsets->are_lowered &= rc != 0;
 	buf_clear(&p->offsets);
 	buf_append_slice(&p->offsets, text);
 }

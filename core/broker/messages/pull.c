@@ -190,12 +190,15 @@ static bool pull_is_reset(const struct pull *p, struct gather *g)
 	return reset >= 0;
 }
 
-/* The absent master may still have the messages, or new ones of a recreated topic. */
+/* Returns true if this slave must not skip deleted messages although it has no master. That master
+ * may still have them, or new ones of a recreated topic. A new group may start anywhere. */
 static bool pull_awaits_master(const struct pull *p)
 {
 	const struct tables *t = &p->pulls->tables;
-	return t->self->is_slave && t->self->is_master_gone &&
-	       p->args.offset < queue_first_offset(p->queue) &&
+	if (LIKELY(!t->self->is_slave || !t->self->is_master_gone))
+		return false;
+	const struct consumer_group *g = clients_subscribed(t->clients, p->group);
+	return (g && g->model == MODEL_BROADCASTING && p->args.offset > 0) ||
 	       offsets_get(t->offsets, p->topic, p->group, p->queue_id) >= 0;
 }
 
@@ -213,7 +216,7 @@ static int pull_gather(const struct pull *p, struct gather *g)
 		.offset = p->args.offset,
 		.max_count = p->args.max_count,
 		.max_bytes = p->args.max_bytes,
-		.has_master = has_master(p->pulls),
+		.has_master = has_master(p->pulls) || pull_awaits_master(p),
 	};
 	g->warmed = pull_warmed;
 	if (pull_is_reset(p, g) || pull_is_of_earlier_life(p, g))
@@ -221,8 +224,6 @@ static int pull_gather(const struct pull *p, struct gather *g)
 	if (identity_may_lack(p->pulls->tables.self) && p->args.offset > p->queue->max_offset)
 		/* Another replica may have it. */
 		gather_nothing(g, RES_PULL_NOT_FOUND, "OFFSET_OVERFLOW_BADLY", p->args.offset);
-	else if (UNLIKELY(pull_awaits_master(p)))
-		gather_nothing(g, RES_PULL_NOT_FOUND, "OFFSET_TOO_SMALL", p->args.offset);
 	else if (p->turn.asks_again)
 		gather_stay(g);
 	else
@@ -252,6 +253,15 @@ static void pull_run(const struct pull *p)
 	}
 	if (rc != 0) {
 		pull_fail(p->pulls, &p->req->ticket, rc, w->gather.archive_status != 0);
+		pull_work_give_back(w);
+		return;
+	}
+	/* A redirected client would return at once. An error makes it pause, and shows why. */
+	if (UNLIKELY(w->gather.code == RES_PULL_RETRY_IMMEDIATELY) && pull_awaits_master(p) &&
+	    strcmp(w->gather.remark, "OFFSET_TOO_SMALL") == 0) {
+		reply_remark(&p->req->ticket, RES_SERVICE_NOT_AVAILABLE,
+			     "service not available now: only the master may still have the "
+			     "messages at this offset; start the master, or promote a slave");
 		pull_work_give_back(w);
 		return;
 	}

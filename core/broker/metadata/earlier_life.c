@@ -245,15 +245,6 @@ static bool was_served(const struct tables *t, const struct named_offset *c,
 	return pulled >= (t->self->is_slave ? life->opened_end + 1 : 0);
 }
 
-/* The slaves of a master that opened empty have only messages that it has written since. */
-void earlier_life_note_slave_read(struct tables *t, const struct named_offset *c)
-{
-	const struct queue *q = c->queue;
-	if (t->offsets->opened_empty && c->offset <= q->max_offset)
-		offsets_pulled(t->offsets, queue_topic(q), c->group, q->queue_id, c->offset,
-			       &(uint32_t){ 0 });
-}
-
 /* Both functions return the offset at which the consumer begins again, or -1 for a trusted one. */
 static int64_t judge_by_opening(struct tables *t, const struct named_offset *c)
 {
@@ -343,4 +334,13 @@ bool earlier_life_commit(struct tables *t, const struct named_offset *c)
 		offsets_commit(t->offsets, queue_topic(c->queue), c->group, c->queue->queue_id,
 			       begin);
 	return begin >= 0;
+}
+
+/* The slaves of a master that opened empty have only messages that it has written since. */
+void earlier_life_note_slave_read(struct tables *t, const struct named_offset *c)
+{
+	const struct queue *q = c->queue;
+	if (t->offsets->opened_empty && c->offset <= q->max_offset && judge_by_valid_end(t, c) < 0)
+		offsets_pulled(t->offsets, queue_topic(q), c->group, q->queue_id, c->offset,
+			       &(uint32_t){ 0 });
 }

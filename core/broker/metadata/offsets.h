@@ -55,7 +55,7 @@ struct offsets {
 	struct data_version version;
 	uint64_t opened_ns; /* earlier_life.h: when the broker opened */
 	bool is_provisional; /* a replica that has not joined yet may have the real offsets */
-	bool are_lowered;   /* by offsets_fit(), and not copied from a master since */
+	bool are_lowered;   /* offsets_fit() has lowered some since the last copy from a master */
 	bool opened_empty;  /* the log had never had a record then */
 	bool has_led;       /* the broker has accepted sends since it opened */
 	struct told_offsets *told; /* earlier_life.c; NULL until a client is told an offset */

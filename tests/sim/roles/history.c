@@ -46,7 +46,8 @@ void history_deleted(struct history *h, enum test_queue queue, enum outcome outc
 	if (outcome != OUTCOME_REFUSED)
 		d->until_ns = outcome == OUTCOME_UNANSWERED ? UINT64_MAX : h->sim->now_ns;
 	for (uint32_t id = 1; id <= h->last_id && d->until_ns == h->sim->now_ns; id++)
-		if (h->messages[id].queue == queue && h->messages[id].deleted_ns == 0)
+		if (h->messages[id].queue == queue && h->messages[id].deleted_ns == 0 &&
+		    h->messages[id].sent_ns < d->until_ns)
 			h->messages[id].deleted_ns = d->until_ns;
 	for (enum loss loss = 0; loss < N_LOSSES; loss++)
 		if (outcome_survives(outcome, loss))

@@ -49,6 +49,9 @@ static void messages_that_are_being_deleted_are_not_skipped(void **state)
 	struct mosaic_conn *c = open_slave(&r);
 	r.log->bytes.begin = 1;
 	assert_pull(&r, c, 0, (struct outcome){ RES_PULL_RETRY_IMMEDIATELY, 0, 0 });
+	r.broker->config.self.is_master_gone = true;
+	offsets_commit(r.broker->tables.offsets, slice_str("T"), slice_str("G"), 0, 0);
+	assert_int_equal(rig_pull(&r, c, "T", 0, 0, "*").header.code, RES_SERVICE_NOT_AVAILABLE);
 	r.log->bytes.begin = 0;
 	rig_close(&r);
 }
