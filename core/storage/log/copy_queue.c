@@ -149,6 +149,9 @@ int copy_queue(struct reveal *reveal, const struct message *m, struct queue **qu
 			 q->topic, q->queue_id, m->queue_offset, q->visible, m->phys_offset);
 		return 0;
 	}
+	/* A power cut may have kept only some of the fillers before the queue's first record. */
+	if (m->queue_offset > q->visible && q->visible > 0 && q->min_offset == q->visible)
+		queue_begins_at(q, m->queue_offset);
 	int rc = m->queue_offset > q->visible ? fill_gap(log, q, m->queue_offset) : 0;
 	if (rc != 0)
 		return rc;
