@@ -268,8 +268,11 @@ static void members_named(struct question *q, enum question_outcome outcome)
 		int64_t id;
 		bool is_self = address && strcmp(address, rc->tables->self->address) == 0;
 		rc->roll.is_named |= is_self;
-		if (!address || is_self || strlen(address) >= ROSTER_ADDRESS ||
+		if (!address || strlen(address) >= ROSTER_ADDRESS ||
 		    num_parse_i64(slice_str(key), &id) != 0)
+			continue;
+		rc->roll.holds_id |= is_self && id == rc->tables->self->broker_id;
+		if (is_self)
 			continue;
 		roster_add(rc->roster, address, id);
 		ask_member(rc, address);

@@ -201,7 +201,7 @@ bool succession_is_id_taken(const struct roll *roll, int64_t id, const char *add
 {
 	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
 		if (s->id == id && roll->is_id_named &&
-		    (!roll->is_named || strcmp(s->address, address) < 0))
+		    (!roll->is_named || (roll->holds_id && strcmp(s->address, address) < 0)))
 			return true;
 	return false;
 }

@@ -40,6 +40,7 @@ struct roll {
 	bool has_namesrv;  /* one has answered */
 	bool is_named;     /* and names this broker */
 	bool is_id_named;  /* or another one with its id */
+	bool holds_id;     /* a NameServer lists this broker with its current id */
 	bool has_lower_id; /* and names a broker before this one: for the first slave, a master */
 };
 
