@@ -93,6 +93,14 @@ void await_set(struct world *w, uint32_t n)
 
 /* ---- faults ---- */
 
+void switch_failover(struct world *w, enum who who, bool is_on, uint64_t settle_ms)
+{
+	stop(w, who);
+	w->members[who]->has_failover = is_on;
+	start(w, who);
+	pass_ms(w, settle_ms);
+}
+
 void isolate(struct world *w, enum who who)
 {
 	for (enum who other = A; other < MEMBERS; other++)

@@ -29,6 +29,8 @@ enum who serving_master(struct world *w);
 /* Runs the cluster until the record has n members, and a serving master. */
 void await_set(struct world *w, uint32_t n);
 
+/* Restarts the replica with or without automatic failover, and then runs the cluster. */
+void switch_failover(struct world *w, enum who who, bool is_on, uint64_t settle_ms);
 /* Cuts the replica off from all other servers, but not from the client. */
 void isolate(struct world *w, enum who who);
 void heal(struct world *w);

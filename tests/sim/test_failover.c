@@ -498,14 +498,6 @@ static void force_overrides_the_wait_for_a_lost_record(void **state)
 	world_destroy(w);
 }
 
-static void restart_with_failover(struct world *w, enum who who, bool has_failover)
-{
-	stop(w, who);
-	w->members[who]->has_failover = has_failover;
-	start(w, who);
-	pass_ms(w, 3000);
-}
-
 static void manual_pair_is_switched_on_and_off(void **state)
 {
 	struct world *w = group_create_stopped(STRICT_PAIR);
@@ -517,10 +509,10 @@ static void manual_pair_is_switched_on_and_off(void **state)
 	pass_ms(w, 3000);
 	make_topic(w, A);
 	send_many(w, A, 1);
-	restart_with_failover(w, B, true);
+	switch_failover(w, B, true, 3000);
 	send_many(w, A, 1);
 	assert_int_equal(current_record(w).version, 0);
-	restart_with_failover(w, A, true);
+	switch_failover(w, A, true, 3000);
 	await_set(w, 2);
 	send_many(w, A, 1);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
@@ -528,9 +520,9 @@ static void manual_pair_is_switched_on_and_off(void **state)
 	await_set(w, 2);
 	assert_int_equal(serving_master(w), B);
 
-	restart_with_failover(w, A, false);
+	switch_failover(w, A, false, 3000);
 	send_many(w, B, 1);
-	restart_with_failover(w, B, false);
+	switch_failover(w, B, false, 3000);
 	coord_memory_wipe(w->cluster.coordinator);
 	pass_ms(w, 5000);
 	send_many(w, B, 1);
@@ -538,8 +530,8 @@ static void manual_pair_is_switched_on_and_off(void **state)
 	assert_int_equal(current_record(w).version, 0);
 	assert_int_equal(metric_of(w, B, "mosaicFailover"), -1);
 
-	restart_with_failover(w, A, true);
-	restart_with_failover(w, B, true);
+	switch_failover(w, A, true, 3000);
+	switch_failover(w, B, true, 3000);
 	await_set(w, 2);
 	send_many(w, B, 1);
 	world_destroy(w);

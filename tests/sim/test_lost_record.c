@@ -179,14 +179,6 @@ static void provisional_epochs_above_the_records_are_discarded(void **state)
 	world_destroy(w);
 }
 
-static void restart_without_failover(struct world *w, enum who who)
-{
-	stop(w, who);
-	w->members[who]->has_failover = false;
-	start(w, who);
-	pass_ms(w, 8000);
-}
-
 /* Without the coordinator, A cannot hand its role over when it stops. */
 static struct world *turn_failover_off_at_master_first(void)
 {
@@ -194,7 +186,7 @@ static struct world *turn_failover_off_at_master_first(void)
 	send_many(w, A, 2);
 	pass_ms(w, 2000);
 	w->cluster.coordinator->faults.is_down = true;
-	restart_without_failover(w, A);
+	switch_failover(w, A, false, 8000);
 	return w;
 }
 
@@ -205,7 +197,7 @@ static void master_without_failover_waits_for_an_electable_slave(void **state)
 	stop(w, B);
 	pass_ms(w, 8000);
 	assert_int_equal(send_one(w, A, ""), RES_SERVICE_NOT_AVAILABLE);
-	restart_without_failover(w, A);
+	switch_failover(w, A, false, 8000);
 	assert_int_equal(send_one(w, A, ""), RES_SERVICE_NOT_AVAILABLE);
 	w->cluster.coordinator->faults.is_down = false;
 	start(w, B);
@@ -220,10 +212,10 @@ static void wait_ends_when_the_slave_turns_failover_off(void **state)
 	struct world *w = turn_failover_off_at_master_first();
 	(void)state;
 	assert_int_equal(send_one(w, A, ""), RES_SERVICE_NOT_AVAILABLE);
-	restart_without_failover(w, B);
+	switch_failover(w, B, false, 8000);
 	send_many(w, A, 1);
 	stop(w, B);
-	restart_without_failover(w, A);
+	switch_failover(w, A, false, 8000);
 	send_many(w, A, 1);
 	world_destroy(w);
 }
@@ -252,11 +244,11 @@ static void master_does_not_wait_for_a_slave_outside_the_set(void **state)
 	pass_ms(w, 2000);
 	stop(w, B);
 	await_set(w, 1);
-	restart_without_failover(w, A);
+	switch_failover(w, A, false, 8000);
 	send_many(w, A, 1);
 	start(w, B);
 	pass_ms(w, 10000);
-	restart_without_failover(w, B);
+	switch_failover(w, B, false, 8000);
 	assert_int_equal(count_messages(w, A), 3);
 	assert_int_equal(count_messages(w, B), 3);
 	world_destroy(w);
