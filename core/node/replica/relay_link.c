@@ -136,7 +136,7 @@ static void forward_request(struct relay_link *l, const struct request *req)
 		return;
 	}
 	l->relay->n_relayed++;
-	if (!req->ticket.oneway)
+	if (!req->ticket.oneway && !ticket_misreads_errors(&req->ticket))
 		map_put(&l->in_flight, key, l);
 	apply_back_pressure(l);
 }

@@ -244,14 +244,28 @@ static size_t whole_characters(const char *text, size_t len)
 	return n > 0 && (uint8_t)text[n - 1] >= 0xC0 ? n - 1 : len;
 }
 
-/* Java clients before 5.0 treat any error of an offset query as "no offset", and skip their
- * backlog. They retry only after a timeout. */
-static bool must_withhold(const struct ticket *to, int32_t code)
+bool ticket_misreads_errors(const struct ticket *to)
 {
 	return to->code == REQ_QUERY_CONSUMER_OFFSET && to->version > 0 &&
-	       to->version < VERSION_V5_0_0 &&
-	       (code == RES_SYSTEM_ERROR || code == RES_SYSTEM_BUSY ||
-		code == RES_SERVICE_NOT_AVAILABLE);
+	       to->version < VERSION_V5_0_0;
+}
+
+/* As reply_begin(), for a response that may be an error. */
+static bool refusal_begin(struct reply *r, const struct ticket *to, int32_t code,
+			  struct mosaic_slice remark, uint32_t room)
+{
+	struct ticket ticket = *to;
+	bool is_transient = code == RES_SYSTEM_ERROR || code == RES_SYSTEM_BUSY ||
+			    code == RES_SERVICE_NOT_AVAILABLE;
+	meter_log_refusal(to, code, remark);
+	if (is_transient && to->peer && ticket_misreads_errors(to)) {
+		ticket.oneway = true;
+		peer_warn(to->peer, "offset_query_unanswered",
+			  "peer=%s code=%d text=\"the consumer offset is unavailable. This client "
+			  "would skip its backlog after an error, so its query times out instead\"",
+			  to->peer->address.text, code);
+	}
+	return reply_begin(r, &ticket, code, HEADER_ROOM + room, 0);
 }
 
 void reply_remark(const struct ticket *to, int32_t code, const char *format, ...)
@@ -265,10 +279,7 @@ void reply_remark(const struct ticket *to, int32_t code, const char *format, ...
 	size_t len = n < 0 ? 0 : (size_t)n;
 	if (len >= sizeof(text))
 		len = whole_characters(text, sizeof(text) - 1);
-	meter_log_refusal(to, code, slice(text, len));
-	struct ticket ticket = *to;
-	ticket.oneway |= must_withhold(to, code);
-	if (!reply_begin(&r, &ticket, code, (uint32_t)(HEADER_ROOM + HEADER_FIELD_ROOM(6, len)), 0))
+	if (!refusal_begin(&r, to, code, slice(text, len), (uint32_t)HEADER_FIELD_ROOM(6, len)))
 		return;
 	header_put_remark(&r.w, slice(text, len));
 	reply_end(&r);
@@ -294,8 +305,7 @@ void reply_as(const struct ticket *to, const struct header *answer)
 {
 	size_t room = header_copy_room(answer) + HEADER_FIELD_ROOM(6, answer->remark.len);
 	struct reply r;
-	meter_log_refusal(to, answer->code, answer->remark);
-	if (!reply_begin(&r, to, answer->code, HEADER_ROOM + (uint32_t)room, 0))
+	if (!refusal_begin(&r, to, answer->code, answer->remark, (uint32_t)room))
 		return;
 	header_copy_fields(&r.w, answer, NULL);
 	header_put_remark(&r.w, answer->remark);

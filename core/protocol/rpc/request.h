@@ -97,6 +97,11 @@ void reply_end_gather(struct reply *r, const struct mosaic_slice *pieces, uint32
  * their sum. Their release() runs in any case. */
 void reply_end_spans(struct reply *r, struct mosaic_out_span *first, uint32_t body_len);
 
+/* Returns true for an offset query of a client before 5.0. That Java client reads any error as "no
+ * offset", and retries only after a timeout. reply_remark() and reply_as() therefore send it no
+ * transient error. */
+bool ticket_misreads_errors(const struct ticket *to);
+
 /* Whole answers in one call. The remark is formatted: for errors and control requests. */
 void reply_code(const struct ticket *to, int32_t code);
 void reply_remark(const struct ticket *to, int32_t code, const char *format, ...) PRINTF_LIKE(3, 4);
