@@ -117,8 +117,11 @@ static bool is_of_replaced_master(const struct pops *pops, const struct entry *e
 		return false;
 	const struct lane *lane =
 		account_lane(ledger_find(&pops->ledger, e->topic, e->group), e->queue_id);
-	const struct lease *lease = lane ? lane_find(lane, e->offset) : NULL;
-	return lease ? pop_ms > lease->last_pop_ms : lane && e->offset >= lane->next;
+	if (!lane)
+		return e->offset >=
+		       offsets_get(pops->tables.offsets, e->topic, e->group, e->queue_id);
+	const struct lease *lease = lane_find(lane, e->offset);
+	return lease ? pop_ms > lease->last_pop_ms : e->offset >= lane->next;
 }
 
 void pop_on_ack(void *service, struct request *req)
