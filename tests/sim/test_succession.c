@@ -645,6 +645,24 @@ static void status_and_figures_say_who_copies(void **state)
 	world_destroy(w);
 }
 
+static void only_the_newest_complete_log_inherits_a_promotion(void **state)
+{
+	static const struct roster roster = { .term = 7, .leader = "b" };
+	struct roll roll = { .n = 2, .others = {
+		{ .address = "b", .outcome = QUESTION_ANSWERED, .id = 1, .epoch = 1, .end = 50 },
+		{ .address = "c", .outcome = QUESTION_ANSWERED, .id = 2, .epoch = 2, .end = 40 },
+	} };
+	const struct standing newest = { .epoch = 2, .end = 40 }, older = { .epoch = 1, .end = 90 };
+	const struct standing partial = { .log_term = 7, .epoch = 1, .end = 10 };
+	(void)state;
+	assert_true(succession_inherits(&roster, &roll, &newest, "a"));
+	assert_false(succession_inherits(&roster, &roll, &newest, "d"));
+	assert_false(succession_inherits(&roster, &roll, &older, "a"));
+	assert_false(succession_inherits(&roster, &roll, &partial, "a"));
+	roll.others[1].outcome = QUESTION_DOWN;
+	assert_false(succession_inherits(&roster, &roll, &newest, "a"));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -664,6 +682,7 @@ int main(void)
 		cmocka_unit_test(a_slave_leaves_an_old_master_of_a_higher_epoch),
 		cmocka_unit_test(of_two_that_are_promoted_with_late_clocks_one_gives_way),
 		cmocka_unit_test(a_slave_whose_id_was_given_away_takes_another),
+		cmocka_unit_test(only_the_newest_complete_log_inherits_a_promotion),
 		cmocka_unit_test(an_id_is_not_reserved_for_a_broker_that_was_promoted),
 		cmocka_unit_test(a_slave_takes_another_id_if_its_empty_master_registers_first),
 		cmocka_unit_test(a_slave_with_another_id_or_disk_is_no_second_copy),

@@ -137,6 +137,8 @@ bool succession_inherits(const struct roster *roster, const struct roll *roll,
 		strcmp(roster->leader, address) == 0 ? own : roll_find(roll, roster->leader);
 	if (roll->n < 2 || !promoted || promoted->log_term >= roster->term || promoted->epoch == 0)
 		return false;
+	if (own->log_term == roster->term && own->end < promoted->end)
+		return false; /* an unfinished copy ranks first, but may lack messages */
 	for (const struct standing *s = roll->others; s < roll->others + roll->n; s++)
 		if (s->outcome != QUESTION_ANSWERED || s->id == BROKER_MASTER_ID ||
 		    is_newer(s, own) || (!is_newer(own, s) && strcmp(s->address, address) < 0))

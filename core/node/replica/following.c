@@ -72,6 +72,8 @@ static void master_known(void *ctx, const struct master_log *master)
 		return;
 	}
 	if (is_replaced(r, master)) {
+		r->candidate.has_master = false;
+		replica_follow(&r->replica, NULL);
 		master_look_again(&r->look); /* it may be promoted again */
 		return;
 	}
