@@ -36,6 +36,7 @@ struct roster {
 	bool may_lack;    /* a master has crashed, and too few slaves were asked since */
 	bool is_restoring; /* with may_lack: it has begun to copy its log back from a slave */
 	bool is_provisional; /* promoted by force, but no slave has joined yet (README.md, 9) */
+	bool has_own_tail; /* it was a master, and has not copied from another one since */
 	struct forwarded timers; /* what a slave has delivered for its master */
 	struct handover handover;
 	/* For automatic failover (failover/memory.h); both may be NULL. Without them, the next save

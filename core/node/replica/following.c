@@ -192,6 +192,8 @@ void following_start(struct broker_service *n)
 								       .reopen = b->config.reopen,
 								       .ctx = n });
 	r->stand_in = stand_in_create(&r->roll_call);
+	if (!r->roster.was_slave && log_end(n->log) > 0 && !n->config.failover.is_enabled)
+		r->roster.has_own_tail = true;
 	if (!failover_facts(n).is_seed) /* the manual rules judge a seed by its earlier role */
 		roster_follow(&r->roster, r->roster.log_term);
 	replica_set_cuts(&r->replica, REPLICA_CUTS_NOTHING);

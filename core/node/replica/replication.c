@@ -242,13 +242,13 @@ static void epochs_loaded(struct mosaic_req *req)
 		open_as(n, PART_FOLLOWS);
 }
 
-/* A slave's log, unless it may still have a tail of an older term; or one just restored. */
+/* A slave's log, unless it may have a tail of its own or an older term; or one just restored. */
 static bool is_all_copied(const struct broker_service *n)
 {
 	const struct roster *roster = &n->replication.roster;
 	if (n->config.failover.is_enabled)
 		return false; /* a copy counts only when the whole in-sync set has it */
-	return (roster->was_slave && roster->log_term == roster->term) ||
+	return (roster->was_slave && !roster->has_own_tail && roster->log_term == roster->term) ||
 	       n->config.restored_to == log_end(n->log);
 }
 

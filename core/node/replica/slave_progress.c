@@ -13,6 +13,9 @@ void slave_progress_update(struct broker_service *n)
 	    !replica_copies(&master) || !r->ha_address ||
 	    strncmp(master.address, r->ha_address, sizeof(master.address) - 1) != 0)
 		return;
+	if (r->roster.has_own_tail)
+		document_changed(r->roster.document);
+	r->roster.has_own_tail = false;
 	if (r->look.address && r->look.found.term > r->roster.log_term) {
 		roster_hear(&r->roster, r->look.found.term, r->look.address, 0);
 		roster_follow(&r->roster, r->look.found.term);
