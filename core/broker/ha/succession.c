@@ -99,15 +99,26 @@ static bool is_cut_off(const struct roll *roll)
 	return is_one_silent && !roll->has_namesrv;
 }
 
+/* Judges a master that finds another one in `*who`. In the same term, the NameServers decide. One
+ * of an older term steps down by itself, and must not prevent a restore meanwhile. */
+static enum verdict judge_beside_master(const struct candidate *c, const struct roll *roll,
+					const struct standing **who)
+{
+	const struct standing *source = c->has_acked ? NULL : find_longest(c, roll);
+	if ((*who)->log_term >= c->roster->log_term || !source || source->is_master)
+		return VERDICT_LEAD;
+	*who = source;
+	return VERDICT_RESTORE;
+}
+
 enum verdict succession_judge(const struct candidate *c, const struct roll *roll,
 			      const struct standing **who)
 {
 	*who = find_master(roll);
 	if (succession_is_replaced(c->roster, c->address))
 		return VERDICT_REPLACED;
-	/* One of an older term gives way by itself; in the same term NameServers decide. */
 	if (*who)
-		return c->roster->was_slave ? VERDICT_TAKEN : VERDICT_LEAD;
+		return c->roster->was_slave ? VERDICT_TAKEN : judge_beside_master(c, roll, who);
 	if (c->roster->handover.state == HANDOVER_ACCEPTED) {
 		if (!is_offer_confirmed(c, roll))
 			return VERDICT_NO_OFFER;
