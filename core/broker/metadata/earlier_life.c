@@ -307,6 +307,8 @@ static __attribute__((noinline)) int64_t judge_pull(struct tables *t, const stru
 	if (redirects && c->offset == valid_end_of(t, c) && is_consumer(t, c))
 		return c->offset;
 	int64_t begin = judge_by_valid_end(t, c);
+	if (begin >= 0 && self->is_slave && !redirects && c->offset > q->visible)
+		return -1; /* the pull waits: a hidden record may lift the valid end */
 	if (begin >= 0 && !redirects && stored_offset(t, c) > begin)
 		offsets_commit(t->offsets, queue_topic(q), c->group, q->queue_id, begin);
 	if (begin < 0 && (self->is_slave ? redirects : !self->is_unsure))
