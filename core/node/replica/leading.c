@@ -173,6 +173,9 @@ static void serve(struct broker_service *n, enum verdict verdict)
 			 "text=\"this broker has confirmed that it is the master, and sends are "
 			 "accepted again\"");
 	r->is_cut_off = is_cut_off;
+	b->config.self.may_be_replaced |= is_cut_off;
+	if (succession_has_quorum(&r->roster, &r->roll_call.roll, ROSTER_MOST))
+		b->config.self.may_be_replaced = false;
 	/* The start after an interrupted restore has lowered the offsets to the partial log. */
 	b->tables.offsets->is_provisional = r->roster.is_restoring;
 	b->config.self.is_unsure = is_cut_off || waits || (lacks_slaves && !has_acked(n));

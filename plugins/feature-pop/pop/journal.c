@@ -32,8 +32,9 @@ static void owed_free(struct owed *owed)
 static void owed_kept(struct gate_wait *gate, enum gate_result result)
 {
 	struct owed *owed = CONTAINER_OF(gate, struct owed, gate);
+	const struct tables *t = owed->journal->tables;
 	/* A replaced master would hand out messages that were acknowledged at its successor. */
-	if (result != GATE_KEPT && owed->journal->tables->changes->has_failover)
+	if (result != GATE_KEPT && (t->changes->has_failover || t->self->may_be_replaced))
 		reply_remark(&owed->to, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: the result of the request was not "
 			     "replicated to the slaves in time; try again");
