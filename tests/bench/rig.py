@@ -255,7 +255,7 @@ class Peer(Server):
     def __init__(self, command, flush, names, folder, role='async_master'):
         super().__init__(folder)
         self.names = names
-        ha_port = free_port()  # not port + 1, because Linux gives even ports to outgoing connections
+        ha_port = free_port()
         store, conf = self.home + '/store', self.home + '/broker.conf'
         os.mkdir(store)
         copies = 2 if role == 'sync_master' else 1 # else Apache's waits for nobody

@@ -32,6 +32,7 @@ foreach(mode sync-sync async-async)
 		COMMAND tests/robust/modes $<TARGET_FILE:mosaic> two-pairs-${mode} promote)
 endforeach()
 
+mosaic_run(robust_port_reservation robust COMMAND tests/support/test_ports)
 mosaic_run(robust_relay robust COMMAND tests/robust/relay $<TARGET_FILE:mosaic>)
 
 # Every set of plugins that `mosaic check` takes.

@@ -13,18 +13,24 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-/* One that is free now, and below those that the kernel gives to connections: while the server is
- * down nobody must take it. */
+/* Returns a socket, or -1 if the port is in use. */
+static int bind_port(uint16_t port)
+{
+	struct sockaddr_in a = { .sin_family = AF_INET, .sin_port = htons(port) };
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (bind(fd, (struct sockaddr *)&a, sizeof(a)) == 0)
+		return fd;
+	close(fd);
+	return -1;
+}
+
+/* Reserves a port until this process exits, by the convention of tests/support/ports.py. */
 static uint16_t free_port(uint64_t *chance)
 {
 	for (;;) {
-		uint16_t port = (uint16_t)(12000 + draw(chance, 20000));
-		struct sockaddr_in a = { .sin_family = AF_INET, .sin_port = htons(port),
-					 .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
-		int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-		bool is_free = bind(fd, (struct sockaddr *)&a, sizeof(a)) == 0;
-		close(fd);
-		if (is_free)
+		uint16_t first = (uint16_t)(12000 + 10 * draw(chance, 2000)), port = first + 5;
+		int probe = bind_port(first) >= 0 ? bind_port(port) : -1;
+		if (probe >= 0 && close(probe) == 0)
 			return port;
 	}
 }

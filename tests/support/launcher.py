@@ -10,19 +10,11 @@ import tempfile
 import time
 from pathlib import Path
 
+from ports import free_port
+
+__all__ = ['fail', 'free_port', 'launch']
+
 TIMEOUT_SECONDS = 300  # the benchmarks recover large stores
-
-
-def free_port():
-    """Returns a free port. The ports 2 below and 1 above it, which a broker also uses, are free too."""
-    while True:
-        with contextlib.ExitStack() as stack, contextlib.suppress(OSError, OverflowError):
-            probes = [stack.enter_context(socket.socket()) for _ in range(3)]
-            probes[0].bind(('127.0.0.1', 0))
-            port = probes[0].getsockname()[1]
-            probes[1].bind(('127.0.0.1', port - 2))
-            probes[2].bind(('127.0.0.1', port + 1))
-            return port
 
 
 def launch(command, log, wait=True, cwd=None, env=None):
