@@ -129,9 +129,19 @@ static bool bring_consumers_to_master(struct run *r)
 	return r->sim->now_ns > began_ns;
 }
 
+/* Only the master delivers a reset, and the consumer may still be pulling from a slave. */
+static bool has_pending_reset(const struct run *r)
+{
+	const struct member *master = group_find_master(r->cluster);
+	return master && offsets_peek_reset(master->broker->service.broker->tables.offsets,
+					    slice_str(queue_topics[QUEUE_BUSY_0]),
+					    slice_str(reader_groups[READER_PUSH]),
+					    queue_id_of(QUEUE_BUSY_0)) >= 0;
+}
+
 static bool may_correct_consumers(const struct run *r)
 {
-	return episode_may_rewind(&r->episode) ||
+	return episode_may_rewind(&r->episode) || has_pending_reset(r) ||
 	       r->history.deletions[QUEUE_TEMP_A].began_ns != 0 ||
 	       r->history.deletions[QUEUE_TEMP_B].began_ns != 0;
 }
