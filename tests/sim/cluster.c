@@ -193,7 +193,7 @@ static int start_broker(struct member *m)
 		.retention = { .interval_ns = keep_bytes_of(m) ? SECOND_NS : 0,
 			       .pause_ns = 10 * MS_NS,
 			       .size_bytes = keep_bytes_of(m),
-			       .keep_unconsumed = !c->config.is_greedy },
+			       .keep_unconsumed = keep_bytes_of(m) && !c->config.is_greedy },
 		.index = { .slots = 500, .entries = 2000 }, /* small: many are filled */
 		.settings = {
 			.self.cluster = "SimCluster",

@@ -308,25 +308,25 @@ static void run_faults(struct cluster *c, const struct scenario *sc)
 	finish(c);
 }
 
-static void warm_up(struct cluster *c)
-{
-	client_set_rate(&c->clients[0], 100 * MS_NS, 1);
-	cluster_run(c, 12 * SECOND_NS);
-}
-
-/* keepUnconsumed protects only groups that have a saved offset for the topic. */
+/* keepUnconsumed protects a group from its first commit, long before the periodic save. */
 static void run_trimmed(struct cluster *c, const struct scenario *sc)
 {
 	await_routes(c);
-	warm_up(c);
+	client_set_rate(&c->clients[0], 20 * MS_NS, 1);
+	for (uint32_t b = 0; b < c->config.n_brokers; b++)
+		for (int i = 0; i < 100 && c->model.queues[b][0].n_commits == 0; i++)
+			cluster_run(c, 100 * MS_NS);
+	cluster_run(c, 500 * MS_NS);
 	run_faults(c, sc);
 }
 
 static void run_group(struct cluster *c, const struct scenario *sc)
 {
 	await_group(c);
-	if (sc->warms_up)
-		warm_up(c);
+	if (sc->warms_up) {
+		client_set_rate(&c->clients[0], 100 * MS_NS, 1);
+		cluster_run(c, 12 * SECOND_NS);
+	}
 	for (uint32_t i = 0; i < CLUSTER_CLIENTS; i++)
 		c->clients[i].strays = true;
 	run_faults(c, sc);

@@ -5,6 +5,7 @@
 #include "base/map_hint.h"
 #include "base/mem.h"
 #include "base/num.h"
+#include "metadata/lite_queues.h"
 #include "metadata/offsets_priv.h"
 #include "metadata/valid_ends.h"
 #include <stdlib.h>
@@ -87,11 +88,16 @@ void offsets_commit(struct offsets *o, struct mosaic_slice topic, struct mosaic_
 	const struct changes *changes = o->topics->changes;
 	bool needs_record = changes->has_failover && changes->is_recording &&
 			    offsets_get(o, topic, group, queue_id) != offset;
+	uint32_t n_tables = map_count(&o->table);
 	struct offset_table *t = set_offset(&o->table, topic, group, queue_id, offset);
 	if (!t)
 		return;
 	t->used_at = o->use_clock;
 	offsets_changed(o);
+	/* After a crash, retention keeps messages only for the groups that the file names. */
+	if (map_count(&o->table) > n_tables && log_retention(o->log)->config.keep_unconsumed &&
+	    !topics_is_lite_queue(o->topics, topic))
+		document_save_now(o->document);
 	if (needs_record)
 		offsets_plan_checkpoint(o, t);
 }

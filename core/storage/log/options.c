@@ -26,7 +26,7 @@ static const struct mosaic_option of_retention[] = {
 	  "disables this rule" },
 	{ "keepUnconsumed", MOSAIC_T_BOOL, VALUE_RELOAD, RE(keep_unconsumed), "false", NULL, NULL,
 	  NULL,
-	  "Keeps a segment until every group with saved offsets for a topic has consumed that "
+	  "Keeps a segment until every group with offsets for a topic has consumed that "
 	  "topic's messages in the segment. This option overrides all other retention rules" },
 	{ "interval", MOSAIC_T_DURATION, 0, RE(interval_ns), "10s", "100ms", "1h", NULL,
 	  "Time between retention checks (cleanResourceInterval). The first check runs six "

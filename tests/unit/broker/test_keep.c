@@ -1,6 +1,6 @@
 #include "broker/keep.h"
 #include "metadata/offsets.h"
-#include "control_rig.h"
+#include "pop_rig.h"
 
 #define HOUR_MS INT64_C(3600000)
 
@@ -44,6 +44,25 @@ static void the_slowest_group_counts_in_all_queues(void **state)
 	assert_int_equal(wish(&r, "T", 0)->consumed, 4);
 	assert_int_equal(wish(&r, "T", 1)->consumed, 0);
 	rig_close(&r);
+}
+
+static void a_new_group_still_counts_after_a_crash(void **state)
+{
+	static struct pop_rig x;
+	(void)state;
+	pop_rig_begin(&x, 1);
+	x.r.log->retention.config.keep_unconsumed = true;
+	for (int i = 0; i < 3; i++)
+		rig_send(&x.r, x.c, "T", 0, "", "x");
+	for (int offset = 1; offset <= 2; offset++) {
+		offsets_commit(x.r.broker->tables.offsets, slice_str("T"), slice_str("G"), 0,
+			       offset);
+		fake_host_advance_ms(&x.r.host, 10);
+	}
+	pop_rig_crash(&x, MOSAIC_CRASH_PROCESS, 1);
+	keep_look(x.r.broker);
+	assert_int_equal(wish(&x.r, "T", 0)->consumed, 1); /* later commits cost no extra save */
+	pop_rig_end(&x);
 }
 
 /* What waits in a delay level is not consumed. */
@@ -120,6 +139,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(reserve_time_is_in_hours),
 		cmocka_unit_test(the_slowest_group_counts_in_all_queues),
+		cmocka_unit_test(a_new_group_still_counts_after_a_crash),
 		cmocka_unit_test(delayed_messages_are_wanted),
 		cmocka_unit_test(the_time_rule_waits_for_delayed_messages),
 		cmocka_unit_test(delayed_messages_that_the_size_rule_deletes_are_logged),
