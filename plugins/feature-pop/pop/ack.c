@@ -124,6 +124,13 @@ static bool is_of_replaced_master(const struct pops *pops, const struct entry *e
 	return lease ? pop_ms > lease->last_pop_ms : e->offset >= lane->next;
 }
 
+static void refuse_replaced_receipt(const struct request *req)
+{
+	reply_remark(&req->ticket, RES_NO_MESSAGE,
+		     "the receipt handle is no longer valid: the message will be delivered "
+		     "again, because the master has changed or the offset was reset");
+}
+
 void pop_on_ack(void *service, struct request *req)
 {
 	struct pops *pops = pops_for(service, req);
@@ -133,9 +140,7 @@ void pop_on_ack(void *service, struct request *req)
 	if (!pops || !read_receipt(pops, req, &e, &receipt, &lease))
 		return;
 	if (!lease && is_of_replaced_master(pops, &e, receipt.pop_ms)) {
-		reply_remark(&req->ticket, RES_NO_MESSAGE,
-			     "the receipt handle is no longer valid: the message will be delivered "
-			     "again, because the master has changed or the offset was reset");
+		refuse_replaced_receipt(req);
 		return;
 	}
 	add_ack(pops, &e);
@@ -179,8 +184,19 @@ static bool read_batch_ack(const json_t *ack, struct batch_ack *b)
 	return base64_decode(bits, &b->bits);
 }
 
-static void add_batch_ack(struct pops *pops, const struct batch_ack *b)
+static bool any_is_of_replaced_master(const struct pops *pops, struct entry e, uint64_t set,
+				      int64_t pop_ms)
 {
+	for (; set != 0; set >>= 1, e.offset++)
+		if ((set & 1) && is_of_replaced_master(pops, &e, pop_ms))
+			return true;
+	return false;
+}
+
+/* Returns false if a replaced master popped one of the messages. The others are acknowledged. */
+static bool add_batch_ack(struct pops *pops, const struct batch_ack *b)
+{
+	bool is_complete = true;
 	struct entry e = b->entry;
 	for (size_t at = 0; at < b->bits.len; at += 8, e.offset += ENTRY_SET_BITS) {
 		uint64_t named = 0;
@@ -189,8 +205,10 @@ static void add_batch_ack(struct pops *pops, const struct batch_ack *b)
 		e.set = named;
 		e.set = named ? ledger_fitting(&pops->ledger, &e, b->pop_ms) : 0;
 		pops->stats.stale += (uint64_t)__builtin_popcountll(named & ~e.set);
+		is_complete &= !any_is_of_replaced_master(pops, e, named & ~e.set, b->pop_ms);
 		add_ack(pops, &e);
 	}
+	return is_complete;
 }
 
 static size_t count_bits(const struct buf *bits)
@@ -224,9 +242,13 @@ static void add_batch(struct pops *pops, const struct request *req, const json_t
 			     "no message was acknowledged; split the batch",
 			     n_messages, BATCH_MESSAGES_MAX);
 	} else {
+		bool is_complete = true;
 		for (size_t i = 0; is_ours && read_batch_ack(json_array_get(acks, i), &b); i++)
-			add_batch_ack(pops, &b);
-		pop_answer_when_kept(&pops->journal, req);
+			is_complete &= add_batch_ack(pops, &b);
+		if (is_complete)
+			pop_answer_when_kept(&pops->journal, req);
+		else
+			refuse_replaced_receipt(req);
 	}
 	buf_free(&b.bits);
 }

@@ -441,6 +441,21 @@ static void a_batch_acknowledges_its_bits_or_nothing(void **state)
 	pop_gives(x, PLAIN, "b");
 }
 
+static void acks_for_pops_of_a_replaced_master_fail(void **state)
+{
+	struct pop_rig *x = *state;
+	send_to(x, 0, "abc");
+	int64_t at = pop_gives(x, ASK(.most = 2), "a b");
+	x->r.broker->tables.changes->is_replicated = true;
+	post_ack(x, 2, at);
+	assert_int_equal(code_of(x), RES_NO_MESSAGE);
+	assert_int_equal(batch_ack(x, at + 1, "AQ==", ""), RES_NO_MESSAGE); /* a later pop of b */
+	assert_int_equal(batch_ack(x, at, "Aw==", ""), RES_NO_MESSAGE);     /* b and c */
+	pass_ms(x, 10000);
+	pop_gives(x, PLAIN, "a c");
+	assert_int_equal(batch_ack(x, at, "AQ==", ""), 0); /* a repeat */
+}
+
 /* ---- the log and its disk ---- */
 
 static void answers_wait_at_the_gate(void **state)
@@ -772,6 +787,7 @@ int main(void)
 		CASE(cut_and_foreign_receipts_change_nothing),
 		CASE(a_suspended_attempt_does_not_count),
 		CASE(a_batch_acknowledges_its_bits_or_nothing),
+		CASE(acks_for_pops_of_a_replaced_master_fail),
 		CASE(answers_wait_at_the_gate),
 		CASE(what_the_log_does_not_take_has_not_happened),
 		CASE(cold_messages_are_waited_for),
