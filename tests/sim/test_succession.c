@@ -655,12 +655,42 @@ static void only_the_newest_complete_log_inherits_a_promotion(void **state)
 	const struct standing newest = { .epoch = 2, .end = 40 }, older = { .epoch = 1, .end = 90 };
 	const struct standing partial = { .log_term = 7, .epoch = 1, .end = 10 };
 	(void)state;
+	assert_false(succession_inherits(&roster, &roll, &newest, "a"));
+	roll.others[0].term = 7;
 	assert_true(succession_inherits(&roster, &roll, &newest, "a"));
 	assert_false(succession_inherits(&roster, &roll, &newest, "d"));
 	assert_false(succession_inherits(&roster, &roll, &older, "a"));
 	assert_false(succession_inherits(&roster, &roll, &partial, "a"));
 	roll.others[1].outcome = QUESTION_DOWN;
 	assert_false(succession_inherits(&roster, &roll, &newest, "a"));
+}
+
+static void a_copy_of_a_provisional_log_gives_up_its_term(void **state)
+{
+	static const struct roster roster = { .term = 7 };
+	struct standing promoted = { .id = 1, .term = 7, .epoch = 1, .end = 50, .has_ours = true };
+	struct standing own = { .log_term = 7, .epoch = 1 };
+	(void)state;
+	for (own.end = 49; own.end <= 51; own.end++)
+		assert_int_equal(succession_is_provisional_copy(&roster, &own, &promoted),
+				 own.end <= 50);
+	own.end = 50;
+	promoted.log_term = 7;
+	assert_false(succession_is_provisional_copy(&roster, &own, &promoted));
+}
+
+static void a_replaced_master_does_not_hide_the_source_of_a_restore(void **state)
+{
+	static const struct roster roster = { .term = 7, .log_term = 7, .epoch_before = 1 };
+	const struct candidate crashed = { .roster = &roster, .address = "a", .end = 10 };
+	const struct roll roll = { .n = 2, .others = {
+		{ .is_master = true, .has_ours = true, .epoch = 3, .end = 50 },
+		{ .id = 1, .has_ours = true, .epoch = 2, .end = 40 },
+	} };
+	const struct standing *source;
+	(void)state;
+	assert_int_equal(succession_judge(&crashed, &roll, &source), VERDICT_RESTORE);
+	assert_ptr_equal(source, &roll.others[1]);
 }
 
 int main(void)
@@ -700,6 +730,8 @@ int main(void)
 		cmocka_unit_test(a_master_is_not_replaced_by_a_term_of_its_own),
 		cmocka_unit_test(a_slave_gives_up_nothing_that_a_master_may_still_want),
 		cmocka_unit_test(status_and_figures_say_who_copies),
+		cmocka_unit_test(a_copy_of_a_provisional_log_gives_up_its_term),
+		cmocka_unit_test(a_replaced_master_does_not_hide_the_source_of_a_restore),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

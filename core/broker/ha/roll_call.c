@@ -166,12 +166,13 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	s->id = json_get_i64(ours, "id", 0);
 	s->is_in_ours = replica_has(rc->replica, s->epoch, s->end);
 	s->is_provisional = json_get_bool(ours, "provisional", false);
+	s->term = json_get_i64(ours, "term", 0);
 	s->log_term = json_get_i64(ours, "logTerm", 0);
 	take_history(s, ours);
 	/* By the end of the poll, a master that has lost its disk may have drawn another id. */
 	if (!rc->tables->changes->has_failover)
 		adopt_group_id(rc, s);
-	roster_hear(rc->roster, json_get_i64(ours, "term", 0), leader ? leader : "",
+	roster_hear(rc->roster, s->term, leader ? leader : "",
 		    (uint32_t)json_get_i64(ours, "highestEpoch", 0));
 	roll_call_hear_timers(rc, forwarded_read(ours));
 	lock_sync_read(rc->lock_sync, s, ours);

@@ -39,7 +39,7 @@ static const struct standing *find_longest(const struct candidate *c, const stru
 		bool is_given_up =
 			s->log_term < c->roster->log_term && s->epoch <= c->roster->epoch_before;
 		if (!s->has_ours || s->end <= c->end || s->epoch == 0 || s->epoch == c->epoch ||
-		    is_given_up)
+		    is_given_up || s->is_master)
 			continue;
 		if (!best || is_better_source(s, best))
 			best = s;
@@ -105,7 +105,7 @@ static enum verdict judge_beside_master(const struct candidate *c, const struct 
 					const struct standing **who)
 {
 	const struct standing *source = c->has_acked ? NULL : find_longest(c, roll);
-	if ((*who)->log_term >= c->roster->log_term || !source || source->is_master)
+	if ((*who)->log_term >= c->roster->log_term || !source)
 		return VERDICT_LEAD;
 	*who = source;
 	return VERDICT_RESTORE;
@@ -141,12 +141,29 @@ enum verdict succession_judge(const struct candidate *c, const struct roll *roll
 	return is_cut_off(roll) ? VERDICT_PAUSE : VERDICT_LEAD;
 }
 
+/* A response without the term may date from before the promotion. */
+static bool has_given_up_term(const struct roster *roster, const struct standing *promoted)
+{
+	return promoted->term == roster->term && promoted->log_term < roster->term;
+}
+
+bool succession_is_provisional_copy(const struct roster *roster, const struct standing *own,
+				    const struct standing *promoted)
+{
+	bool is_equal = own->end == promoted->end && own->epoch == promoted->epoch;
+	bool is_part =
+		promoted->has_ours && own->end < promoted->end && own->epoch <= promoted->epoch;
+	return own->log_term == roster->term && has_given_up_term(roster, promoted) &&
+	       promoted->id != BROKER_MASTER_ID && (is_equal || is_part);
+}
+
 bool succession_inherits(const struct roster *roster, const struct roll *roll,
 			 const struct standing *own, const char *address)
 {
 	const struct standing *promoted =
 		strcmp(roster->leader, address) == 0 ? own : roll_find(roll, roster->leader);
-	if (roll->n < 2 || !promoted || promoted->log_term >= roster->term || promoted->epoch == 0)
+	if (roll->n < 2 || !promoted || !has_given_up_term(roster, promoted) ||
+	    promoted->epoch == 0)
 		return false;
 	if (own->log_term == roster->term && own->end < promoted->end)
 		return false; /* an unfinished copy ranks first, but may lack messages */

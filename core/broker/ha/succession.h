@@ -19,7 +19,7 @@ struct standing {
 	bool has_record; /* a group record decides its role (automatic failover) */
 	bool confirms_offer; /* it hands the master role over to this broker */
 	int64_t id;
-	int64_t log_term;
+	int64_t term, log_term; /* as in its roster */
 	uint64_t end;   /* of its whole records */
 	uint32_t epoch; /* of the last of them; 0: none */
 	bool has_ours;  /* its log begins with all that ours had when it was opened */
@@ -79,6 +79,10 @@ static inline bool verdict_demotes(enum verdict verdict)
 	       verdict != VERDICT_DISCARD;
 }
 bool succession_is_replaced(const struct roster *roster, const char *address);
+/* Returns true if `own` has its term only from copying a provisional master that has stepped down.
+ * The copy must not outrank the original. */
+bool succession_is_provisional_copy(const struct roster *roster, const struct standing *own,
+				    const struct standing *promoted);
 /* Returns true if this slave must become the master: a provisional master has stepped down, every
  * replica has responded as a slave, and `own` is the newest log. The lower address breaks a tie. */
 bool succession_inherits(const struct roster *roster, const struct roll *roll,

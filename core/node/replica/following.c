@@ -215,17 +215,6 @@ static void make_id_unique(struct broker_service *n)
 	n->config.reopen(n->config.life_ctx);
 }
 
-/* An unfinished copy of a provisional master's log must not outrank that log once the master has
- * stepped down. */
-static void leave_provisional_term(struct replication *r, struct replica_tip tip)
-{
-	const struct standing *s = roll_find(&r->roll_call.roll, r->roster.leader);
-	if (s && s->id != BROKER_MASTER_ID && r->roster.log_term == r->roster.term &&
-	    s->log_term < r->roster.term && s->has_ours && tip.end < s->end &&
-	    tip.epoch <= s->epoch)
-		roster_follow(&r->roster, s->log_term);
-}
-
 /* Returns true if this slave reopens to replace a provisional master (ha/README.md, 9). */
 static bool inherit_promotion(struct broker_service *n)
 {
@@ -233,9 +222,13 @@ static bool inherit_promotion(struct broker_service *n)
 	struct replica_tip tip = replica_tip(&r->replica);
 	if (n->config.failover.is_enabled || !log_gate(n->log)->repl_gates || r->roster.n < 2)
 		return false;
-	leave_provisional_term(r, tip);
-	const struct standing own = { .log_term = r->roster.log_term, .epoch = tip.epoch,
-				      .end = tip.end };
+	const struct standing *promoted = roll_find(&r->roll_call.roll, r->roster.leader);
+	struct standing own = { .term = r->roster.term, .log_term = r->roster.log_term,
+				.epoch = tip.epoch, .end = tip.end };
+	if (promoted && succession_is_provisional_copy(&r->roster, &own, promoted)) {
+		roster_follow(&r->roster, promoted->log_term);
+		own.log_term = promoted->log_term;
+	}
 	if (!succession_inherits(&r->roster, &r->roll_call.roll, &own, n->address))
 		return false;
 	LOG_WARN(r->roster.host, "promotion_inherited",
