@@ -135,6 +135,52 @@ static void reopening_that_is_requested_during_an_opening_happens(void **state)
 	world_destroy(w);
 }
 
+/* A lease would count as a delivery attempt, and bring the message closer to the dead letters. */
+static void assert_pop_takes_no_lease(struct world *w)
+{
+	const struct log *log = w->members[A]->broker->service.log;
+	assert_int_equal(pop(w, A), RES_POLLING_TIMEOUT); /* creates the group */
+	pass_ms(w, 6000);
+	uint64_t end = log_end(log);
+	assert_int_equal(pop(w, A), RES_POLLING_TIMEOUT);
+	assert_int_equal(log_end(log), end);
+}
+
+static void master_that_was_cut_off_leases_nothing_without_a_slave(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	send_many(w, A, 1);
+	part(w, A, B);
+	part(w, A, NAMESRV);
+	pass_ms(w, 15000);
+	simnet_heal(w->cluster.sim.net);
+	part(w, A, B);
+	pass_ms(w, 30000);
+	assert_true(was_logged(w, "master_in_touch"));
+	assert_pop_takes_no_lease(w);
+	simnet_heal(w->cluster.sim.net);
+	pass_ms(w, 15000);
+	assert_int_equal(pop(w, A), RES_SUCCESS);
+	world_destroy(w);
+}
+
+static void master_without_enough_replicas_leases_nothing(void **state)
+{
+	struct world *w = group_create(TRIO);
+	(void)state;
+	send_many(w, A, 1);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	crash(w, C, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, 15000);
+	assert_pop_takes_no_lease(w);
+	start(w, B);
+	start(w, C);
+	await_set(w, 3);
+	assert_int_equal(pop(w, A), RES_SUCCESS);
+	world_destroy(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -143,6 +189,8 @@ int main(void)
 		cmocka_unit_test(consumer_ahead_of_the_old_master_is_not_moved_back),
 		cmocka_unit_test(winner_with_an_outdated_epoch_stands_again),
 		cmocka_unit_test(reopening_that_is_requested_during_an_opening_happens),
+		cmocka_unit_test(master_that_was_cut_off_leases_nothing_without_a_slave),
+		cmocka_unit_test(master_without_enough_replicas_leases_nothing),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

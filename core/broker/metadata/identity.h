@@ -21,7 +21,7 @@ struct identity {
 	int64_t broker_id;              /* 0: master */
 	bool is_slave;                  /* it copies its master, who may know more */
 	bool is_unsure; /* a master that has not heard whether another replica has more */
-	bool may_be_replaced; /* a master that was cut off, and has heard from no replica since */
+	bool may_be_replaced; /* a master that was cut off; no replica has responded since */
 	bool is_master_gone;      /* of a slave: redirecting a consumer to the master is futile */
 	bool has_old_term;        /* its log may end with messages that a promotion has given up */
 	enum log_history history; /* as the replicas show it; a slave has its master's value */

@@ -77,7 +77,8 @@ static bool pop_try(struct lite_pop *pop)
 {
 	struct lite_pops *p = pop->service;
 	const struct ticket *to = &pop->req->ticket;
-	if (identity_is_fenced(p->tables.self)) /* the fence may close while a pop waits */
+	/* The fence may close while a pop waits. */
+	if (identity_is_fenced(p->tables.self) || journal_awaits_slaves(&p->journal))
 		return postpone(pop, FENCED_RETRY_NS);
 	if (pop->only_notifies)
 		return notify_if_ready(pop);

@@ -29,12 +29,21 @@ static void owed_free(struct owed *owed)
 	free(owed);
 }
 
+/* A replaced master would hand out messages that were acknowledged at its successor. */
+static bool must_replicate(const struct tables *t)
+{
+	return t->changes->has_failover || t->self->may_be_replaced;
+}
+
+bool journal_awaits_slaves(const struct journal *j)
+{
+	return must_replicate(j->tables) && gate_lacks_slaves(log_gate(j->tables->log));
+}
+
 static void owed_kept(struct gate_wait *gate, enum gate_result result)
 {
 	struct owed *owed = CONTAINER_OF(gate, struct owed, gate);
-	const struct tables *t = owed->journal->tables;
-	/* A replaced master would hand out messages that were acknowledged at its successor. */
-	if (result != GATE_KEPT && (t->changes->has_failover || t->self->may_be_replaced))
+	if (result != GATE_KEPT && must_replicate(owed->journal->tables))
 		reply_remark(&owed->to, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: the result of the request was not "
 			     "replicated to the slaves in time; try again");

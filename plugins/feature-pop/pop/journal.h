@@ -56,6 +56,9 @@ void journal_start(struct journal *j);
 void journal_stop(struct journal *j);
 /* Whether a request may add entries. If not, it has been answered. */
 bool journal_admits(struct journal *j, const struct ticket *to);
+/* Returns true if a pop would fail for lack of slaves. It must wait instead: its leases would count
+ * as delivery attempts, and an outage would turn unseen messages into dead letters. */
+bool journal_awaits_slaves(const struct journal *j);
 void journal_add(struct journal *j, const struct entry *e);
 /* Ensures that the next journal_write() appends a record, if need be one without entries. */
 void journal_add_barrier(struct journal *j);

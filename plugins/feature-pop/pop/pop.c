@@ -73,7 +73,8 @@ static void pop_postpone(struct pop *p, int64_t delay_ns)
 static bool pop_try(struct pop *p)
 {
 	/* The fence may have closed while the pop was waiting. */
-	if (identity_is_fenced(p->pops->tables.self)) {
+	if (identity_is_fenced(p->pops->tables.self) ||
+	    (p->req->header.code != REQ_PEEK_MESSAGE && journal_awaits_slaves(&p->pops->journal))) {
 		pop_postpone(p, FENCED_RETRY_NS);
 		return false;
 	}

@@ -890,6 +890,24 @@ static void the_lag_of_many_lite_topics_is_counted_in_the_background(void **stat
 	assert_info("\"totalLagCount\":5002,");
 }
 
+static void a_pop_waits_for_slaves_without_using_an_attempt(void **state)
+{
+	struct gate *gate = log_gate(x.r.log);
+	(void)state;
+	post_sync(ann, "PARTIAL_ADD", "a", NULL);
+	assert_int_equal(code(), 0);
+	send_n("a", 1);
+	x.r.broker->config.self.may_be_replaced = gate->repl_gates = true;
+	gate_set_repl_promise(gate, MOSAIC_PROMISE_NOT_NOW);
+	post_pop(ann, (struct lite_ask){ .poll_ms = 10000 });
+	rig_no_answer(&x.r, x.c);
+	gate->repl_gates = false;
+	wait_ms(1000);
+	struct fake_frame response = rig_wait(&x.r, x.c);
+	assert_int_equal(read_deliveries("G", &response, got), 1);
+	assert_int_equal(got[0].attempt, 0);
+}
+
 int main(void)
 {
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
@@ -920,6 +938,7 @@ int main(void)
 		CASE(one_group_holds_at_most_half_of_all_leases),
 		CASE(invalid_requests_get_the_codes_of_rocketmq),
 		CASE(a_refused_request_creates_no_group),
+		CASE(a_pop_waits_for_slaves_without_using_an_attempt),
 		CASE(keep_unconsumed_keeps_the_messages_of_subscribers),
 		CASE(keep_unconsumed_waits_for_every_wildcard_group),
 		CASE(keep_unconsumed_skips_deleted_messages_and_ends_at_expiry),
