@@ -23,7 +23,6 @@ static void admin(struct rig *r, const char **args)
 	child_fini(&command);
 }
 
-/* The ports are 0 at first, and stay the same after a restart. */
 static void start_servers(struct rig *r)
 {
 	char text[2048];
@@ -53,6 +52,9 @@ static int begin(void **state)
 	struct mosaic_producer_options o = { .struct_size = sizeof(o), .timeout_ms = 10000,
 					     .batch_linger_us = 1000 };
 	child_init(&r->child);
+	r->child.namesrv = reserve_port();
+	r->child.broker[0] = reserve_port();
+	r->child.broker[1] = reserve_port();
 	start_servers(r);
 	AWAIT(count_queues(r, "TBW102") == 16);
 	ADMIN(r, "create-topic", "Chats", "--type", "lite", "--queues", "2");

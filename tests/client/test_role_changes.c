@@ -61,7 +61,7 @@ static void start_namesrv(struct cluster *c)
 	snprintf(text, sizeof(text),
 		 "{ \"roles\": [\"namesrv\"], \"namesrv\": { \"listen\": \"127.0.0.1:%u\", "
 		 "\"kvConfig\": \"kv.json\" } }",
-		 c->namesrv.namesrv); /* 0 at first, and the same port after a restart */
+		 c->namesrv.namesrv ? c->namesrv.namesrv : reserve_port());
 	child_config_text(&c->namesrv, text);
 	child_start(&c->namesrv);
 	snprintf(c->namesrv_address, sizeof(c->namesrv_address), "127.0.0.1:%u",

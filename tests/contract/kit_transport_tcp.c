@@ -520,7 +520,7 @@ static void a_dialled_connection_carries_frames_both_ways(void **state)
 	dial_free(&named);
 }
 
-/* A port where nobody listens: it was bound a moment ago. */
+/* A port where nobody listens: it stays bound, so that no other test gets it. */
 static uint32_t free_port(void)
 {
 	struct sockaddr_in address = { .sin_family = AF_INET,
@@ -529,7 +529,6 @@ static uint32_t free_port(void)
 	int fd = socket(AF_INET, SOCK_STREAM, 0);
 	assert_int_equal(bind(fd, (struct sockaddr *)&address, len), 0);
 	getsockname(fd, (struct sockaddr *)&address, &len);
-	close(fd);
 	return ntohs(address.sin_port);
 }
 

@@ -1,39 +1,14 @@
 /* NameServers and brokers, each a process of the real program with a port of its own. */
 #include "soak.h"
 #include "support/launcher.h"
-#include <arpa/inet.h>
 #include <errno.h>
-#include <netinet/in.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
-
-/* Returns a socket, or -1 if the port is in use. */
-static int bind_port(uint16_t port)
-{
-	struct sockaddr_in a = { .sin_family = AF_INET, .sin_port = htons(port) };
-	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (bind(fd, (struct sockaddr *)&a, sizeof(a)) == 0)
-		return fd;
-	close(fd);
-	return -1;
-}
-
-/* Reserves a port until this process exits, by the convention of tests/support/ports.py. */
-static uint16_t free_port(uint64_t *chance)
-{
-	for (;;) {
-		uint16_t first = (uint16_t)(12000 + 10 * draw(chance, 2000)), port = first + 5;
-		int probe = bind_port(first) >= 0 ? bind_port(port) : -1;
-		if (probe >= 0 && close(probe) == 0)
-			return port;
-	}
-}
 
 static FILE *open_config(const struct server *s)
 {
@@ -86,11 +61,9 @@ static void write_suppressions(const struct soak *soak)
 
 void servers_init(struct server *servers, struct soak *soak)
 {
-	uint64_t chance = now_ns(); /* not the seed's: another may run with it beside us */
 	for (int i = 0; i < NAMESRVS + BROKERS; i++) {
-		servers[i] = (struct server){ .soak = soak, .port = free_port(&chance),
-					      .addresses = { free_port(&chance),
-							     free_port(&chance) } };
+		servers[i] = (struct server){ .soak = soak, .port = reserve_port(),
+					      .addresses = { reserve_port(), reserve_port() } };
 		snprintf(servers[i].name, sizeof(servers[i].name),
 			 i < NAMESRVS ? "namesrv-%d" : "broker-%d",
 			 i < NAMESRVS ? i : i - NAMESRVS);

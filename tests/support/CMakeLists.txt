@@ -24,7 +24,7 @@ target_compile_options(test_coord_memory PRIVATE -Wno-conversion)
 target_link_libraries(test_coord_memory PUBLIC module_plugin module_base)
 
 # Starts the program as a child process. launcher.sh and launcher.py do the same for scripts.
-add_library(test_launcher STATIC launcher.c launcher_spawn.c)
+add_library(test_launcher STATIC launcher.c launcher_ports.c launcher_spawn.c)
 target_compile_options(test_launcher PRIVATE -Wno-conversion)
 target_link_libraries(test_launcher PUBLIC test_files)
 

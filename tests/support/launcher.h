@@ -62,6 +62,9 @@ const char *child_keeping_flush(void);
 /* Returns whether this machine can run that store. If not, prints the reason. */
 bool child_store_is_usable(void);
 
+/* Reserves a port until this process exits, for a server that restarts at the same address. */
+uint16_t reserve_port(void);
+
 /* ---- starting and stopping ---- */
 
 /* Runs `mosaic run conf.json`, waits until it is ready and sets the ports. */

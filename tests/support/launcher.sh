@@ -13,6 +13,10 @@ declare -A launcher_output=()         # pid -> descriptor that reads its standar
 declare -A launcher_logs=()           # the keys are the log files
 trap 'launcher_cleanup $?' EXIT
 
+# reserve_ports COUNT: prints ports, one per line, that belong to this script until it exits.
+launcher_ports=$(realpath "$(dirname "${BASH_SOURCE[0]}")/ports.py")
+reserve_ports() { python3 "$launcher_ports" "$1" $$; }
+
 # mosaic_start CONFIG LOG [OPTION...]
 # Runs `mosaic run CONFIG OPTION...` in the current directory, appends its log to LOG and waits until
 # it accepts connections. Sets pid, namesrv, broker and gateway (HOST:PORT of the last one; empty if the

@@ -2,14 +2,15 @@
 
 Finding an unused port is not enough: before the server binds it, the kernel may give it to an outgoing connection
 or another test may find it too. Ports therefore come from outside the kernel's ephemeral range, in aligned blocks.
-A test owns a block while it keeps the first port bound. tests/soak/servers.c follows the same convention.
+A test owns a block while it keeps the first port bound. reserve_port() in launcher.h follows the same convention.
 
-As a program, `ports.py COUNT` prints that many results of free_port() and keeps them until it is killed.
+As a program, `ports.py COUNT PID` prints that many results of free_port(), which stay reserved until PID exits.
 """
 import atexit
 import contextlib
+import os
 import random
-import signal
+import select
 import socket
 import sys
 from pathlib import Path
@@ -45,6 +46,14 @@ def _reserve(first):
         atexit.register(stack.pop_all().close)
 
 
+def _reserve_for(count, pid):
+    owner = os.pidfd_open(pid)
+    print(*(free_port() for _ in range(count)), sep='\n', flush=True)
+    if os.fork() == 0:
+        os.closerange(0, 3)  # the caller reads to the end of the output
+        select.select([owner], [], [])
+        os._exit(0)
+
+
 if __name__ == '__main__':
-    print(*(free_port() for _ in range(int(sys.argv[1]))), flush=True)
-    signal.pause()
+    _reserve_for(*map(int, sys.argv[1:]))

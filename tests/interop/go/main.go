@@ -1,7 +1,6 @@
 // Apache's Go client (rocketmq-client-go v2) against a cluster.
 //
 //	interop NAMESRV [case-regex]   run the cases; one line each, PASS or FAIL, and a sum at the end
-//	interop ports N                print N TCP ports that are free now, chosen by the kernel
 //	interop member NAMESRV GROUP TOPIC   a member of a group with others; see member.go
 //	interop traffic NAMESRV TOPIC [GROUP]   sends or consumes until it is killed; see traffic.go
 //	interop talk NAMESRV           requests and replies; see talk.go
@@ -12,10 +11,8 @@ package main
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"regexp"
-	"strconv"
 	"time"
 
 	rocketmq "github.com/apache/rocketmq-client-go/v2"
@@ -29,10 +26,6 @@ const caseTimeout = 60 * time.Second
 var background = context.Background()
 
 func main() {
-	if len(os.Args) == 3 && os.Args[1] == "ports" {
-		printFreePorts(os.Args[2])
-		return
-	}
 	if len(os.Args) == 5 && os.Args[1] == "member" {
 		rlog.SetLogLevel("error")
 		runMember(os.Args[2], os.Args[3], os.Args[4])
@@ -133,21 +126,4 @@ func sendProbe(namesrv string, attempt int) error {
 	defer p.Shutdown()
 	_, err = p.SendSync(background, primitive.NewMessage("interop_go_probe", []byte("probe")))
 	return err
-}
-
-func printFreePorts(count string) {
-	n, err := strconv.Atoi(count)
-	if err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(2)
-	}
-	for i := 0; i < n; i++ {
-		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			fmt.Fprintln(os.Stderr, err)
-			os.Exit(1)
-		}
-		defer listener.Close() // only at the end: so that all are different
-		fmt.Println(listener.Addr().(*net.TCPAddr).Port)
-	}
 }
