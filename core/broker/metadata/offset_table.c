@@ -73,8 +73,11 @@ struct offset_table *offset_tables_set(struct map *tables, struct mosaic_slice k
 bool offsets_set_copied(struct offsets *o, struct mosaic_slice key, int32_t queue_id,
 			int64_t offset)
 {
-	bool is_changed = offset_table_get(map_get(&o->table, key), queue_id) != offset;
+	const struct offset_table *old = map_get(&o->table, key);
+	bool is_changed = offset_table_get(old, queue_id) != offset;
 	struct offset_table *t = offset_tables_set(&o->table, key, queue_id, offset);
+	if (t && !old && o->topics->changes->is_open) /* not from the broker's own file */
+		offsets_table_added(o, t);
 	if (t && is_changed)
 		t->used_at = o->use_clock;
 	return t != NULL;

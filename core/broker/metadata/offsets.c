@@ -80,6 +80,14 @@ uint64_t offsets_new_version(struct offsets *o)
 	return (uint64_t)o->version.counter;
 }
 
+/* After a crash, retention keeps messages only for the groups that the file names. */
+void offsets_table_added(struct offsets *o, const struct offset_table *t)
+{
+	if (log_retention(o->log)->config.keep_unconsumed &&
+	    !topics_is_lite_queue(o->topics, slice(t->key, strcspn(t->key, "@"))))
+		document_save_now(o->document);
+}
+
 void offsets_commit(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 		    int32_t queue_id, int64_t offset)
 {
@@ -94,10 +102,8 @@ void offsets_commit(struct offsets *o, struct mosaic_slice topic, struct mosaic_
 		return;
 	t->used_at = o->use_clock;
 	offsets_changed(o);
-	/* After a crash, retention keeps messages only for the groups that the file names. */
-	if (map_count(&o->table) > n_tables && log_retention(o->log)->config.keep_unconsumed &&
-	    !topics_is_lite_queue(o->topics, topic))
-		document_save_now(o->document);
+	if (map_count(&o->table) > n_tables)
+		offsets_table_added(o, t);
 	if (needs_record)
 		offsets_plan_checkpoint(o, t);
 }

@@ -65,6 +65,22 @@ static void a_new_group_still_counts_after_a_crash(void **state)
 	pop_rig_end(&x);
 }
 
+static void a_group_copied_from_the_master_survives_a_crash(void **state)
+{
+	static struct pop_rig x;
+	(void)state;
+	pop_rig_begin(&x, 1);
+	x.r.log->retention.config.keep_unconsumed = true;
+	rig_send(&x.r, x.c, "T", 0, "", "x");
+	struct mosaic_slice copy = slice_str("{'offsetTable':{'T@G':{0:1}}}");
+	struct mosaic_error err = ERR_INIT;
+	assert_int_equal(offsets_document.load(x.r.broker->tables.offsets, copy, &err), 0);
+	fake_host_advance_ms(&x.r.host, 10);
+	pop_rig_crash(&x, MOSAIC_CRASH_PROCESS, 1);
+	assert_int_equal(pop_rig_offset(&x, "G", 0), 1);
+	pop_rig_end(&x);
+}
+
 /* What waits in a delay level is not consumed. */
 static void delayed_messages_are_wanted(void **state)
 {
@@ -140,6 +156,7 @@ int main(void)
 		cmocka_unit_test(reserve_time_is_in_hours),
 		cmocka_unit_test(the_slowest_group_counts_in_all_queues),
 		cmocka_unit_test(a_new_group_still_counts_after_a_crash),
+		cmocka_unit_test(a_group_copied_from_the_master_survives_a_crash),
 		cmocka_unit_test(delayed_messages_are_wanted),
 		cmocka_unit_test(the_time_rule_waits_for_delayed_messages),
 		cmocka_unit_test(delayed_messages_that_the_size_rule_deletes_are_logged),
