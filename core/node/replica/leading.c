@@ -174,7 +174,7 @@ static void serve(struct broker_service *n, enum verdict verdict)
 			 "accepted again\"");
 	r->is_cut_off = is_cut_off;
 	b->config.self.may_be_replaced |= is_cut_off;
-	if (r->roster.n == 0 || succession_has_quorum(&r->roster, &r->roll_call.roll, ROSTER_MOST))
+	if (succession_has_quorum(&r->roster, &r->roll_call.roll, ROSTER_MOST))
 		b->config.self.may_be_replaced = false;
 	/* The start after an interrupted restore has lowered the offsets to the partial log. */
 	b->tables.offsets->is_provisional = r->roster.is_restoring;

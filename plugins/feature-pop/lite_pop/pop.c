@@ -78,7 +78,7 @@ static bool pop_try(struct lite_pop *pop)
 	struct lite_pops *p = pop->service;
 	const struct ticket *to = &pop->req->ticket;
 	/* The fence may close while a pop waits. */
-	if (identity_is_fenced(p->tables.self) || journal_awaits_slaves(&p->journal))
+	if (identity_is_fenced(p->tables.self) || journal_is_stalled(&p->journal))
 		return postpone(pop, FENCED_RETRY_NS);
 	if (pop->only_notifies)
 		return notify_if_ready(pop);

@@ -5,6 +5,7 @@
  * Failure modes, with the codes of 5.3.3: a receipt that cannot be read 1, no such topic 17, queue
  * 13, offset 208. One that fits no lease changes nothing. Its ack is answered 0, as clients repeat
  * acks; its change 208, as the consumer must not believe that the message is still its own.
+ * An ack for a pop of a replaced master gets 208 too.
  */
 #include "base/base64.h"
 #include "base/mem.h"
@@ -127,7 +128,7 @@ static bool is_of_replaced_master(const struct pops *pops, const struct entry *e
 static void refuse_replaced_receipt(const struct request *req)
 {
 	reply_remark(&req->ticket, RES_NO_MESSAGE,
-		     "the receipt handle is no longer valid: the message will be delivered "
+		     "a receipt handle is no longer valid: its message will be delivered "
 		     "again, because the master has changed or the offset was reset");
 }
 

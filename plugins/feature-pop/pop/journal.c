@@ -35,14 +35,18 @@ static bool must_replicate(const struct tables *t)
 	return t->changes->has_failover || t->self->may_be_replaced;
 }
 
-bool journal_awaits_slaves(const struct journal *j)
+bool journal_is_stalled(const struct journal *j)
 {
-	return must_replicate(j->tables) && gate_lacks_slaves(log_gate(j->tables->log));
+	const struct gate *gate = log_gate(j->tables->log);
+	return must_replicate(j->tables) &&
+	       (gate_lacks_slaves(gate) || !gate_is_open(gate, j->overdue_end));
 }
 
 static void owed_kept(struct gate_wait *gate, enum gate_result result)
 {
 	struct owed *owed = CONTAINER_OF(gate, struct owed, gate);
+	if (result != GATE_KEPT)
+		owed->journal->overdue_end = gate->end;
 	if (result != GATE_KEPT && must_replicate(owed->journal->tables))
 		reply_remark(&owed->to, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: the result of the request was not "
@@ -226,6 +230,7 @@ void journal_init(struct journal *j)
 void journal_start(struct journal *j)
 {
 	j->end = log_end(j->tables->log);
+	j->overdue_end = 0;
 }
 
 void journal_stop(struct journal *j)

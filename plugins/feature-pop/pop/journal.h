@@ -46,6 +46,7 @@ struct journal {
 	struct peer_share waits; /* owed responses, with those at the gate */
 	size_t bytes;      /* of pages */
 	uint64_t end;      /* of the last record */
+	uint64_t overdue_end; /* of the last record that was not flushed or replicated in time */
 	struct mosaic_timer retry;
 };
 
@@ -56,9 +57,9 @@ void journal_start(struct journal *j);
 void journal_stop(struct journal *j);
 /* Whether a request may add entries. If not, it has been answered. */
 bool journal_admits(struct journal *j, const struct ticket *to);
-/* Returns true if a pop would fail for lack of slaves. It must wait instead: its leases would count
- * as delivery attempts, and an outage would turn unseen messages into dead letters. */
-bool journal_awaits_slaves(const struct journal *j);
+/* Returns true if a pop would fail for want of a slave or a flush. It must wait instead: its leases
+ * would count as delivery attempts, and an outage would turn unseen messages into dead letters. */
+bool journal_is_stalled(const struct journal *j);
 void journal_add(struct journal *j, const struct entry *e);
 /* Ensures that the next journal_write() appends a record, if need be one without entries. */
 void journal_add_barrier(struct journal *j);

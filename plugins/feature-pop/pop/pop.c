@@ -74,7 +74,7 @@ static bool pop_try(struct pop *p)
 {
 	/* The fence may have closed while the pop was waiting. */
 	if (identity_is_fenced(p->pops->tables.self) ||
-	    (p->req->header.code != REQ_PEEK_MESSAGE && journal_awaits_slaves(&p->pops->journal))) {
+	    (p->req->header.code != REQ_PEEK_MESSAGE && journal_is_stalled(&p->pops->journal))) {
 		pop_postpone(p, FENCED_RETRY_NS);
 		return false;
 	}

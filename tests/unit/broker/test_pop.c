@@ -480,6 +480,27 @@ static void answers_wait_at_the_gate(void **state)
 	assert_int_equal(code_of(x), RES_FLUSH_DISK_TIMEOUT);
 }
 
+static void pops_wait_after_one_has_failed_for_a_late_slave(void **state)
+{
+	struct pop_rig *x = *state;
+	struct gate *gate = log_gate(x->r.log);
+	send_to(x, 0, "ab");
+	x->r.broker->config.self.may_be_replaced = gate->repl_gates = true;
+	gate_set_repl_promise(gate, MOSAIC_PROMISE_KEPT);
+	post_pop(x->c, ASK(.most = 1));
+	rig_no_answer(&x->r, x->c);
+	pass_ms(x, 5000);
+	assert_int_equal(code_of(x), RES_SERVICE_NOT_AVAILABLE);
+	post_pop(x->c, ASK(.poll_ms = 20000));
+	rig_no_answer(&x->r, x->c);
+	assert_int_equal(figures(x).popped, 1);
+	gate_set_ackable(gate, log_end(x->r.log));
+	pass_ms(x, 200);
+	gate_set_ackable(gate, log_end(x->r.log));
+	answer_has(x, x->c, "b");
+	gate->repl_gates = false;
+}
+
 static void what_the_log_does_not_take_has_not_happened(void **state)
 {
 	struct pop_rig *x = *state;
@@ -789,6 +810,7 @@ int main(void)
 		CASE(a_batch_acknowledges_its_bits_or_nothing),
 		CASE(acks_for_pops_of_a_replaced_master_fail),
 		CASE(answers_wait_at_the_gate),
+		CASE(pops_wait_after_one_has_failed_for_a_late_slave),
 		CASE(what_the_log_does_not_take_has_not_happened),
 		CASE(cold_messages_are_waited_for),
 		CASE(a_filter_reads_through_cold_messages),
