@@ -32,18 +32,13 @@ static struct queue_life *queue_life(struct topic *topic, int32_t queue_id)
 	return &topic->lives[id];
 }
 
-static void forget_told_offsets(struct tables *t)
-{
-	free(t->offsets->told);
-	t->offsets->told = NULL;
-}
-
 void earlier_life_open(struct tables *t)
 {
 	const struct queue *q;
 	t->offsets->opened_ns = host_now_ns(t->host);
 	t->offsets->opened_empty = log_end(t->log) == 0;
-	forget_told_offsets(t);
+	free(t->offsets->told);
+	t->offsets->told = NULL;
 	for (uint32_t pos = 0; (q = log_queue_next(t->log, &pos));) {
 		struct topic *topic = topics_find(t->topics, queue_topic(q));
 		if (topic && q->queue_id < TOPIC_QUEUES_MAX)
@@ -86,29 +81,25 @@ bool earlier_life_is_recent(const struct tables *t, struct mosaic_slice topic)
 	return valid_ends_are_recent(t->offsets, topic) && topics_was_deleted(t->topics, topic, 0);
 }
 
-/* A master that waited has accepted any commit, and has returned it to offset queries. */
-static void drop_unchecked_offsets(struct tables *t)
-{
-	offsets_fit(t->offsets);
-	forget_told_offsets(t);
-}
-
 void earlier_life_lead(struct tables *t)
 {
 	if (t->offsets->has_led)
 		return;
 	t->offsets->has_led = true;
-	if (history_of(t) == LOG_HISTORY_MAY_BE_SHORTER) {
-		drop_unchecked_offsets(t);
-		valid_ends_note_loss(t->offsets);
-	} else if (t->changes->has_failover) {
-		valid_ends_record_all(t->offsets);
-	}
+	bool may_be_shorter = history_of(t) == LOG_HISTORY_MAY_BE_SHORTER;
 	uint32_t n_valid_ends = map_count(&t->offsets->valid_ends);
+	if (may_be_shorter)
+		valid_ends_note_loss(t->offsets);
+	else if (t->changes->has_failover)
+		valid_ends_record_all(t->offsets);
 	if (t->changes->is_replicated)
 		find_unfinished_recreations(t);
-	if (map_count(&t->offsets->valid_ends) > n_valid_ends)
-		drop_unchecked_offsets(t);
+	/* A master that waited has accepted any commit, and has returned it to offset queries. */
+	if (may_be_shorter || map_count(&t->offsets->valid_ends) > n_valid_ends) {
+		offsets_fit(t->offsets);
+		free(t->offsets->told);
+		t->offsets->told = NULL;
+	}
 	valid_ends_start_expiry(t->offsets);
 }
 

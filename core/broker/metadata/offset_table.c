@@ -1,6 +1,7 @@
 /* Maps from "topic@group" to a value for each queue: offsets, pending resets and valid ends. */
 #include "base/mem.h"
 #include "base/num.h"
+#include "metadata/lite_queues.h"
 #include "metadata/offsets_priv.h"
 #include <stdlib.h>
 
@@ -70,14 +71,24 @@ struct offset_table *offset_tables_set(struct map *tables, struct mosaic_slice k
 	return t;
 }
 
+struct offset_table *offsets_store(struct offsets *o, struct mosaic_slice key, int32_t queue_id,
+				   int64_t offset)
+{
+	uint32_t n_tables = map_count(&o->table);
+	struct offset_table *t = offset_tables_set(&o->table, key, queue_id, offset);
+	/* After a crash, retention keeps messages only for the groups that the file names. */
+	if (map_count(&o->table) > n_tables && o->topics->changes->is_open &&
+	    log_retention(o->log)->config.keep_unconsumed &&
+	    !topics_is_lite_queue(o->topics, slice(t->key, strcspn(t->key, "@"))))
+		document_save_now(o->document);
+	return t;
+}
+
 bool offsets_set_copied(struct offsets *o, struct mosaic_slice key, int32_t queue_id,
 			int64_t offset)
 {
-	const struct offset_table *old = map_get(&o->table, key);
-	bool is_changed = offset_table_get(old, queue_id) != offset;
-	struct offset_table *t = offset_tables_set(&o->table, key, queue_id, offset);
-	if (t && !old && o->topics->changes->is_open) /* not from the broker's own file */
-		offsets_table_added(o, t);
+	bool is_changed = offset_table_get(map_get(&o->table, key), queue_id) != offset;
+	struct offset_table *t = offsets_store(o, key, queue_id, offset);
 	if (t && is_changed)
 		t->used_at = o->use_clock;
 	return t != NULL;

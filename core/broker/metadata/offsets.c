@@ -5,7 +5,6 @@
 #include "base/map_hint.h"
 #include "base/mem.h"
 #include "base/num.h"
-#include "metadata/lite_queues.h"
 #include "metadata/offsets_priv.h"
 #include "metadata/valid_ends.h"
 #include <stdlib.h>
@@ -49,12 +48,12 @@ static int64_t offset_of(const struct map *tables, struct mosaic_slice topic,
 	return offset_table_get(map_get(tables, key.text), queue_id);
 }
 
-static struct offset_table *set_offset(struct map *tables, struct mosaic_slice topic,
-				       struct mosaic_slice group, int32_t queue_id, int64_t offset)
+static void set_offset(struct map *tables, struct mosaic_slice topic, struct mosaic_slice group,
+		       int32_t queue_id, int64_t offset)
 {
 	struct offset_key key;
 	make_key(&key, topic, group);
-	return offset_tables_set(tables, key.text, queue_id, offset);
+	(void)offset_tables_set(tables, key.text, queue_id, offset);
 }
 
 /* ---- what handlers use ---- */
@@ -80,14 +79,6 @@ uint64_t offsets_new_version(struct offsets *o)
 	return (uint64_t)o->version.counter;
 }
 
-/* After a crash, retention keeps messages only for the groups that the file names. */
-void offsets_table_added(struct offsets *o, const struct offset_table *t)
-{
-	if (log_retention(o->log)->config.keep_unconsumed &&
-	    !topics_is_lite_queue(o->topics, slice(t->key, strcspn(t->key, "@"))))
-		document_save_now(o->document);
-}
-
 void offsets_commit(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 		    int32_t queue_id, int64_t offset)
 {
@@ -96,14 +87,13 @@ void offsets_commit(struct offsets *o, struct mosaic_slice topic, struct mosaic_
 	const struct changes *changes = o->topics->changes;
 	bool needs_record = changes->has_failover && changes->is_recording &&
 			    offsets_get(o, topic, group, queue_id) != offset;
-	uint32_t n_tables = map_count(&o->table);
-	struct offset_table *t = set_offset(&o->table, topic, group, queue_id, offset);
+	struct offset_key key;
+	make_key(&key, topic, group);
+	struct offset_table *t = offsets_store(o, key.text, queue_id, offset);
 	if (!t)
 		return;
 	t->used_at = o->use_clock;
 	offsets_changed(o);
-	if (map_count(&o->table) > n_tables)
-		offsets_table_added(o, t);
 	if (needs_record)
 		offsets_plan_checkpoint(o, t);
 }

@@ -33,7 +33,8 @@ static inline int64_t offset_table_get(const struct offset_table *t, int32_t que
 void offsets_plan_checkpoint(struct offsets *o, struct offset_table *t);
 void offsets_write_members(const struct offsets *o, struct json_writer *w);
 void offset_tables_free(struct map *tables);
-void offsets_table_added(struct offsets *o, const struct offset_table *t);
+struct offset_table *offsets_store(struct offsets *o, struct mosaic_slice key, int32_t queue_id,
+				   int64_t offset);
 void offsets_changed(struct offsets *o);
 /* Whether topic or group were deleted after a document that knows so many deletions was written. */
 bool offsets_are_deleted(const struct offsets *o, struct mosaic_slice key, uint64_t known);
