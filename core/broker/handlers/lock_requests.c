@@ -73,7 +73,7 @@ static void lock_queues(struct control *c, const struct request *req, const json
 	buf_free(&out);
 }
 
-/* Applies the grants or releases that another replica has made for one client. */
+/* Applies the grants or releases of another replica. A master accepts only releases. */
 static void copy_grants(struct control *c, const struct request *req, const json_t *body)
 {
 	struct mosaic_slice group = header_str(&req->header, LOCK_SYNC_GROUP);
@@ -97,7 +97,8 @@ void lock_on_lock(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
 	json_t *body = request_json(req, BODY_MOST);
-	if (body && c->tables.self->is_slave && header_str(&req->header, LOCK_SYNC_GROUP).len > 0)
+	bool is_copy = body && header_str(&req->header, LOCK_SYNC_GROUP).len > 0;
+	if (is_copy && (c->tables.self->is_slave || !json_object_get(body, "lockOKMQSet")))
 		copy_grants(c, req, body);
 	else if (body)
 		lock_queues(c, req, body);
