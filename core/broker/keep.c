@@ -33,13 +33,6 @@ static void want_time(const struct tables *tables, const struct topic *t)
 	}
 }
 
-static void want_topics(const struct tables *tables)
-{
-	struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(&tables->topics->table, &pos));)
-		want_time(tables, e->value);
-}
-
 static void want_from(const struct tables *tables, struct mosaic_slice topic, int32_t queue_id,
 		      int64_t consumed)
 {
@@ -81,7 +74,9 @@ void keep_look(void *broker)
 	const struct broker *b = OBJECT_OF(broker, broker, BROKER_MAGIC);
 	const struct tables *tables = &b->tables;
 	queue_ends_refresh(tables->queue_ends);
-	want_topics(tables);
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&tables->topics->table, &pos));)
+		want_time(tables, e->value);
 	want_offsets(tables);
 	for (int32_t level = 1; level <= DELAY_LEVELS; level++)
 		want_from(tables, slice_str(TOPIC_SCHEDULE), level - 1,

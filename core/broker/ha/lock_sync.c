@@ -270,8 +270,7 @@ void lock_sync_release(struct lock_sync *s, const struct ticket *to, struct mosa
 void lock_sync_stop(struct lock_sync *s)
 {
 	s->is_stopped = true;
-	LIST_FOR_SAFE(it, &s->grants)
-	{
+	LIST_FOR_SAFE(it, &s->grants) {
 		struct grant *g = LIST_ENTRY(it, struct grant, link);
 		for (uint32_t i = 0; i < g->n_copies; i++)
 			question_cancel(&g->copies[i].question);

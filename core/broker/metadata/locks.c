@@ -340,9 +340,7 @@ void locks_copy(struct locks *l, struct mosaic_slice group, const struct lock_qu
 void locks_restore(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		   struct mosaic_slice client_id, uint64_t age_ns)
 {
-	uint8_t key[KEY_MAX];
-	const struct lock_group *g = map_get(&l->groups, group);
-	struct lock *lock = g ? map_get(&g->queues, lock_key(queue, key)) : NULL;
+	struct lock *lock = lock_find(l, group, queue);
 	if (lock && !slice_is(client_id, lock->client_id))
 		lock->is_released = true;
 	(void)take_aged(l, group, queue, client_id, age_ns, false);
