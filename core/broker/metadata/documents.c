@@ -162,7 +162,7 @@ static void store_has_saved(struct mosaic_req *req)
 		plan_save(doc);
 }
 
-static bool is_saved(const struct document *doc)
+bool document_is_saved(const struct document *doc)
 {
 	return doc->changes == doc->on_disk && !doc->has_failed;
 }
@@ -199,7 +199,7 @@ static void log_is_durable(struct mosaic_req *req)
 	const struct documents *d = doc->all;
 	if (req->status != 0 && !log_is_broken(d->log) && !d->flush) {
 		save_ended(doc, req->status);
-	} else if (doc->before && !is_saved(doc->before)) {
+	} else if (doc->before && !document_is_saved(doc->before)) {
 		doc->before_is_saved = (struct mosaic_req){ .done = before_is_saved, .data = doc };
 		document_saved(doc->before, &doc->before_is_saved);
 	} else {
@@ -283,7 +283,7 @@ void documents_start(struct documents *d)
 int document_saved(struct document *doc, struct mosaic_req *req)
 {
 	const struct mosaic_host *host = doc->all->host;
-	if (is_saved(doc) && (!doc->before || is_saved(doc->before))) {
+	if (document_is_saved(doc) && (!doc->before || document_is_saved(doc->before))) {
 		req->status = 0;
 		host->post(host, req);
 		return 0;

@@ -54,6 +54,7 @@ void document_changed(struct document *doc);
 void document_sync_this_save(struct document *doc);
 /* Saves a lazy file that has changed in the next event-loop iteration, and durably. */
 void document_save_now(struct document *doc);
+bool document_is_saved(const struct document *doc);
 /* Returns how often document_changed() was called. */
 uint64_t document_version(const struct document *doc);
 /* Calls done() once, when a save that covers the present state is on disk, or has failed: for

@@ -120,6 +120,8 @@ static const char *successor_lacks(const struct broker_service *n, const json_t 
 		return "the successor does not respond";
 	if (!replica_state_read(rows, &successor))
 		return "the successor does not report its commit log and metadata";
+	if (json_get_i64(rows, "mosaicUnsavedTables", 0) > 0) /* its log may lack these changes */
+		return "the successor has not saved its metadata";
 	return replica_state_lacks(&own, &successor);
 }
 

@@ -411,6 +411,11 @@ void replication_info(const struct broker_service *n,
 		FAILOVER(n)->info(n, put, to);
 	put(to, "mosaicCaughtUp", slave_progress_has_caught_up(n));
 	put(to, "mosaicMasterAcks", r->progress.acks);
+	int64_t n_unsaved = 0;
+	for (enum table_id i = 0; i < N_TABLES; i++)
+		n_unsaved += i != TABLE_OFFSETS &&
+			     !document_is_saved(n->broker->tables.changes->documents[i]);
+	put(to, "mosaicUnsavedTables", n_unsaved);
 	struct replica_state state = replication_state(n);
 	replica_state_put(&state, put, to);
 }
