@@ -535,20 +535,22 @@ uint32_t sim_node_end(struct sim_node *n)
 static uint64_t last_pause_ns(const struct sim_node *n)
 {
 	uint64_t now = n->sim->now_ns;
-	return (n->paused_until < now ? n->paused_until : now) - n->paused_since;
+	return (n->held_until < now ? n->held_until : now) - n->paused_since;
 }
 
 void sim_node_resume(struct sim_node *n)
 {
 	n->paused_ns += last_pause_ns(n);
-	n->paused_since = n->paused_until = 0;
+	n->paused_since = n->paused_until = n->held_until = 0;
 }
 
 void sim_node_pause(struct sim_node *n, uint64_t ns)
 {
+	uint64_t held_until = n->held_until;
 	sim_node_resume(n);
 	n->paused_since = n->sim->now_ns;
 	n->paused_until = n->paused_since + ns;
+	n->held_until = held_until > n->paused_until ? held_until : n->paused_until;
 }
 
 uint64_t sim_node_ran_ns(const struct sim_node *n)

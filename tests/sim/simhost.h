@@ -43,6 +43,7 @@ struct sim_node {
 	char name[16], ip[16];
 	bool is_on;            /* the machine has power */
 	uint64_t paused_since, paused_until; /* the last pause; 0: none */
+	uint64_t held_until; /* a shorter pause does not release what a longer one has postponed */
 	uint64_t paused_ns;                  /* all pauses before that */
 	int64_t drift_ppm, wall_offset_ms;
 	uint64_t last_read_ns; /* of the node's monotonic clock */
