@@ -136,13 +136,16 @@ static void offsets_returned(void *ctx, int status)
 	next_round(s); /* the master has other offsets now */
 }
 
+static bool has_commits(const struct state_copy *s)
+{
+	return !s->is_elected && s->has_offsets && s->tables->offsets->n_commits != s->n_commits;
+}
+
 /* Returns true if groups have made progress here, which the master must get first. */
 static bool return_progress(struct state_copy *s)
 {
 	struct peer *master = dialer_peek(&s->dialer, s->master);
-	bool has_commits =
-		!s->is_elected && s->has_offsets && s->tables->offsets->n_commits != s->n_commits;
-	struct mosaic_slice then = has_commits ? buf_slice(&s->polled.offsets) : slice(NULL, 0);
+	struct mosaic_slice then = has_commits(s) ? buf_slice(&s->polled.offsets) : slice(NULL, 0);
 	if (s->was_master)
 		then = slice_str("{}");
 	if (!master || !state_return_begin(&s->back, s->tables, then, s->copy->texts[TEXT_OFFSETS]))
@@ -154,18 +157,15 @@ static bool return_progress(struct state_copy *s)
 	return true;
 }
 
-/* Such offsets may reflect a topic's deletion that never reaches this slave. As a master, it would
- * have the topic without its offsets and valid ends. A later poll or the log supplies them. */
-static bool are_offsets_ahead(const struct state_copy *s)
-{
-	return s->copy->offsets_stamp > s->tables->changes->stamps[TABLE_TOPICS];
-}
-
+/* Offsets ahead of this log may reflect a deletion that never arrives here. As a master, this slave
+ * would have the topic without its offsets and valid ends. A later poll or record supplies them. */
 static void take_polled(struct state_copy *s)
 {
-	if (return_progress(s))
+	const int64_t *own = s->tables->changes->stamps, stamp = s->copy->offsets_stamp;
+	bool may_undo_reset = has_commits(s) && stamp > own[TABLE_OFFSETS];
+	if (!may_undo_reset && return_progress(s))
 		return;
-	if (are_offsets_ahead(s)) {
+	if (may_undo_reset || stamp > own[TABLE_TOPICS]) {
 		polled_state_take_cursors(&s->polled, s->copy);
 		round_succeeded(s);
 		return;
