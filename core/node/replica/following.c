@@ -106,9 +106,8 @@ void following_master_is(void *ctx, const char *address, const char *ha_address)
 		state_copy_from(r->state_copy, address);
 	else if (!r->candidate.has_master)
 		replica_follow(&r->replica, NULL);
-	bool may_be_replaced = !r->look.is_known && r->roster.log_term > 0 &&
-			       strcmp(address, r->roster.leader) != 0;
-	if (r->replica.master[0] && !r->replica.is_classic && !may_be_replaced)
+	bool knows_its_term = r->look.is_known || strcmp(address, r->roster.leader) == 0;
+	if (r->replica.master[0] && !r->replica.is_classic && knows_its_term)
 		replica_follow(&r->replica, ha_address); /* known already: only its port is new */
 }
 
