@@ -381,13 +381,18 @@ static void no_slave_confirms_a_released_lock(void **state)
 	}
 }
 
-static void a_release_at_a_slave_reaches_the_master(void **state)
+static void a_renewal_reaches_a_slave_that_has_released_the_lock(void **state)
 {
 	struct world *w = world_create(ASYNC);
 	(void)state;
 	assert_true(locks(w, A, "ann"));
 	request_queue(w, B, REQ_UNLOCK_BATCH_MQ, "ann");
-	assert_true(locks(w, A, "bob"));
+	assert_false(locks(w, A, "bob"));
+	assert_true(locks(w, A, "ann"));
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	promote(w, B);
+	assert_false(locks(w, B, "bob"));
+	assert_true(locks(w, B, "ann"));
 	world_destroy(w);
 }
 
@@ -555,7 +560,7 @@ int main(void)
 		cmocka_unit_test(a_slave_confirms_a_lock_only_while_the_master_honours_it),
 		cmocka_unit_test(a_lock_of_the_last_moment_survives_a_failover),
 		cmocka_unit_test(only_the_first_slave_grants_locks),
-		cmocka_unit_test(a_release_at_a_slave_reaches_the_master),
+		cmocka_unit_test(a_renewal_reaches_a_slave_that_has_released_the_lock),
 		cmocka_unit_test(no_slave_confirms_a_released_lock),
 		cmocka_unit_test(a_replica_that_may_have_missed_a_lock_waits_until_it_expires),
 		cmocka_unit_test(a_rolling_restart_delays_no_lock),

@@ -33,7 +33,7 @@ static bool read_client(const struct request *req, const json_t *body, struct mo
 static void lock_queues(struct control *c, const struct request *req, const json_t *body)
 {
 	struct lock_sync *sync = c->roll_call ? c->roll_call->lock_sync : NULL;
-	bool may_grant = !sync || lock_sync_may_grant(sync), has_new = false;
+	bool may_grant = !sync || lock_sync_may_grant(sync), must_copy = false;
 	bool may_grant_new = may_grant && (!sync || lock_sync_knows_all(sync));
 	struct locks *locks = c->tables.locks;
 	struct mosaic_slice group, client_id;
@@ -61,19 +61,19 @@ static void lock_queues(struct control *c, const struct request *req, const json
 		if ((!is_held && !may_grant_new) ||
 		    (may_grant && !locks_take(locks, group, &queue, client_id)))
 			continue;
-		has_new |= !is_held;
+		must_copy |= !is_held || (may_grant && c->copies_renewals);
 		lock_queue_write(&queue, &w);
 	}
 	jw_array_end(&w);
 	jw_object_end(&w);
-	if (sync && has_new)
+	if (sync && must_copy)
 		lock_sync_respond(sync, &req->ticket, group, client_id, buf_slice(&out));
 	else
 		reply_body(&req->ticket, RES_SUCCESS, buf_slice(&out));
 	buf_free(&out);
 }
 
-/* Applies the grants or releases of another replica. A master accepts only releases. */
+/* Applies the grants or releases that another replica has made for one client. */
 static void copy_grants(struct control *c, const struct request *req, const json_t *body)
 {
 	struct mosaic_slice group = header_str(&req->header, LOCK_SYNC_GROUP);
@@ -98,7 +98,8 @@ void lock_on_lock(void *control, struct request *req)
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
 	json_t *body = request_json(req, BODY_MOST);
 	bool is_copy = body && header_str(&req->header, LOCK_SYNC_GROUP).len > 0;
-	if (is_copy && (c->tables.self->is_slave || !json_object_get(body, "lockOKMQSet")))
+	c->copies_renewals |= is_copy && !c->tables.self->is_slave;
+	if (is_copy && c->tables.self->is_slave)
 		copy_grants(c, req, body);
 	else if (body)
 		lock_queues(c, req, body);
