@@ -145,9 +145,8 @@ static bool has_commits(const struct state_copy *s)
 static bool return_progress(struct state_copy *s)
 {
 	struct peer *master = dialer_peek(&s->dialer, s->master);
-	struct mosaic_slice then = has_commits(s) ? buf_slice(&s->polled.offsets) : slice(NULL, 0);
-	if (s->was_master)
-		then = slice_str("{}");
+	struct mosaic_slice polled = has_commits(s) ? buf_slice(&s->polled.offsets) : slice("", 0);
+	struct mosaic_slice then = s->was_master ? slice_str("{}") : polled;
 	if (!master || !state_return_begin(&s->back, s->tables, then, s->copy->texts[TEXT_OFFSETS]))
 		return false;
 	s->step = ROUND_RETURNING;
@@ -162,7 +161,8 @@ static bool return_progress(struct state_copy *s)
 static void take_polled(struct state_copy *s)
 {
 	const int64_t *own = s->tables->changes->stamps, stamp = s->copy->offsets_stamp;
-	bool may_undo_reset = has_commits(s) && stamp > own[TABLE_OFFSETS];
+	/* A snapshot precedes the records that this slave has missed, so they get one round. */
+	bool may_undo_reset = s->copy->is_snapshot && has_commits(s) && stamp > own[TABLE_OFFSETS];
 	if (!may_undo_reset && return_progress(s))
 		return;
 	if (may_undo_reset || stamp > own[TABLE_TOPICS]) {
