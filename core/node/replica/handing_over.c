@@ -121,7 +121,7 @@ static const char *successor_lacks(const struct broker_service *n, const json_t 
 	if (!replica_state_read(rows, &successor))
 		return "the successor does not report its commit log and metadata";
 	if (json_get_i64(rows, "mosaicUnsavedTables", 0) > 0) /* its log may lack these changes */
-		return "the successor has not saved its metadata";
+		return "the successor has not saved its metadata; check its disk";
 	return replica_state_lacks(&own, &successor);
 }
 
