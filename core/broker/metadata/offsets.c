@@ -226,9 +226,7 @@ static bool is_of(struct mosaic_slice key, struct mosaic_slice name, bool by_gro
 	const uint8_t *at = memchr(key.ptr, '@', key.len);
 	if (!at)
 		return false;
-	if (!by_group)
-		return slice_eq(slice(key.ptr, (size_t)(at - key.ptr)), name);
-	return slice_eq(group_of(key), name);
+	return slice_eq(by_group ? group_of(key) : slice(key.ptr, (size_t)(at - key.ptr)), name);
 }
 
 static bool delete_from(struct map *tables, struct mosaic_slice name, bool by_group)
