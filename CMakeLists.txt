@@ -50,9 +50,9 @@ mosaic_module(storage/log USES recovery index records wire base
 mosaic_module(broker/metadata USES log records rpc wire base
 	PUBLIC agreement.h attributes.h change_apply.h change_body.h changes.h clients.h
 	data_version.h deleted.h documents.h earlier_life.h filters.h foreign_entries.h groups.h
-	identity.h known_features.h limits.h lite_queues.h lite_settings.h locks.h mappings.h
+	identity.h known_features.h limits.h lite_queues.h locks.h mappings.h
 	modes.h names.h offsets.h queue_ends.h snapshot.h stats.h store_time.h subscription.h
-	system_topics.h tables.h topics.h users.h)
+	system_topics.h tables.h topics.h users.h valid_ends.h)
 mosaic_module(broker/messages USES metadata log records rpc wire base
 	PUBLIC burst.h gather.h hold.h limits.h pulls.h send_back.h sends.h)
 mosaic_module(broker/deferred USES messages metadata log records rpc wire base)
@@ -137,7 +137,7 @@ mosaic_module(plugins/feature-pop/lite USES state deferred messages metadata log
 	PUBLIC encoding.h index.h lite.h slab.h)
 mosaic_module(plugins/feature-pop/lite_pop USES lite pop state deferred messages metadata log
 	records rpc wire base
-	PUBLIC inspect.h lag.h lite_pops.h reset.h seek.h sync.h)
+	PUBLIC inspect.h lag.h lite_pops.h lite_settings.h reset.h seek.h sync.h)
 mosaic_module(plugins/feature-pop/pop_feature USES lite_pop lite pop broker handlers messages
 	metadata log records metrics rpc wire base
 	PUBLIC pop_feature.h)

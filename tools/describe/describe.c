@@ -1,6 +1,7 @@
 #include "describe/describe.h"
 #include "config/options.h"
 #include "config/tables.h"
+#include "describe/option_schema.h"
 #include "plugin/kind.h"
 #include "base/value.h"
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* JSON -> options struct by a table, and the same table as JSON Schema. */
+/* JSON -> options struct by a table. */
 #ifndef CONFIG_OPTIONS_H
 #define CONFIG_OPTIONS_H
 
@@ -20,7 +20,5 @@ struct option_group {
  */
 void options_fill(const struct option_group *groups, uint32_t n_groups, const json_t *object,
 		  const char *const *also, const char *path, struct problems *problems);
-/* The schema of one option's value; VALUE_OBJECT gives a plain object. The caller owns it. */
-json_t *options_schema(const struct mosaic_option *option);
 
 #endif

@@ -1,7 +1,7 @@
 #include "lite_pop/checks.h"
+#include "lite_pop/lite_settings.h"
 #include "lite_pop/members.h"
 #include "lite_pop/upkeep.h"
-#include "metadata/lite_settings.h"
 #include "wire/codes.h"
 #include "wire/gateway_fields.h"
 #include <stdio.h>

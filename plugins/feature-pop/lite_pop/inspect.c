@@ -1,7 +1,7 @@
 #include "lite_pop/inspect.h"
 #include "lite_pop/checks.h"
 #include "lite_pop/cursor.h"
-#include "metadata/lite_settings.h"
+#include "lite_pop/lite_settings.h"
 #include "rpc/caller.h"
 
 static struct lite_group *find_group(const struct lite_pops *p, const struct group *config)

@@ -12,9 +12,9 @@
 #include "base/num.h"
 #include "lite_pop/checks.h"
 #include "lite_pop/copies.h"
+#include "lite_pop/lite_settings.h"
 #include "lite_pop/progress.h"
 #include "lite_pop/sync_entry.h"
-#include "metadata/lite_settings.h"
 #include "rpc/call.h"
 #include "wire/codes.h"
 #include <inttypes.h>

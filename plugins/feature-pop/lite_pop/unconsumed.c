@@ -10,7 +10,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "lite_pop/cursor.h"
-#include "metadata/lite_settings.h"
+#include "lite_pop/lite_settings.h"
 #include <stdlib.h>
 
 #define STEP 256     /* lite topics; each may need some reads of index pages */

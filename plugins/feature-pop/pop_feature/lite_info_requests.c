@@ -3,7 +3,7 @@
 #include "lite/index.h"
 #include "lite_pop/inspect.h"
 #include "lite_pop/lag.h"
-#include "metadata/lite_settings.h"
+#include "lite_pop/lite_settings.h"
 #include "pop_feature/lite_requests.h"
 #include "pop_feature/lite_steps.h"
 #include "pop_feature/pop_feature.h"

@@ -1,9 +1,9 @@
 /* The requests that change subscriptions and offsets in lite topics. */
 #include "handlers/queue_fields.h"
 #include "handlers/sliced_body.h"
+#include "lite_pop/lite_settings.h"
 #include "lite_pop/reset.h"
 #include "lite_pop/sync.h"
-#include "metadata/lite_settings.h"
 #include "pop_feature/lite_requests.h"
 #include "pop_feature/lite_steps.h"
 #include "pop_feature/pop_feature.h"

@@ -1,6 +1,6 @@
 /* The attributes that configure how a consumer group reads lite topics. [core] */
-#ifndef METADATA_LITE_SETTINGS_H
-#define METADATA_LITE_SETTINGS_H
+#ifndef LITE_POP_LITE_SETTINGS_H
+#define LITE_POP_LITE_SETTINGS_H
 
 #include "metadata/groups.h"
 

@@ -1,4 +1,4 @@
-#include "metadata/lite_settings.h"
+#include "lite_pop/lite_settings.h"
 #include "base/num.h"
 
 #define CLIENT_QUOTA_DEFAULT 2000
