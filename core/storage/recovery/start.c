@@ -19,20 +19,16 @@ static int check_age(struct recovery *r, bool *is_old)
 {
 	const struct checkpoint_file *c = r->checkpoint;
 	int64_t safe_ms = (c->physic_ms < c->logics_ms ? c->physic_ms : c->logics_ms) - BEFORE_MS;
-	const uint8_t *bytes;
-	uint32_t len;
+	struct message m;
+	uint32_t len = 0;
+	int kind;
 	*is_old = false;
 	if (r->found.max_phys == 0)
 		return 0; /* no units at all: all of them are to be made again */
-	int rc = cursor_get(&r->records, r->log->stream, r->start.segment, RECORD_PEEK_BYTES,
-			    RECORD_PEEK_BYTES, &bytes, &len);
-	if (rc != 0 || len < RECORD_PEEK_BYTES)
-		return rc;
-	uint32_t magic = get_be32(bytes + RECORD_AT_MAGIC);
-	int64_t store_ms = record_peek_store_ms(bytes);
-	*is_old = (magic == RECORD_MAGIC_V1 || magic == RECORD_MAGIC_V2) && store_ms > 0 &&
-		  store_ms <= safe_ms;
-	return 0;
+	/* The whole record is verified, because a partly written timestamp looks old. */
+	int rc = recovery_record_at(r, r->start.segment, &m, &len, &kind);
+	*is_old = rc == 0 && kind == RECORD_MESSAGE && m.store_ms > 0 && m.store_ms <= safe_ms;
+	return rc == MOSAIC_E_CORRUPT ? 0 : rc;
 }
 
 static void choose_segment(struct recovery *r)

@@ -824,6 +824,44 @@ static void resume_hint_of_another_log_is_refused(void **state)
 	world_destroy(w);
 }
 
+static void torn_timestamp_does_not_make_a_segment_look_old(void **state)
+{
+	(void)state;
+	struct world *w = world_create();
+	send_some(w, 10);
+	run_seconds(w, 8);
+	while (w->f.end <= 4096)
+		send(w, "A", 0);
+	int n_whole = w->n - 1;
+	fixture_stop(&w->f, CRASH);
+	memset(w->f.disk.checkpoint + 64, 0, 28);
+	/* The store timestamp is at bytes 56 to 63 of a record. */
+	zero(fixture_disk_log(&w->f), 4096 + 60);
+	zero(fixture_disk_queue(&w->f, "A", 0), 5 * 20);
+	assert_int_equal(fixture_open(&w->f), 0);
+	check(w);
+	assert_int_equal(w->n, n_whole);
+	world_destroy(w);
+}
+
+static void torn_entry_is_not_taken_for_an_expired_message(void **state)
+{
+	(void)state;
+	struct world *w = world_create();
+	for (int i = 0; i < 80; i++)
+		send(w, "A", 0);
+	run_seconds(w, 8);
+	send(w, "A", 0);
+	fixture_stop(&w->f, CRASH);
+	fixture_disk_log(&w->f)->begin = 4096;
+	memset(fixture_disk_queue(&w->f, "A", 0)->bytes + 80 * 20, 0, 8); /* its log offset */
+	w->f.disk.pends = true;
+	assert_int_equal(fixture_open(&w->f), 0);
+	w->f.disk.pends = false;
+	fixture_expect(&w->f, "A", 0, 80, w->sent[80].body);
+	world_destroy(w);
+}
+
 /* Apache's rule: from the last segment that begins 3 s before the checkpoint's times. */
 static void crash_without_hint_scans_from_an_old_segment(void **state)
 {
@@ -1293,6 +1331,8 @@ int main(void)
 		cmocka_unit_test(checkpoint_bounds_the_scan_after_a_crash),
 		cmocka_unit_test(checkpoint_is_absent_or_garbage),
 		cmocka_unit_test(resume_hint_of_another_log_is_refused),
+		cmocka_unit_test(torn_timestamp_does_not_make_a_segment_look_old),
+		cmocka_unit_test(torn_entry_is_not_taken_for_an_expired_message),
 		cmocka_unit_test(crash_without_hint_scans_from_an_old_segment),
 		cmocka_unit_test(what_no_sync_is_known_of_is_written_again),
 		cmocka_unit_test(the_older_of_both_times_says_where_a_scan_begins),
