@@ -156,9 +156,15 @@ bool lock_sync_has_replicas(const struct lock_sync *s)
 
 bool lock_sync_refuses_release(const struct lock_sync *s, const struct ticket *to)
 {
-	if (s->is_stopped)
+	if (s->is_stopped && lock_sync_has_replicas(s))
 		reply_remark(to, RES_SERVICE_NOT_AVAILABLE, STOPPING);
-	return s->is_stopped;
+	else if (s->rc->tables->self->is_slave && !lock_sync_may_grant(s))
+		reply_remark(to, RES_SERVICE_NOT_AVAILABLE,
+			     "service not available now: this slave does not manage queue locks; "
+			     "unlock the queue at the master");
+	else
+		return false;
+	return true;
 }
 
 bool lock_sync_may_grant(const struct lock_sync *s)

@@ -2,9 +2,9 @@
  * Keeps two replicas from granting one queue lock to different clients.
  *
  * At most one replica grants locks at a time: the master, or the acting master while the master is
- * down. It copies each new grant to the other replicas before it responds, so its successor knows
- * the grant. Every replica copies a release in the same way, or another one would still confirm the
- * lock. Renewals travel with the peer poll (roll_call.h).
+ * down. It copies each grant and renewal to the other replicas before it responds, so its successor
+ * knows them. It copies a release in the same way, or another replica would still confirm the lock.
+ * The peer poll (roll_call.h) supplies the locks that a replica has missed.
  *
  * Failure modes: a replica that does not confirm a grant within half a second is not waited for.
  * All [core].
@@ -34,7 +34,8 @@ void lock_sync_restart_grace(struct lock_sync *s);
 void lock_sync_log_grace(struct lock_sync *s);
 /* Returns true if grants and releases must be copied. */
 bool lock_sync_has_replicas(const struct lock_sync *s);
-/* Returns true, and responds, if a release can no longer be copied. The lock then expires. */
+/* Returns true, and responds, if a release can no longer be copied, or if this is a slave that may
+ * not grant locks: the replica that may would keep the lock. The lock then expires. */
 bool lock_sync_refuses_release(const struct lock_sync *s, const struct ticket *to);
 /* Forgets the replicas that were not in contact. Call it when a peer poll ends. */
 void lock_sync_update(struct lock_sync *s);

@@ -61,7 +61,6 @@ struct control {
 	void (*failover_status)(void *ctx, const struct header *request, struct json_writer *w);
 	void *hand_over_ctx; /* of both */
 	const struct lock_log_ops *lock_log; /* NULL without automatic failover */
-	bool copies_renewals; /* a slave has released a lock that this master still honours */
 	struct access *access; /* NULL: access control is off */
 	int64_t boot_ms;
 	bool is_closing;

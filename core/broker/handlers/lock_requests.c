@@ -1,7 +1,7 @@
 /*
  * LOCK_BATCH_MQ 41 and UNLOCK_BATCH_MQ 42: the queues that one client of a group consumes in order.
  *
- * ha/lock_sync.h decides whether this replica may grant locks, and replicates new grants. With
+ * ha/lock_sync.h decides whether this replica may grant locks, and replicates the grants. With
  * automatic failover, struct lock_log_ops handles both requests instead.
  */
 #include "ha/lock_sync.h"
@@ -61,7 +61,7 @@ static void lock_queues(struct control *c, const struct request *req, const json
 		if ((!is_held && !may_grant_new) ||
 		    (may_grant && !locks_take(locks, group, &queue, client_id)))
 			continue;
-		must_copy |= !is_held || (may_grant && c->copies_renewals);
+		must_copy = may_grant;
 		lock_queue_write(&queue, &w);
 	}
 	jw_array_end(&w);
@@ -98,7 +98,6 @@ void lock_on_lock(void *control, struct request *req)
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
 	json_t *body = request_json(req, BODY_MOST);
 	bool is_copy = body && header_str(&req->header, LOCK_SYNC_GROUP).len > 0;
-	c->copies_renewals |= is_copy && !c->tables.self->is_slave;
 	if (is_copy && c->tables.self->is_slave)
 		copy_grants(c, req, body);
 	else if (body)
@@ -122,7 +121,7 @@ static void unlock_queues(struct control *c, const struct request *req, const js
 		c->lock_log->unlock(&c->tables, &req->ticket, group, client_id, body);
 		return;
 	}
-	if (has_replicas && lock_sync_refuses_release(sync, &req->ticket))
+	if (sync && lock_sync_refuses_release(sync, &req->ticket))
 		return;
 	jw_init(&w, &out);
 	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
