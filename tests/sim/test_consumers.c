@@ -134,6 +134,49 @@ static void a_crash_without_replication_checks_every_consumer(void **state)
 	world_destroy(w);
 }
 
+static void an_offset_from_a_slave_is_checked_without_its_consumer(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	const char *const *fields = FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0",
+					   "commitOffset", "15", "mosaicOnlyForward", "true");
+	(void)state;
+	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
+	pass_ms(w, 2000);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	promote(w, B);
+	send_many(w, B, 10);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(ask(w, B, REQ_UPDATE_CONSUMER_OFFSET, fields, ""),
+				 RES_INVALID_PARAMETER);
+		assert_int_equal(ask(w, B, REQ_QUERY_CONSUMER_OFFSET, fields, ""), RES_SUCCESS);
+		assert_int_equal(w->offset, 10);
+		pass_ms(w, 90000);
+	}
+	world_destroy(w);
+}
+
+static void a_slave_returns_no_offset_from_a_lost_tail(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	const char *const *fields = FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0",
+					   "commitOffset", "15");
+	(void)state;
+	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
+	start(w, C);
+	pass_ms(w, 3000);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	assert_int_equal(ask(w, C, REQ_UPDATE_CONSUMER_OFFSET, fields, ""), RES_SUCCESS);
+	part(w, B, C);
+	promote(w, B);
+	send_many(w, B, 10);
+	assert_int_equal(pull_at(w, B, "10"), RES_SUCCESS); /* B trusts the group from now on */
+	simnet_heal(w->cluster.sim.net);
+	pass_ms(w, 10000);
+	assert_int_equal(ask(w, B, REQ_QUERY_CONSUMER_OFFSET, fields, ""), RES_SUCCESS);
+	assert_int_equal(w->offset, 10);
+	world_destroy(w);
+}
+
 /* The second slave has the same log as the promoted one, which proves nothing. */
 static void a_forced_promotion_checks_every_consumer(void **state)
 {
@@ -288,18 +331,23 @@ static void a_slave_lets_its_master_check_an_offset_of_a_recreated_topic(void **
 
 /* ---- locks ---- */
 
-static void request_queue(struct world *w, enum who at, int32_t code, const char *client)
+static int32_t request_queue(struct world *w, enum who at, int32_t code, const char *client)
 {
 	char body[300];
 	snprintf(body, sizeof(body),
 		 "{\"consumerGroup\":\"G\",\"clientId\":\"%s\",\"mqSet\":[{\"topic\":\"" TOPIC
 		 "\",\"brokerName\":\"b0\",\"queueId\":0}]}", client);
-	assert_int_equal(ask(w, at, code, NULL, body), RES_SUCCESS);
+	return ask(w, at, code, NULL, body);
+}
+
+static int32_t unlock(struct world *w, enum who at, const char *client)
+{
+	return request_queue(w, at, REQ_UNLOCK_BATCH_MQ, client);
 }
 
 static bool locks(struct world *w, enum who at, const char *client)
 {
-	request_queue(w, at, REQ_LOCK_BATCH_MQ, client);
+	assert_int_equal(request_queue(w, at, REQ_LOCK_BATCH_MQ, client), RES_SUCCESS);
 	return answer_has(w, TOPIC);
 }
 
@@ -367,9 +415,11 @@ static void no_slave_confirms_a_released_lock(void **state)
 		start(w, C);
 		pass_ms(w, 3000);
 		assert_true(locks(w, A, "ann"));
-		if (at == B)
+		if (at == B) {
 			crash(w, A, MOSAIC_CRASH_PROCESS);
-		request_queue(w, at, REQ_UNLOCK_BATCH_MQ, "ann");
+			pass_ms(w, 7000); /* until B grants locks */
+		}
+		assert_int_equal(unlock(w, at, "ann"), RES_SUCCESS);
 		assert_int_equal(w->body_len, 0);
 		if (at == A)
 			crash(w, A, MOSAIC_CRASH_PROCESS);
@@ -381,12 +431,13 @@ static void no_slave_confirms_a_released_lock(void **state)
 	}
 }
 
-static void a_renewal_reaches_a_slave_that_has_released_the_lock(void **state)
+static void a_slave_refuses_a_release_while_its_master_grants_locks(void **state)
 {
 	struct world *w = world_create(ASYNC);
 	(void)state;
 	assert_true(locks(w, A, "ann"));
-	request_queue(w, B, REQ_UNLOCK_BATCH_MQ, "ann");
+	assert_int_equal(unlock(w, B, "ann"), RES_SERVICE_NOT_AVAILABLE);
+	assert_true(locks(w, B, "ann"));
 	assert_false(locks(w, A, "bob"));
 	assert_true(locks(w, A, "ann"));
 	crash(w, A, MOSAIC_CRASH_PROCESS);
@@ -415,6 +466,21 @@ static void a_replica_that_may_have_missed_a_lock_waits_until_it_expires(void **
 		assert_true(locks(w, A, "bob"));
 		world_destroy(w);
 	}
+}
+
+static void a_renewal_reaches_the_slave_before_the_response(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	(void)state;
+	assert_true(locks(w, A, "ann"));
+	pass_ms(w, 20000);
+	assert_true(locks(w, A, "ann"));
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, 50000);
+	assert_false(locks(w, B, "bob"));
+	pass_ms(w, 11000);
+	assert_true(locks(w, B, "bob"));
+	world_destroy(w);
 }
 
 static void a_rolling_restart_delays_no_lock(void **state)
@@ -468,8 +534,8 @@ static void a_former_master_does_not_revive_a_released_lock(void **state)
 	assert_true(locks(w, A, "ann"));
 	assert_int_equal(ask(w, A, REQ_UPDATE_BROKER_CONFIG, NULL, "brokerId=3"), RES_SUCCESS);
 	part(w, A, B);
-	pass_ms(w, 4000);
-	request_queue(w, B, REQ_UNLOCK_BATCH_MQ, "ann"); /* A misses this release */
+	pass_ms(w, 7000);
+	assert_int_equal(unlock(w, B, "ann"), RES_SUCCESS); /* A misses this release */
 	promote(w, B);
 	for (int i = 0; i < 20; i++) {
 		assert_false(locks(w, C, "ann"));
@@ -548,6 +614,8 @@ int main(void)
 		cmocka_unit_test(a_slave_cannot_vouch_for_what_it_has_just_copied),
 		cmocka_unit_test(a_restart_without_replicas_checks_push_consumers),
 		cmocka_unit_test(a_crash_without_replication_checks_every_consumer),
+		cmocka_unit_test(an_offset_from_a_slave_is_checked_without_its_consumer),
+		cmocka_unit_test(a_slave_returns_no_offset_from_a_lost_tail),
 		cmocka_unit_test(a_forced_promotion_checks_every_consumer),
 		cmocka_unit_test(a_crashed_master_reuses_no_offset_during_a_promotion),
 		cmocka_unit_test(a_slave_moves_only_a_new_group_past_messages_that_it_has_deleted),
@@ -560,9 +628,10 @@ int main(void)
 		cmocka_unit_test(a_slave_confirms_a_lock_only_while_the_master_honours_it),
 		cmocka_unit_test(a_lock_of_the_last_moment_survives_a_failover),
 		cmocka_unit_test(only_the_first_slave_grants_locks),
-		cmocka_unit_test(a_renewal_reaches_a_slave_that_has_released_the_lock),
+		cmocka_unit_test(a_slave_refuses_a_release_while_its_master_grants_locks),
 		cmocka_unit_test(no_slave_confirms_a_released_lock),
 		cmocka_unit_test(a_replica_that_may_have_missed_a_lock_waits_until_it_expires),
+		cmocka_unit_test(a_renewal_reaches_the_slave_before_the_response),
 		cmocka_unit_test(a_rolling_restart_delays_no_lock),
 		cmocka_unit_test(a_starting_master_grants_no_lock_while_a_slave_may_be_promoted),
 		cmocka_unit_test(a_provisional_master_grants_locks),

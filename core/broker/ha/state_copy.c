@@ -8,6 +8,7 @@
 #include "ha/table_fetch.h"
 #include "ha/table_install.h"
 #include "metadata/known_features.h"
+#include "metadata/valid_ends.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -260,6 +261,9 @@ static void take_snapshot(struct state_copy *s)
 static void take_snapshot_offsets(struct state_copy *s)
 {
 	const struct log *log = s->tables->log;
+	/* A commit beyond this log may be of a lost message, and would seem valid once it grows. */
+	if (has_commits(s) && json_object_get(s->copy->valid_ends, VALID_ENDS_LOSS_KEY))
+		offsets_fit(s->tables->offsets);
 	if (s->copy->lacks_offsets) {
 		s->was_master = true;
 		return;

@@ -63,6 +63,13 @@ static bool is_of_queue(const struct tables *tables, struct mosaic_slice key, ui
 	return q && offset <= q->max_offset;
 }
 
+static bool has_pending_reset(const struct offsets *o, struct mosaic_slice key, uint32_t queue_id)
+{
+	const struct offset_table *resets = map_get(&o->reset_table, key);
+	return resets && queue_id < resets->n && resets->offsets[queue_id] >= 0;
+}
+
+/* `then` is NULL if the master needs all offsets, not only the progress of consumers. */
 static void add_offsets(struct state_return *r, const json_t *then, const json_t *now)
 {
 	struct map_entry *e;
@@ -73,6 +80,8 @@ static void add_offsets(struct state_return *r, const json_t *then, const json_t
 		for (uint32_t i = 0; i < own->n; i++) {
 			char id[12];
 			int64_t offset = own->offsets[i];
+			if (then && has_pending_reset(r->tables->offsets, e->key, i))
+				continue; /* the offset is not a consumer's progress */
 			id[num_format_i64((uint8_t *)id, i)] = 0;
 			if (offset != json_get_i64(before, id, -1) &&
 			    offset > json_get_i64(their, id, -1) &&

@@ -182,6 +182,12 @@ static bool has_queue(const struct control *c, struct mosaic_slice name, int32_t
 				 log_queue_find(c->tables.log, name, queue_id));
 }
 
+/* Returns true for a commit that a slave sends to its master (ha/state_return.h). */
+static bool is_returned(const struct header *h)
+{
+	return header_bool(h, "mosaicOnlyForward", false);
+}
+
 /* A queue that is not there yet is as empty as one that is. */
 static bool commit_of_earlier_life(struct control *c, const struct request *req, int32_t queue_id,
 				   int64_t offset)
@@ -192,8 +198,9 @@ static bool commit_of_earlier_life(struct control *c, const struct request *req,
 					    .group = header_str(&req->header, "consumerGroup"),
 					    .offset = offset,
 					    .source = FROM_COMMIT,
-					    .peer = req->ticket.peer };
-	if (named.queue && header_bool(&req->header, "mosaicOnlyForward", false))
+					    .peer = req->ticket.peer,
+					    .is_returned = is_returned(&req->header) };
+	if (named.queue && named.is_returned)
 		earlier_life_note_slave_read(&c->tables, &named);
 	return named.queue && earlier_life_commit(&c->tables, &named);
 }
@@ -247,7 +254,7 @@ static void end_delivered_reset(struct control *c, const struct request *req, in
 static bool is_outdated_return(const struct control *c, const struct header *h, int32_t queue_id,
 			       int64_t offset)
 {
-	return header_bool(h, "mosaicOnlyForward", false) &&
+	return is_returned(h) &&
 	       offset <= offsets_get(c->tables.offsets, header_str(h, "topic"),
 				     header_str(h, "consumerGroup"), queue_id);
 }

@@ -220,7 +220,8 @@ static int64_t stored_offset(const struct tables *t, const struct named_offset *
  * membership is not the only sign of a consumer. Tools read where they like. */
 static bool is_consumer(const struct tables *t, const struct named_offset *c)
 {
-	return c->source == FROM_CONSUMING_PULL || clients_subscribed(t->clients, c->group) ||
+	return c->source == FROM_CONSUMING_PULL || c->is_returned ||
+	       clients_subscribed(t->clients, c->group) ||
 	       (c->source == FROM_PULL && stored_offset(t, c) >= 0);
 }
 

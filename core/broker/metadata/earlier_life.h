@@ -40,6 +40,7 @@ struct named_offset {
 	int64_t offset;
 	enum offset_source source;
 	const struct peer *peer;
+	bool is_returned; /* a slave passes on the commit of one of its consumers */
 };
 
 /* Returns -1 if the offset of a pull is trusted. Otherwise returns the offset at which the consumer
