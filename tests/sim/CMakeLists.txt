@@ -50,6 +50,14 @@ foreach(rule change_apply_record replica_has_tables replica_may_serve_tables cha
 	target_link_options(sim PRIVATE -Wl,--wrap=${rule}) # roles/mutants.c
 endforeach()
 target_link_options(sim PRIVATE -Wl,--wrap=host_log) # quiet_log.c
+if(MOSAIC_ONLY_SIMULATOR)
+	target_link_options(sim PRIVATE -Wl,--wrap=register_body_decode)
+	target_sources(sim PRIVATE registration_cache.c)
+	mosaic_inside(sim PRIVATE namesrv)
+	# The linker cannot wrap a call that link-time optimization has resolved.
+	set_source_files_properties(${CMAKE_SOURCE_DIR}/core/namesrv/register_body.c
+		DIRECTORY ${CMAKE_SOURCE_DIR} PROPERTIES COMPILE_OPTIONS -fno-lto)
+endif()
 target_compile_options(sim PRIVATE -Wno-conversion)
 target_link_libraries(sim PRIVATE sim_cluster)
 mosaic_inside(sim PRIVATE pop)
