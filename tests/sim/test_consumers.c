@@ -245,6 +245,30 @@ static void a_slave_moves_only_a_new_group_past_messages_that_it_has_deleted(voi
 	world_destroy(w);
 }
 
+static void an_empty_master_reports_no_lowered_offset(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	consume_10(w);
+	pass_ms(w, 12000);
+	stop(w, B);
+	lose_disk(w, A);
+	start(w, A);
+	make_topic(w, A);
+	assert_int_equal(pull_at(w, A, "10"), RES_PULL_NOT_FOUND);
+	assert_int_equal(ask(w, A, REQ_UPDATE_CONSUMER_OFFSET,
+			     FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0",
+				    "commitOffset", "10"), ""), RES_SUCCESS);
+	stop(w, A);
+	start(w, A);
+	assert_int_equal(query_offset(w, A), RES_SYSTEM_ERROR);
+	start(w, B);
+	pass_ms(w, 5000);
+	assert_int_equal(query_offset(w, A), RES_SUCCESS);
+	assert_int_equal(w->offset, 10);
+	world_destroy(w);
+}
+
 static void an_interrupted_restore_reports_no_lowered_offset(void **state)
 {
 	struct world *w = with_messages(SYNC);
@@ -619,6 +643,7 @@ int main(void)
 		cmocka_unit_test(a_forced_promotion_checks_every_consumer),
 		cmocka_unit_test(a_crashed_master_reuses_no_offset_during_a_promotion),
 		cmocka_unit_test(a_slave_moves_only_a_new_group_past_messages_that_it_has_deleted),
+		cmocka_unit_test(an_empty_master_reports_no_lowered_offset),
 		cmocka_unit_test(an_interrupted_restore_reports_no_lowered_offset),
 		cmocka_unit_test(a_replaced_master_does_not_serve_its_tail),
 		cmocka_unit_test(a_deletion_without_effect_or_slaves_needs_a_record),

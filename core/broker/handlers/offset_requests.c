@@ -111,7 +111,8 @@ static bool awaits_offsets(const struct control *c, struct mosaic_slice topic)
 }
 
 /* A master without messages may have lost its disk, and would then copy the offsets from a slave.
- * While it refuses sends for lack of slaves, a consumer misses nothing by waiting too. */
+ * While it refuses sends for lack of slaves, a consumer misses nothing by waiting too. A stored
+ * offset of 0 proves nothing there, because a restart lowers every commit to the empty log. */
 static bool may_have_lost_offsets(const struct control *c)
 {
 	struct mosaic_replication_status status = log_replication(c->tables.log);
@@ -151,7 +152,7 @@ void offset_on_query(void *control, struct request *req)
 	int64_t offset = offsets_peek_reset(c->tables.offsets, topic, *group, queue_id);
 	if (offset < 0)
 		offset = offsets_get(c->tables.offsets, topic, *group, queue_id);
-	if (c->tables.offsets->is_provisional || (offset < 0 && may_have_lost_offsets(c)) ||
+	if (c->tables.offsets->is_provisional || (offset <= 0 && may_have_lost_offsets(c)) ||
 	    may_be_lowered(&c->tables, topic, queue_id, offset))
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "another replica may have this consumer offset, but has not joined "
