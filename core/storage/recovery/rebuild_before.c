@@ -68,27 +68,6 @@ void rebuild_drop_deleted(struct recovery *r, void (*then)(struct recovery *r))
 
 /* ---- units that are right ---- */
 
-/* An entry that spans two pages can lose the front of its log offset in a power cut, and then seems
- * to belong to an expired message. It is recognized because it points below its predecessor. */
-static int check_order(struct recovery *r, struct queue *q, int64_t index, uint64_t phys_offset,
-		       bool *is_right)
-{
-	struct queue_unit before;
-	const uint8_t *bytes;
-	uint32_t len;
-	if (!r->start.is_crash || index == q->recovery->begin)
-		return 0;
-	int rc = cursor_get(&r->peek, q->stream, (uint64_t)(index - 1) * QUEUE_UNIT_BYTES,
-			    QUEUE_UNIT_BYTES, QUEUE_UNIT_BYTES, &bytes, &len);
-	if (rc != 0 || len < QUEUE_UNIT_BYTES)
-		return rc != 0 ? rc : MOSAIC_E_CORRUPT;
-	queue_unit_decode(bytes, &before);
-	cursor_drop(&r->peek); /* the queue may be truncated */
-	*is_right = before.size == QUEUE_FILLER_SIZE ||
-		    (before.size > 0 && before.phys_offset <= phys_offset);
-	return 0;
-}
-
 /* Whether the unit at `index` is of a record below the scan, and that record says so too. */
 static int check_unit(struct recovery *r, struct queue *q, int64_t index, bool *is_right)
 {
@@ -98,12 +77,13 @@ static int check_unit(struct recovery *r, struct queue *q, int64_t index, bool *
 		return rc;
 	uint64_t end = unit.phys_offset + unit.size;
 	*is_right = unit.size == QUEUE_FILLER_SIZE;
+	q->recovery->seems_expired = !*is_right && end <= r->info.begin;
 	if (*is_right || unit.size == 0 || unit.phys_offset >= r->start.units_from ||
 	    end < unit.size)
 		return 0;
 	*is_right = end <= r->info.begin; /* its record was trimmed: nothing speaks against it */
 	if (unit.phys_offset < r->info.begin)
-		return *is_right ? check_order(r, q, index, unit.phys_offset, is_right) : 0;
+		return 0;
 	const uint8_t *p = NULL;
 	uint32_t len = 0;
 	if (r->start.is_crash)
@@ -164,7 +144,7 @@ static void begin_step(struct recovery *r)
 				return;
 			if (is_right)
 				break;
-			qr->high = --qr->low; /* a pending read must not repeat the search */
+			qr->low--;
 		}
 		r->units.has_hole |= qr->is_full && qr->low < qr->end;
 		q->max_offset = qr->checked = qr->low;

@@ -180,6 +180,15 @@ static bool must_start_over(const struct recovery *r, const struct queue *q, int
 	return r->start.is_crash && r->start.is_whole && !qr->is_seen && index < qr->begin;
 }
 
+/* An entry that spans two pages can lose the front of its log offset in a power cut. It then seems
+ * to belong to an expired message, until the scan finds its record. */
+static bool has_torn_entry(const struct recovery *r, const struct queue *q, int64_t index)
+{
+	const struct queue_recovery *qr = q->recovery;
+	return r->start.is_crash && qr->seems_expired && !qr->is_seen && index >= qr->begin &&
+	       index == q->max_offset - 1;
+}
+
 /* The topic of this queue was made again: what came back of its other queues was deleted with the
  * old one, when it is as old as that. */
 static void forget_old_queues(const struct recovery *r, const struct queue *q)
@@ -249,6 +258,8 @@ enum rebuild_result rebuild_unit(struct recovery *r, const struct message *m, ui
 		rebuild_start_over(r, q);
 		return REBUILD_WAITS;
 	}
+	if (has_torn_entry(r, q, index))
+		q->max_offset = q->recovery->checked = index;
 	q->recovery->is_seen = true;
 	if (index < q->max_offset || !index_fits(r, q, m))
 		return REBUILD_DONE;

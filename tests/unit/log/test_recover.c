@@ -847,19 +847,22 @@ static void torn_timestamp_does_not_make_a_segment_look_old(void **state)
 static void torn_entry_is_not_taken_for_an_expired_message(void **state)
 {
 	(void)state;
-	struct world *w = world_create();
-	for (int i = 0; i < 80; i++)
+	/* What remains of its log offset is below or above that of its expired predecessor. */
+	for (uint64_t torn = 0; torn <= 2000; torn += 2000) {
+		struct world *w = world_create();
+		for (int i = 0; i < 80; i++)
+			send(w, i < 5 ? "A" : "B", 0);
+		run_seconds(w, 8);
 		send(w, "A", 0);
-	run_seconds(w, 8);
-	send(w, "A", 0);
-	fixture_stop(&w->f, CRASH);
-	fixture_disk_log(&w->f)->begin = 4096;
-	memset(fixture_disk_queue(&w->f, "A", 0)->bytes + 80 * 20, 0, 8); /* its log offset */
-	w->f.disk.pends = true;
-	assert_int_equal(fixture_open(&w->f), 0);
-	w->f.disk.pends = false;
-	fixture_expect(&w->f, "A", 0, 80, w->sent[80].body);
-	world_destroy(w);
+		fixture_stop(&w->f, CRASH);
+		fixture_disk_log(&w->f)->begin = 4096;
+		put_be64(fixture_disk_queue(&w->f, "A", 0)->bytes + 5 * 20, torn);
+		w->f.disk.pends = true;
+		assert_int_equal(fixture_open(&w->f), 0);
+		w->f.disk.pends = false;
+		fixture_expect(&w->f, "A", 0, 5, w->sent[80].body);
+		world_destroy(w);
+	}
 }
 
 /* Apache's rule: from the last segment that begins 3 s before the checkpoint's times. */
