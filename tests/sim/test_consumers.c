@@ -155,12 +155,11 @@ static void an_offset_from_a_slave_is_checked_without_its_consumer(void **state)
 	world_destroy(w);
 }
 
-static void a_slave_returns_no_offset_from_a_lost_tail(void **state)
+static void assert_lost_offset_is_not_returned(uint64_t partition_ms)
 {
 	struct world *w = with_messages(ASYNC);
 	const char *const *fields = FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0",
 					   "commitOffset", "15");
-	(void)state;
 	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
 	start(w, C);
 	pass_ms(w, 3000);
@@ -170,11 +169,19 @@ static void a_slave_returns_no_offset_from_a_lost_tail(void **state)
 	promote(w, B);
 	send_many(w, B, 10);
 	assert_int_equal(pull_at(w, B, "10"), RES_SUCCESS); /* B trusts the group from now on */
+	pass_ms(w, partition_ms);
 	simnet_heal(w->cluster.sim.net);
 	pass_ms(w, 10000);
 	assert_int_equal(ask(w, B, REQ_QUERY_CONSUMER_OFFSET, fields, ""), RES_SUCCESS);
 	assert_int_equal(w->offset, 10);
 	world_destroy(w);
+}
+
+static void a_slave_returns_no_offset_from_a_lost_tail(void **state)
+{
+	(void)state;
+	assert_lost_offset_is_not_returned(0);
+	assert_lost_offset_is_not_returned(700000); /* the master's check has ended */
 }
 
 /* The second slave has the same log as the promoted one, which proves nothing. */

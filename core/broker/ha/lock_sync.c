@@ -161,7 +161,7 @@ bool lock_sync_refuses_release(const struct lock_sync *s, const struct ticket *t
 	else if (s->rc->tables->self->is_slave && !lock_sync_may_grant(s))
 		reply_remark(to, RES_SERVICE_NOT_AVAILABLE,
 			     "service not available now: this slave does not manage queue locks; "
-			     "unlock the queue at the master");
+			     "refresh the route and try again");
 	else
 		return false;
 	return true;

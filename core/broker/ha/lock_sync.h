@@ -35,7 +35,7 @@ void lock_sync_log_grace(struct lock_sync *s);
 /* Returns true if grants and releases must be copied. */
 bool lock_sync_has_replicas(const struct lock_sync *s);
 /* Returns true, and responds, if a release can no longer be copied, or if this is a slave that may
- * not grant locks: the replica that may would keep the lock. The lock then expires. */
+ * not grant locks: the granting replica would keep the lock. The lock then expires. */
 bool lock_sync_refuses_release(const struct lock_sync *s, const struct ticket *to);
 /* Forgets the replicas that were not in contact. Call it when a peer poll ends. */
 void lock_sync_update(struct lock_sync *s);

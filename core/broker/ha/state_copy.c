@@ -38,6 +38,7 @@ struct state_copy {
 	uint32_t tables_epoch; /* of the last snapshot that is on disk; 0: one is needed */
 	void (*finished)(void *ctx);
 	struct state_copy_counts counts;
+	uint64_t succeeded_ns; /* the end of the last complete round, or the start */
 
 	enum round_step step;
 	uint64_t began_ns;
@@ -122,6 +123,7 @@ static void round_failed(struct state_copy *s, const char *why)
 static void round_succeeded(struct state_copy *s)
 {
 	s->counts.rounds++;
+	s->succeeded_ns = host_now_ns(s->tables->host);
 	s->is_failing = false;
 	next_round(s);
 }
@@ -256,13 +258,20 @@ static void take_snapshot(struct state_copy *s)
 	s->counts.transfers += __builtin_popcount(s->copy->tables);
 }
 
+/* The master reports a loss only until its valid ends expire. */
+static bool may_master_have_lost(const struct state_copy *s)
+{
+	return json_object_get(s->copy->valid_ends, VALID_ENDS_LOSS_KEY) ||
+	       host_now_ns(s->tables->host) - s->succeeded_ns >= VALID_ENDS_NS;
+}
+
 /* Invariant M9: the offsets are on disk before the log grows, so a replica that has the master's
  * log also has its offsets. If the slave's own may be newer, it first returns them instead. */
 static void take_snapshot_offsets(struct state_copy *s)
 {
 	const struct log *log = s->tables->log;
 	/* A commit beyond this log may be of a lost message, and would seem valid once it grows. */
-	if (has_commits(s) && json_object_get(s->copy->valid_ends, VALID_ENDS_LOSS_KEY))
+	if (has_commits(s) && may_master_have_lost(s))
 		offsets_fit(s->tables->offsets);
 	if (s->copy->lacks_offsets) {
 		s->was_master = true;
@@ -470,6 +479,7 @@ struct state_copy *state_copy_create(const struct state_copy_config *config)
 	struct tables *t = config->tables;
 	s->config = *config;
 	s->tables = t;
+	s->succeeded_ns = host_now_ns(t->host);
 	s->was_empty = log_begin(t->log) == log_end(t->log);
 	s->timer = (struct mosaic_timer){ .fire = round_timer_fired, .data = s };
 	s->fetch = (struct table_fetch){ .self = t->self, .dialer = &s->dialer,

@@ -23,7 +23,7 @@
 
 #include "metadata/offsets.h"
 
-#define VALID_ENDS_LOSS_KEY "@"
+#define VALID_ENDS_LOSS_KEY "@" /* the third kind of key, which only a loss adds */
 #define VALID_END_NONE INT64_MAX
 /* Consumers that were running are back long before. Later, an unexplained offset is more likely to
  * be an application's choice. */
