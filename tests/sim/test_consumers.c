@@ -575,6 +575,24 @@ static void a_former_master_does_not_revive_a_released_lock(void **state)
 	world_destroy(w);
 }
 
+static void a_connection_from_before_a_power_cut_loses_no_grant(void **state)
+{
+	(void)state;
+	for (uint64_t ms = 0; ms < 1000; ms += 25) {
+		struct world *w = with_messages(ASYNC);
+		pass_ms(w, ms);
+		crash(w, B, MOSAIC_CRASH_POWER);
+		pass_ms(w, 200); /* A may send a poll, which then waits for a retransmission */
+		start(w, B);
+		pass_ms(w, 20);
+		assert_true(locks(w, A, "ann"));
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		promote(w, B);
+		assert_false(locks(w, B, "bob"));
+		world_destroy(w);
+	}
+}
+
 static void a_grant_reaches_a_slave_that_has_just_restarted(void **state)
 {
 	(void)state;
@@ -668,6 +686,7 @@ int main(void)
 		cmocka_unit_test(a_starting_master_grants_no_lock_while_a_slave_may_be_promoted),
 		cmocka_unit_test(a_provisional_master_grants_locks),
 		cmocka_unit_test(a_former_master_does_not_revive_a_released_lock),
+		cmocka_unit_test(a_connection_from_before_a_power_cut_loses_no_grant),
 		cmocka_unit_test(a_grant_reaches_a_slave_that_has_just_restarted),
 		cmocka_unit_test(a_slave_that_a_grant_may_not_reach_keeps_its_grace_period),
 		cmocka_unit_test(an_isolated_master_grants_no_lock),

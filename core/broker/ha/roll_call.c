@@ -47,8 +47,11 @@ static void put_own_log(struct question *q, struct call_writer *cw)
 	/* A slave of an earlier version polls sooner when this changes. */
 	header_put_i64(&cw->w, "mosaicTopics", rc->tables->topics->version.counter);
 	header_put_bool(&cw->w, "mosaicOpens", !rc->replica->is_open);
-	if (!lock_sync_knows_all(rc->lock_sync))
+	if (!lock_sync_knows_all(rc->lock_sync)) {
 		header_put_bool(&cw->w, "mosaicLacksLocks", true);
+		header_put_i64(&cw->w, "mosaicUptimeNs",
+			       (int64_t)(host_now_ns(rc->tables->host) - rc->opened_ns));
+	}
 	if (is_forced_promotion(rc))
 		header_put_bool(&cw->w, "mosaicForced", true);
 }

@@ -99,6 +99,8 @@ void dialer_cancel(struct dialer *d, struct dial_wait *wait);
 struct peer *dialer_peek(struct dialer *d, const char *address);
 /* Returns true while a caller would wait for an earlier attempt to connect or to close. */
 bool dialer_is_connecting(const struct dialer *d, struct mosaic_slice address);
+/* Closes the open connection to this address if it was dialed more than age_ns ago. */
+void dialer_close_older(struct dialer *d, struct mosaic_slice address, uint64_t age_ns);
 /* Closes every connection; waiting callers get NULL. The dialer is empty when their closed()
  * ran. */
 void dialer_close(struct dialer *d);

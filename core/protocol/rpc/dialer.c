@@ -247,6 +247,13 @@ bool dialer_is_connecting(const struct dialer *d, struct mosaic_slice address)
 	return l && l->peer && !peer_is_open(l->peer);
 }
 
+void dialer_close_older(struct dialer *d, struct mosaic_slice address, uint64_t age_ns)
+{
+	const struct dial_link *l = map_get(&d->links, address);
+	if (l && l->peer && peer_is_open(l->peer) && host_now_ns(d->host) - l->attempt_ns > age_ns)
+		peer_close(l->peer, false, "the peer has restarted");
+}
+
 void dialer_close(struct dialer *d)
 {
 	struct map_entry *e;
