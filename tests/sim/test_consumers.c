@@ -346,6 +346,31 @@ static void a_slave_lets_its_master_check_an_offset_after_a_crash(void **state)
 	world_destroy(w);
 }
 
+static void a_valid_end_reaches_the_slave_although_its_record_was_lost(void **state)
+{
+	(void)state;
+	for (uint64_t ms = 0; ms < 1000; ms += 25) {
+		struct world *w = with_messages(SYNC);
+		part(w, A, B);
+		pass_ms(w, 8000 + ms);
+		ask(w, A, REQ_DELETE_TOPIC_IN_BROKER, FIELDS("topic", TOPIC), "");
+		make_topic(w, A);
+		pass_ms(w, 5);
+		crash(w, A, MOSAIC_CRASH_POWER);
+		stop(w, B);
+		simnet_heal(w->cluster.sim.net);
+		start(w, A);
+		pass_ms(w, 700);
+		start(w, B);
+		pass_ms(w, 400); /* A accepts sends, and B has not polled a second time */
+		send_many(w, A, 10);
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		promote(w, B);
+		assert_int_equal(lite_pull_at(w, B, "6"), RES_PULL_OFFSET_MOVED);
+		world_destroy(w);
+	}
+}
+
 static void a_slave_lets_its_master_check_an_offset_of_a_recreated_topic(void **state)
 {
 	struct world *w = with_messages(ASYNC);
@@ -673,6 +698,7 @@ int main(void)
 		cmocka_unit_test(a_replaced_master_does_not_serve_its_tail),
 		cmocka_unit_test(a_deletion_without_effect_or_slaves_needs_a_record),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_after_a_crash),
+		cmocka_unit_test(a_valid_end_reaches_the_slave_although_its_record_was_lost),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_of_a_recreated_topic),
 		cmocka_unit_test(a_former_master_grants_no_lock),
 		cmocka_unit_test(a_slave_confirms_a_lock_only_while_the_master_honours_it),

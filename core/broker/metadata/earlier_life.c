@@ -90,7 +90,7 @@ void earlier_life_lead(struct tables *t)
 	uint32_t n_valid_ends = map_count(&t->offsets->valid_ends);
 	if (may_be_shorter)
 		valid_ends_note_loss(t->offsets);
-	else if (t->changes->has_failover)
+	else if (t->changes->is_replicated)
 		valid_ends_record_all(t->offsets);
 	if (t->changes->is_replicated)
 		find_unfinished_recreations(t);

@@ -43,7 +43,8 @@ void valid_ends_note_loss(struct offsets *o);
 void valid_ends_note_recreation(struct offsets *o, struct mosaic_slice topic);
 /* Starts the time after which new valid ends expire. Call it when a master begins to serve. */
 void valid_ends_start_expiry(struct offsets *o);
-/* Writes all valid ends to the log. A new master may have polled some that have no record there. */
+/* Writes all valid ends to the log. A master may have some without a record there: it has polled
+ * them as a slave, or has saved them and lost the record in a power cut. */
 void valid_ends_record_all(struct offsets *o);
 /* Applies the value of a change record. NULL removes the entry. */
 void valid_ends_apply(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
