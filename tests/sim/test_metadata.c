@@ -541,6 +541,33 @@ static void without_an_equal_slave_lost_files_are_rebuilt_from_the_records(void 
 
 /* ---- M5: a deletion that the successor never saw ---- */
 
+static void a_restored_topic_keeps_its_settings_after_a_crash(void **state)
+{
+	struct world *w = world_with_group(ASYNC);
+	(void)state;
+	set_queues(w, A, "6");
+	pass_ms(w, 2000);
+	stop(w, B);
+	assert_int_equal(delete_topic(w, A, TOPIC), RES_SUCCESS);
+	pass_ms(w, 7000);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	start(w, B);
+	promote(w, B);
+	w->cluster.config.delay_ns = 20 * MS_NS;
+	member_start_in(w->members[A], 0);
+	for (int ms = 0; !is_on_disk(w, A, "config/deletions.json", "rebuildQueues"); ms++) {
+		assert_true(ms < SETTLE_MS);
+		pass_ms(w, 1);
+	}
+	crash(w, A, MOSAIC_CRASH_POWER);
+	crash(w, B, MOSAIC_CRASH_PROCESS);
+	assert_false(is_on_disk(w, A, "config/topics.json", "\"" TOPIC "\""));
+	start(w, A);
+	assert_true(has_topic(w, A, TOPIC));
+	assert_true(answer_has(w, "\"writeQueueNums\":6"));
+	world_destroy(w);
+}
+
 static void a_former_master_gets_back_the_topic_that_only_it_deleted(void **state)
 {
 	(void)state;
@@ -833,6 +860,7 @@ int main(void)
 		cmocka_unit_test(a_master_takes_lost_metadata_files_from_its_slave),
 		cmocka_unit_test(an_outdated_file_whose_records_have_expired_counts_as_lost),
 		cmocka_unit_test(without_an_equal_slave_lost_files_are_rebuilt_from_the_records),
+		cmocka_unit_test(a_restored_topic_keeps_its_settings_after_a_crash),
 		cmocka_unit_test(a_former_master_gets_back_the_topic_that_only_it_deleted),
 		cmocka_unit_test(a_quiet_queue_continues_on_a_new_replica),
 		cmocka_unit_test(polled_offsets_never_undo_a_reset),

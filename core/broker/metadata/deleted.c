@@ -9,6 +9,8 @@ static int deleted_load(void *table, struct mosaic_slice text, struct mosaic_err
 	struct deleted *d = table;
 	json_t *root = json_read(text, err);
 	int rc = root ? deletions_read(&d->list, root, err) : MOSAIC_E_CORRUPT;
+	json_decref(d->restored);
+	d->restored = json_incref(json_object_get(root, "restoredTopics"));
 	json_decref(root);
 	return rc;
 }
@@ -21,6 +23,7 @@ static void deleted_save(void *table, struct buf *out)
 	jw_init_pretty(&w, out);
 	jw_object(&w);
 	deletions_write(&d->list, &w);
+	jw_put_json(&w, "restoredTopics", d->restored);
 	document_put_position(d->log, &w);
 	jw_object_end(&w);
 }
@@ -43,6 +46,8 @@ static void end_rebuild(struct mosaic_timer *timer)
 		return;
 	}
 	d->list.must_rebuild = false;
+	json_decref(d->restored);
+	d->restored = NULL;
 	document_changed(d->document);
 }
 
@@ -61,6 +66,7 @@ void deleted_destroy(struct deleted *d)
 {
 	d->host->timer_stop(d->host, &d->rebuilt);
 	deletions_free(&d->list);
+	json_decref(d->restored);
 	free(d);
 }
 
@@ -92,6 +98,14 @@ void deleted_request_rebuild(struct deleted *d)
 {
 	d->list.must_rebuild = d->must_reopen = true;
 	document_changed(d->document);
+}
+
+void deleted_note_restored(struct deleted *d, struct mosaic_slice topic, const json_t *config)
+{
+	if (!d->restored)
+		d->restored = json_object();
+	json_object_setn_new(d->restored, (const char *)topic.ptr, topic.len,
+			     json_deep_copy(config));
 }
 
 void deleted_offsets_saving(struct deleted *d)

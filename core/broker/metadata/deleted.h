@@ -18,6 +18,7 @@ struct deleted {
 	uint64_t known, known_on_disk, known_in_backup;
 	bool must_reopen; /* deleted_request_rebuild() was called since the broker opened */
 	struct mosaic_timer rebuilt;
+	json_t *restored; /* topic name -> configuration, until the rebuild ends; may be NULL */
 };
 
 struct deleted *deleted_create(const struct mosaic_host *host, struct log *log,
@@ -37,6 +38,9 @@ static inline uint64_t deleted_topic_begin(const struct deleted *d, struct mosai
 /* Makes the next opening rebuild all consume queues from the whole log, because a topic that was
  * deleted here is back (invariant M5). The caller saves the document and reopens the broker. */
 void deleted_request_rebuild(struct deleted *d);
+/* Saves a topic's configuration with that request. topics.json is saved later, so after a crash in
+ * between, the topic would return with guessed settings. */
+void deleted_note_restored(struct deleted *d, struct mosaic_slice topic, const json_t *config);
 
 /* The offsets are being written as they are now, and on the disk later. */
 void deleted_offsets_saving(struct deleted *d);

@@ -16,6 +16,17 @@ static int32_t least_queues(const struct topics *t, struct mosaic_slice name)
 	return group ? topic_bounded_queues(group->retry_queues) : 0;
 }
 
+/* Returns false unless deleted_note_restored() has saved the topic's configuration. */
+static bool take_restored_config(struct topics *t, struct topic *topic)
+{
+	const json_t *config = json_object_get(t->deleted->restored, topic->name);
+	if (!json_is_object(config) || !topic_config_is_valid(config))
+		return false;
+	topic_take_config(topic, config);
+	topic->changed_at = ++t->n_changes;
+	return true;
+}
+
 /* The topic of a queue with messages is there, and they can be read. False: it cannot be. */
 static bool find_queue_again(struct topics *t, const struct queue *q)
 {
@@ -27,6 +38,8 @@ static bool find_queue_again(struct topics *t, const struct queue *q)
 		if (!name_is_legal(name) && !light_name_is_legal(name))
 			return false;
 		topic = topics_insert(t, name);
+		if (take_restored_config(t, topic))
+			return true;
 		topic->is_unsaved = true;
 		topic->read_queues = topic->write_queues = least_queues(t, name);
 	}

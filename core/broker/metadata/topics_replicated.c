@@ -53,6 +53,8 @@ bool topics_take(struct topics *t, struct mosaic_slice name, const json_t *confi
 		map_remove(&t->left, name);
 		topic = topics_insert(t, name);
 		topics_tell_made(t, name);
+		if (t->deleted->must_reopen)
+			deleted_note_restored(t->deleted, name, config);
 	} else if (at.log_end != known ||
 		   at.waiting_from != deletions_waiting_from(deletions, name, true)) {
 		set_incarnation(t, name, at, false);
