@@ -5,6 +5,7 @@
 #include "loop/log_json.h"
 #include "measure/measure.h"
 #include "monitor/exposition.h"
+#include "monitor/plugin_samples.h"
 #include "rpc/meter.h"
 #include <math.h>
 

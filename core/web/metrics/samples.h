@@ -45,9 +45,6 @@ void samples_add_row(struct samples *s, enum metric first, const double *values,
 void samples_add_histogram(struct samples *s, enum metric metric, const struct buckets *buckets,
 			   const struct bucket_bounds *bounds, double unit,
 			   const char *const *labels);
-/* Calls a plugin's collector, and adds the valid samples that the collector reports. */
-void samples_add_plugin(struct samples *s, const char *plugin, mosaic_collect_fn collect,
-			void *data);
 /* Decodes the entry at *position, which starts at 0. Returns false at the end of the batch. */
 bool samples_next(const struct samples *s, size_t *position, struct sample_row *row);
 

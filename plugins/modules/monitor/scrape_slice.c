@@ -1,6 +1,7 @@
 /* The core thread's part of a scrape: a sequence of stages, each made of short steps. [core] */
 #include "access/access.h"
 #include "monitor/monitor.h"
+#include "monitor/plugin_samples.h"
 #include "rpc/meter.h"
 #include "wire/response_name.h"
 #include <ctype.h>
