@@ -52,9 +52,10 @@ struct replica_health {
 /* The start of the group's log, which this master lacks and another replica may have. */
 struct missing_history {
 	uint64_t begin;    /* of the log when it was opened; 0: consumers need not wait */
-	uint64_t first_ms; /* the store time of the record there; 0 if it is unknown */
+	uint64_t first_ms; /* the store time of the record there, or else the time of the opening */
 	struct record_read first;
-	uint64_t waiting_ns, refused_ns; /* the first and the latest refusal of the present wait */
+	struct group_replica awaited; /* its id is 0 until the first poll */
+	uint64_t refused_ns; /* when a consumer was last refused */
 	uint64_t handed_ns, logged_ns;
 };
 

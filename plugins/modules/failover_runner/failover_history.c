@@ -9,8 +9,8 @@
 #include "failover_runner/failover_priv.h"
 #include "wire/codes.h"
 #include <inttypes.h>
+#include <stdio.h>
 
-#define WAIT_MOST_NS (600 * SECOND_NS)
 #define RETRY_MOST_NS (30 * SECOND_NS) /* a consumer that is silent for longer has stopped */
 
 /* ---- whether messages are missing ---- */
@@ -28,6 +28,7 @@ void failover_history_open(struct broker_service *n)
 {
 	struct missing_history *h = &failover_of(n)->history;
 	h->begin = log_begin(n->log);
+	h->first_ms = host_wall_ms(failover_host(n));
 	if (h->begin == 0 || h->begin == log_end(n->log))
 		return;
 	h->first.done = first_record_read;
@@ -46,8 +47,7 @@ static bool has_expired(struct broker_service *n)
 	const struct retention_config *c = &log_retention(n->log)->config;
 	uint64_t bytes = log_end(n->log) - h->begin + log_bytes(n->log)->segment_bytes;
 	return (c->size_bytes > 0 && bytes > c->size_bytes) ||
-	       (c->time_ms > 0 && h->first_ms > 0 &&
-		h->first_ms + c->time_ms <= host_wall_ms(failover_host(n)));
+	       (c->time_ms > 0 && h->first_ms + c->time_ms <= host_wall_ms(failover_host(n)));
 }
 
 static bool is_missing(struct broker_service *n)
@@ -92,18 +92,6 @@ static void hand_back(struct broker_service *n, const struct group_replica *succ
 		 successor->address);
 }
 
-static void log_wait(struct broker_service *n, const struct group_replica *awaited)
-{
-	struct missing_history *h = &failover_of(n)->history;
-	if (failover_is_log_due(n, &h->logged_ns))
-		LOG_WARN(failover_host(n), "consumers_await_history",
-			 "waits_for=%s begin=%" PRIu64 " text=\"consumers need messages below "
-			 "offset 'begin', which this master lacks. They wait up to 10 minutes for "
-			 "the replica in 'waits_for', and then skip the messages. Start that "
-			 "replica, or remove it with 'mosaic admin coordinator remove-replica'\"",
-			 awaited->address, h->begin);
-}
-
 void failover_history_step(struct broker_service *n, const struct in_sync_view *view)
 {
 	struct missing_history *h = &failover_of(n)->history;
@@ -127,12 +115,13 @@ void failover_history_step(struct broker_service *n, const struct in_sync_view *
 			earliest = peer->log_begin;
 		}
 	}
-	if (!awaited)
+	if (!awaited) {
 		h->begin = 0; /* no replica can get the messages back */
-	else if (successor && has_waiting_consumer(n))
+		return;
+	}
+	h->awaited = successor ? *successor : *awaited;
+	if (successor && has_waiting_consumer(n))
 		hand_back(n, successor);
-	else if (has_waiting_consumer(n))
-		log_wait(n, awaited);
 }
 
 /* ---- consumers ---- */
@@ -166,23 +155,30 @@ static bool would_skip(struct broker_service *n, const struct header *request)
 	return false;
 }
 
+static void log_wait(struct broker_service *n, const struct header *request)
+{
+	struct missing_history *h = &failover_of(n)->history;
+	if (h->awaited.id == 0 || !failover_is_log_due(n, &h->logged_ns))
+		return;
+	char group[256], quoted[512];
+	snprintf(group, sizeof(group), "%.*s", SLICE_ARG(header_str(request, "consumerGroup")));
+	LOG_WARN(failover_host(n), "consumers_await_history",
+		 "topic=%.*s group=%s waits_for=%s begin=%" PRIu64 " text=\"consumers need "
+		 "messages below offset 'begin', which this master lacks. They wait until the "
+		 "replica in 'waits_for' is healthy and the coordinator has made it the master. To "
+		 "skip the messages, reset the consumer offsets, or stop that replica and run "
+		 "'mosaic admin coordinator remove-replica'\"",
+		 SLICE_ARG(header_str(request, "topic")),
+		 host_log_quote(quoted, sizeof(quoted), group), h->awaited.address, h->begin);
+}
+
 bool failover_history_refuses(struct broker_service *n, const struct request *req)
 {
 	struct missing_history *h = &failover_of(n)->history;
 	if (!is_missing(n) || !would_skip(n, &req->header))
 		return false;
-	if (!has_waiting_consumer(n))
-		h->waiting_ns = failover_now(n);
 	h->refused_ns = failover_now(n);
-	if (h->refused_ns - h->waiting_ns >= WAIT_MOST_NS) {
-		LOG_ERROR(failover_host(n), "history_given_up",
-			  "begin=%" PRIu64 " text=\"no replica with the messages below offset "
-			  "'begin' has taken over within 10 minutes, so consumers skip them. To "
-			  "deliver them later, promote such a replica and reset the consumer "
-			  "offsets\"", h->begin);
-		h->begin = 0;
-		return false;
-	}
+	log_wait(n, &req->header);
 	reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 		     "this master lacks the consumer's next messages, and waits for a replica that "
 		     "may have them: retry, or reset the consumer offset to skip them");
