@@ -101,13 +101,14 @@ void lock_sync_write(struct lock_sync *s, const struct header *poll, struct json
 			 (header_bool(poll, "mosaicLacksLocks", false) &&
 			  (to_master || roll_call_is_master_gone(rc)));
 	struct mosaic_slice address = header_str(poll, "brokerAddr");
+	bool is_member = add_replica(s, address);
 	/* A connection attempt that began while the slave's host was down can outlast a copy. */
 	bool is_reachable = to_master || !dialer_is_connecting(&rc->dialer, address);
 	/* So can a connection from before its power cut, which fails only at a retransmission. */
 	int64_t uptime_ns;
-	if (!to_master && header_i64(poll, "mosaicUptimeNs", &uptime_ns) == 0)
+	if (is_member && !to_master && header_i64(poll, "mosaicUptimeNs", &uptime_ns) == 0)
 		dialer_close_older(&s->rc->dialer, address, (uint64_t)uptime_ns);
-	bool gets_grants = add_replica(s, address) && is_reachable;
+	bool gets_grants = is_member && is_reachable;
 	jw_put_i64(w, "lockGraceMs", sends_all && gets_grants ? grace_left_ms(rc) : GRACE_MS);
 	if (!is_reachable)
 		return; /* it would confirm a lock whose release it misses */

@@ -54,19 +54,11 @@ static void add_delivered_resets(struct state_return *r)
 }
 
 /* A queue that was made again since has not come so far: its group would skip what comes there. */
-static bool is_of_queue(const struct tables *tables, struct mosaic_slice key, uint32_t queue_id,
+static bool is_of_queue(const struct tables *tables, struct mosaic_slice topic, int32_t queue_id,
 			int64_t offset)
 {
-	const uint8_t *at = memchr(key.ptr, '@', key.len);
-	const struct queue *q = log_queue_find(
-		tables->log, slice(key.ptr, (size_t)(at - key.ptr)), (int32_t)queue_id);
+	const struct queue *q = log_queue_find(tables->log, topic, queue_id);
 	return q && offset <= q->max_offset;
-}
-
-static bool has_pending_reset(const struct offsets *o, struct mosaic_slice key, uint32_t queue_id)
-{
-	const struct offset_table *resets = map_get(&o->reset_table, key);
-	return resets && queue_id < resets->n && resets->offsets[queue_id] >= 0;
 }
 
 /* `then` is NULL if the master needs all offsets, not only the progress of consumers. */
@@ -77,17 +69,20 @@ static void add_offsets(struct state_return *r, const json_t *then, const json_t
 		const struct offset_table *own = e->value;
 		const json_t *before = json_object_get(then, own->key);
 		const json_t *their = json_object_get(now, own->key);
-		for (uint32_t i = 0; i < own->n; i++) {
+		struct mosaic_slice topic, group;
+		if (!offset_key_split(e->key, &topic, &group))
+			continue;
+		for (int32_t i = 0; i < (int32_t)own->n; i++) {
 			char id[12];
 			int64_t offset = own->offsets[i];
-			if (then && has_pending_reset(r->tables->offsets, e->key, i))
+			if (then && offsets_peek_reset(r->tables->offsets, topic, group, i) >= 0)
 				continue; /* the offset is not a consumer's progress */
 			id[num_format_i64((uint8_t *)id, i)] = 0;
 			if (offset != json_get_i64(before, id, -1) &&
 			    offset > json_get_i64(their, id, -1) &&
-			    is_of_queue(r->tables, e->key, i, offset))
+			    is_of_queue(r->tables, topic, i, offset))
 				add_returned(r, (struct returned){ .key = mem_strdup(own->key),
-								   .queue_id = (int32_t)i,
+								   .queue_id = i,
 								   .offset = offset });
 		}
 	}

@@ -138,7 +138,7 @@ struct queue_recovery {
 	int64_t low, high; /* of a search that goes on */
 	bool has_looked;  /* at the last unit */
 	bool is_full;     /* the last unit is of a record in front of the scan */
-	bool seems_expired; /* the last entry before the scan, so no record has confirmed it */
+	bool seems_expired; /* the last entry before the scan points below the log's beginning */
 	bool is_seen;     /* the scan has found a record of it */
 	bool is_kept;     /* of an unknown topic: its units stay, as far as the log goes */
 	int64_t fill_to;  /* units that stand for nothing are on their way up to here; 0: none */
