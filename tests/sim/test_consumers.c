@@ -385,6 +385,140 @@ static void a_slave_lets_its_master_check_an_offset_of_a_recreated_topic(void **
 	world_destroy(w);
 }
 
+static void recreate_with_10(struct world *w)
+{
+	assert_int_equal(ask(w, A, REQ_DELETE_TOPIC_IN_BROKER, FIELDS("topic", TOPIC), ""), 0);
+	make_topic(w, A);
+	send_many(w, A, 10);
+	pass_ms(w, 3000);
+}
+
+/* The master is down. A consumer passes the check at the slave, and reads on from there. */
+static void read_at_slave(struct world *w)
+{
+	pass_ms(w, 8000);
+	assert_int_equal(lite_pull_at(w, B, "6"), RES_PULL_OFFSET_MOVED);
+	assert_int_equal(lite_pull_at(w, B, "0"), RES_SUCCESS);
+	assert_int_equal(lite_pull_at(w, B, "5"), RES_SUCCESS);
+}
+
+static void a_consumer_that_a_slave_has_checked_is_not_moved_back(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 2; i++) {
+		struct world *w = with_messages(i == 0 ? SYNC : ASYNC);
+		recreate_with_10(w);
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		read_at_slave(w);
+		start(w, A);
+		assert_int_not_equal(lite_pull_at(w, A, "6"), RES_PULL_OFFSET_MOVED);
+		pass_ms(w, 3000); /* with repl-sync, messages are hidden until B has connected */
+		assert_int_equal(lite_pull_at(w, A, "6"), RES_SUCCESS);
+		join_as_push_consumer(w, A);
+		assert_int_equal(pull_at(w, A, "6"), RES_PULL_OFFSET_MOVED);
+		world_destroy(w);
+	}
+}
+
+static void a_pull_that_a_slave_took_for_a_tool_does_not_count(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	recreate_with_10(w);
+	stop(w, A);
+	pass_ms(w, 8000);
+	assert_int_equal(pull_at(w, B, "6"), RES_SUCCESS);
+	start(w, A);
+	join_as_push_consumer(w, A);
+	assert_int_equal(pull_at(w, A, "7"), RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+static void a_check_at_a_slave_with_a_shorter_history_does_not_count(void **state)
+{
+	struct world *w = with_messages(SYNC);
+	(void)state;
+	crash(w, A, MOSAIC_CRASH_POWER);
+	crash(w, B, MOSAIC_CRASH_POWER);
+	start(w, B);
+	start(w, A);
+	pass_ms(w, 3000);
+	shorten_retention(w, B);
+	pass_ms(w, 3000);
+	send_many(w, A, 2000);
+	pass_ms(w, 15000);
+	stop(w, A);
+	pass_ms(w, 8000);
+	assert_int_equal(lite_pull_at(w, B, "0"), RES_PULL_OFFSET_MOVED);
+	start(w, A);
+	pass_ms(w, 3000);
+	assert_int_equal(lite_pull_at(w, A, "2000"), RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+static void a_check_at_a_slave_with_a_diverged_log_does_not_count(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	recreate_with_10(w);
+	stop(w, A);
+	member_back_up(w->members[A]);
+	start(w, A);
+	send_many(w, A, 10);
+	pass_ms(w, 3000);
+	stop(w, A);
+	read_at_slave(w);
+	member_restore_backup(w->members[A]);
+	part(w, A, B);
+	start(w, A);
+	pass_ms(w, 8000);
+	send_many(w, A, 20);
+	stop(w, A);
+	simnet_heal(w->cluster.sim.net);
+	start(w, A);
+	assert_int_equal(lite_pull_at(w, A, "15"), RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+static void a_check_at_a_slave_that_missed_a_deletion_does_not_count(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	recreate_with_10(w);
+	stop(w, B);
+	recreate_with_10(w);
+	stop(w, A);
+	start(w, B);
+	read_at_slave(w);
+	start(w, A);
+	assert_int_equal(lite_pull_at(w, A, "6"), RES_PULL_OFFSET_MOVED);
+	world_destroy(w);
+}
+
+/* Offset 15 could be that of a message that the master lost in its crash. */
+static void a_check_at_a_slave_does_not_outlast_a_possible_loss(void **state)
+{
+	(void)state;
+	for (int restarts = 0; restarts < 2; restarts++) {
+		struct world *w = with_messages(ASYNC);
+		recreate_with_10(w);
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		read_at_slave(w);
+		part(w, A, B);
+		start(w, A);
+		pass_ms(w, 8000);
+		send_many(w, A, 10);
+		if (restarts)
+			stop(w, A);
+		simnet_heal(w->cluster.sim.net);
+		if (restarts)
+			start(w, A);
+		assert_offset_15(w, A, RES_PULL_OFFSET_MOVED, RES_PULL_OFFSET_MOVED);
+		assert_int_equal(lite_pull_at(w, A, "6"), RES_PULL_OFFSET_MOVED);
+		world_destroy(w);
+	}
+}
+
 /* ---- locks ---- */
 
 static int32_t request_queue(struct world *w, enum who at, int32_t code, const char *client)
@@ -700,6 +834,12 @@ int main(void)
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_after_a_crash),
 		cmocka_unit_test(a_valid_end_reaches_the_slave_although_its_record_was_lost),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_of_a_recreated_topic),
+		cmocka_unit_test(a_consumer_that_a_slave_has_checked_is_not_moved_back),
+		cmocka_unit_test(a_pull_that_a_slave_took_for_a_tool_does_not_count),
+		cmocka_unit_test(a_check_at_a_slave_with_a_shorter_history_does_not_count),
+		cmocka_unit_test(a_check_at_a_slave_with_a_diverged_log_does_not_count),
+		cmocka_unit_test(a_check_at_a_slave_that_missed_a_deletion_does_not_count),
+		cmocka_unit_test(a_check_at_a_slave_does_not_outlast_a_possible_loss),
 		cmocka_unit_test(a_former_master_grants_no_lock),
 		cmocka_unit_test(a_slave_confirms_a_lock_only_while_the_master_honours_it),
 		cmocka_unit_test(a_lock_of_the_last_moment_survives_a_failover),

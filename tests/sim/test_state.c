@@ -674,7 +674,7 @@ static bool polled_lift_gets_a_record(struct world *w)
 	enum who slave = serving_master(w) == A ? B : A;
 	stop_polls(w, slave);
 	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[slave]->node);
-	valid_ends_lift(offsets_of(w, slave), queue_of(w, slave), slice_str("G"));
+	valid_ends_lift(offsets_of(w, slave), queue_of(w, slave), slice_str("G"), false);
 	sim_leave(&w->cluster.sim, was);
 	return replay_has_no_limit(w, fail_over(w));
 }
@@ -900,8 +900,9 @@ static bool role_returns(struct world *w, int32_t (*consume)(struct world *, enu
 {
 	lose_oldest_segments(w);
 	elect_short_slave(w);
-	assert_int_equal(wait_at_short_master(w, consume, 9), 9);
+	assert_int_equal(wait_at_short_master(w, consume, 900), 900);
 	assert_true(was_logged(w, "consumers_await_history"));
+	assert_true(was_logged(w, "topic=" TOPIC " group=G waits_for="));
 	assert_int_equal(send_one(w, B, ""), RES_SUCCESS);
 	assert_int_equal(pull_at(w, B, "2020"), RES_SUCCESS);
 	start(w, A);
@@ -939,12 +940,16 @@ static void a_short_master_lets_no_consumer_skip(void **state)
 	check(TRIO, slow_slave_gets_the_role_when_it_is_needed, NO_MUTANT);
 }
 
-static bool wait_ends_after_ten_minutes(struct world *w)
+static bool wait_ends_when_the_replica_is_removed(struct world *w)
 {
 	lose_oldest_segments(w);
 	elect_short_slave(w);
-	return wait_at_short_master(w, pull_first, 700) == 600 &&
-	       w->code == RES_PULL_OFFSET_MOVED && was_logged(w, "history_given_up");
+	assert_int_equal(wait_at_short_master(w, pull_first, 30), 30);
+	char id[24];
+	snprintf(id, sizeof(id), "%lld", (long long)id_of(w, A));
+	assert_int_equal(ask(w, NAMESRV, REQ_CLEAN_BROKER_DATA,
+			     FIELDS("brokerName", "b0", "brokerControllerIdsToClean", id), ""), 0);
+	return wait_at_short_master(w, pull_first, 30) < 30 && w->code == RES_PULL_OFFSET_MOVED;
 }
 
 static bool wait_ends_with_a_reset(struct world *w)
@@ -970,7 +975,7 @@ static bool wait_ends_if_no_replica_has_the_messages(struct world *w)
 static void the_wait_for_history_ends(void **state)
 {
 	(void)state;
-	check(PAIR, wait_ends_after_ten_minutes, NO_MUTANT);
+	check(PAIR, wait_ends_when_the_replica_is_removed, NO_MUTANT);
 	check(PAIR, wait_ends_with_a_reset, NO_MUTANT);
 	check(PAIR, wait_ends_if_no_replica_has_the_messages, NO_MUTANT);
 }

@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "ha/lock_sync.h"
+#include "metadata/valid_ends.h"
 #include "wire/codes.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -143,6 +144,7 @@ void roll_call_answer(struct roll_call *rc, const struct header *question, struc
 	levels_write_cursors(rc->levels, w);
 	forwarded_write(&rc->roster->timers, w);
 	lock_sync_write(rc->lock_sync, question, w);
+	valid_ends_write_lifts(rc->tables->offsets, w);
 }
 
 static void adopt_group_id(struct roll_call *rc, const struct standing *s)
@@ -182,6 +184,10 @@ static void take_standing(struct roll_call *rc, struct standing *s, const json_t
 	/* Cursors count messages of the other log, which must be here too. */
 	if (s->log_term >= rc->roster->term && !s->is_master && s->is_in_ours)
 		levels_take_cursors(rc->levels, json_object_get(ours, "delayCursors"));
+	if (s->is_in_ours && rc->tables->self->broker_id == BROKER_MASTER_ID &&
+	    !rc->tables->offsets->has_led)
+		valid_ends_take_lifts(rc->tables->offsets, ours,
+				      replica_epoch_start(rc->replica, rc->replica->loaded.epoch));
 }
 
 static bool is_of_this_group(const struct roll_call *rc, const json_t *ours)

@@ -261,7 +261,7 @@ static void take_snapshot(struct state_copy *s)
 /* The master reports a loss only until its valid ends expire. */
 static bool may_master_have_lost(const struct state_copy *s)
 {
-	return json_object_get(s->copy->valid_ends, VALID_ENDS_LOSS_KEY) ||
+	return valid_ends_show_loss(s->copy->valid_ends) ||
 	       host_now_ns(s->tables->host) - s->succeeded_ns >= VALID_ENDS_NS;
 }
 

@@ -201,12 +201,22 @@ static int64_t valid_end_of(const struct tables *t, const struct named_offset *c
 	return num_max(by_address, by_id);
 }
 
+/* A slave also trusts pulls that it takes for a tool's, and offsets below its own first message.
+ * Its master may know the consumer, or still have those messages. */
+static bool would_master_trust(const struct tables *t, const struct named_offset *c)
+{
+	int64_t end = valid_end_of(t, c);
+	return queue_first_offset(c->queue) <= end && (c->offset <= end || was_told(t, c));
+}
+
 void earlier_life_trust(struct tables *t, const struct named_offset *c)
 {
 	char name[MEMBER_NAME_BYTES];
-	valid_ends_lift(t->offsets, c->queue, c->group);
+	bool is_for_master = t->self->is_slave && would_master_trust(t, c);
+	valid_ends_lift(t->offsets, c->queue, c->group, is_for_master);
 	if (is_checked_by_member(t, c))
-		valid_ends_lift(t->offsets, c->queue, member_name(name, c->group, member_id(t, c)));
+		valid_ends_lift(t->offsets, c->queue, member_name(name, c->group, member_id(t, c)),
+				is_for_master);
 }
 
 /* ---- who is checked ---- */

@@ -26,6 +26,7 @@ void offsets_destroy(struct offsets *o)
 	free(o->told);
 	offset_tables_free(&o->told_table);
 	offset_tables_free(&o->valid_ends);
+	offset_tables_free(&o->slave_lifts);
 	offset_tables_free(&o->table);
 	offset_tables_free(&o->pull_table);
 	offset_tables_free(&o->reset_table);

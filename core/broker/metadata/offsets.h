@@ -45,6 +45,7 @@ struct offsets {
 	struct map reset_table; /* the same for pending server-side resets (222) */
 	struct map told_table;  /* pending resets that a pull response has reported; not saved */
 	struct map valid_ends;  /* valid_ends.h */
+	struct map slave_lifts; /* valid_ends_write_lifts(); not saved */
 	struct map delivered_table; /* resets that this slave delivered, until its master knows */
 	/* Of a slave: its master responds, and delivers the pending resets itself. */
 	bool has_master;

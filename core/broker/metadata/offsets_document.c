@@ -111,6 +111,7 @@ void offsets_write_valid_ends(const struct offsets *o, struct json_writer *w)
 void offsets_take_valid_ends(struct offsets *o, json_t *ends)
 {
 	read_resets(o, &o->valid_ends, ends, UINT64_MAX);
+	read_resets(o, &o->slave_lifts, NULL, UINT64_MAX);
 }
 
 void offsets_take_resets(struct offsets *o, json_t *resets)

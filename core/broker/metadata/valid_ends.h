@@ -23,7 +23,6 @@
 
 #include "metadata/offsets.h"
 
-#define VALID_ENDS_LOSS_KEY "@" /* the third kind of key, which only a loss adds */
 #define VALID_END_NONE INT64_MAX
 /* Consumers that were running are back long before. Later, an unexplained offset is more likely to
  * be an application's choice. */
@@ -35,8 +34,19 @@ int64_t valid_ends_get(const struct offsets *o, const struct queue *q, struct mo
 bool valid_ends_exist(const struct offsets *o, struct mosaic_slice topic);
 /* Returns true if the topic has valid ends, and this master has not served them for long. */
 bool valid_ends_are_recent(const struct offsets *o, struct mosaic_slice topic);
-/* Trusts all offsets of the group in this queue from now on. */
-void valid_ends_lift(struct offsets *o, const struct queue *q, struct mosaic_slice group);
+/* Returns true if the output of offsets_write_valid_ends() has the third kind of key. */
+bool valid_ends_show_loss(const json_t *ends);
+/* Trusts all offsets of the group in this queue from now on. With `is_for_master`, this slave also
+ * reports the lift to its master. */
+void valid_ends_lift(struct offsets *o, const struct queue *q, struct mosaic_slice group,
+		     bool is_for_master);
+/* Adds the lifts that this slave has made without its master to the response to a peer poll. Each
+ * has the commit log offset up to which the slave had applied the log. */
+void valid_ends_write_lifts(const struct offsets *o, struct json_writer *w);
+/* Repeats the lifts that are newer than the topic's last deletion and than the start of the log's
+ * last epoch, which may have followed a loss. Call it only on a master that has not accepted sends
+ * yet, and whose log contains the slave's. */
+void valid_ends_take_lifts(struct offsets *o, const json_t *response, uint64_t epoch_start);
 /* Limits all groups to the present ends of the queues. Call it before the log grows. */
 void valid_ends_note_loss(struct offsets *o);
 /* Limits all groups to offset 0 in the topic. */

@@ -119,6 +119,7 @@ void replica_fini(struct replica *r); /* after the log was closed */
 /* ---- how it is: replica_state.c ---- */
 
 struct replica_tip replica_tip(const struct replica *r);
+uint64_t replica_epoch_start(const struct replica *r, uint32_t epoch); /* 0 if it is unknown */
 /* Whether this log begins with all of the one that has this tip. */
 bool replica_has(const struct replica *r, uint32_t epoch, uint64_t end);
 /* Returns the number of the last epoch, even if it has no bytes yet, or 0. */

@@ -15,6 +15,14 @@ struct replica_tip replica_tip(const struct replica *r)
 	return (struct replica_tip){ end, n > 0 ? epochs->list[n - 1].number : 0 };
 }
 
+uint64_t replica_epoch_start(const struct replica *r, uint32_t epoch)
+{
+	for (uint32_t i = r->file.epochs.n; i-- > 0;)
+		if (r->file.epochs.list[i].number == epoch)
+			return r->file.epochs.list[i].start;
+	return 0;
+}
+
 bool replica_has(const struct replica *r, uint32_t epoch, uint64_t end)
 {
 	const struct epochs *epochs = &r->file.epochs;

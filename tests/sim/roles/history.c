@@ -79,15 +79,6 @@ static bool is_commit_saved(const struct history *h, const struct sent_message *
 	       !e->has_power_cut;
 }
 
-/* The offset check outlasts its episode for a topic that did not exist then. If a slave serves the
- * first pull, the returning master cannot tell that consumer from one that read lost messages. */
-bool history_may_rewind(const struct history *h, enum test_queue queue)
-{
-	const struct episode *e = h->episode;
-	return episode_may_rewind(e) || (queue == QUEUE_AUTO && h->is_auto_unchecked &&
-					 e->n_restarts > 0 && !e->has_failover);
-}
-
 static bool may_repeat(const struct history *h, enum reader reader, const struct sent_message *m,
 		       int64_t offset, uint64_t requested_ns)
 {
@@ -106,7 +97,7 @@ static bool may_repeat(const struct history *h, enum reader reader, const struct
 	/* In each of these cases the consumer continues at the offset that a broker has stored. */
 	if (!is_commit_saved(h, m) &&
 	    (exemptions_use(x, EXEMPT_REPEAT_UNSAVED_COMMIT, r->has_restarted) ||
-	     exemptions_use(x, EXEMPT_REPEAT_REWIND, history_may_rewind(h, m->queue)) ||
+	     exemptions_use(x, EXEMPT_REPEAT_REWIND, episode_may_rewind(e)) ||
 	     exemptions_use(x, EXEMPT_REPEAT_RESET, is_reset && h->reset.has_queried_slave)))
 		return true;
 	return exemptions_use(x, EXEMPT_REPEAT_EMPTY_DISK,

@@ -63,7 +63,6 @@ struct history {
 	struct deletion_record deletions[N_QUEUES];
 	struct reader_record readers[N_READERS][N_QUEUES];
 	struct reset_record reset;
-	bool is_auto_unchecked; /* QUEUE_AUTO has not existed since an offset check began */
 };
 
 /* ---- history.c ---- */
@@ -89,7 +88,5 @@ void history_check(struct history *h, const struct snapshot *master, struct find
 /* Ends the episode. Every message that the master has now must stay until it expires or its topic
  * is deleted, even if it was never acknowledged. */
 void history_settle(struct history *h, const struct snapshot *master);
-/* Returns true if a master may move the consumers of the queue back in this episode. */
-bool history_may_rewind(const struct history *h, enum test_queue queue);
 
 #endif

@@ -180,7 +180,5 @@ void history_settle(struct history *h, const struct snapshot *master)
 				(struct reader_record){ .position = position, .highest = position };
 		}
 	}
-	h->is_auto_unchecked = !master->queues[QUEUE_AUTO].exists &&
-			       (h->is_auto_unchecked || episode_may_rewind(h->episode));
 	h->reset = (struct reset_record){ 0 };
 }

@@ -141,7 +141,7 @@ static bool has_pending_reset(const struct run *r)
 
 static bool may_correct_consumers(const struct run *r)
 {
-	return history_may_rewind(&r->history, QUEUE_AUTO) || has_pending_reset(r) ||
+	return episode_may_rewind(&r->episode) || has_pending_reset(r) ||
 	       r->history.deletions[QUEUE_TEMP_A].began_ns != 0 ||
 	       r->history.deletions[QUEUE_TEMP_B].began_ns != 0;
 }
