@@ -252,6 +252,23 @@ static void a_slave_moves_only_a_new_group_past_messages_that_it_has_deleted(voi
 	world_destroy(w);
 }
 
+static void a_reset_covers_queues_that_are_only_read(void **state)
+{
+	struct world *w = with_messages(ASYNC);
+	(void)state;
+	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
+	assert_int_equal(ask(w, A, REQ_UPDATE_AND_CREATE_TOPIC,
+			     FIELDS("topic", TOPIC, "readQueueNums", "3", "writeQueueNums", "1",
+				    "perm", "6", "topicFilterType", "SINGLE_TAG"), ""), 0);
+	for (int i = 0; i < 2; i++) {
+		assert_int_equal(ask(w, A, REQ_INVOKE_BROKER_TO_RESET_OFFSET,
+				     FIELDS("topic", TOPIC, "group", "G", "timestamp", "0",
+					    "queueId", i == 0 ? "-1" : "2"), ""), RES_SUCCESS);
+		assert_true(answer_has(w, "\"queueId\":2"));
+	}
+	world_destroy(w);
+}
+
 static void an_empty_master_reports_no_lowered_offset(void **state)
 {
 	struct world *w = with_messages(SYNC);
@@ -827,6 +844,7 @@ int main(void)
 		cmocka_unit_test(a_forced_promotion_checks_every_consumer),
 		cmocka_unit_test(a_crashed_master_reuses_no_offset_during_a_promotion),
 		cmocka_unit_test(a_slave_moves_only_a_new_group_past_messages_that_it_has_deleted),
+		cmocka_unit_test(a_reset_covers_queues_that_are_only_read),
 		cmocka_unit_test(an_empty_master_reports_no_lowered_offset),
 		cmocka_unit_test(an_interrupted_restore_reports_no_lowered_offset),
 		cmocka_unit_test(a_replaced_master_does_not_serve_its_tail),

@@ -82,14 +82,14 @@ static enum sliced_result reset_begin(struct sliced *s)
 		queue_id = -1;
 	if (header_i64(h, "offset", &offset) != 0)
 		offset = -1;
-	if (queue_id >= topic->write_queues || (queue_id < 0 && topic->write_queues == 0)) {
+	if (queue_id >= topic_queue_count(topic) || topic_queue_count(topic) == 0) {
 		reply_remark(&s->req->ticket, RES_SYSTEM_ERROR, "No queues to reset.");
 		return SLICED_ANSWERED;
 	}
 	r->topic = mem_strdup(topic->name);
 	r->group = slice_dup(header_str(h, "group"));
 	r->first = queue_id < 0 ? 0 : queue_id;
-	r->n = queue_id < 0 ? topic->write_queues : 1;
+	r->n = queue_id < 0 ? topic_queue_count(topic) : 1;
 	r->offsets = mem_alloc((size_t)r->n * sizeof(r->offsets[0]));
 	return queue_id >= 0 && offset != -1 ? take_offset(s, offset) : SLICED_NEXT;
 }
