@@ -254,7 +254,7 @@ static void a_slave_moves_only_a_new_group_past_messages_that_it_has_deleted(voi
 
 static void a_reset_covers_queues_that_are_only_read(void **state)
 {
-	struct world *w = with_messages(ASYNC);
+	struct world *w = with_messages(SYNC);
 	(void)state;
 	assert_int_equal(pull_at(w, A, "0"), RES_SUCCESS);
 	assert_int_equal(ask(w, A, REQ_UPDATE_AND_CREATE_TOPIC,
@@ -266,6 +266,8 @@ static void a_reset_covers_queues_that_are_only_read(void **state)
 					    "queueId", i == 0 ? "-1" : "2"), ""), RES_SUCCESS);
 		assert_true(answer_has(w, "\"queueId\":2"));
 	}
+	const struct offsets *copy = w->members[B]->broker->service.broker->tables.offsets;
+	assert_int_equal(offsets_peek_reset(copy, slice_str(TOPIC), slice_str("G"), 1), 0);
 	world_destroy(w);
 }
 

@@ -76,9 +76,7 @@ static void put_users(const struct tables *t, struct json_writer *w)
 static void put_offsets(const struct tables *t, const struct table_change *c, struct json_writer *w)
 {
 	const struct topic *topic = topics_find(t->topics, c->topic);
-	int32_t n_queues = 0;
-	if (topic)
-		n_queues = c->kind == CHANGE_RESET ? topic->write_queues : topic_queue_count(topic);
+	int32_t n_queues = topic ? topic_queue_count(topic) : 0;
 	int32_t end = c->queue_id < 0 ? n_queues : c->queue_id + 1;
 	jw_key(w, "value");
 	jw_object(w);
