@@ -166,8 +166,8 @@ static void log_wait(struct broker_service *n, const struct header *request)
 		 "topic=%.*s group=%s waits_for=%s begin=%" PRIu64 " text=\"consumers need "
 		 "messages below offset 'begin', which this master lacks. They wait until the "
 		 "replica in 'waits_for' is healthy and the coordinator has made it the master. To "
-		 "skip the messages, reset the consumer offsets, or stop that replica and run "
-		 "'mosaic admin coordinator remove-replica'\"",
+		 "skip the messages, reset the offsets of a clustering group, or stop that replica "
+		 "and run 'mosaic admin coordinator remove-replica'\"",
 		 SLICE_ARG(header_str(request, "topic")),
 		 host_log_quote(quoted, sizeof(quoted), group), h->awaited.address, h->begin);
 }
@@ -181,6 +181,6 @@ bool failover_history_refuses(struct broker_service *n, const struct request *re
 	log_wait(n, &req->header);
 	reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 		     "this master lacks the consumer's next messages, and waits for a replica that "
-		     "may have them: retry, or reset the consumer offset to skip them");
+		     "may have them: retry, or see 'consumers_await_history' in the broker's log");
 	return true;
 }
