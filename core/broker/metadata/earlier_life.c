@@ -201,12 +201,12 @@ static int64_t valid_end_of(const struct tables *t, const struct named_offset *c
 	return num_max(by_address, by_id);
 }
 
-/* A slave also trusts pulls that it takes for a tool's, and offsets below its own first message.
+/* A slave also trusts requests that it takes for a tool's, and offsets below its first message.
  * Its master may know the consumer, or still have those messages. */
 static bool would_master_trust(const struct tables *t, const struct named_offset *c)
 {
 	int64_t end = valid_end_of(t, c);
-	return queue_first_offset(c->queue) <= end && (c->offset <= end || was_told(t, c));
+	return queue_first_offset(c->queue) <= end && c->offset <= end;
 }
 
 void earlier_life_trust(struct tables *t, const struct named_offset *c)

@@ -3,7 +3,6 @@
 #include "metadata/offsets_priv.h"
 
 #define EXPIRY_PERIOD_NS (10 * SECOND_NS)
-#define RESPONSE_MAX (4u << 20) /* bytes; groups whose lifts do not fit receive duplicates */
 #define EVERY slice("", 0) /* topic or group */
 
 static struct offset_table *find(const struct offsets *o, struct mosaic_slice topic,
@@ -106,46 +105,6 @@ void valid_ends_lift(struct offsets *o, const struct queue *q, struct mosaic_sli
 	if (t && is_for_master)
 		(void)offset_tables_set(&o->slave_lifts, slice_str(t->key), q->queue_id,
 					(int64_t)log_revealed(o->log));
-}
-
-void valid_ends_write_lifts(const struct offsets *o, struct json_writer *w)
-{
-	struct mosaic_slice topic, group;
-	struct map_entry *e;
-	if (map_count(&o->slave_lifts) == 0)
-		return;
-	jw_key(w, "lifts");
-	jw_object(w);
-	for (uint32_t pos = 0; (e = map_next(&o->slave_lifts, &pos));) {
-		if (w->out->len > RESPONSE_MAX || !offset_key_split(e->key, &topic, &group))
-			break;
-		jw_key_slice(w, e->key);
-		jw_object(w);
-		jw_put_i64(w, "topicBegin", (int64_t)deleted_topic_begin(o->deleted, topic));
-		jw_key(w, "queues");
-		offset_table_write(e->value, w);
-		jw_object_end(w);
-	}
-	jw_object_end(w);
-}
-
-void valid_ends_take_lifts(struct offsets *o, const json_t *response, uint64_t epoch_start)
-{
-	struct mosaic_slice topic, group;
-	const char *key, *id;
-	json_t *lift, *position;
-	int32_t queue_id;
-	json_object_foreach(json_object_get(response, "lifts"), key, lift) {
-		int64_t begin = json_get_i64(lift, "topicBegin", -1);
-		if (!offset_key_split(slice_str(key), &topic, &group) || group.len == 0 ||
-		    !valid_ends_exist(o, topic) ||
-		    (uint64_t)begin != deleted_topic_begin(o->deleted, topic))
-			continue;
-		json_object_foreach(json_object_get(lift, "queues"), id, position)
-			if (json_integer_value(position) > num_max((int64_t)epoch_start, begin) &&
-			    num_parse_i32(slice_str(id), &queue_id) == 0)
-				(void)set(o, topic, group, queue_id, VALID_END_NONE);
-	}
 }
 
 /* ---- new limits ---- */
