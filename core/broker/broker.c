@@ -27,6 +27,8 @@ static const char *holds_log(void *broker, uint64_t below, bool is_urgent)
 	enum feature_id id;
 	/* Only the feature knows which of its records are still needed. */
 	const char *topic = absent_find_records(&b->tables, &id);
+	if (!topic && !is_urgent && changes_hold_log(b->tables.changes, below))
+		return CHANGES_TOPIC;
 	return topic ? topic : states_hold(b->states, below, is_urgent);
 }
 

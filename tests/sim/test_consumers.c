@@ -439,6 +439,34 @@ static void a_consumer_that_a_slave_has_checked_is_not_moved_back(void **state)
 	}
 }
 
+static void retention_deletes_no_unsaved_change(void **state)
+{
+	char body[6000] = { 0 };
+	memset(body, 'x', sizeof(body) - 1);
+	(void)state;
+	for (uint64_t ms = 0; ms < 5000; ms += 1000) {
+		struct world *w = with_messages(SYNC);
+		recreate_with_10(w);
+		pass_ms(w, 10000 + ms);
+		struct log *log = w->members[A]->broker->service.log;
+		assert_int_equal(lite_pull_at(w, A, "0"), RES_SUCCESS);
+		pass_ms(w, 10);
+		uint64_t lift_end = log_end(log);
+		for (int i = 0; i < 40; i++)
+			assert_int_equal(ask(w, A, REQ_SEND_MESSAGE_V2, SEND_FIELDS(""), body), 0);
+		log_retention(log)->config = (struct retention_config){ .interval_ns = SECOND_NS,
+									.size_bytes = 128 << 10 };
+		retention_now(log_retention(log));
+		pass_ms(w, 300);
+		assert_true(log_begin(log) > lift_end);
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		start(w, A);
+		pass_ms(w, 3000);
+		assert_int_equal(lite_pull_at(w, A, "49"), RES_SUCCESS);
+		world_destroy(w);
+	}
+}
+
 static void a_pull_that_a_slave_took_for_a_tool_does_not_count(void **state)
 {
 	struct world *w = with_messages(ASYNC);
@@ -855,6 +883,7 @@ int main(void)
 		cmocka_unit_test(a_valid_end_reaches_the_slave_although_its_record_was_lost),
 		cmocka_unit_test(a_slave_lets_its_master_check_an_offset_of_a_recreated_topic),
 		cmocka_unit_test(a_consumer_that_a_slave_has_checked_is_not_moved_back),
+		cmocka_unit_test(retention_deletes_no_unsaved_change),
 		cmocka_unit_test(a_pull_that_a_slave_took_for_a_tool_does_not_count),
 		cmocka_unit_test(a_check_at_a_slave_with_a_shorter_history_does_not_count),
 		cmocka_unit_test(a_check_at_a_slave_with_a_diverged_log_does_not_count),

@@ -99,6 +99,14 @@ void changes_save_stamps(struct changes *c)
 			document_changed(c->documents[i]);
 }
 
+bool changes_hold_log(struct changes *c, uint64_t below)
+{
+	bool holds = false;
+	for (uint32_t i = 0; i < N_TABLES; i++)
+		holds |= c->stamps[i] > 0 && document_catches_up(c->documents[i], below);
+	return holds;
+}
+
 uint32_t changes_advance(struct changes *c, int64_t index)
 {
 	uint32_t lacking = 0;

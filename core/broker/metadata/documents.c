@@ -136,6 +136,7 @@ static void save_ended(struct document *doc, int32_t status)
 	doc->waits_next = NULL;
 	if (status == 0) {
 		doc->on_disk = doc->saving;
+		doc->saved_upto = doc->sync.upto;
 		doc->is_damaged = doc->must_sync = false;
 	}
 	if (status == 0 && doc->row->saved)
@@ -261,6 +262,16 @@ void document_save_now(struct document *doc)
 {
 	doc->is_urgent = true;
 	document_changed(doc);
+}
+
+bool document_catches_up(struct document *doc, uint64_t log_offset)
+{
+	if (!doc->all->is_started || doc->has_failed || doc->changes == doc->on_disk ||
+	    doc->saved_upto >= log_offset)
+		return false;
+	if (!doc->is_saving)
+		document_save_now(doc);
+	return true;
 }
 
 static void save_lazy(struct mosaic_timer *timer)

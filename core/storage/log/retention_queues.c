@@ -245,8 +245,8 @@ enum retention_result retention_ask(struct retention *r)
 	}
 	const struct queue *q = queues_find(r->queues, slice_str(topic), 0);
 	return q ? end_held(r, q,
-			    "the segment holds pending timer or half messages, or pop or lite "
-			    "topic state that the broker still needs") : RETENTION_ENDS;
+			    "the segment holds pending timer or half messages, or metadata, pop "
+			    "or lite topic state that the broker still needs") : RETENTION_ENDS;
 }
 
 /* ---- the queues follow ---- */
