@@ -129,6 +129,15 @@ static bool bring_consumers_to_master(struct run *r)
 	return r->sim->now_ns > began_ns;
 }
 
+/* A correction can also arrive while check_group() reads the slaves. */
+static bool is_check_outdated(struct run *r)
+{
+	struct findings findings = { .sim = r->sim, .exemptions.denied = r->exemptions.denied };
+	if (!r->sim->has_failed && !r->is_beyond_guarantee)
+		history_check(&r->history, &r->master, &findings);
+	return findings.count > 0;
+}
+
 /* Only the master delivers a reset, and the consumer may still be pulling from a slave. */
 static bool has_pending_reset(const struct run *r)
 {
@@ -183,7 +192,7 @@ void settle_episode(struct run *r)
 	await_idle_writers(r);
 	cluster_run(r->cluster, DELAY_NS);
 	await_clean_check(r);
-	if (may_correct_consumers(r) && bring_consumers_to_master(r))
+	if (may_correct_consumers(r) && (bring_consumers_to_master(r) || is_check_outdated(r)))
 		await_clean_check(r);
 	begin_next_episode(r);
 }
