@@ -679,6 +679,42 @@ static void a_copy_of_a_provisional_log_gives_up_its_term(void **state)
 	assert_false(succession_is_provisional_copy(&roster, &own, &promoted));
 }
 
+/* A master that opens, or a promoted slave, relies on the log end that the slave has reported. */
+static void a_slave_that_is_saving_an_epoch_stops_copying_at_once(void **state)
+{
+	struct world *w = world_create_stopped(
+		(struct cluster_config){ .copies = COPIES_ASYNC, .delay_ns = 5 * MS_NS });
+	(void)state;
+	start(w, NAMESRV);
+	start(w, A);
+	start(w, B);
+	make_topic(w, A);
+	send_many(w, A, 1);
+	pass_ms(w, 3000);
+	stop(w, A);
+	part(w, A, B);
+	start(w, A);
+	pass_ms(w, 8000);
+	send_many(w, A, 1);
+	simnet_heal(w->cluster.sim.net);
+	struct replica *replica = &w->members[B]->broker->service.replication.replica;
+	for (int i = 0; i < 300000 && !replica->adding; i++)
+		cluster_run(&w->cluster, MS_NS / 10);
+	assert_non_null(replica->adding);
+	uint64_t end = replica_tip(replica).end;
+	char master[sizeof(replica->master)];
+	memcpy(master, replica->master, sizeof(master));
+	replica_set_tables(replica, UINT32_MAX, UINT64_MAX); /* as if the snapshot had come first */
+	replica_follow(replica, NULL);
+	while (replica->adding)
+		cluster_run(&w->cluster, MS_NS / 10);
+	assert_int_equal(replica_tip(replica).end, end);
+	replica_follow(replica, master);
+	pass_ms(w, 3000);
+	assert_int_equal(count_messages(w, B), 2);
+	world_destroy(w);
+}
+
 static void a_replaced_master_does_not_hide_the_source_of_a_restore(void **state)
 {
 	static const struct roster roster = { .term = 7, .log_term = 7, .epoch_before = 1 };
@@ -731,6 +767,7 @@ int main(void)
 		cmocka_unit_test(a_slave_gives_up_nothing_that_a_master_may_still_want),
 		cmocka_unit_test(status_and_figures_say_who_copies),
 		cmocka_unit_test(a_copy_of_a_provisional_log_gives_up_its_term),
+		cmocka_unit_test(a_slave_that_is_saving_an_epoch_stops_copying_at_once),
 		cmocka_unit_test(a_replaced_master_does_not_hide_the_source_of_a_restore),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -53,6 +53,9 @@ static void port_unpin(void *ctx, struct mosaic_read *read)
 static int32_t port_append(void *ctx, uint64_t at, const uint8_t *bytes, uint32_t len)
 {
 	struct replica *r = ctx;
+	/* The role change waits for add_epoch(), but the log's end may be reported as final. */
+	if (UNLIKELY(r->has_new_master))
+		return 0;
 	if (LIKELY(replica_has_tables(r, at)))
 		return copy_append(r->config.log, at, bytes, len);
 	r->awaits_tables = true;
@@ -282,6 +285,7 @@ static void open_plugin(struct replica *r)
 	struct log *log = r->config.log;
 	const struct log_config *c = log_config(log);
 	struct mosaic_replication_role role = role_of(r);
+	r->has_new_master = false;
 	if (r->role == MOSAIC_ROLE_SLAVE)
 		copy_start(log);
 	int rc = c->repl_ops->open(c->repl, &r->port, &role, &r->err);
