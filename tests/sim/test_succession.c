@@ -679,6 +679,13 @@ static void a_copy_of_a_provisional_log_gives_up_its_term(void **state)
 	assert_false(succession_is_provisional_copy(&roster, &own, &promoted));
 }
 
+static void set_master_address(struct world *w, enum who slave, const char *address)
+{
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[slave]->node);
+	replica_follow(&w->members[slave]->broker->service.replication.replica, address);
+	sim_leave(&w->cluster.sim, was);
+}
+
 /* A master that opens, or a promoted slave, relies on the log end that the slave has reported. */
 static void a_slave_that_is_saving_an_epoch_stops_copying_at_once(void **state)
 {
@@ -689,7 +696,12 @@ static void a_slave_that_is_saving_an_epoch_stops_copying_at_once(void **state)
 	start(w, A);
 	start(w, B);
 	make_topic(w, A);
+	pass_ms(w, 5000);
+	/* A store that was full earlier must not be asked to end the wait for the role change. */
+	member_set_disk_full(w->members[B], true);
 	send_many(w, A, 1);
+	pass_ms(w, 3000);
+	member_set_disk_full(w->members[B], false);
 	pass_ms(w, 3000);
 	stop(w, A);
 	part(w, A, B);
@@ -705,11 +717,11 @@ static void a_slave_that_is_saving_an_epoch_stops_copying_at_once(void **state)
 	char master[sizeof(replica->master)];
 	memcpy(master, replica->master, sizeof(master));
 	replica_set_tables(replica, UINT32_MAX, UINT64_MAX); /* as if the snapshot had come first */
-	replica_follow(replica, NULL);
+	set_master_address(w, B, NULL);
 	while (replica->adding)
 		cluster_run(&w->cluster, MS_NS / 10);
 	assert_int_equal(replica_tip(replica).end, end);
-	replica_follow(replica, master);
+	set_master_address(w, B, master);
 	pass_ms(w, 3000);
 	assert_int_equal(count_messages(w, B), 2);
 	world_destroy(w);

@@ -79,11 +79,21 @@ static void port_room(void *ctx, struct mosaic_req *req)
 {
 	struct replica *r = ctx;
 	r->room = req;
-	if (r->asked_for_room || r->awaits_tables)
+	if (r->asked_for_room || r->awaits_tables || r->has_new_master)
 		return;
 	r->asked_for_room = true;
 	r->room_told = (struct mosaic_req){ .done = room_told, .data = r };
 	commit_log_wait_room(&r->config.log->bytes, &r->room_told);
+}
+
+/* Ends a wait that this port caused. A store reports room only after it has refused an append. */
+static void resume_appends(struct replica *r)
+{
+	if (r->asked_for_room || r->awaits_tables || !r->room)
+		return;
+	r->asked_for_room = true;
+	r->room_told = (struct mosaic_req){ .done = room_told, .data = r };
+	r->host->post(r->host, &r->room_told);
 }
 
 struct replica_sync {
@@ -389,6 +399,7 @@ static void change_role(struct replica *r)
 	const struct log_config *c = log_config(r->config.log);
 	struct mosaic_replication_role role = role_of(r);
 	r->has_new_master = false;
+	resume_appends(r);
 	int rc = c->repl_ops->role_changed(c->repl, &role);
 	if (rc < 0)
 		LOG_ERROR(r->host, "master_not_followed", "address=%s reason=\"%s\"", r->master,
@@ -436,11 +447,7 @@ void replica_set_tables(struct replica *r, uint32_t epoch, uint64_t begin)
 	if (epoch == 0 || !r->awaits_tables)
 		return;
 	r->awaits_tables = false;
-	if (r->asked_for_room || !r->room)
-		return;
-	r->asked_for_room = true;
-	r->room_told = (struct mosaic_req){ .done = room_told, .data = r };
-	r->host->post(r->host, &r->room_told);
+	resume_appends(r);
 }
 
 int replica_require(struct replica *r, const struct mosaic_replica_set *set)
