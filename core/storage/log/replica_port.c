@@ -53,6 +53,7 @@ static void port_unpin(void *ctx, struct mosaic_read *read)
 static int32_t port_append(void *ctx, uint64_t at, const uint8_t *bytes, uint32_t len)
 {
 	struct replica *r = ctx;
+	r->config.log->bytes.full = NULL; /* room() refers to this append, not to an earlier one */
 	/* The role change waits for add_epoch(), but the log's end may be reported as final. */
 	if (UNLIKELY(r->has_new_master))
 		return 0;
@@ -82,7 +83,6 @@ static void port_room(void *ctx, struct mosaic_req *req)
 	if (r->asked_for_room || r->awaits_tables || r->has_new_master)
 		return;
 	r->asked_for_room = true;
-	r->room_told = (struct mosaic_req){ .done = room_told, .data = r };
 	commit_log_wait_room(&r->config.log->bytes, &r->room_told);
 }
 
@@ -92,7 +92,6 @@ static void resume_appends(struct replica *r)
 	if (r->asked_for_room || r->awaits_tables || !r->room)
 		return;
 	r->asked_for_room = true;
-	r->room_told = (struct mosaic_req){ .done = room_told, .data = r };
 	r->host->post(r->host, &r->room_told);
 }
 
@@ -223,6 +222,7 @@ void replica_init(struct replica *r, const struct replica_config *config)
 	const struct mosaic_transport_ops *net = config->transport_ops;
 	*r = (struct replica){ .config = *config, .messages_end = UINT64_MAX, .err = ERR_INIT };
 	r->host = log_config(config->log)->host;
+	r->room_told = (struct mosaic_req){ .done = room_told, .data = r };
 	r->port = (struct mosaic_replication_port){
 		.struct_size = sizeof(r->port),
 		.ctx = r,
@@ -444,9 +444,8 @@ void replica_set_tables(struct replica *r, uint32_t epoch, uint64_t begin)
 {
 	r->tables_epoch = epoch;
 	r->tables_begin = begin;
-	if (epoch == 0 || !r->awaits_tables)
-		return;
-	r->awaits_tables = false;
+	if (epoch != 0)
+		r->awaits_tables = false;
 	resume_appends(r);
 }
 

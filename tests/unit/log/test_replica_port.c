@@ -184,6 +184,34 @@ static void a_slave_copies(void **state)
 	free(w);
 }
 
+static void a_plugin_may_ask_for_room_after_the_role_change(void **state)
+{
+	(void)state;
+	struct world *w = calloc(1, sizeof(*w));
+	fixture_init(&w->f);
+	assert_int_equal(start(w, MOSAIC_ROLE_SLAVE), 0);
+	const struct mosaic_replication_port *port = w->repl.port;
+	uint8_t filler[4096] = { 0 };
+	put_be32(filler, 4096);
+	put_be32(filler + 4, RECORD_MAGIC_BLANK);
+	w->f.disk.fail_log_reserve = MOSAIC_E_NOSPACE;
+	assert_int_equal(port->append(port->ctx, 0, filler, 4096), MOSAIC_E_NOSPACE);
+	w->f.disk.fail_log_reserve = 0;
+	struct mosaic_epoch epoch = { .number = 3001, .start = 0 };
+	assert_int_equal(port->add_epoch(port->ctx, &epoch, &w->req), MOSAIC_PENDING);
+	replica_follow(&w->replica, "m:10912");
+	assert_int_equal(port->append(port->ctx, 0, filler, 4096), 0);
+	fake_host_run(&w->f.h);
+	w->is_done = false;
+	port->room(port->ctx, &w->req);
+	fake_host_run(&w->f.h);
+	assert_true(w->is_done);
+	assert_int_equal(port->append(port->ctx, 0, filler, 4096), 4096);
+	stop(w);
+	fixture_fini(&w->f);
+	free(w);
+}
+
 /* Whatever the flush policy does, and also without one. */
 static void what_a_slave_has_synced_its_log_says_is_durable(void **state)
 {
@@ -316,6 +344,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_master_has_an_epoch_before_its_plugin_runs),
 		cmocka_unit_test(a_slave_copies),
+		cmocka_unit_test(a_plugin_may_ask_for_room_after_the_role_change),
 		cmocka_unit_test(what_a_slave_has_synced_its_log_says_is_durable),
 		cmocka_unit_test(damage_is_not_lent),
 		cmocka_unit_test(a_slave_without_epochs_takes_none_for_what_it_has),
