@@ -136,7 +136,7 @@ static void save_ended(struct document *doc, int32_t status)
 	doc->waits_next = NULL;
 	if (status == 0) {
 		doc->on_disk = doc->saving;
-		doc->saved_upto = doc->sync.upto;
+		doc->saved_upto = doc->saving_upto;
 		doc->is_damaged = doc->must_sync = false;
 	}
 	if (status == 0 && doc->row->saved)
@@ -215,6 +215,7 @@ static void save_document(struct document *doc)
 	ASSERT(!doc->is_saving);
 	doc->all->host->timer_stop(doc->all->host, &doc->soon);
 	doc->saving = doc->changes; /* writing may find that there will be more to save */
+	doc->saving_upto = log_revealed(log); /* a slave applies a record when it publishes it */
 	doc->must_sync |= doc->is_urgent;
 	doc->is_urgent = false;
 	buf_clear(&doc->content);

@@ -15,7 +15,7 @@ struct document {
 	uint64_t saving;  /* the number of changes that the save under way covers */
 	uint64_t on_disk; /* the number of changes that the file covers */
 	bool is_saving, has_failed;
-	uint64_t saved_upto; /* the log's end when the last successful save began */
+	uint64_t saving_upto, saved_upto; /* the log offsets that match `saving` and `on_disk` */
 	bool is_urgent;  /* document_save_now() was called since the last save began */
 	bool must_sync;  /* until a save succeeds, even if the row is lazy */
 	bool is_damaged; /* the file, or it is missing: only its backup is worth keeping */

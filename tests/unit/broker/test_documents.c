@@ -281,6 +281,30 @@ static void offsets_wait_until_the_log_is_durable_so_far(void **state)
 	rig_close(&r);
 }
 
+/* A slave has not applied the change records that it has copied but not published. */
+static void a_save_covers_only_published_records(void **state)
+{
+	struct rig r;
+	(void)state;
+	shelf_open(&r);
+	struct offsets *o = r.broker->tables.offsets;
+	struct mosaic_conn *c = rig_dial(&r);
+	rig_send(&r, c, "T", 0, "", "x");
+	uint64_t published = log_end(r.log);
+	rig_send(&r, c, "T", 0, "", "y");
+	offsets_commit(o, slice_str("T"), slice_str("G"), 0, 1);
+	r.log->reveal.end = published;
+	document_save_now(o->document);
+	fake_host_advance_ms(&r.host, 1);
+	r.log->reveal.end = log_end(r.log);
+	offsets_commit(o, slice_str("T"), slice_str("G"), 0, 2);
+	assert_false(document_catches_up(o->document, published));
+	assert_true(document_catches_up(o->document, log_end(r.log)));
+	fake_host_advance_ms(&r.host, 1);
+	assert_false(document_catches_up(o->document, log_end(r.log)));
+	rig_close(&r);
+}
+
 static void a_deletion_is_on_the_disk_before_its_topic_is_not(void **state)
 {
 	struct rig r;
@@ -623,6 +647,7 @@ int main(void)
 		cmocka_unit_test(save_that_fails_at_once_is_told_too),
 		cmocka_unit_test(sends_to_a_topic_that_cannot_be_saved_are_refused),
 		cmocka_unit_test(offsets_wait_until_the_log_is_durable_so_far),
+		cmocka_unit_test(a_save_covers_only_published_records),
 		cmocka_unit_test(a_deletion_is_on_the_disk_before_its_topic_is_not),
 		cmocka_unit_test(what_was_saved_is_loaded),
 		cmocka_unit_test(offsets_that_were_deleted_do_not_come_back),
