@@ -51,8 +51,8 @@ int32_t ram_stream_drop(struct mosaic_stream *s, struct mosaic_req *req)
 	for (struct store_op *op = store->head; op; op = op->next)
 		if (op->stream == s)
 			op->stream = NULL;
+	store_tell_room(store); /* this stream's waiter too */
 	stream_destroy(s);
-	store_tell_room(store);
 	return rc;
 }
 

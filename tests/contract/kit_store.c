@@ -482,6 +482,23 @@ static void a_close_that_is_early_loses_no_request(void **state)
 	kit_fini(&k);
 }
 
+static void dropping_a_queue_ends_the_wait_for_room(void **state)
+{
+	struct store_kit k;
+	struct mosaic_req room, drop;
+	uint32_t n_room, n_dropped;
+	start(&k, state);
+	struct mosaic_stream *q = kit_queue(&k, "T", 0);
+	kit_expect(&room, &n_room);
+	assert_true(k.ops->room(q, &room) >= 0);
+	kit_expect(&drop, &n_dropped);
+	assert_true(k.ops->stream_drop(q, &drop) >= 0);
+	kit_wait(&k, &n_dropped);
+	kit_wait(&k, &n_room);
+	stop(&k);
+	assert_int_equal(n_room, 1);
+}
+
 static const struct CMUnitTest rules[] = {
 	KIT_RULE(store_01_queues_are_read_from_memory_and_files_alike),
 	KIT_RULE(a_second_reserve_replaces_the_first),
@@ -495,6 +512,7 @@ static const struct CMUnitTest rules[] = {
 	KIT_RULE(the_log_can_start_in_the_middle),
 	KIT_RULE(a_dropped_name_is_free_at_once),
 	KIT_RULE(a_dropped_queue_leaves_no_units),
+	KIT_RULE(dropping_a_queue_ends_the_wait_for_room),
 	KIT_RULE(close_ends_everything_and_refuses_more),
 	KIT_RULE(a_close_that_is_early_loses_no_request),
 };
