@@ -90,8 +90,6 @@ uint64_t access_ticket_fingerprint(const struct ticket *ticket);
 bool access_is_secret_replaced(const struct access *a, const char *user, uint64_t fingerprint);
 /* Returns true if the caller was admitted without credentials because it is local. */
 bool access_ticket_is_local(const struct ticket *ticket);
-/* Returns true if the remark of a NO_PERMISSION response refuses the credentials themselves. */
-bool access_is_login_refusal(struct mosaic_slice remark);
 
 /* Returns true if `a` is not NULL and refuses requests, rather than only reporting them. */
 bool access_enforces(const struct access *a);

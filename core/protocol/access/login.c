@@ -176,19 +176,6 @@ static void explain_failure(const struct mosaic_login *login, int32_t status, ch
 			 "the auth plugin could not check the credentials of User:%s.", name);
 }
 
-bool access_is_login_refusal(struct mosaic_slice remark)
-{
-	static const char *const endings[] = { "username cannot be null.", " is not found.",
-					       " is disabled.", "check signature failed." };
-	for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
-		size_t len = strlen(endings[i]);
-		if (remark.len >= len &&
-		    memcmp(remark.ptr + remark.len - len, endings[i], len) == 0)
-			return true;
-	}
-	return false;
-}
-
 static bool accept_user(struct request *req, const struct mosaic_login *result)
 {
 	struct client *c = client_of(req->ticket.peer);

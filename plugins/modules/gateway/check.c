@@ -172,12 +172,26 @@ bool check_access(struct gw_job *job, enum right right, struct mosaic_slice topi
 
 /* ---- refusals ---- */
 
+/* Returns true if the remark of a NO_PERMISSION response refuses the credentials themselves. */
+static bool is_login_refusal(struct mosaic_slice remark)
+{
+	static const char *const endings[] = { "username cannot be null.", " is not found.",
+					       " is disabled.", "check signature failed." };
+	for (size_t i = 0; i < ARRAY_LEN(endings); i++) {
+		size_t len = strlen(endings[i]);
+		if (remark.len >= len &&
+		    memcmp(remark.ptr + remark.len - len, endings[i], len) == 0)
+			return true;
+	}
+	return false;
+}
+
 static uint32_t outcome_of(const struct header *h)
 {
 	switch (h->code) {
 	case RES_NO_PERMISSION:
-		return access_is_login_refusal(h->remark) ? MOSAIC_OUTCOME_UNAUTHENTICATED
-							  : MOSAIC_OUTCOME_FORBIDDEN;
+		return is_login_refusal(h->remark) ? MOSAIC_OUTCOME_UNAUTHENTICATED
+						   : MOSAIC_OUTCOME_FORBIDDEN;
 	case RES_SYSTEM_BUSY:
 	case RES_POLLING_FULL:
 	case RES_FLOW_CONTROL: return MOSAIC_OUTCOME_BUSY;
