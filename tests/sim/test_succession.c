@@ -1,4 +1,5 @@
 /* Who is the master after promotions, power cuts and lost disks, and what becomes of messages. */
+#include "ha/history.h"
 #include "disk.h"
 #include "sim/scene.h"
 
@@ -463,6 +464,48 @@ static void what_an_earlier_life_of_the_master_sent_is_not_taken_late(void **sta
 	world_destroy(w);
 }
 
+static void a_slave_that_missed_the_opening_drops_its_old_connection(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	send_many(w, A, 5);
+	pass_ms(w, SETTLE_MS);
+	part(w, A, B);
+	crash(w, A, MOSAIC_CRASH_POWER);
+	start(w, A);
+	const struct replication *master = &w->members[A]->broker->service.replication;
+	assert_true(master->roster.may_lack);
+	assert_false(was_logged(w, "master address=none"));
+	simnet_heal(w->cluster.sim.net);
+	for (int i = 0; i < 5000 && master->roster.may_lack; i++)
+		pass_ms(w, 1);
+	assert_false(master->roster.may_lack);
+	assert_true(was_logged(w, "master address=none"));
+	both_have(w, A, B, 5);
+	world_destroy(w);
+}
+
+static void a_diverged_slave_counts_as_missing_when_a_log_is_proven(void **state)
+{
+	static const struct roster roster = {
+		.n = 2, .members = { { .address = "b", .id = 1 }, { .address = "c", .id = 2 } }
+	};
+	struct roll roll = { .n = 2, .others = { { .address = "b" }, { .address = "c" } } };
+	struct standing *complete = &roll.others[0], *diverged = &roll.others[1];
+	(void)state;
+	complete->outcome = diverged->outcome = QUESTION_ANSWERED;
+	complete->epoch = diverged->epoch = 1;
+	assert_false(history_is_proven(&roster, &roll, 2));
+	complete->is_in_ours = true;
+	assert_true(history_is_proven(&roster, &roll, 2));
+	assert_false(history_is_proven(&roster, &roll, 1));
+	complete->has_crashed = true;
+	assert_false(history_is_proven(&roster, &roll, 2));
+	complete->has_crashed = false;
+	diverged->log_term = 5;
+	assert_false(history_is_proven(&roster, &roll, 2));
+}
+
 /* As if the master had died before its slave's first roll call had ended. */
 static void a_slave_that_has_not_noted_the_new_term_gives_back_too(void **state)
 {
@@ -769,6 +812,8 @@ int main(void)
 		cmocka_unit_test(a_lost_tail_is_back_before_the_master_serves),
 		cmocka_unit_test(a_master_that_has_crashed_waits_for_the_slave_that_may_have_more),
 		cmocka_unit_test(what_an_earlier_life_of_the_master_sent_is_not_taken_late),
+		cmocka_unit_test(a_slave_that_missed_the_opening_drops_its_old_connection),
+		cmocka_unit_test(a_diverged_slave_counts_as_missing_when_a_log_is_proven),
 		cmocka_unit_test(a_slave_that_has_not_noted_the_new_term_gives_back_too),
 		cmocka_unit_test(an_empty_disk_gets_log_and_tables_back),
 		cmocka_unit_test(a_slave_that_comes_late_gives_back_too),

@@ -38,5 +38,12 @@ enum log_history history_at_opening(const struct roster *roster, const struct ro
 
 bool history_is_proven(const struct roster *roster, const struct roll *roll, uint32_t acks)
 {
-	return acks > 0 && succession_has_quorum(roster, roll, acks) && do_replicas_agree(roll);
+	/* A slave with a diverged tail counts as missing. If the others still form a quorum, that
+	 * tail never had enough copies to be published. */
+	struct roll rest = *roll;
+	for (struct standing *s = rest.others; acks > 1 && s < rest.others + rest.n; s++)
+		if (s->epoch != 0 && !s->is_in_ours && !s->has_ours &&
+		    s->log_term == roster->log_term)
+			s->outcome = QUESTION_SILENT;
+	return acks > 0 && succession_has_quorum(roster, &rest, acks) && do_replicas_agree(&rest);
 }

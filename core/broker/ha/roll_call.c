@@ -47,7 +47,9 @@ static void put_own_log(struct question *q, struct call_writer *cw)
 	header_put_i64(&cw->w, "mosaicEnd", (int64_t)rc->replica->loaded.end);
 	/* A slave of an earlier version polls sooner when this changes. */
 	header_put_i64(&cw->w, "mosaicTopics", rc->tables->topics->version.counter);
-	header_put_bool(&cw->w, "mosaicOpens", !rc->replica->is_open);
+	/* The log end of a slave that missed the opening must be final too (master_opens). */
+	bool is_late = rc->roster->may_lack && !roll_find(&rc->previous, q->address);
+	header_put_bool(&cw->w, "mosaicOpens", !rc->replica->is_open || is_late);
 	if (!lock_sync_knows_all(rc->lock_sync)) {
 		header_put_bool(&cw->w, "mosaicLacksLocks", true);
 		header_put_i64(&cw->w, "mosaicUptimeNs",
@@ -348,6 +350,7 @@ static void ended(struct mosaic_timer *timer)
 void roll_call_begin(struct roll_call *rc)
 {
 	give_up(rc);
+	rc->previous = rc->roll;
 	rc->roll = (struct roll){ 0 };
 	rc->is_running = true;
 	rc->began_ns = host_now_ns(rc->tables->host);

@@ -47,6 +47,7 @@ struct roll_call {
 	struct lock_sync *lock_sync;
 	struct dialer dialer;
 	struct question members[ROSTER_MOST]; /* private from here */
+	struct roll previous;
 	struct roll_namesrv *servers;
 	uint32_t n_open;
 	uint64_t began_ns;
