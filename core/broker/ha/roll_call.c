@@ -47,7 +47,7 @@ static void put_own_log(struct question *q, struct call_writer *cw)
 	header_put_i64(&cw->w, "mosaicEnd", (int64_t)rc->replica->loaded.end);
 	/* A slave of an earlier version polls sooner when this changes. */
 	header_put_i64(&cw->w, "mosaicTopics", rc->tables->topics->version.counter);
-	/* The log end of a slave that missed the opening must be final too (master_opens). */
+	/* A slave that missed this restart must drop its old replication connection too. */
 	bool is_late = rc->roster->may_lack && !roll_find(&rc->previous, q->address);
 	header_put_bool(&cw->w, "mosaicOpens", !rc->replica->is_open || is_late);
 	if (!lock_sync_knows_all(rc->lock_sync)) {

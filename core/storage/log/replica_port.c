@@ -86,7 +86,7 @@ static void port_room(void *ctx, struct mosaic_req *req)
 	commit_log_wait_room(&r->config.log->bytes, &r->room_told);
 }
 
-/* Ends a wait that this port caused. A store reports room only after it has refused an append. */
+/* Ends a wait that this port caused. A store need not report room unless it refused an append. */
 static void resume_appends(struct replica *r)
 {
 	if (r->asked_for_room || r->awaits_tables || !r->room)
