@@ -185,6 +185,56 @@ static void durable_means_on_the_slaves_disk(void **state)
 	end(w);
 }
 
+static void report_flush(struct world *w, uint64_t upto)
+{
+	const struct mosaic_replication_ops *ops = w->plugin->ops;
+	struct sim_node *was = sim_enter(&w->sim, w->master->node);
+	ops->flushed(w->master->repl, upto);
+	sim_leave(&w->sim, was);
+}
+
+/* The master's own sync is pending, and so is the slave's confirmation of the first 100 bytes. */
+static struct world *begin_two_syncs(const char *level)
+{
+	const char *const options[] = { level, NULL };
+	struct world *w = begin(&mosaic_plugin_repl_sync, 2, options);
+	start_all(w);
+	report_flush(w, 0);
+	simnet_block(w->sim.net, w->replicas[1].node, w->master->node);
+	append(w, 3, 100);
+	world_run(w, 100);
+	return w;
+}
+
+static void small_appends_are_coalesced_until_either_sync_ends(void **state)
+{
+	enum { MASTER_SYNCS, SLAVE_CONFIRMS, FRAME_FILLS, N_EVENTS };
+	(void)state;
+	for (int event = 0; event < N_EVENTS; event++) {
+		struct world *w = begin_two_syncs("level=durable");
+		assert_int_equal(w->replicas[1].disk.end, 100);
+		if (event == MASTER_SYNCS)
+			report_flush(w, 100);
+		else if (event == SLAVE_CONFIRMS)
+			simnet_heal(w->sim.net);
+		while (event == FRAME_FILLS && w->master->disk.end < 100 + (64u << 10))
+			append(w, 1, 1000);
+		world_run(w, 1000);
+		assert_in_range(w->replicas[1].disk.end, 300, w->master->disk.end);
+		simnet_heal(w->sim.net);
+		end(w);
+	}
+}
+
+static void appends_are_not_coalesced_for_a_slave_that_does_not_sync(void **state)
+{
+	struct world *w = begin_two_syncs("level=received");
+	(void)state;
+	assert_int_equal(w->replicas[1].disk.end, 300);
+	simnet_heal(w->sim.net);
+	end(w);
+}
+
 static void store_that_cannot_sync_confirms_nothing_as_durable(void **state)
 {
 	static const char *const levels[][2] = { { "level=received" }, { "level=durable" } };
@@ -809,6 +859,8 @@ int main(void)
 		cmocka_unit_test(without_slaves_it_goes_on_when_it_may),
 		cmocka_unit_test(two_acknowledgements_are_of_two_replicas),
 		cmocka_unit_test(durable_means_on_the_slaves_disk),
+		cmocka_unit_test(small_appends_are_coalesced_until_either_sync_ends),
+		cmocka_unit_test(appends_are_not_coalesced_for_a_slave_that_does_not_sync),
 		cmocka_unit_test(store_that_cannot_sync_confirms_nothing_as_durable),
 		cmocka_unit_test(a_slave_shows_what_its_own_copy_releases),
 		cmocka_unit_test(with_two_wanted_copies_a_slave_shows_what_the_master_says),

@@ -173,6 +173,7 @@ void repl_flushed(struct mosaic_replication *r, uint64_t upto)
 	r->flushed = upto;
 	if (r->visible < r->ackable)
 		repl_count(r);
+	repl_senders_pump(r);
 }
 
 int32_t repl_role_changed(struct mosaic_replication *r, const struct mosaic_replication_role *role)

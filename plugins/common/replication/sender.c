@@ -13,6 +13,7 @@
 
 #define AHEAD (256u << 10)
 #define PIECE_BYTES (16u << 10)
+#define COALESCE_BYTES (64u << 10)
 
 /* ---- its end ---- */
 
@@ -233,9 +234,23 @@ static int fetch(struct repl_sender *s, const struct mosaic_replication_log *now
 	return rc == 0;
 }
 
+/*
+ * While both replicas sync earlier bytes, new ones must wait for the next sync on either side.
+ * They are sent as one frame when the first sync ends. That delays a send by at most the shorter
+ * of one sync and one network round trip.
+ */
+static int is_coalescing(const struct repl_sender *s)
+{
+	const struct mosaic_replication *r = s->r;
+	return r->settings.wants_durable && r->flushed < s->at && s->have.durable < s->at &&
+	       r->end - s->at < COALESCE_BYTES && r->role == MOSAIC_ROLE_MASTER;
+}
+
 void repl_sender_pump(struct repl_sender *s)
 {
 	if (s->state != REPL_SENDER_COPYING || (s->owed && s->owed->state == REPL_SLOT_READING))
+		return;
+	if (!s->owed && is_coalescing(s))
 		return;
 	struct mosaic_replication_log now = repl_look(s->r);
 	struct repl_history log = repl_history_of(&now);
