@@ -11,8 +11,9 @@
 
 /* The sanitizer must know which stack is in use. */
 #if defined(__SANITIZE_ADDRESS__)
-#include <sanitizer/common_interface_defs.h>
+#include <sanitizer/asan_interface.h>
 #else
+#define ASAN_UNPOISON_MEMORY_REGION(at, n) ((void)(at), (void)(n))
 #define __sanitizer_start_switch_fiber(save, at, n) ((void)(save), (void)(at), (void)(n))
 #define __sanitizer_finish_switch_fiber(save, at, n) ((void)(save), (void)(at), (void)(n))
 #endif
@@ -99,11 +100,18 @@ bool fiber_is_current(void)
 	return current != NULL;
 }
 
+/* Functions that never returned have left their red zones poisoned. */
+static void stack_free(void *stack)
+{
+	ASAN_UNPOISON_MEMORY_REGION(stack, STACK_BYTES);
+	__real_munmap(stack, STACK_BYTES);
+}
+
 void fibers_forget(void)
 {
 	for (int i = 0; i < FIBERS; i++) {
 		if (fibers[i].state != FREE)
-			__real_munmap(fibers[i].stack, STACK_BYTES);
+			stack_free(fibers[i].stack);
 		fibers[i] = (struct fiber){ 0 };
 	}
 }
@@ -126,6 +134,8 @@ static void fiber_start(struct fiber *f, void *(*run)(void *), void *arg)
 	f->context.uc_stack.ss_size = STACK_BYTES;
 	f->context.uc_link = NULL;
 	makecontext(&f->context, fiber_main, 0);
+	/* Otherwise AddressSanitizer clears the whole stack's shadow memory at every switch. */
+	f->context.uc_stack = (stack_t){ 0 };
 	f->state = READY;
 }
 
@@ -153,7 +163,7 @@ WRAP(int, pthread_join, pthread_t thread, void **result)
 		f->state = READY; /* whatever it waits for: it looks again */
 		resume(f);
 	}
-	__real_munmap(f->stack, STACK_BYTES);
+	stack_free(f->stack);
 	*f = (struct fiber){ 0 };
 	return 0;
 }

@@ -14,6 +14,7 @@
 #include <poll.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #define BODY_MOST 9000
 /* So many turns without what is waited for: it will not come. */
@@ -291,8 +292,9 @@ static void fill_body(uint8_t *body, const struct sent *s)
 	char text[64];
 	int n = snprintf(text, sizeof(text), "message %u of %s %d; ", s->serial, topics[s->topic],
 			 s->queue_id);
-	for (uint32_t i = 0; i < s->body_len; i++)
-		body[i] = (uint8_t)text[i % (uint32_t)n];
+	memcpy(body, text, MIN((uint32_t)n, s->body_len));
+	for (uint32_t len = (uint32_t)n; len < s->body_len; len *= 2)
+		memcpy(body + len, body, MIN(len, s->body_len - len));
 }
 
 /* Most are of one size: what a cut has left behind would fit exactly behind what comes next. */
