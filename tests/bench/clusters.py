@@ -234,7 +234,10 @@ class Kafka(PeerCluster):
             id=HOSTS.index(host), host=host, ports=self.ports, hosts=HOSTS, directory=directory, user=USER, password=self.password))
         output_of([*self.JAVA, '-XX:TieredStopAtLevel=1', 'kafka.tools.StorageTool', 'format', '--cluster-id', self.ID,
                    '--config', file], self.args.timeout)
-        return [*self.JAVA, *self.SERVER_JVM, 'kafka.Kafka', file]
+        # Kafka looks up its own address for each login, which can wait for a DNS timeout.
+        names = directory / 'hosts'
+        names.write_text(f'127.0.0.1 localhost {os.uname().nodename}\n')
+        return [*self.JAVA, *self.SERVER_JVM, f'-Djdk.net.hosts.file={names}', 'kafka.Kafka', file]
 
     def is_up(self):
         return all('Kafka Server started' in Path(server.log).read_text() for server in self.servers)
