@@ -100,6 +100,19 @@ static void a_send_leaves_a_hung_master_when_the_route_changes(void **state)
 	successor_stores_it(&s);
 }
 
+static void a_send_that_the_former_master_relays_is_not_repeated(void **state)
+{
+	struct scene s;
+	(void)state;
+	begin(&s, 3);
+	pass_time(&s, 1900, NEW_MASTER, IS_SILENT);
+	assert_int_equal(fake_net_attempts(s.rig.net, SUCCESSOR), 0);
+	rig_stored(&s.rig, s.master, &s.send, 0);
+	assert_int_equal(s.outcome.n, 1);
+	assert_int_equal(s.outcome.result.status, 0);
+	finish(&s);
+}
+
 static void a_refusing_master_is_waited_for_until_it_is_replaced(void **state)
 {
 	struct scene s;
@@ -159,6 +172,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_killed_master_does_not_use_up_the_attempts),
 		cmocka_unit_test(a_send_leaves_a_hung_master_when_the_route_changes),
+		cmocka_unit_test(a_send_that_the_former_master_relays_is_not_repeated),
 		cmocka_unit_test(a_refusing_master_is_waited_for_until_it_is_replaced),
 		cmocka_unit_test(a_single_attempt_is_never_stored_twice),
 		cmocka_unit_test(without_a_new_master_the_timeout_reports_the_cause),

@@ -31,6 +31,7 @@ static const struct {
 };
 #define FAILED_MS 10000
 #define PAUSE_NS (100 * MS_NS)
+#define RELAY_NS (2 * SECOND_NS) /* about the time that it takes to replace a hung master */
 #define SILENCE_NS (500 * MS_NS) /* interval between checks of a send that has not failed yet */
 
 static void attempt(struct client_send *s, bool is_anew);
@@ -491,6 +492,14 @@ static void attempt(struct client_send *s, bool is_anew)
 	route_get(s->sender->engine, s->topic, &s->wait);
 }
 
+/* After a planned handover, the former master relays the send, so a retry would duplicate it. The
+ * last check before the timeout retries regardless. */
+static bool may_be_relayed(const struct client_send *s)
+{
+	uint64_t left_ns = time_left(s);
+	return s->sender->timeout_ns - left_ns < RELAY_NS && left_ns > SILENCE_NS;
+}
+
 /* Leaves an attempt, or the pause after one, if the route names another master by now. */
 static void follow_master(struct client_send *s)
 {
@@ -505,7 +514,7 @@ static void follow_master(struct client_send *s)
 		route_refresh(e, s->topic);
 		return;
 	}
-	if (is_pending && a->was_written && s->attempts_left == 0)
+	if (is_pending && a->was_written && (s->attempts_left == 0 || may_be_relayed(s)))
 		return;
 	if (is_pending) {
 		s->attempts_left += !a->was_written;
