@@ -51,11 +51,28 @@ static void unchanged_commits_are_neither_logged_nor_saved_nor_copied(void **sta
 		assert_int_equal(n_serialized, 0);
 		assert_int_equal(commit(w, "3"), RES_SUCCESS);
 		pass_ms(w, 3000);
-		assert_true(n_serialized > 0);
+		assert_int_equal(n_serialized > 0, !has_failover);
 		assert_int_equal(offsets_get(slave->offsets, slice_str(TOPIC), slice_str("G"), 0),
 				 3);
 		world_destroy(w);
 	}
+}
+
+static void with_failover_an_active_group_causes_one_full_copy_a_minute(void **state)
+{
+	struct world *w = group_create(TRIO);
+	(void)state;
+	consume_some(w);
+	const struct offsets *copied = tables_of(w, B)->offsets;
+	n_serialized = 0;
+	for (int i = 0; i < 90; i++) {
+		assert_int_equal(commit(w, i % 2 ? "2" : "1"), RES_SUCCESS);
+		pass_ms(w, 1000);
+		assert_int_equal(offsets_get(copied, slice_str(TOPIC), slice_str("G"), 0),
+				 1 + i % 2);
+	}
+	assert_int_equal(n_serialized, 2); /* once for each slave */
+	world_destroy(w);
 }
 
 static void an_unchanged_commit_outlasts_the_loss_of_a_slave(void **state)
@@ -72,6 +89,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(unchanged_commits_are_neither_logged_nor_saved_nor_copied),
+		cmocka_unit_test(with_failover_an_active_group_causes_one_full_copy_a_minute),
 		cmocka_unit_test(an_unchanged_commit_outlasts_the_loss_of_a_slave),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -13,6 +13,8 @@
 #include <stdlib.h>
 
 #define PERIOD_NS SECOND_NS
+/* With automatic failover, the log carries changed offsets, so all of them are seldom fetched. */
+#define ALL_OFFSETS_NS (60 * SECOND_NS)
 #define LOG_WAIT_NS (20 * MS_NS)
 #define URGENT_NS (50 * MS_NS) /* least time between two rounds while the log waits */
 
@@ -54,6 +56,7 @@ struct state_copy {
 	bool has_offsets;   /* the master's were taken at some time */
 	uint32_t n_commits; /* of the broker's offsets, then */
 	bool was_master;    /* or the master lost its offsets: all own ones may be the newer ones */
+	uint64_t offsets_due_ns; /* until then, the checkpoints in the log suffice */
 	struct state_return back;
 	struct state_kept kept;
 	bool has_loaded_kept;
@@ -96,6 +99,7 @@ static void cancel_round(struct state_copy *s)
 static void hold_log(struct state_copy *s)
 {
 	s->tables_epoch = 0;
+	s->offsets_due_ns = 0;
 	replica_set_tables(s->config.replica, 0, 0);
 }
 
@@ -182,6 +186,8 @@ static void take_polled(struct state_copy *s)
 		return;
 	}
 	polled_state_take_cursors(&s->polled, s->copy);
+	if (s->is_elected && s->copy->texts[TEXT_OFFSETS].len > 0)
+		s->offsets_due_ns = s->began_ns + ALL_OFFSETS_NS;
 	s->has_offsets = true;
 	s->was_master = false;
 	s->n_commits = s->tables->offsets->n_commits;
@@ -444,6 +450,7 @@ static void begin_round(struct state_copy *s)
 						   .tables_epoch = s->tables_epoch,
 						   .features = tables_features(s->tables),
 						   .is_restore = s->config.is_restore };
+	s->fetch.request.uses_checkpoints = s->began_ns < s->offsets_due_ns;
 	table_fetch_begin(&s->fetch, s->master);
 }
 

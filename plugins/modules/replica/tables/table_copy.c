@@ -16,6 +16,7 @@ void table_request_write(const struct table_request *r, struct header_writer *w)
 	header_put_i64(w, "tablesEpoch", r->tables_epoch);
 	header_put_i64(w, "offsetsHash", r->offsets_hash);
 	header_put_i64(w, "features", r->features);
+	header_put_bool(w, "usesCheckpoints", r->uses_checkpoints);
 	header_put_bool(w, "restore", r->is_restore);
 }
 
@@ -45,6 +46,7 @@ const char *table_request_read(struct table_request *r, const struct header *h)
 		r->offsets_hash = 0;
 	if (header_i64(h, "features", &r->features) != 0)
 		r->features = FEATURES_UNLISTED;
+	r->uses_checkpoints = header_bool(h, "usesCheckpoints", false);
 	r->is_restore = header_bool(h, "restore", false);
 	return NULL;
 }

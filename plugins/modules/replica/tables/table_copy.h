@@ -4,6 +4,7 @@
  * The request describes the slave's log and tables. The response has the consumer offsets,
  * pending resets and delay cursors. If the slave has no copy from the master's present epoch, it is
  * a snapshot: it also has the tables whose checksums differ, the deleted topics and the queue ends.
+ * Offsets are omitted if the slave has them, or receives their changes through the log.
  *
  * The response is one line of JSON, followed by the texts whose lengths that line gives. It is sent
  * in pages. All [core].
@@ -24,6 +25,7 @@ struct table_request {
 	uint32_t tables_epoch; /* of the last snapshot that the requester has; 0: it wants one */
 	int64_t offsets_hash;  /* of the offsets that the requester received last; 0: none */
 	int64_t features;      /* the requester's FEATURE_BITs */
+	bool uses_checkpoints; /* the requester does not need offsets that the log will supply */
 	bool is_restore;       /* a master asks a slave */
 };
 

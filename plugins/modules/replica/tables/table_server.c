@@ -21,13 +21,22 @@ static void decide(const struct table_server *s, const struct table_request *r,
 		copy->needs_snapshot = differing != 0 || r->stamp > copy->stamp;
 }
 
-/* Returns the hash of the offsets. Leaves `text` empty if the requester already has them. */
-static int64_t write_offsets(struct table_server *s, int64_t known_hash, struct buf *text)
+static bool logs_offsets(const struct changes *changes)
+{
+	return changes->has_failover && changes->is_recording && changes_can_append(changes);
+}
+
+/* Returns the hash of the offsets, and leaves `text` empty if the requester already has them.
+ * With `are_logged`, changed offsets are omitted too, and the result is 0. */
+static int64_t write_offsets(struct table_server *s, int64_t known_hash, bool are_logged,
+			     struct buf *text)
 {
 	uint64_t version = document_version(s->tables->offsets->document);
 	struct json_writer w;
 	if (known_hash != 0 && known_hash == s->offsets_hash && version == s->offsets_version)
 		return known_hash;
+	if (are_logged)
+		return 0;
 	jw_init(&w, text);
 	offsets_write(s->tables->offsets, &w);
 	s->offsets_hash = (int64_t)(hash_bytes(text->data, text->len) >> 2) + 1;
@@ -52,7 +61,8 @@ static void write_copy(struct table_server *s, const struct table_request *r, st
 	decide(s, r, &copy);
 	if (copy.is_snapshot)
 		snapshot_write(t, copy.tables, &texts[TEXT_SNAPSHOT]);
-	copy.offsets_hash = write_offsets(s, r->offsets_hash, &texts[TEXT_OFFSETS]);
+	bool are_logged = r->uses_checkpoints && !copy.is_snapshot && logs_offsets(t->changes);
+	copy.offsets_hash = write_offsets(s, r->offsets_hash, are_logged, &texts[TEXT_OFFSETS]);
 	levels_write(s->levels, &texts[TEXT_DELAYS]);
 	TIMER_PORT_CALL(s->timers, write_checkpoint, &texts[TEXT_TIMERS]);
 	for (uint32_t i = 0; i < N_COPY_TEXTS; i++)
