@@ -80,6 +80,9 @@ static int make_threads(struct node *n, struct mosaic_error *err)
 		t->owner = n;
 		t->loop.names = &n->names.api;
 		t->started = on_service_started;
+		if (i > 0)
+			snprintf(t->loop.log_field, sizeof(t->loop.log_field), "instance=%s",
+				 c->brokers[i].name);
 		if (rc == 0 && i == 0 && c->has_namesrv)
 			rc = roles_add_namesrv(&n->roles, t, err);
 		if (i == 0)

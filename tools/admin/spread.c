@@ -60,6 +60,9 @@ static int survey_groups(struct admin *a, const struct promotion_io *io, struct 
 		SURVEY_EACH(g->survey, r)
 			if (r->is_master)
 				g->master = g->planned = r;
+			else if (!r->responds)
+				admin_say(a, "%s: skipping %s (%s)", b->name, r->address,
+					  r->problem);
 			else if (survey_metric(r, "mosaicReplicasConnected") <= 0)
 				admin_say(a, "%s: skipping %s, which is not replicating", b->name,
 					  r->address);

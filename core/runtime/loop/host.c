@@ -68,9 +68,16 @@ static void write_log(const struct mosaic_host *api, uint32_t level, const char 
 		      const char *text)
 {
 	struct host *host = of(api);
-	if (logger_wants(host->loop->logger, level))
-		logger_write(host->loop->logger, host_loop_wall_ms(), level,
-			     host->name[0] != '\0' ? host->name : NULL, event, text);
+	char labelled[LOGGER_LINE];
+	if (!logger_wants(host->loop->logger, level))
+		return;
+	if (host->loop->log_field[0] != '\0') {
+		snprintf(labelled, sizeof(labelled), "%s %s", host->loop->log_field,
+			 text ? text : "");
+		text = labelled;
+	}
+	logger_write(host->loop->logger, host_loop_wall_ms(), level,
+		     host->name[0] != '\0' ? host->name : NULL, event, text);
 }
 
 static void post(const struct mosaic_host *api, struct mosaic_req *req)

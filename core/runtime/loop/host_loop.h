@@ -25,6 +25,7 @@ struct host_work;
 struct host_loop {
 	uv_loop_t uv;
 	struct logger *logger;
+	char log_field[144]; /* precedes the fields of this loop's log lines; may be "" */
 	struct mosaic_ext_libuv libuv; /* the extension */
 	const struct mosaic_ext_names *names; /* NULL outside a server */
 	_Atomic(pthread_t) thread;     /* relaxed: a thread only asks whether it is itself */
