@@ -236,8 +236,8 @@ static int fetch(struct repl_sender *s, const struct mosaic_replication_log *now
 
 /*
  * While both replicas sync earlier bytes, new ones must wait for the next sync on either side.
- * They are sent as one frame when the first sync ends. That delays a send by at most the shorter
- * of one sync and one network round trip.
+ * They are sent as one frame when the first sync ends. The master's next sync starts no earlier,
+ * but the frame can miss one sync of a slower slave.
  */
 static int is_coalescing(const struct repl_sender *s)
 {
