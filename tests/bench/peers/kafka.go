@@ -32,7 +32,7 @@ func dialKafka(broker int, options ...kgo.Opt) *kgo.Client {
 }
 
 func dialBroker(id int) *kgo.Broker {
-	return dialKafka(id).SeedBrokers()[0] // needs no second connection for metadata
+	return dialKafka(id).Broker(id)
 }
 
 // call sends a request once. A retry could store a message twice.
