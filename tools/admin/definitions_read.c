@@ -149,7 +149,18 @@ static int choose_cluster(struct admin *a, const char *member)
 	return 0;
 }
 
-/* Returns true if a group cannot be read yet, and waiting may help. Prints nothing. */
+/* A new master registers before its slaves have joined, and cannot confirm a change until then. */
+static bool awaits_slaves(struct admin *a, const struct admin_broker *b)
+{
+	json_t *root = admin_ask_json(a, b->address, REQ_GET_BROKER_RUNTIME_INFO, NULL);
+	const json_t *table = json_object_get(root, "table");
+	const char *why = json_string_value(json_object_get(table, "mosaicReadOnly"));
+	bool awaits = why && (strstr(why, "fewer slaves") || strstr(why, "still the master"));
+	json_decref(root);
+	return awaits;
+}
+
+/* Returns true if a group cannot be read or changed yet, and waiting may help. Prints nothing. */
 static bool is_starting(const struct admin *a, const char *member)
 {
 	struct admin quiet = *a;
@@ -160,6 +171,8 @@ static bool is_starting(const struct admin *a, const char *member)
 	if (rc == 0) {
 		struct defined_cluster c =
 			definitions_read(&quiet, quiet.cluster, 1u << DEFINED_GROUP);
+		EACH_MASTER(&c, m)
+			quiet.n_missing += awaits_slaves(&quiet, m->broker);
 		definitions_free(&c);
 		admin_name_absent(&quiet, true);
 	}
@@ -172,9 +185,13 @@ int definitions_open(struct admin *a, const char *member, unsigned kinds,
 		     struct defined_cluster *out)
 {
 	uint64_t began_ns = progress_now_ns();
-	while ((progress_now_ns() - began_ns) / SECOND_NS < (uint64_t)a->timeout_s &&
-	       is_starting(a, member))
+	while (a->timeout_s > 0 && is_starting(a, member)) {
+		if ((progress_now_ns() - began_ns) / SECOND_NS >= (uint64_t)a->timeout_s) {
+			admin_warnf(a, "note: a replica group is still not ready after --timeout");
+			break;
+		}
 		(void)usleep(RETRY_US);
+	}
 	int rc = admin_brokers(a);
 	if (rc == 0)
 		rc = choose_cluster(a, member);
