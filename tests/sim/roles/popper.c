@@ -9,7 +9,8 @@
 static void on_ack(void *ctx, uint32_t id, const struct response *response)
 {
 	struct popper *p = ctx;
-	if (response->code == RES_SUCCESS)
+	/* If a later pop has overtaken it, the handle is outdated: success has no effect. */
+	if (response->code == RES_SUCCESS && !p->history->messages[id].is_left_unacked)
 		p->history->messages[id].pop_acked_ns = p->agent.sim->now_ns;
 }
 
@@ -36,7 +37,8 @@ static void on_pop(void *ctx, uint32_t tag, const struct response *response)
 		if (!sent)
 			return;
 		history_delivered(p->history, READER_POP, sent, m.queue_offset, q->requested_ns);
-		if (!sim_chance(p->agent.sim, UNACKED_ONE_IN))
+		sent->is_left_unacked = sim_chance(p->agent.sim, UNACKED_ONE_IN);
+		if (!sent->is_left_unacked)
 			acknowledge(q, id, m.queue_offset, response_number(response, "popTime"));
 	}
 	bool is_served = response->code == RES_SUCCESS || response->code == RES_POLLING_TIMEOUT;
