@@ -24,7 +24,7 @@ struct sent_message {
 	uint64_t settled_ns; /* when an episode first ended with the message in its queue */
 	uint64_t delivered_ns[N_READERS]; /* the latest delivery */
 	uint64_t pop_acked_ns;
-	bool is_left_unacked; /* by the consumer, at its latest pop */
+	bool is_left_unacked; /* the consumer did not acknowledge the latest pop */
 	uint64_t deleted_ns; /* the response to its topic's first deletion in this episode */
 	bool is_retired; /* an episode ended without it, and that was allowed */
 };

@@ -9,7 +9,7 @@
 static void on_ack(void *ctx, uint32_t id, const struct response *response)
 {
 	struct popper *p = ctx;
-	/* If a later pop has overtaken it, the handle is outdated: success has no effect. */
+	/* If the message was popped again meanwhile, this acknowledgement had no effect. */
 	if (response->code == RES_SUCCESS && !p->history->messages[id].is_left_unacked)
 		p->history->messages[id].pop_acked_ns = p->agent.sim->now_ns;
 }

@@ -13,7 +13,7 @@
 #include <stdlib.h>
 
 #define PERIOD_NS SECOND_NS
-/* With automatic failover, the log carries changed offsets, so all of them are seldom fetched. */
+/* With automatic failover, the log carries changed offsets, so a full copy is rarely needed. */
 #define ALL_OFFSETS_NS (60 * SECOND_NS)
 #define LOG_WAIT_NS (20 * MS_NS)
 #define URGENT_NS (50 * MS_NS) /* least time between two rounds while the log waits */
