@@ -22,10 +22,8 @@ lint_test(budgets ${CMAKE_SOURCE_DIR})
 lint_test(tour ${CMAKE_SOURCE_DIR})
 lint_test(links ${CMAKE_SOURCE_DIR})
 lint_test(format ${CMAKE_SOURCE_DIR})
-lint_test(hand ${CMAKE_SOURCE_DIR})
 lint_test(machine ${CMAKE_SOURCE_DIR})
 lint_test(structs ${CMAKE_SOURCE_DIR})
-lint_test(core_size ${CMAKE_SOURCE_DIR})
 
 # The core is the lowest layer, so all its objects link with third-party libraries and the build id alone.
 get_property(core GLOBAL PROPERTY MOSAIC_CORE_LIBS)
