@@ -44,5 +44,5 @@ mosaic_run(lint_linters linters
 	COMMAND nice -n 19 ${CMAKE_CURRENT_SOURCE_DIR}/linters --build ${CMAKE_BINARY_DIR})
 set_tests_properties(lint_linters PROPERTIES COST 20) # long: start it first
 lint_test(selftest)
-mosaic_run(lint_selftest_linters linters COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selftest linters)
+mosaic_run(lint_selftest_linters linters COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selftest_linters)
 lint_test(dev_setup ${CMAKE_SOURCE_DIR})
