@@ -2,6 +2,7 @@
 #include "transaction_rig.h"
 #include "base/bytes.h"
 #include "base/mem.h"
+#include "records/timer.h"
 #include "wire/gateway_fields.h"
 
 #define ID(text) "UNIQ_KEY\1" text "\2"
@@ -321,6 +322,24 @@ static uint64_t send_numbers(int from, int upto)
 	return log_stats(s.r.log)->records - before;
 }
 
+/* Before retention deletes a segment, the broker appends its pending timer messages again. */
+static void a_copied_timer_message_starts_no_new_window(void **state)
+{
+	enum { SEGMENT_BYTES = 8192 };
+	open_with((struct rig_options){ .segment = SEGMENT_BYTES });
+	assert_true(is_stored("T", KEY("k") "TIMER_DELAY_SEC\001600\2", "x"));
+	send_numbers(0, 200);
+	fake_host_advance_ms(&s.r.host, 70000);
+	log_retention(s.r.log)->config =
+		(struct retention_config){ .interval_ns = SECOND_NS, .size_bytes = SEGMENT_BYTES };
+	retention_now(log_retention(s.r.log));
+	fake_host_advance_ms(&s.r.host, 70000);
+	assert_int_equal(log_queue_find(s.r.log, slice_str(TIMER_TOPIC), 0)->max_offset, 2);
+	shop_restart(&s, STOP, 0);
+	assert_true(is_stored("T", KEY("k"), "x"));
+	close_broker(state);
+}
+
 static void limit_memory(struct rig *r, struct broker_open_req *open)
 {
 	(void)open;
@@ -513,6 +532,7 @@ int main(void)
 		CASE(a_message_is_forgotten_with_its_window_or_topic),
 		CASE(a_clock_that_is_set_back_revives_no_older_key),
 		cmocka_unit_test(a_gateway_send_is_stored_once_without_the_feature),
+		cmocka_unit_test(a_copied_timer_message_starts_no_new_window),
 		cmocka_unit_test(the_memory_limit_shortens_the_window_of_the_largest_topic),
 		cmocka_unit_test(a_table_needs_at_most_64_bytes_per_message),
 		CASE(only_sends_with_a_window_wait_for_the_load),

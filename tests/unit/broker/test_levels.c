@@ -656,6 +656,21 @@ static void a_damaged_delay_is_not_used(void **state)
 	}
 }
 
+/* Neither the record nor an entry states the delay. The message may have been sent under another
+ * table, so it waits for its level's default delay or the last level's, whichever is longer. */
+static void an_unknown_delay_beyond_the_table_is_not_shortened(void **state)
+{
+	const struct message level_5 = { .queue_id = 4 }; /* 1m by default */
+	struct delay_table t;
+	(void)state;
+	assert_null(delay_table_parse(&t, "1s 2s"));
+	assert_int_equal(delay_of_record_ms(&t, &level_5, 0), 60000);
+	assert_null(delay_table_parse(&t, "1s 1h"));
+	assert_int_equal(delay_of_record_ms(&t, &level_5, 0), 3600000);
+	assert_null(delay_table_parse(&t, "1s 2s 3s 4s 5s"));
+	assert_int_equal(delay_of_record_ms(&t, &level_5, 0), 5000);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -676,6 +691,7 @@ int main(void)
 		cmocka_unit_test(a_full_disk_refuses_delayed_messages),
 		cmocka_unit_test(tables_are_parsed_strictly),
 		cmocka_unit_test(a_damaged_delay_is_not_used),
+		cmocka_unit_test(an_unknown_delay_beyond_the_table_is_not_shortened),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
