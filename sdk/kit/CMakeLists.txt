@@ -6,7 +6,7 @@ target_link_libraries(mosaickit PUBLIC Threads::Threads)
 
 add_executable(mosaic-plugin-kit main.c trial.c report.c faults.c store.c bench.c rules_base.c
 	rules_store.c rules_flush.c rules_balance.c rules_filter.c durable.c rules_streams.c
-	hook_deferrals.c archive_trial.c archive_faults.c
+	hook_deferrals.c archive_trial.c archive_faults.c versions.c
 	network.c transport.c rules_transport.c rules_hook.c rules_auth.c rules_coordinator.c
 	replicas.c replica_checks.c replica_log.c replica_network.c rules_replication.c
 	gateway_broker.c gateway_network.c gateway_results.c rules_gateway.c gateway_inputs.c

@@ -31,7 +31,10 @@ static struct archive_broker *broker_of(const struct mosaic_archive_port *port)
 
 static void view(const struct mosaic_archive_port *port, struct mosaic_archive_view *out)
 {
-	*out = broker_of(port)->view;
+	struct mosaic_archive_view current = broker_of(port)->view;
+	if (out->struct_size < current.struct_size) /* an older plugin has a shorter struct */
+		current.struct_size = out->struct_size;
+	memcpy(out, &current, current.struct_size);
 }
 
 static void topics(const struct mosaic_archive_port *port,

@@ -5,7 +5,7 @@
 #include "gateway_broker.h"
 #include "base/buf.h"
 #include "base/mem.h"
-#include "rules.h"
+#include "versions.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -134,6 +134,12 @@ static void burst_end(struct mosaic_gateway_client *client)
 
 /* ---- calls ---- */
 
+/* Returns true if the plugin's call structs lack the members that interface 0.minor added. */
+static bool predates(uint32_t minor)
+{
+	return plugin_predates(trial_plugin(), (struct kind_version){ 0, minor });
+}
+
 static struct broker_call *submit(struct mosaic_gateway_client *client,
 				  enum gateway_operation operation,
 				  struct mosaic_gateway_call *call, size_t size)
@@ -170,7 +176,8 @@ static void describe_group(struct mosaic_gateway_client *client, struct mosaic_d
 
 static void join(struct mosaic_gateway_client *client, struct mosaic_join *j)
 {
-	RECORD_SLICES(submit(client, GATEWAY_JOIN, &j->call, sizeof(*j)), j->topic, j->group,
+	size_t size = predates(2) ? offsetof(struct mosaic_join, flags) : sizeof(*j);
+	RECORD_SLICES(submit(client, GATEWAY_JOIN, &j->call, size), j->topic, j->group,
 		      j->filter_type, j->filter);
 }
 
@@ -211,7 +218,8 @@ static void cancel(struct mosaic_gateway_client *client, struct mosaic_receive *
 
 static void settle(struct mosaic_gateway_client *client, struct mosaic_settle *s)
 {
-	RECORD_SLICES(submit(client, GATEWAY_SETTLE, &s->call, sizeof(*s)), s->topic, s->group,
+	size_t size = predates(3) ? offsetof(struct mosaic_settle, attempts) : sizeof(*s);
+	RECORD_SLICES(submit(client, GATEWAY_SETTLE, &s->call, size), s->topic, s->group,
 		      s->receipt, s->lite_topic);
 }
 

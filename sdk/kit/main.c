@@ -6,6 +6,7 @@
 #include "plugin/plugins.h"
 #include "report.h"
 #include "sanitizer.h"
+#include "versions.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
@@ -211,6 +212,7 @@ static struct trial_outcome try_rule(const struct kit_arguments *args, const str
 			snprintf(strchr(o.why, 0), sizeof(o.why) - strlen(o.why), " (--seed %llu)",
 				 (unsigned long long)(first + i));
 	}
+	rule_waive_if_newer(rule, args->instance.plugin, &o);
 	return o;
 }
 

@@ -1,4 +1,5 @@
 #include "report.h"
+#include "versions.h"
 #include <stdio.h>
 
 static void xml(const char *text)
@@ -70,8 +71,13 @@ void report_end(struct kit_report *r)
 
 static void page_of(const struct rule *rules)
 {
-	for (; rules->id; rules++)
-		printf("\n**%s: %s.** %s\n", rules->id, rules->title, rules->text);
+	for (; rules->id; rules++) {
+		const struct kind_version *first = rule_first_version(rules);
+		printf("\n**%s: %s.** %s", rules->id, rules->title, rules->text);
+		if (first)
+			printf(" Since interface %u.%u.", first->major, first->minor);
+		putchar('\n');
+	}
 }
 
 void report_page(void)
@@ -83,6 +89,7 @@ void report_page(void)
 	       "\n"
 	       "`mosaic-plugin-kit x.so` tests a plugin against these rules. The header for each\n"
 	       "plugin kind in `mosaic/` specifies the rest of the contract.\n"
+	       "A rule that is newer than the plugin's headers causes only a warning.\n"
 	       "\n"
 	       "## Every kind\n");
 	page_of(base_rules);

@@ -108,6 +108,8 @@ void trial_forget_input(void);
 void trial_blame_crashes_on(const char *rule);
 /* Returns the value of the option at `index` if it is a string that is not empty, or NULL. */
 const char *trial_string_option(const struct trial *trial, uint32_t index);
+/* Returns the plugin under test. */
+const struct loaded_plugin *trial_plugin(void);
 /* Returns the number of calls with a request that trial_asked() has checked. */
 uint64_t trial_n_requests(void);
 

@@ -113,6 +113,11 @@ const char *trial_string_option(const struct trial *t, uint32_t index)
 	return value && *value ? value : NULL;
 }
 
+const struct loaded_plugin *trial_plugin(void)
+{
+	return current->plugin;
+}
+
 uint64_t trial_n_requests(void)
 {
 	return n_requests;
