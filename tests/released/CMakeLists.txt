@@ -12,7 +12,7 @@ target_link_libraries(released_support PUBLIC robust_support)
 # appends their targets to `built`
 function(released_plugins release variant headers)
 	file(GLOB sources ${CMAKE_CURRENT_SOURCE_DIR}/${release}/plugins/*.c)
-	list(APPEND sources ${generated_${release}})
+	list(APPEND sources ${more_plugins_${release}})
 	foreach(source ${sources})
 		get_filename_component(kind ${source} NAME_WE)
 		string(REPLACE balance lb prefix ${kind})
@@ -97,14 +97,29 @@ if(zero STREQUAL text)
 	message(FATAL_ERROR "9440054/plugins/store.c no longer posts and returns MOSAIC_PENDING")
 endif()
 string(REPLACE store-released store-zero-released zero "${zero}")
-set(generated_9440054 ${CMAKE_CURRENT_BINARY_DIR}/9440054/store-zero.c)
-file(CONFIGURE OUTPUT ${generated_9440054} CONTENT "${zero}" @ONLY)
+set(more_plugins_9440054 ${CMAKE_CURRENT_BINARY_DIR}/9440054/store-zero.c)
+file(CONFIGURE OUTPUT ${more_plugins_9440054} CONTENT "${zero}" @ONLY)
+
+# These templates are unchanged in 0e162787, but their interfaces have grown.
+set(more_plugins_0e162787 d7501157/plugins/gateway.c 68bb58f2/plugins/replication.c)
 
 released(9440054 "1.0: Copies nothing")
 released(8b4a849 "1.0: Copies nothing")
 released(d7501157 "0.1.0: Acknowledges a message after slaves have copied it")
 released(68bb58f2 "0.1.0: Acknowledges a message after slaves have copied it")
+released(0e162787 "0.1.0: Acknowledges a message after slaves have copied it")
+mosaic_run(released_kit released
+	COMMAND tests/released/kit 9440054 8b4a849 d7501157 68bb58f2 0e162787)
+mosaic_label(released mosaic-plugin-kit)
+mosaic_run(released_0e162787_archive_rebuilt released COMMAND tests/released/archive_plugin
+	$<TARGET_FILE:mosaic> ${CMAKE_CURRENT_BINARY_DIR}/0e162787/rebuilt)
 foreach(variant plugins rebuilt)
+	# The archive engine is linked statically, so its header must be the current one too.
+	set_target_properties(released_0e162787_${variant}_archive PROPERTIES INCLUDE_DIRECTORIES "")
+	target_link_libraries(released_0e162787_${variant}_archive PRIVATE mosaic::archive)
+	mosaic_run(released_0e162787_kinds_${variant} released COMMAND tests/released/plugin_kinds
+		$<TARGET_FILE:mosaic> ${CMAKE_CURRENT_BINARY_DIR}/0e162787/${variant}
+		${CMAKE_CURRENT_BINARY_DIR}/d7501157/${variant})
 	set(plugins ${CMAKE_CURRENT_BINARY_DIR}/68bb58f2/${variant})
 	mosaic_run(released_68bb58f2_archive_${variant} released COMMAND tests/released/archive_plugin
 		$<TARGET_FILE:mosaic> ${plugins})
@@ -119,7 +134,7 @@ target_compile_options(released_9440054_rebuilt_replication PRIVATE -Wno-incompa
 
 # Label `upgrade`: running brokers are upgraded from a release, which is built from git.
 mosaic_label(upgrade mosaic_program)
-foreach(release 8b4a849 d7501157 68bb58f2)
+foreach(release 8b4a849 d7501157 68bb58f2 0e162787)
 	mosaic_run(upgrade_${release}_build upgrade
 		COMMAND tests/released/build_release ${release} ${CMAKE_CURRENT_BINARY_DIR}/${release}/source)
 	set_tests_properties(upgrade_${release}_build PROPERTIES FIXTURES_SETUP release_${release})
@@ -133,20 +148,22 @@ function(upgrade_test release script)
 	set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED release_${release})
 endfunction()
 
-foreach(release 8b4a849 d7501157 68bb58f2)
+foreach(release 8b4a849 d7501157 68bb58f2 0e162787)
 	foreach(order slave-first master-first)
 		upgrade_test(${release} upgrade ${order} repl-sync)
 		upgrade_test(${release} upgrade ${order} repl-async)
 	endforeach()
 endforeach()
-foreach(release d7501157 68bb58f2)
+foreach(release d7501157 68bb58f2 0e162787)
 	upgrade_test(${release} upgrade_group namesrv-first)
 	upgrade_test(${release} upgrade_group brokers-first)
 endforeach()
 
 mosaic_test(released_stores test_stores.c released LIBS released_support mosaic_client)
-target_compile_definitions(released_stores PRIVATE RELEASED_ROOT="${CMAKE_CURRENT_SOURCE_DIR}")
+target_compile_definitions(released_stores PRIVATE RELEASED_ROOT="${CMAKE_CURRENT_SOURCE_DIR}"
+	SHIFTED_CLOCK="$<TARGET_FILE:released_shifted_clock>")
+add_library(released_shifted_clock MODULE shifted_clock.c)
 # make_stores builds make_state.c for a release. It is compiled here so that it stays buildable.
 add_library(released_make_state OBJECT make_state.c)
 target_include_directories(released_make_state PRIVATE ${current_headers})
-add_dependencies(released_stores mosaic_program released_make_state)
+add_dependencies(released_stores mosaic_program released_make_state released_shifted_clock)

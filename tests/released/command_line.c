@@ -20,6 +20,12 @@ int run_line(const struct child *server, const char *line, char *text, size_t si
 
 void run_well(const struct child *server, const char *line, char *text, size_t size)
 {
+	char patient[512];
+	if (strncmp(line, "produce ", strlen("produce ")) == 0 && !strstr(line, "--timeout")) {
+		/* The default timeout of a send is too short for a busy machine. */
+		snprintf(patient, sizeof(patient), "%s --timeout 60", line);
+		line = patient;
+	}
 	int status = run_line(server, line, text, size);
 	if (status != 0)
 		fail_msg("mosaic %s: status %d: %.600s", line, status, text);

@@ -193,6 +193,16 @@ static void compare_check(const char *name, const char *said, const char *now)
 	free(copy);
 }
 
+/* Since 0.5, check also lists the file's options in lines of the form "NAME = VALUE  (SOURCE)". */
+static void compare_listed_options(const char *name, const char *recorded, const char *now)
+{
+	char *copy = strdup(recorded);
+	for (char *line = strtok(copy, "\n"); line; line = strtok(NULL, "\n"))
+		if (strstr(line, " = ") && strstr(line, "(conf.json:") && !strstr(now, line))
+			fail_msg("%s: check no longer prints \"%s\":\n%s", name, line, now);
+	free(copy);
+}
+
 /* Without io_uring, check describes the fallback store. Erases what only store-uring has from the
  * expected output: the options from "tail" on, and its guarantee. */
 static void allow_store_fallback(char *said)
@@ -230,6 +240,7 @@ static void check_configuration(struct child *c, const char *name)
 	if (now != status)
 		fail_msg("%s: check ended with %d, now with %d: %s", name, status, now, text);
 	compare_check(name, said, text);
+	compare_listed_options(name, said, text);
 	free(said);
 	free(config);
 }

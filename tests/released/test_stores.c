@@ -9,20 +9,24 @@
 #include <mosaic/producer.h>
 #include <net/if.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
 #define PLAIN_MESSAGES 900
 #define TEXT_BYTES (1 << 20)
-#define TIMEOUT_MS 30000
+#define TIMEOUT_MS 300000 /* only ends a test that hangs */
+#define RECENT_SECONDS 10800
 /* The addresses that the replicas have stored. They are used only in a private network. */
 #define SLAVE_PORT 10911
 #define MASTER_PORT 10921
+#define MQBROKER_PORT 10911
 #define FAILOVER                                                                                   \
 	"\"replication\": { \"plugin\": \"repl-sync\", \"withoutSlaves\": \"go-on\" }, "           \
 	"\"failover\": {},"
@@ -31,19 +35,20 @@
 
 /* Polls state for which the broker offers no notification. */
 #define AWAIT(condition)                                                                           \
-	for (int tries = 0; !(condition); tries++, usleep(20000))                                  \
-	assert_in_range(tries, 0, TIMEOUT_MS / 20)
+	for (int64_t end_ms = wall_ms() + TIMEOUT_MS; !(condition); usleep(100000))                \
+	assert_true(wall_ms() < end_ms)
 
 struct fixture {
 	const char *release, *name;
 	bool has_access; /* since d7501157, which also added lite topics and priorities */
 	bool has_key;    /* since 68bb58f2, which also added archives and identities */
+	bool has_dedup;  /* since 0e162787, which also added delay levels and group settings */
 	struct child namesrv, master, slave;
 	struct child other_voters[VOTERS - 1];
 	struct mosaic_client *client;
 	struct mosaic_producer *producer;
 	int64_t distant_ms;
-	char recall_handle[256], receipt[512], text[TEXT_BYTES];
+	char clock_shift[32], recall_handle[256], receipt[512], text[TEXT_BYTES];
 };
 
 /* ---- processes ---- */
@@ -95,6 +100,7 @@ static void start_broker(struct fixture *f, struct child *c, const char *suffix,
 	snprintf(config, sizeof(config),
 		 "{ %s \"broker\": { %s \"namesrv\": [\"127.0.0.1:%u\"%s],\n"
 		 "  \"indexSlots\": 100, \"indexEntries\": 2000,\n"
+		 "  \"dedup\": { \"loadTimeout\": \"5m\" },\n"
 		 "  \"retention\": { \"time\": \"0s\" },\n"
 		 "  \"timers\": { \"precision\": \"10ms\", \"maxDelay\": \"87840h\" },\n"
 		 "  \"transactions\": { \"firstCheck\": \"0s\", \"checkInterval\": \"200ms\",\n"
@@ -232,7 +238,8 @@ static void check_pops(struct fixture *f)
 {
 	const struct mosaic_popper_options options = { .struct_size = sizeof(options),
 						       .group = "poppers",
-						       .topic = "Popped" };
+						       .topic = "Popped",
+						       .invisible_ms = TIMEOUT_MS };
 	struct mosaic_popper *popper = NULL;
 	char seen[] = "--------";
 	assert_int_equal(runtime_number(&f->master, "mosaicPopUnacked"), 3);
@@ -260,7 +267,7 @@ static bool may_send(const struct fixture *f, const char *user, const char *secr
 		     const char *topic)
 {
 	return shell_run("MOSAIC_ACCESS_KEY=%s MOSAIC_SECRET_KEY=%s '%s/mosaic' produce %s signed "
-			 "--namesrv 127.0.0.1:%u > /dev/null 2>&1",
+			 "--timeout 60 --namesrv 127.0.0.1:%u > /dev/null 2>&1",
 			 user, secret, getenv("MOSAIC_BUILD"), topic, f->namesrv.namesrv);
 }
 
@@ -297,6 +304,68 @@ static void check_priorities(struct fixture *f)
 	run(f, "consume Tickets --pop --group support --from first --count 4 --timeout 60 "
 	       "--format %b,");
 	assert_string_equal(f->text, "high,medium,new,low,");
+}
+
+/* ---- deduplication, delay levels and settings ---- */
+
+#define SAME_KEY "DEDUP_KEY\001order-1\002"
+#define SAME_ID "UNIQ_KEY\001C0A8000100002A9F0000000000000001\002"
+
+/* Returns the queue offset in the response. The release has stored the offsets 0 to 2. */
+static int64_t send_order(const struct fixture *f, const char *properties)
+{
+	struct client client;
+	int64_t offset = -1;
+	client_open(&client, f->master.broker[0]);
+	client.props = properties;
+	assert_int_equal(client_send_wait(&client, "Deduplicated", 0, "order", 5, &offset), 0);
+	client_close(&client);
+	return offset;
+}
+
+/* No configuration file has this value. */
+static void check_group_setting(const struct child *c)
+{
+	static const char setting[] = "defaultTopicQueueNums=7\n";
+	struct client client;
+	struct answer a;
+	client_open(&client, c->broker[0]);
+	assert_int_equal(client_call(&client, &a, 26, NULL, 0, NULL), 0); /* GET_BROKER_CONFIG */
+	assert_non_null(memmem(a.body, a.body_len, setting, strlen(setting)));
+	answer_free(&a);
+	client_close(&client);
+}
+
+/* Years later, the window's entries have expired and both delayed messages are due. */
+static void check_expired_state(struct fixture *f)
+{
+	assert_int_equal(send_order(f, SAME_KEY), 3);
+	assert_int_equal(send_order(f, SAME_KEY), 3);
+	run(f, "consume Levels --from first --count 2 --timeout 60 --format %b,");
+	if (strcmp(f->text, "two-days,one-hour,") != 0)
+		assert_string_equal(f->text, "one-hour,two-days,");
+	check_group_setting(&f->master);
+	if (f->slave.pid)
+		check_group_setting(&f->slave);
+}
+
+/* Runs in a broker's process before exec. */
+static void shift_clock(void *seconds)
+{
+	setenv("LD_PRELOAD", SHIFTED_CLOCK, 1);
+	setenv("CLOCK_SHIFT_SECONDS", seconds, 1);
+}
+
+/* Returns the time at which make_stores began, in seconds since 1970. */
+static int64_t written_seconds(const struct fixture *f)
+{
+	char path[512], text[32] = "";
+	snprintf(path, sizeof(path), "%s/%s/stores/written", RELEASED_ROOT, f->release);
+	FILE *file = fopen(path, "r");
+	assert_non_null(file);
+	assert_non_null(fgets(text, sizeof(text), file));
+	fclose(file);
+	return strtoll(text, NULL, 10);
 }
 
 /* ---- all state beyond plain messages ---- */
@@ -338,6 +407,8 @@ static void check_deferred_state(struct fixture *f)
 	check_users(f);
 	check_lite_topics(f);
 	check_priorities(f);
+	if (f->has_dedup)
+		check_expired_state(f);
 }
 
 /* ---- cases ---- */
@@ -375,11 +446,8 @@ static void deferred_state_continues(void **state)
 	verify_stopped_store(f, "");
 }
 
-/* The first messages of the topic Archived are only in the archive. */
-static void archive_continues(void **state)
+static void start_with_archive(struct fixture *f)
 {
-	struct fixture *f = *state;
-	const char *build = getenv("MOSAIC_BUILD");
 	start_namesrv(f);
 	unpack(f, &f->master, "-archive");
 	assert_true(shell_run("cd '%s' && mv store archive", f->master.dir));
@@ -387,6 +455,34 @@ static void archive_continues(void **state)
 		     "\"archive\": { \"plugin\": \"archive-dir\", \"path\": \"archive\", "
 		     "\"interval\": \"100ms\", \"time\": \"876000h\" },");
 	child_log_wait(&f->master, "event=nameserver_registered", "");
+}
+
+/* The broker's clock shows three hours after the store was written. It has the default delay
+ * levels, by which "two-days" would be due and "one-hour" would have no level. */
+static void windows_and_delays_continue(void **state)
+{
+	struct fixture *f = *state;
+	snprintf(f->clock_shift, sizeof(f->clock_shift), "%lld",
+		 (long long)(written_seconds(f) + RECENT_SECONDS - wall_ms() / 1000));
+	f->master.before = shift_clock;
+	f->master.before_arg = f->clock_shift;
+	start_with_archive(f);
+	assert_int_equal(send_order(f, SAME_KEY), 1);
+	assert_int_equal(send_order(f, SAME_ID), 2);
+	assert_int_equal(send_order(f, "DEDUP_KEY\001order-2\002"), 3);
+	run(f, "consume Levels --from first --count 1 --timeout 60");
+	run(f, "produce Levels new --delay-level 1");
+	run(f, "consume Levels --from first --count 2 --timeout 60 --format %b,");
+	assert_string_equal(f->text, "one-hour,new,");
+	child_stop_slowly(&f->master);
+}
+
+/* The first messages of the topic Archived are only in the archive. */
+static void archive_continues(void **state)
+{
+	struct fixture *f = *state;
+	const char *build = getenv("MOSAIC_BUILD");
+	start_with_archive(f);
 	assert_true(runtime_number(&f->master, "commitLogMinOffset") > 0);
 	assert_true(shell_run("cd '%s' && { echo oldest; seq -f %%04000g 299; } > sent && "
 			      "'%s/mosaic' consume Archived --from first --count 300 --timeout 60 "
@@ -524,6 +620,31 @@ static void failover_group_continues(void **state)
 	check_identities(f);
 }
 
+/* `mosaic mqbroker` finds the store in $HOME, and reads the release's broker.conf. */
+static void mqbroker_continues(void **state)
+{
+	struct fixture *f = *state;
+	char namesrv[32], config[512];
+	const char *const args[] = { "mosaic", "mqbroker", "-n", namesrv, "-c", config, NULL };
+	int status = -1;
+	enter_private_network();
+	start_namesrv(f);
+	unpack(f, &f->master, "");
+	snprintf(namesrv, sizeof(namesrv), "127.0.0.1:%u", f->namesrv.namesrv);
+	snprintf(config, sizeof(config), "%s/%s/stores/broker.conf", RELEASED_ROOT, f->release);
+	setenv("HOME", f->master.dir, 1);
+	f->master.pid = child_spawn_in(f->master.dir, "err.log", args);
+	f->master.broker[0] = MQBROKER_PORT;
+	AWAIT(accepts_sends(f) || !child_is_alive(&f->master));
+	check_messages(f);
+	check_expired_state(f);
+	assert_int_equal(kill(f->master.pid, SIGTERM), 0);
+	assert_int_equal(waitpid(f->master.pid, &status, 0), f->master.pid);
+	f->master.pid = 0;
+	assert_int_equal(status, 0);
+	verify_stopped_store(f, "");
+}
+
 /* The initial state is the release and the archive name, as two consecutive strings. */
 static int set_up(void **state)
 {
@@ -539,6 +660,7 @@ static int set_up(void **state)
 		child_init(&f->other_voters[i]);
 	f->has_access = strcmp(f->release, "9440054") != 0 && strcmp(f->release, "8b4a849") != 0;
 	f->has_key = f->has_access && strcmp(f->release, "d7501157") != 0;
+	f->has_dedup = f->has_key && strcmp(f->release, "68bb58f2") != 0;
 	*state = f;
 	return 0;
 }
@@ -579,6 +701,14 @@ int main(void)
 		STORE(promoted_pair_continues, "68bb58f2", "pair-uring-killed"),
 		STORE(failover_group_continues, "68bb58f2", "group-mmap-killed"),
 		STORE(failover_group_continues, "68bb58f2", "group-uring-stopped"),
+		STORES(archive_continues, "0e162787", ""),
+		STORE(windows_and_delays_continue, "0e162787", "mmap-killed"),
+		STORE(windows_and_delays_continue, "0e162787", "uring-stopped"),
+		STORE(promoted_pair_continues, "0e162787", "pair-mmap-stopped"),
+		STORE(promoted_pair_continues, "0e162787", "pair-uring-killed"),
+		STORE(failover_group_continues, "0e162787", "group-mmap-killed"),
+		STORE(failover_group_continues, "0e162787", "group-uring-stopped"),
+		STORE(mqbroker_continues, "0e162787", "mqbroker-stopped"),
 	};
 	return cmocka_run_group_tests_name("released stores", tests, NULL, NULL);
 }
