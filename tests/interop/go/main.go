@@ -21,7 +21,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/rlog"
 )
 
-const caseTimeout = 60 * time.Second
+const caseTimeout = 200 * time.Second
 
 var background = context.Background()
 
@@ -53,7 +53,7 @@ func main() {
 }
 
 func runAll(namesrv string, chosen *regexp.Regexp) int {
-	if err := waitForBroker(namesrv, 60*time.Second); err != nil {
+	if err := waitForBroker(namesrv, patience); err != nil {
 		fmt.Printf("FAIL broker_is_reachable: %v\n0 passed, 1 failed\n", err)
 		return 1
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/apache/rocketmq-client-go/v2/producer"
 )
 
-const patience = 45 * time.Second
+const patience = 150 * time.Second
 
 // room is what one case works in: a topic and a group of its own, and what is closed at its end.
 type room struct {

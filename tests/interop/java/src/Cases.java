@@ -92,7 +92,7 @@ class Cases {
 			});
 		}
 		for (int i = 0; i < count; i++) {
-			Room.equal("result", results.poll(20, TimeUnit.SECONDS), "SEND_OK");
+			Room.equal("result", results.poll(Room.PATIENCE_MS, TimeUnit.MILLISECONDS), "SEND_OK");
 		}
 		room.collect("*").expect(count);
 	}

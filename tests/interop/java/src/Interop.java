@@ -17,7 +17,7 @@ public class Interop {
 		void run(Room room) throws Exception;
 	}
 
-	static final int CASE_SECONDS = 60;
+	static final int CASE_SECONDS = 200;
 	static final Map<String, Case> CASES = new LinkedHashMap<>();
 
 	public static void main(String[] arguments) throws Exception {

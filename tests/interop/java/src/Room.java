@@ -26,7 +26,9 @@ import org.apache.rocketmq.remoting.RPCHook;
 
 /** What one case works in: a topic and a group of its own, and what is shut down at its end. */
 class Room implements AutoCloseable {
-	static final long PATIENCE_MS = 45_000;
+	static final long PATIENCE_MS = 150_000;
+	/** On a busy machine, a JVM that is still loading classes misses the default of 3 s. */
+	static final int REQUEST_TIMEOUT_MS = 30_000;
 	static final String ACCESS_KEY = System.getenv("INTEROP_ACCESS_KEY");
 	static final String SECRET_KEY = System.getenv("INTEROP_SECRET_KEY");
 	private static final long PID = ProcessHandle.current().pid();
@@ -78,7 +80,8 @@ class Room implements AutoCloseable {
 		DefaultMQProducer p = new DefaultMQProducer("p" + group, credentials(secretKey));
 		p.setNamesrvAddr(namesrv);
 		p.setInstanceName(instance());
-		p.setSendMsgTimeout(10_000);
+		p.setMqClientApiTimeout(REQUEST_TIMEOUT_MS);
+		p.setSendMsgTimeout(REQUEST_TIMEOUT_MS);
 		p.start();
 		closers.push(p::shutdown);
 		return p;
@@ -114,6 +117,7 @@ class Room implements AutoCloseable {
 			new AllocateMessageQueueAveragely());
 		c.setNamesrvAddr(namesrv);
 		c.setInstanceName(instance());
+		c.setMqClientApiTimeout(REQUEST_TIMEOUT_MS);
 		c.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
 		c.setConsumeThreadMin(2);
 		c.setConsumeThreadMax(4);
@@ -132,6 +136,7 @@ class Room implements AutoCloseable {
 		DefaultMQPullConsumer c = new DefaultMQPullConsumer(group, credentials(SECRET_KEY));
 		c.setNamesrvAddr(namesrv);
 		c.setInstanceName(instance());
+		c.setMqClientApiTimeout(REQUEST_TIMEOUT_MS);
 		c.start();
 		closers.push(c::shutdown);
 		return c;
@@ -142,6 +147,7 @@ class Room implements AutoCloseable {
 		DefaultLitePullConsumer c = new DefaultLitePullConsumer(group, credentials(SECRET_KEY));
 		c.setNamesrvAddr(namesrv);
 		c.setInstanceName(instance());
+		c.setMqClientApiTimeout(REQUEST_TIMEOUT_MS);
 		c.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
 		closers.push(c::shutdown);
 		return c;

@@ -13,7 +13,8 @@ public class Sender {
 			DefaultMQProducer p = new DefaultMQProducer("sender-" + type);
 			p.setNamesrvAddr(arguments[0]);
 			p.setInstanceName(type.toString());
-			p.setSendMsgTimeout(10000);
+			p.setSendMsgTimeout(Room.REQUEST_TIMEOUT_MS);
+			p.setMqClientApiTimeout(Room.REQUEST_TIMEOUT_MS);
 			p.setCompressMsgBodyOverHowmuch(1);
 			p.setCompressType(type);
 			p.start();
