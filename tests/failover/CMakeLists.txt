@@ -26,6 +26,5 @@ if(NOT MOSAIC_SANITIZE)
 	failover_test(dedup interop dedup)
 	set_tests_properties(failover_dedup failover_networks_java PROPERTIES FIXTURES_REQUIRED interop)
 	failover_test(mqadmin interop mqadmin)
-	# Alone: beside other JVMs, mqadmin uses up its fixed timeout of 3 s before it has connected.
-	set_tests_properties(failover_mqadmin PROPERTIES FIXTURES_REQUIRED interop RUN_SERIAL ON)
+	set_tests_properties(failover_mqadmin PROPERTIES FIXTURES_REQUIRED interop)
 endif()

@@ -36,8 +36,10 @@ interop_test(apache apache tools)
 
 foreach(language python go java nodejs)
 	mosaic_run(interop_example_${language} interop COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/examples ${language})
+	set_tests_properties(interop_example_${language} PROPERTIES FIXTURES_REQUIRED interop)
 endforeach()
 mosaic_run(interop_tutorial interop COMMAND tests/cli/tutorial $<TARGET_FILE:mosaic>)
+set_tests_properties(interop_tutorial PROPERTIES FIXTURES_REQUIRED interop)
 
 add_executable(interop_sql92 sql92/compare.c)
 target_include_directories(interop_sql92 PRIVATE ${mosaic_SOURCE_DIR}/tests)
