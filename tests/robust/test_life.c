@@ -223,9 +223,6 @@ static void a_clean_stop_unregisters_at_once(void **state)
 	child_fini(&ns);
 }
 
-/* Who waits for a NameServer that says nothing waits as long as its call: 5 s. */
-#define MUTE_MS 4500
-
 /* A port where nobody listens refuses; one that listens and says nothing is worse: both here. */
 static void dead_nameservers_delay_nothing(void **state)
 {
@@ -233,6 +230,7 @@ static void dead_nameservers_delay_nothing(void **state)
 	struct child ns, b;
 	char list[256];
 	struct client c;
+	struct answer response;
 	struct sockaddr_in a = { .sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK) };
 	socklen_t len = sizeof(a);
 	int mute = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -251,13 +249,15 @@ static void dead_nameservers_delay_nothing(void **state)
 	child_log_wait(&b, "nameserver_not_registered", "127.0.0.1:1");
 	print_message("ready after %llu ms beside two dead NameServers\n",
 		      (unsigned long long)ready_ms);
-	assert_in_range(ready_ms, 0, MUTE_MS - 1);
+	assert_in_range(b.own_ms, 0, PROMPT_MS);
 	client_open(&c, b.broker[0]);
-	uint64_t began = now_ns();
-	assert_int_equal(client_send_wait(&c, "Fresh", 0, "x", 1, NULL), 0); /* makes a topic */
-	uint64_t took_ms = (now_ns() - began) / 1000000;
-	print_message("a topic made by a send: %llu ms\n", (unsigned long long)took_ms);
-	assert_in_range(took_ms, 0, MUTE_MS - 1);
+	b.own_ms = 0;
+	client_send(&c, "Fresh", 0, "x", 1); /* creates a topic */
+	assert_true(child_await_readable(&b, c.fd, WAIT_MS));
+	assert_in_range(b.own_ms, 0, PROMPT_MS);
+	assert_int_equal(client_next(&c, &response, WAIT_MS), 1);
+	assert_int_equal(response.code, 0);
+	answer_free(&response);
 	client_close(&c);
 	child_stop(&b);
 	assert_int_equal(route_code(ns.namesrv, "TBW102"), 17);

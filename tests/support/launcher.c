@@ -3,6 +3,7 @@
 #include "support/scratch.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <linux/io_uring.h>
 #include <poll.h>
 #include <signal.h>
@@ -20,15 +21,8 @@
 #include <time.h>
 #include <unistd.h>
 
-/* It takes 10 ms. A busy machine makes a second of it; what waits for a time-out takes five. Where
- * each processor has several programs waiting for it, time says nothing. */
-#define STOP_MS 1000
-#define STOP_MOST_MS 4500
-static bool is_overloaded(void)
-{
-	double load = 0;
-	return getloadavg(&load, 1) == 1 && load > 3.0 * (double)sysconf(_SC_NPROCESSORS_ONLN);
-}
+#define STOP_MS 1000  /* a longer stop is reported; it normally takes 10 ms */
+#define SAMPLE_MS 100 /* resolution of own_ms */
 
 static uint64_t now_ns(void)
 {
@@ -200,6 +194,7 @@ static void spawn(struct child *c, const char *const *args)
 	program(exe, sizeof(exe));
 	assert_int_equal(pipe2(pipe_fds, O_CLOEXEC), 0);
 	c->started_ns = now_ns();
+	c->own_ms = 0;
 	c->pid = fork();
 	assert_true(c->pid >= 0);
 	if (c->pid == 0) {
@@ -220,6 +215,51 @@ static bool readable(int fd, int timeout_ms)
 {
 	struct pollfd p = { .fd = fd, .events = POLLIN };
 	return poll(&p, 1, timeout_ms) == 1;
+}
+
+static bool is_thread_asleep(const char *stat_path)
+{
+	char text[128] = "";
+	int fd = open(stat_path, O_RDONLY | O_CLOEXEC);
+	if (fd < 0)
+		return false;
+	bool is_asleep = read(fd, text, sizeof(text) - 1) > 0 && strstr(text, ") S ");
+	close(fd);
+	return is_asleep;
+}
+
+/* Returns false if any thread runs, or waits for a processor or a disk. */
+static bool is_process_asleep(pid_t pid)
+{
+	char pattern[64];
+	glob_t threads = { .gl_pathc = 0 };
+	snprintf(pattern, sizeof(pattern), "/proc/%d/task/*/stat", (int)pid);
+	bool is_asleep = glob(pattern, GLOB_NOSORT, NULL, &threads) == 0;
+	for (size_t i = 0; is_asleep && i < threads.gl_pathc; i++)
+		is_asleep = is_thread_asleep(threads.gl_pathv[i]);
+	globfree(&threads);
+	return is_asleep;
+}
+
+/* Returns 0 if the process does not exist. */
+static uint64_t cpu_ms(pid_t pid)
+{
+	clockid_t clock;
+	struct timespec used;
+	if (clock_getcpuclockid(pid, &clock) != 0 || clock_gettime(clock, &used) != 0)
+		return 0;
+	return (uint64_t)used.tv_sec * 1000 + (uint64_t)used.tv_nsec / 1000000;
+}
+
+bool child_await_readable(struct child *c, int fd, int timeout_ms)
+{
+	for (int waited_ms = 0; waited_ms < timeout_ms; waited_ms += SAMPLE_MS) {
+		uint64_t before_ms = cpu_ms(c->pid);
+		if (readable(fd, SAMPLE_MS))
+			return true;
+		c->own_ms += is_process_asleep(c->pid) ? SAMPLE_MS : cpu_ms(c->pid) - before_ms;
+	}
+	return false;
 }
 
 static void say_log(const struct child *c)
@@ -261,7 +301,7 @@ static bool read_lines(struct child *c)
 	size_t len = 0;
 	c->lines[0] = '\0';
 	while (!three_lines(c->lines)) {
-		if (!readable(c->out, 6 * WAIT_MS)) /* a start may include a recovery */
+		if (!child_await_readable(c, c->out, 6 * WAIT_MS)) /* may include a recovery */
 			return false;
 		ssize_t n = read(c->out, c->lines + len, sizeof(c->lines) - 1 - len);
 		if (n <= 0)
@@ -296,6 +336,17 @@ void child_start(struct child *c)
 	parse_ports(c);
 }
 
+/* The program closes its standard output before it exits. Without pidfd_open, returns true. */
+static bool await_exit(struct child *c, int timeout_ms)
+{
+	int fd = (int)syscall(SYS_pidfd_open, c->pid, 0);
+	if (fd < 0)
+		return true;
+	bool has_exited = child_await_readable(c, fd, timeout_ms);
+	close(fd);
+	return has_exited;
+}
+
 /* The exit status within the time, or -1. */
 static int wait_end(struct child *c, int timeout_ms)
 {
@@ -304,12 +355,12 @@ static int wait_end(struct child *c, int timeout_ms)
 	char drop[512];
 	/* The pipe of standard output ends with the process: the event to wait for. */
 	while (now_ns() < until) {
-		if (!readable(c->out, (int)((until - now_ns()) / 1000000) + 1))
+		if (!child_await_readable(c, c->out, (int)((until - now_ns()) / 1000000) + 1))
 			break;
 		if (read(c->out, drop, sizeof(drop)) <= 0)
 			break;
 	}
-	if (now_ns() >= until)
+	if (now_ns() >= until || !await_exit(c, timeout_ms))
 		return -1;
 	if (waitpid(c->pid, &status, 0) != c->pid)
 		return -1;
@@ -357,11 +408,11 @@ uint64_t child_stop_slowly(struct child *c)
 
 void child_stop(struct child *c)
 {
+	c->own_ms = 0;
 	uint64_t took_ms = child_stop_slowly(c);
 	if (took_ms >= STOP_MS)
 		print_message("stopping took %llu ms\n", (unsigned long long)took_ms);
-	if (!IS_SANITIZED && !getenv("KILL_ROUNDS") && !is_overloaded())
-		assert_in_range(took_ms, 0, STOP_MOST_MS);
+	assert_in_range(c->own_ms, 0, PROMPT_MS);
 }
 
 void child_kill_if_alive(struct child *c)

@@ -11,10 +11,12 @@
 #include "support/cases.h"
 #include <stdbool.h>
 
-#define WAIT_MS 10000 /* allows for a busy machine */
+#define WAIT_MS 30000 /* allows for a busy machine */
+/* Limit of own_ms for a step that must not wait for one of the program's timeouts of 5 s. */
+#define PROMPT_MS 4000
 #define CHILD_BROKERS 4
 
-/* Memory use and timing of a sanitized build are not representative. */
+/* Memory use of a sanitized build is not representative. */
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #define IS_SANITIZED 1
 #else
@@ -31,6 +33,9 @@ struct child {
 	uint16_t namesrv, broker[CHILD_BROKERS]; /* ports */
 	uint32_t n_brokers;
 	uint64_t started_ns, ready_ns;
+	/* Time that the process has computed or slept while the test waited for it. Waits for a
+	 * processor or a disk do not count. A start sets it to 0, and so may the test. */
+	uint64_t own_ms;
 	/* Optional settings for the next start: */
 	uid_t uid;                 /* user to run as */
 	uint64_t nofile;           /* RLIMIT_NOFILE */
@@ -76,7 +81,7 @@ int child_refused(struct child *c);
 /* Runs a command to its end and returns its exit status. args starts with "mosaic" and ends with
  * NULL. text receives the standard output, followed by the standard error. */
 int child_command(struct child *c, char *text, size_t size, const char *const *args);
-/* Sends SIGTERM. Fails the test unless the process exits promptly with status 0. */
+/* Sends SIGTERM. Fails the test unless the process exits with status 0 within PROMPT_MS. */
 void child_stop(struct child *c);
 /* Like child_stop, but allows up to WAIT_MS. Returns the time taken in milliseconds. */
 uint64_t child_stop_slowly(struct child *c);
@@ -93,6 +98,8 @@ pid_t child_spawn_in(const char *dir, const char *log, const char *const *args);
 /* ---- observing ---- */
 
 bool child_is_alive(const struct child *c);
+/* Returns whether fd becomes readable within timeout_ms. Adds to own_ms while it waits. */
+bool child_await_readable(struct child *c, int fd, int timeout_ms);
 /* Returns the resident set size in bytes. */
 uint64_t child_rss(const struct child *c);
 /* Returns the whole log. The caller frees it. */
