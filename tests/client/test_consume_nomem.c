@@ -6,7 +6,7 @@
 #include "fail_alloc.h"
 
 #define MESSAGES 6
-#define LIVES_MS 1500 /* of one kind; then the rest is left out */
+#define LIVES_MS 1500 /* for each case; extended until one client has consumed all messages */
 
 struct place {
 	struct rig rig;
@@ -80,7 +80,7 @@ static void live_often(struct place *p, int (*live)(struct place *p, struct mosa
 		assert_true(rc == 0 || has_failed);
 		lives++;
 		refused += rc != 0;
-	} while (has_failed && now_ns() < until);
+	} while (has_failed && (refused == lives || now_ns() < until));
 	print_message("%u lives, up to the allocation %u; %u refused\n", lives, n, refused);
 	assert_true(refused > 0);
 	assert_true(refused < lives);

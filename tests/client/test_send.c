@@ -44,9 +44,15 @@ static void open_client(struct fixture *f, const struct mosaic_producer_options 
 	/* A broker serves a moment before NameServers name it. */
 	uint64_t until = now_ns() + UINT64_C(30000000000);
 	uint32_t n = 0;
-	while (mosaic_client_queues(f->client, "TBW102", 1, NULL, &n, NULL) != 0)
+	while (mosaic_client_queues(f->client, "TBW102", 1, NULL, &n, NULL) != 0) {
 		assert_true(now_ns() < until);
-	assert_int_equal(mosaic_producer_create(f->client, options, &f->producer, &err), 0);
+		usleep(5000);
+	}
+	struct mosaic_producer_options producer = { .struct_size = sizeof(producer) };
+	if (options)
+		producer = *options;
+	producer.timeout_ms = WAIT_MS; /* a busy disk can exceed the default of 3 s */
+	assert_int_equal(mosaic_producer_create(f->client, &producer, &f->producer, &err), 0);
 }
 
 #define ASKS_SOON ", \"transactions\": { \"firstCheck\": \"500ms\", \"checkInterval\": \"1s\" }"
@@ -437,6 +443,7 @@ static void transactions_are_committed_rolled_back_and_checked(void **state)
 	bool seen[256] = { false };
 	for (uint64_t due = now_ns() + UINT64_C(6) * WAIT_MS * 1000000; !seen['C'] || !seen['U'];) {
 		assert_true(now_ns() < due);
+		usleep(20000);
 		read_topic(&f, topic("Tx"), note_tag, seen);
 	}
 	assert_false(seen['R']);
@@ -511,6 +518,7 @@ static void a_request_gets_its_reply(void **state)
 	assert_int_equal(mosaic_producer_request(f.producer, &m, 6 * WAIT_MS, take_reply, &r), 0);
 	for (uint64_t due = now_ns() + UINT64_C(60000000000); asked.n == 0;) {
 		assert_true(now_ns() < due);
+		usleep(20000);
 		read_topic(&f, topic("Asked"), reply_to, &asked);
 	}
 	await_reply(&r);
@@ -733,9 +741,11 @@ static void a_dead_broker_is_told_in_time(void **state)
 	(void)state;
 	if (is_elsewhere())
 		case_skip("the broker is not this test's to kill");
-	begin(&f, &o);
+	begin(&f, NULL);
 	struct mosaic_message m = message(topic("Dead"), "x");
 	assert_int_equal(mosaic_producer_send(f.producer, &m, &r), 0);
+	mosaic_producer_destroy(&f.producer);
+	assert_int_equal(mosaic_producer_create(f.client, &o, &f.producer, NULL), 0);
 	child_kill(&f.child);
 	int32_t rc = mosaic_producer_send(f.producer, &m, &r);
 	assert_true(rc == MOSAIC_E_TIMEOUT || rc == MOSAIC_E_CLOSED);

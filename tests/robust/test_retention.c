@@ -71,6 +71,18 @@ static void check_all(struct load *l, const struct child *c, int64_t *min)
 	client_close(&client);
 }
 
+static void await_first_deletion(const struct child *c)
+{
+	char path[200];
+	child_log_wait(c, "segment_deleted", "reason=size");
+	child_path(c, "store/commitlog/00000000000000000000", path, sizeof(path));
+	uint64_t until = now_ns() + WAIT_MS * UINT64_C(1000000);
+	while (access(path, F_OK) == 0) {
+		assert_true(now_ns() < until);
+		usleep(10000);
+	}
+}
+
 static void kill_9_while_segments_go_loses_nothing_else(void **state)
 {
 	(void)state;
@@ -90,6 +102,8 @@ static void kill_9_while_segments_go_loses_nothing_else(void **state)
 		client_open(&client, c.broker[0]);
 		/* Segments go from 600 ms on; the kill comes at any time. */
 		assert_true(load_run(&l, &client, 2000 + (uint32_t)rand_r(&seed) % 1000, 100));
+		if (round == 2) /* on a slow machine, the earlier kills may precede any deletion */
+			await_first_deletion(&c);
 		uint64_t until = now_ns() + 500000000 + (uint64_t)rand_r(&seed) % 600000000;
 		while (now_ns() < until)
 			assert_true(load_run(&l, &client, 10, 100));
@@ -103,7 +117,6 @@ static void kill_9_while_segments_go_loses_nothing_else(void **state)
 		check_serves(c.broker[0]);
 		child_stop(&c);
 	}
-	assert_true(child_log_count(&c, "segment_deleted", "reason=size") > 0);
 	for (int q = 0; q < LOAD_QUEUES; q++)
 		assert_true(min[q] > 0);
 	print_message("%llu acknowledged, the first %lld of queue 0 are gone\n",
