@@ -84,14 +84,15 @@ class Group:
         code, _, body = connection.ask(GET_ROUTE, topic=TOPIC)
         address = json.loads(body)['brokerDatas'][0]['brokerAddrs'].get('0') if code == rig.OK else None
         if address:
-            self.send(rig.Connection(address, 0.1))
+            # The route may name a paused master. A late response matters only if no producer is running.
+            self.send(rig.Connection(address, 3 if self.stop.is_set() else 0.1))
 
     def await_ack(self, start=None):
         """Returns the seconds until a send that began after `start` is acknowledged."""
         start = start or time.monotonic()
         namesrv = rig.Connection(next(n for n in self.lab.namesrvs if n.process).address)
         rig.until('an acknowledgement', lambda: self.last_acked_began > start or self.lab.check_alive()
-                  or self.send_by_route(namesrv) or self.last_acked_began > start)
+                  or self.send_by_route(namesrv) or self.last_acked_began > start, max_pause=0)
         return time.monotonic() - start
 
     # ---- the group record ----

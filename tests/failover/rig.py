@@ -24,7 +24,7 @@ OK, CONFLICT, NOT_LEADER = 0, 2001, 2007
 DEADLINE_SECONDS = 90
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("terminated"))  # so that the servers are stopped
 
-until = functools.partial(waiting.until, seconds=DEADLINE_SECONDS, pause=0.02)
+until = functools.partial(waiting.until, seconds=DEADLINE_SECONDS, pause=0.02, max_pause=0.5)
 
 
 def percentiles(seconds):
@@ -33,9 +33,9 @@ def percentiles(seconds):
 
 
 class Connection(remoting.Client):
-    """Has a short timeout, because the server may be paused."""
+    """The default timeout allows for a busy machine. Pass a short one if the server may be paused."""
 
-    def __init__(self, address, timeout=5):
+    def __init__(self, address, timeout=30):
         super().__init__(address, timeout)
 
 
@@ -101,12 +101,12 @@ class NameServer(Server):
         self.config = {'namesrv': {'listen': self.address, 'kvConfig': 'kv.json', 'coordinator': coordinator}}
 
     def state(self):
-        code, _, body = Connection(self.address, 1).ask(GET_COORDINATOR)
+        code, _, body = Connection(self.address).ask(GET_COORDINATOR)
         return json.loads(body)['state'] if code == OK else None
 
     def read(self, name):
         """Returns the record's bytes, or None if the coordinator is unavailable."""
-        code, _, body = Connection(self.address, 1).ask(READ_RECORD, brokerName=name)
+        code, _, body = Connection(self.address).ask(READ_RECORD, brokerName=name)
         return body if code == OK else None
 
     def swap(self, name, old, new):

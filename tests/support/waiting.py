@@ -6,11 +6,13 @@ class Failure(AssertionError):
     """A wait timed out, or a server or command did not do what the test requires."""
 
 
-def until(what, condition, seconds=120, pause=0.05):
-    """Returns the first true result of condition(). An exception from condition() ends the wait."""
-    deadline = time.monotonic() + seconds
+def until(what, condition, seconds=120, pause=0.05, max_pause=0):
+    """Returns the first true result of condition(). An exception from condition() ends the wait.
+
+    With `max_pause`, the pause grows to a tenth of the time waited, up to that limit."""
+    began = time.monotonic()
     while not (result := condition()):
-        if time.monotonic() > deadline:
+        if (waited := time.monotonic() - began) > seconds:
             raise Failure(f'timed out after {seconds} s, waiting for: {what}')
-        time.sleep(pause)
+        time.sleep(max(pause, min(waited / 10, max_pause)))
     return result
