@@ -56,6 +56,7 @@ static void the_disk_breaks(const char *flush, const char *call, int os_errno)
 		uint64_t before = l.n_acked;
 		assert_true(load_run(&l, &client, 40, 16));
 		refused = l.n_acked == before ? l.n_refused : 0;
+		usleep(10000); /* the failing call may wait for a timer */
 	}
 	print_message("%s, %s: %llu acknowledged, then code %d, %s\n", flush, call,
 		      (unsigned long long)l.n_acked, l.refused, l.remark);

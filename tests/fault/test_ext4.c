@@ -146,6 +146,8 @@ static void run_until(struct load *l, struct client *client, const uint64_t *wha
 	while (*what < before + more) {
 		assert_true(load_run(l, client, 50, 16));
 		assert_true(now_ns() < until);
+		if (*what == before)
+			usleep(10000);
 	}
 }
 
@@ -278,6 +280,7 @@ static void a_sync_that_was_a_lie_is_told(void **state)
 	uint64_t until = now_ns() + WAIT_MS * UINT64_C(1000000);
 	while (access(child_path(&d.c, "store/checkpoint", path, sizeof(path)), F_OK) != 0) {
 		assert_true(now_ns() < until); /* it is saved once a second */
+		usleep(10000);
 		assert_true(load_run(&l, &client, 1, 1));
 	}
 	client_close(&client);

@@ -92,6 +92,7 @@ static void full_disk(const char *flush)
 	while (l.n_acked == before) {
 		assert_true(load_run(&l, &client, 20, 20));
 		assert_true(now_ns() < until);
+		usleep(10000);
 	}
 	client_close(&client);
 	load_check(&l, c.broker[0]);

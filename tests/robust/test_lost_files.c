@@ -243,6 +243,8 @@ static void check_key(const char *topic, const struct child *c)
 				   "maxNum", "32", "beginTimestamp", "0", "endTimestamp",
 				   "9000000000000", NULL);
 		answer_free(&a);
+		if (code == 22)
+			usleep(10000);
 	} while (code == 22 && now_ns() < until); /* QUERY_NOT_FOUND */
 	assert_int_equal(code, 0);
 	client_close(&client);
