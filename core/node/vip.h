@@ -4,7 +4,7 @@
  *
  *   - Who finds its own port taken asks for it there (node/claim.h). Who has it as its port less
  *     2 stops listening, ends the connections and agrees.
- *   - Who gave way, or found somebody at its port less 2, remembers that (control/settings.h) and
+ *   - Who gave way, or found somebody at its port less 2, remembers that (handlers/settings.h) and
  *     leaves the port alone from then on: the neighbour's clients go on dialing it while the
  *     neighbour is down, and must not be answered by anybody else.
  *   - A request that names another broker is refused there.

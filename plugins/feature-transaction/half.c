@@ -45,7 +45,7 @@ struct send_result half_admit(struct transactions *t, struct mosaic_slice group,
 	return send_status(0);
 }
 
-/* A delivered timer message keeps its time, which no longer applies (timer/accept.c). */
+/* A delivered timer message keeps its time, which no longer applies (feature-timer/accept.c). */
 static bool has_delivery_time(const struct props_edit *props)
 {
 	return (props_edit_get(props, &prop_key_timer_delay_sec).ptr ||

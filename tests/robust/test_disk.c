@@ -394,7 +394,7 @@ struct tail {
 	uint32_t n;         /* records in it */
 };
 
-/* Finds the end of the log by its records (store.md: size, magic). */
+/* Finds the end of the log by its records (wire/message.h: size, magic). */
 static struct tail find_tail(const struct child *c)
 {
 	struct tail t = { 0 };

@@ -353,7 +353,7 @@ static const void *extension(const struct mosaic_host *api, const char *id)
 	return NULL;
 }
 
-/* ---- watermarks, promises, failure: told by post, as core/node/host.c does ---- */
+/* ---- watermarks, promises, failure: told by post, as core/runtime/loop/host.c does ---- */
 
 static void signal_core(struct sim_host *h)
 {

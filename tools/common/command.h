@@ -1,5 +1,5 @@
 /*
- * Commands of the program. Each tools/NAME.c has cmd_NAME(); argv[0] is "mosaic NAME".
+ * Commands of the program. Each command has cmd_NAME(); argv[0] is "mosaic NAME".
  */
 #ifndef TOOLS_COMMAND_H
 #define TOOLS_COMMAND_H

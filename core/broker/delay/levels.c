@@ -1,6 +1,6 @@
 /*
- * Delay levels: each level follows its queue of SCHEDULE_TOPIC_XXXX (wait/follower.h). Messages of
- * one level are delivered in order of their arrival, so it waits for one message only.
+ * Delay levels: each level follows its queue of SCHEDULE_TOPIC_XXXX (deferred/follower.h).
+ * Messages of one level are delivered in order of their arrival, so it waits for one message only.
  *
  * This file: where the levels begin; level.c: what happens to a message; levels_document.c.
  *

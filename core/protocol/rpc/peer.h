@@ -69,7 +69,7 @@ struct peer {
 	bool is_counted, is_greeted; /* at a client: among its connections; by a heartbeat */
 	bool is_leaving;    /* call_leave */
 	/* Another replica relays a client's requests on this connection, and `address` is that
-	 * client's. The connection itself proves nothing about the client (node/relay.h). */
+	 * client's. The connection itself proves nothing about the client (replica/relay.h). */
 	bool is_relayed;
 	uint64_t accepted_ns; /* when the listener accepted the connection, else 0 */
 	uint64_t remade_ns; /* by a dialer, in place of another one; 0: it was the first */

@@ -180,7 +180,7 @@ enum request_code {
 	REQ_MOSAIC_GET_SUMMARY = 700020,
 	REQ_MOSAIC_GET_OWN_SUMMARY = 700021, /* the same, limited to what the caller may see */
 	/* Slave -> master: this connection relays the requests of the client at `clientAddress`
-	 * (node/relay.h). */
+	 * (replica/relay.h). */
 	REQ_MOSAIC_RELAY = 700030,
 	/* Access control; core/protocol/access/README.md lists the fields and responses. */
 	REQ_MOSAIC_WHO_AM_I = 700040,

@@ -68,7 +68,7 @@ void props_append(struct buf *out, struct mosaic_slice name, struct mosaic_slice
 
 /*
  * A set of properties being edited: parse, put, remove, then written in the order in which Java's
- * HashMap with 128 buckets would hold them (store.md: files are then equal byte for byte).
+ * HashMap with 128 buckets would hold them (files are then equal byte for byte).
  */
 #define PROPS_MAX_COUNT 8192 /* pairs: more do not fit into PROPS_MAX bytes */
 #define PROPS_MAX_BUCKETS 16384 /* what a HashMap of so many pairs has grown to */

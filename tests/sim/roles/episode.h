@@ -1,6 +1,6 @@
 /*
  * An episode is a few faults and the recovery from them. It records what those faults may cost
- * according to docs/replication.md. The checkers accept exactly that and nothing more.
+ * according to docs/guarantees.md. The checkers accept exactly that and nothing more.
  */
 #ifndef SIM_ROLES_EPISODE_H
 #define SIM_ROLES_EPISODE_H

@@ -1,4 +1,4 @@
-/* A snapshot of lite topics that is stored in several files (deferred/state_parts.h). */
+/* A snapshot of lite topics that is stored in several files (state/state_parts.h). */
 #include "state/state_priv.h"
 #include "lite_index_rig.h"
 
