@@ -107,6 +107,7 @@ list(REMOVE_DUPLICATES clusters)
 foreach(cluster ${clusters})
 	mosaic_run(cli_cluster_${cluster} system COMMAND tests/cli/clusters $<TARGET_FILE:mosaic> ${cluster})
 endforeach()
+mosaic_run(cli_cluster_failed_start system COMMAND tests/cli/cluster_failed_start $<TARGET_FILE:mosaic>)
 if(NOT MOSAIC_SANITIZE) # its program is compiled as users do it, which a sanitizer's library forbids
 	list(APPEND pages README.md)
 endif()
