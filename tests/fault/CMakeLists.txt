@@ -7,7 +7,7 @@ target_link_libraries(fault_support PUBLIC plugin_store_mmap plugin_store_uring 
 mosaic_inside(fault_support PUBLIC log)
 foreach(call open openat close write pwrite pwritev ftruncate fallocate posix_fallocate fsync
 	fdatasync syncfs fstatfs msync posix_fadvise mmap munmap renameat linkat unlinkat mkdirat
-	pthread_create pthread_join pthread_setname_np pthread_cond_wait pthread_cond_signal
+	pthread_create pthread_join pthread_setname_np pthread_cond_wait pthread_cond_signal setpriority
 	pthread_cond_broadcast nanosleep io_uring_queue_init_params io_uring_queue_exit
 	io_uring_register_probe io_uring_submit __io_uring_sqring_wait __io_uring_get_cqe io_uring_register_eventfd
 	io_uring_register_buffers io_uring_register_files io_uring_register_files_update)

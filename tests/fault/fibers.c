@@ -168,6 +168,15 @@ WRAP(int, pthread_join, pthread_t thread, void **result)
 	return 0;
 }
 
+/* A fiber that lowered its priority would make the whole test starve beside others. */
+WRAP(int, setpriority, int which, id_t who, int priority)
+{
+	(void)which;
+	(void)who;
+	(void)priority;
+	return 0;
+}
+
 WRAP(int, pthread_setname_np, pthread_t thread, const char *name)
 {
 	(void)thread;
