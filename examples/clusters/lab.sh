@@ -13,10 +13,10 @@ lab_fail() {
 
 # lab_until WHAT COMMAND...
 lab_until() {
-	local deadline=$((SECONDS + lab_patience_s))
+	local deadline=$((SECONDS + lab_patience_s)) n_attempts=0
 	until "${@:2}" > last-attempt 2>&1; do
 		[ $SECONDS -lt $deadline ] || lab_fail "timed out waiting for $1: $(cat last-attempt)"
-		sleep 0.2
+		if [ $((++n_attempts)) -le 5 ]; then sleep 0.2; else sleep 1; fi
 	done
 }
 

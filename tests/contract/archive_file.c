@@ -13,6 +13,7 @@
 #define POLL_NS 100000000
 #define BUFFER_BYTES (5u << 20) /* larger records are never archived, and stop retention */
 #define HASH_BYTES 8
+#define N_HINTS 8
 #define HEAD_BYTES 36            /* of a record, up to the end of its log offset */
 
 struct archive_file_options {
@@ -40,6 +41,7 @@ struct mosaic_archive {
 	struct file_end {
 		uint64_t size, last, end, hash;
 	} committed, written;
+	uint64_t hints[N_HINTS]; /* by queue id: the position of the record that was found last */
 };
 
 /* ---- records ---- */
@@ -250,6 +252,7 @@ struct archive_job {
 	struct mosaic_archive_request *request;
 	enum job_kind { BY_OFFSET, BY_TIME, BY_LOG_OFFSET, BY_KEY } kind;
 	uint64_t file_size;
+	uint64_t hint;
 };
 
 /* Returns true if the properties UNIQ_KEY or KEYS contain the key as a word. */
@@ -290,6 +293,20 @@ static int matches(const struct archive_job *job, const struct parsed_record *r)
 				    : (int64_t)r->queue_offset >= q->offset;
 }
 
+/* [worker] Resumes at an earlier record of the queue, so that reading a queue takes linear time. */
+static uint64_t scan_start(const struct archive_job *job)
+{
+	const struct mosaic_archive_request *q = job->request;
+	uint8_t *bytes;
+	if (job->kind != BY_OFFSET || load_record(job->owner, job->hint, &bytes) != 0)
+		return 0;
+	struct parsed_record next = parse(bytes);
+	next.queue_offset++;
+	int is_predecessor = (int64_t)next.queue_offset == q->offset && matches(job, &next);
+	job->owner->host->free(job->owner->host, bytes);
+	return is_predecessor ? job->hint : 0;
+}
+
 /* [worker] Finds the first match, or the last one in a search by key. */
 static void scan(struct mosaic_work *work)
 {
@@ -297,12 +314,14 @@ static void scan(struct mosaic_work *work)
 	const struct mosaic_host *host = job->owner->host;
 	struct mosaic_archive_request *q = job->request;
 	uint8_t *bytes;
-	for (uint64_t at = 0; at < job->file_size && (!q->pin || job->kind == BY_KEY);) {
+	uint64_t at = scan_start(job);
+	while (at < job->file_size && (!q->pin || job->kind == BY_KEY)) {
 		if (load_record(job->owner, at, &bytes) != 0) {
 			work->req.status = MOSAIC_E_IO;
 			return;
 		}
 		const struct parsed_record r = parse(bytes);
+		job->hint = at;
 		at += r.size + HASH_BYTES;
 		if (!matches(job, &r)) {
 			host->free(host, bytes);
@@ -325,6 +344,7 @@ static void scanned(struct mosaic_req *req)
 	struct archive_job *job = req->data;
 	struct mosaic_archive *a = job->owner;
 	struct mosaic_archive_request *q = job->request;
+	a->hints[(uint32_t)q->queue.queue_id % N_HINTS] = job->hint;
 	if (req->status == 0 && job->kind == BY_TIME)
 		q->offset = (int64_t)parse(q->pin).queue_offset;
 	if (req->status != 0 || job->kind == BY_TIME)
@@ -345,6 +365,7 @@ static int32_t submit(struct mosaic_archive *a, struct mosaic_archive_request *q
 	*job = (struct archive_job){
 		.work = { .req = { .done = scanned, .data = job }, .run = scan },
 		.owner = a, .request = q, .kind = kind, .file_size = a->committed.size,
+		.hint = a->hints[(uint32_t)q->queue.queue_id % N_HINTS],
 	};
 	q->pin = NULL;
 	q->covered_end = a->committed.size > 0 ? a->committed.end : UINT64_MAX;
