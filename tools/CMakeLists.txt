@@ -19,6 +19,9 @@ target_link_libraries(mosaic PRIVATE tools_describe module_node plugin_templates
 	lib::uv lib::deflate lib::jansson module_codec pthread)
 # Of the client the program sees what its headers say, as a user's would, and request.h.
 target_include_directories(mosaic PRIVATE ${CMAKE_CURRENT_SOURCE_DIR} ${mosaic_SOURCE_DIR}/sdk/client)
+if(MOSAIC_SANITIZE STREQUAL "address")
+	target_link_options(mosaic PRIVATE -no-pie) # relocating the sanitizers' tables takes a third of each start
+endif()
 add_dependencies(mosaic mosaic_commit mosaic_client_archive)
 mosaic_hosts_locked(mosaic)
 install(TARGETS mosaic DESTINATION bin)

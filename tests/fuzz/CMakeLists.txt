@@ -25,6 +25,13 @@ function(mosaic_fuzz name)
 	target_link_libraries(fuzz_${name} PRIVATE ${F_LIBS})
 endfunction()
 
+# Optimizing the whole broker would take much longer than all fuzzers run, so only the decoders are optimized.
+foreach(decoder module_base module_wire plugin_filter_sql92 plugin_auth_acl plugin_gateway_grpc)
+	if(MOSAIC_FUZZ AND TARGET ${decoder})
+		target_compile_options(${decoder} PRIVATE -O1)
+	endif()
+endforeach()
+
 mosaic_fuzz(frame LIBS module_wire)
 mosaic_fuzz(header LIBS module_wire)
 mosaic_fuzz(message LIBS module_wire)
