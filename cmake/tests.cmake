@@ -1,21 +1,32 @@
 # Every test has one label, and the target tests_LABEL builds what the tests of that label run and
-# nothing else: `dev` says which labels run in which build. The tests that plain ctest runs also
-# have the label `default`; `ctest -C all` adds the others.
-include(${mosaic_SOURCE_DIR}/tests/default.cmake) # mosaic_is_default()
-add_custom_target(tests_default)
-add_dependencies(tests_default mosaic_product)
+# nothing else: `dev` says which labels run in which build. Its suites are further labels. Plain ctest
+# runs the suite `default`; `ctest -C all` adds the other tests.
+include(${mosaic_SOURCE_DIR}/tests/suites.cmake) # mosaic_suites()
+
+# Starts each test and measures it. It must not be instrumented, because it gets the test's environment.
+add_executable(timed ${mosaic_SOURCE_DIR}/tests/support/timed.c)
+set_target_properties(timed PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests LINK_OPTIONS ""
+	COMPILE_OPTIONS "-Wall;-Wextra")
+
+foreach(suite default platform)
+	add_custom_target(tests_${suite})
+	add_dependencies(tests_${suite} mosaic_product timed)
+endforeach()
 
 # mosaic_label(LABEL TARGET...)   these are built for the tests of LABEL
 function(mosaic_label label)
 	if(NOT TARGET tests_${label})
 		add_custom_target(tests_${label})
+		add_dependencies(tests_${label} timed)
 	endif()
 	foreach(target ${ARGN})
 		add_dependencies(tests_${label} ${target})
-		mosaic_is_default(is_default ${target} ${label})
-		if(is_default)
-			add_dependencies(tests_default ${target})
-		endif()
+		mosaic_suites(suites ${target} ${label})
+		foreach(suite ${suites})
+			if(TARGET tests_${suite})
+				add_dependencies(tests_${suite} ${target})
+			endif()
+		endforeach()
 	endforeach()
 endfunction()
 
@@ -26,19 +37,18 @@ endfunction()
 function(mosaic_run name label)
 	cmake_parse_arguments(R "" "" "COMMAND;ENV" ${ARGN})
 	mosaic_label(${label})
-	mosaic_is_default(is_default ${name} ${label})
-	set(labels ${label})
+	mosaic_suites(suites ${name} ${label})
+	set(labels ${label} ${suites})
 	set(only)
-	if(is_default)
-		list(APPEND labels default)
-	elseif(NOT MOSAIC_ALL_TESTS)
+	if(NOT "default" IN_LIST suites AND NOT MOSAIC_ALL_TESTS)
 		set(only CONFIGURATIONS all)
 	endif()
-	add_test(NAME ${name} COMMAND ${R_COMMAND} ${only} WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-	set(cost 0)
-	if(label MATCHES "^(sim|robust|fault|crash|soak|released|thread|system|matrix)$")
-		set(cost 10) # the long ones begin first, so that no core waits for them in the end
+	list(POP_FRONT R_COMMAND program)
+	if(TARGET ${program})
+		set(program $<TARGET_FILE:${program}>)
 	endif()
+	add_test(NAME ${name} COMMAND $<TARGET_FILE:timed> ${name} ${program} ${R_COMMAND} ${only}
+		WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
 	if(MOSAIC_SANITIZE STREQUAL "address")
 		# GCC 12's LeakSanitizer crashes at exit if a plugin's thread-local block happens to begin
 		# 16 bytes into a page (google/sanitizers issue 1322). The blocks are scanned either way.
@@ -50,10 +60,10 @@ function(mosaic_run name label)
 		list(APPEND R_ENV "GCOV_PREFIX=${CMAKE_BINARY_DIR}/counters/${name}" GCOV_PREFIX_STRIP=${depth})
 	endif()
 	set(timeout 1200)
-	if(label MATCHES "^(seeds|linters)$")
-		set(timeout 3600) # CI gives them only idle processor time
+	if(label MATCHES "^(seeds|linters|dist|debian13)$")
+		set(timeout 7200) # CI gives them only spare processor time
 	endif()
-	set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout} COST ${cost} SKIP_RETURN_CODE 77
+	set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout} SKIP_RETURN_CODE 77
 		ENVIRONMENT "MOSAIC_BUILD=${CMAKE_BINARY_DIR};MOSAIC_SOURCE=${CMAKE_SOURCE_DIR};${R_ENV}")
 endfunction()
 

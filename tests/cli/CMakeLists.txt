@@ -3,7 +3,7 @@ if(NOT TARGET mosaic)
 	return()
 endif()
 
-mosaic_label(unit mosaic_program)
+mosaic_label(unit mosaic_program bad_good bad_crashes)
 function(cli_test name expected)
 	mosaic_run(cli_${name} unit COMMAND mosaic ${ARGN})
 	set_tests_properties(cli_${name} PROPERTIES PASS_REGULAR_EXPRESSION "${expected}")

@@ -38,6 +38,7 @@ foreach(source ${sources})
 endforeach()
 if(NOT MOSAIC_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
 	mosaic_run(client_cmake client COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/cmake)
+	set_tests_properties(client_cmake PROPERTIES RESOURCE_LOCK install_manifest) # its uninstall reads that file
 	add_custom_target(client_cmake DEPENDS mosaic_program mosaic_client mosaic_client_archive mosaic-plugin-kit)
 	mosaic_run(client_examples client COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/examples ${CMAKE_BINARY_DIR})
 	add_custom_target(client_examples)

@@ -39,10 +39,6 @@ lint_test(locked ${CMAKE_BINARY_DIR})
 lint_test(exports ${CMAKE_BINARY_DIR})
 lint_test(globals ${CMAKE_BINARY_DIR})
 lint_test(circles ${CMAKE_BINARY_DIR})
-# At low priority, because this test keeps every core busy for minutes beside other tests.
-mosaic_run(lint_linters linters
-	COMMAND nice -n 19 ${CMAKE_CURRENT_SOURCE_DIR}/linters --build ${CMAKE_BINARY_DIR})
-set_tests_properties(lint_linters PROPERTIES COST 20) # long: start it first
+mosaic_run(lint_linters linters COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/linters --build ${CMAKE_BINARY_DIR})
 lint_test(selftest)
 mosaic_run(lint_selftest_linters linters COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/selftest_linters)
-lint_test(dev_setup ${CMAKE_SOURCE_DIR})

@@ -86,6 +86,7 @@ function(released release description)
 	endif()
 	if(EXISTS ${dir}/installation)
 		mosaic_run(upgrade_${release}_installation upgrade COMMAND tests/released/install ${dir})
+		set_tests_properties(upgrade_${release}_installation PROPERTIES RESOURCE_LOCK install_manifest)
 	endif()
 endfunction()
 

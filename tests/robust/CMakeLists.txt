@@ -38,6 +38,8 @@ mosaic_run(robust_relay robust COMMAND tests/robust/relay $<TARGET_FILE:mosaic>)
 # Every set of plugins that `mosaic check` takes.
 mosaic_run(robust_matrix_failures matrix COMMAND tests/robust/matrix_failures $<TARGET_FILE:mosaic>)
 mosaic_run(robust_matrix matrix COMMAND tests/robust/matrix $<TARGET_FILE:mosaic> ${CMAKE_BINARY_DIR}/matrix.xml)
+mosaic_run(robust_matrix_pairwise matrix
+	COMMAND tests/robust/matrix $<TARGET_FILE:mosaic> ${CMAKE_BINARY_DIR}/matrix-pairwise.xml --pairwise)
 mosaic_label(matrix mosaic_program)
 
 # Only where races are seen: elsewhere it shows nothing that the programs above do not.

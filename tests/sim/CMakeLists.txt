@@ -189,7 +189,7 @@ if(MOSAIC_SANITIZE)
 endif()
 
 # Label `seeds`: runs of a master with its slaves, in parts that several cores can share.
-set(MOSAIC_SEEDS_PERCENT 5 CACHE STRING "percentage of the simulator's seeds that the label `seeds` runs")
+set(MOSAIC_SEEDS_PERCENT 15 CACHE STRING "percentage of the simulator's seeds that the label `seeds` runs")
 mosaic_label(seeds sim)
 mosaic_run(sim_mutants_are_found seeds COMMAND sim --mutants --runs 500)
 mosaic_run(sim_fixes_match lint COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/check_fixes)

@@ -1,12 +1,15 @@
 # shellcheck shell=bash
 # Runs the tables of tests in `dev`. A stage runs the tests of some labels in one build.
-# shellcheck disable=SC2154 # `dev` sets jobs, attempted and not_emulated
+#
+# Tests with real processes run in the foreground, as many at a time as their measured CPU use allows.
+# Work that no delay can fail fills the remaining processor time from background lanes.
+# shellcheck disable=SC2154 # `dev` sets jobs, attempted and not_emulated; lanes.sh sets job and last_job_of
 
-passed=0 failed=0 skipped=0 stages=0
-uninteresting='^ +Start |\.\. +Passed |^Test project|^Internal ctest|^Label Time|sec\*proc|^Total Test|^$'
-chosen_presets='' chosen_labels='' known_labels='' has_run_default=''
-last_job='' background_reports=()
-declare -A build_job is_built
+passed=0 failed=0 skipped=0
+chosen_presets='' chosen_labels='' has_run_default=''
+is_ci='' # leaves out repetitions
+background_reports=()
+declare -A configure_job build_job is_built planned_labels
 
 # choose WORD...: runs only these presets and labels
 choose() {
@@ -24,143 +27,203 @@ is_chosen() {
 	local label
 	labels=()
 	[[ -z $chosen_presets || "$chosen_presets " = *" $1 "* ]] || return 1
-	known_labels+=" ${*:2} "
 	for label in "${@:2}"; do
 		[[ -n $chosen_labels && "$chosen_labels " != *" $label "* ]] || labels+=("$label")
 	done
 	[ ${#labels[@]} -gt 0 ]
 }
 
+any_of() { (IFS='|'; echo "^($*)\$"); }
+
+# test_tables TABLE...: reads the tables twice, to plan and to run
 test_tables() {
-	local table label
+	local table label pass=plan_stage planned_presets=() machine_before is_recordable=$is_ci
+	[[ ! -e build/release && -z $chosen_presets$chosen_labels ]] || is_recordable=
+	for table; do "$table"; done
+	for label in $chosen_labels; do
+		[[ "${planned_labels[*]} " = *" $label "* ]] || fail "no chosen stage has the label \"$label\"; see test_more in ./dev"
+	done
 	release_options+=(-DMOSAIC_TESTS=ON)
 	rm -rf build/reports
 	mkdir -p build/reports
-	for table in "$@"; do
-		"$table"
-	done
+	exec 3>&1
+	export PYTHONDONTWRITEBYTECODE=1 # the source tree must not change while a background test copies it
+	machine_before=$(machine_seconds)
+	bypass_python_shim
+	[ $# = 1 ] || work_ahead
+	pass=run_stage
+	for table; do "$table"; done
 	finish_background
-	for label in $chosen_labels; do
-		[[ $known_labels = *" $label "* ]] || fail "no chosen stage has the label \"$label\"; see test_more in ./dev"
-	done
-	echo "==> total time: $SECONDS s; the full output is in build/reports"
-	echo "$skipped skipped. Skipped tests and cases, with reasons:"
-	say_skipped build/reports/*.log
-	echo "$passed passed, $failed failed"
-	[ "$failed" = 0 ] && [ "$passed" -gt 0 ]
+	echo "$SECONDS $jobs $machine_before $(machine_seconds)" > build/reports/machine
+	[ $# = 1 ] || tools/dev/costs report || failed=$((failed + 1))
+	[ -z "$is_recordable" ] || touch build/reports/complete
+	summarize
 }
 
-# ---- stages
+# Tests start Python often. Through the shim of a version manager such as pyenv, each start
+# takes ten times as long as with Debian's interpreter.
+bypass_python_shim() {
+	[[ $(command -v python3) = */shims/* && -x /usr/bin/python3 ]] && is_debian || return 0
+	mkdir -p build/python
+	ln -sf /usr/bin/python3 build/python/python3
+	PATH=$PWD/build/python:$PATH
+}
 
-# stage PRESET WHAT LABEL...: installs and builds what the tests of these labels need, and runs them
+# stage LANE PRESET WHAT LABEL...: a row of a table. LANE is one of:
+#   front    runs now
+#   builds   runs after the background builds; the test lowers its own priority while it compiles
+#   idle     gets only the processor time that nothing else uses
 stage() {
-	local preset=$1 begin=$SECONDS labels report is_ready
-	is_chosen "$preset" "${@:3}" || return 0
-	prepare_stage "$2"
-	[ -n "$is_ready" ] || return 0
-	run_ctest "build/$preset" $((2 * jobs)) # more at a time than there are cores: many of them wait
-	[ "${labels[*]}" != default ] || has_run_default=yes
-	count "$report.txt"
-	echo "    $((SECONDS - begin)) s"
+	local lane=$1 preset=$2 what=$3 labels
+	is_chosen "$preset" "${@:4}" || return 0
+	"$pass"
 }
 
-# prepare_stage WHAT: sets `report` and `is_ready` for the caller's `preset` and `labels`
+plan_stage() {
+	[ -n "${planned_labels[$preset]:-}" ] || planned_presets+=("$preset")
+	planned_labels[$preset]+=" ${labels[*]}"
+}
+
+# ---- preparing
+
+# Lets every clone reuse the objects of unchanged files. Their debug information may then name another clone.
+share_compiler_cache() {
+	has_command ccache || return 0
+	export CMAKE_C_COMPILER_LAUNCHER=ccache CCACHE_DEPEND=1 CCACHE_BASEDIR=$PWD CCACHE_NOHASHDIR=1
+	export CCACHE_COMPILERCHECK=content # each clone installs the tarball's compiler again
+	export CCACHE_STATSLOG=$PWD/build/reports/compilations
+}
+
+# Starts the downloads and builds of later stages. Those stages repeat whatever fails here, and report it.
+work_ahead() {
+	local needs preset labels
+	read -ra needs <<< "${planned_labels[*]}"
+	timed step install-packages setup_packages ccache "${needs[@]}"
+	[ "$attempted" = 0 ] || return 0
+	share_compiler_cache
+	in_lane downloads build/reports/downloads.out timed step downloads download_ahead "${needs[@]}"
+	for preset in "${planned_presets[@]:1}"; do
+		read -ra labels <<< "${planned_labels[$preset]}"
+		in_lane builds "build/reports/configure-$preset.out" timed step "configure-$preset" configure_once
+		configure_job[$preset]=$job
+		in_lane builds "build/reports/build-$preset.out" with_priority low timed step "build-$preset" build_labels
+		build_job[$preset]=$job
+	done
+}
+
+# Succeeds if the stage needs nearly every target, so that no test depends on a complete list of its programs.
+needs_all_targets() { [[ $preset =~ release|asan && ${labels[*]} != default ]]; }
+
+# The mark is a file, because the callers are subshells.
+configure_once() {
+	[ ! -e "build/reports/$preset.configured" ] || return 0
+	configure "$preset"
+	touch "build/reports/$preset.configured"
+}
+
+build_labels() {
+	local targets=("${labels[@]/#/tests_}")
+	! needs_all_targets || targets=(all)
+	configure_once
+	compile "$preset" "${targets[@]}"
+}
+
+# A complete build is not touched again, because a background job may be reading it.
+build_stage() {
+	attempted=0
+	[ -z "${is_built[$preset]:-}" ] || return 0
+	await_jobs "${build_job[$preset]:-}"
+	timed step "build-$preset" build_labels
+	[ "$attempted" = 0 ] || return 0
+	! needs_all_targets || is_built[$preset]=yes
+}
+
+# Installs and builds what the stage needs. Sets `is_ready`, or counts a failure or a skip.
 prepare_stage() {
-	is_ready='' report=build/reports/$((++stages))-$preset
-	echo "==> $preset: $1 (${labels[*]})"
-	touch "$report.txt" "$report.log"
-	attempt setup_needs "${labels[@]}"
+	is_ready=''
+	[ "${labels[*]}" = default ] || await_jobs "${last_job_of[downloads]:-}"
+	timed step install-packages setup_needs "${labels[@]}"
 	[[ $attempted != 0 || $preset != arm64 ]] || attempt setup_arm64
 	hash -r
 	if [ "$attempted" != 0 ]; then
 		echo "    FAILED: what these tests need could not be installed"
-		failed=$((failed + 1))
 	elif [ "$preset" = arm64 ] && ! emulated true 2> /dev/null; then
 		leave_out "binfmt_misc cannot be mounted in a user namespace (requires Linux 6.7)"
-	elif build_stage; then
-		is_ready=yes
+		return
 	else
-		failed=$((failed + 1))
+		build_stage
+	fi
+	if [ "$attempted" = 0 ]; then is_ready=yes; else failed=$((failed + 1)); fi
+}
+
+# ---- running
+
+run_stage() {
+	local name=$preset-${labels[0]} is_ready
+	local report=build/reports/$name
+	echo "==> $preset: $what (${labels[*]})$([ "$lane" = front ] || echo ', in the background')"
+	mkdir "$report" # two runs of ctest cannot share a directory for their logs
+	touch "$report.txt" "$report.log"
+	prepare_stage
+	[ -n "$is_ready" ] || { is_recordable=; return 0; }
+	echo "$preset $lane" > "$report/stage"
+	if [ "$lane" = front ]; then
+		await_jobs "${configure_job[asan]:-}"
+		timed stage "$name" run_ctest
+		count "$report"
+		[ "${labels[*]}" != default ] || has_run_default=yes
+	else
+		echo "==> $preset: result of $what (${labels[*]})" > "$report/title"
+		in_lane "$lane" "$report/output" with_priority "$lane" timed stage "$name" run_ctest
+		background_reports+=("$report")
 	fi
 }
 
-# A complete build is not configured again, because a background job may be reading it.
-build_stage() {
-	local begin=$SECONDS targets=("${labels[@]/#/tests_}") rc=0
-	[ -z "${is_built[$preset]:-}" ] || return 0
-	[ -z "${build_job[$preset]:-}" ] || wait "${build_job[$preset]}" || true # a failure recurs below
-	# These stages need nearly every target, so no test depends on a complete list of its programs.
-	[[ ! $preset =~ release|asan || ${labels[*]} = default ]] || targets=(all)
-	build "$preset" "${targets[@]}" || rc=$?
-	say_not_built "$preset"
-	[ $rc = 0 ] || return $rc
-	[ "${targets[*]}" != all ] || is_built[$preset]=yes
-	echo "    built in $((SECONDS - begin)) s"
+# list_tests DIRECTORY CTEST-OPTION...
+list_tests() { ctest --test-dir "$1" -C all -N "${@:2}" 2> /dev/null | sed -n 's/^ *Test *#[0-9]*: \([^ ]*\)$/\1/p'; }
+
+# Prints the tests that this stage leaves to AddressSanitizer. The list comes from that build itself,
+# so a test that it lacks runs here.
+sanitized_elsewhere() {
+	local sanitized
+	[[ -n $is_ci && $preset = release && $lane = front && -n ${planned_labels[asan]:-} ]] || return 0
+	read -ra sanitized <<< "${planned_labels[asan]}"
+	list_tests build/asan -L "$(any_of "${sanitized[@]}")" -LE "$(any_of default plain twice exhaustive)" || true
 }
 
-# run_ctest DIRECTORY JOBS
+write_test_file() {
+	echo "subdirs([[$PWD/build/$preset]])"
+	tools/dev/costs properties "$preset" || slots=$jobs # the test dev_costs reports a damaged file
+	sanitized_elsewhere | sed 's/.*/set_tests_properties(& PROPERTIES LABELS elsewhere)/'
+}
+
 run_ctest() {
-	local options=() run=()
-	# Foreign servers with races of their own: a second try, and the first one's failure is shown.
+	local options=() run=() left_out=(elsewhere) slots=$jobs
+	[ "$lane" != front ] || slots=$((jobs * $(tools/dev/costs slots)))
+	[ -z "$is_ci" ] || left_out+=(exhaustive)
+	# Apache RocketMQ's servers have race conditions of their own. The first failure is still shown.
 	[ "${labels[*]}" != interop ] || options+=(--repeat until-pass:2)
 	case $preset in
-	release) [ -z "$has_run_default" ] || options+=(-LE '^default$') ;;
-	# These tests start hundreds of processes, which is slow with the sanitizers. The plain build runs them.
-	asan) options+=(-E '^(cli_manual_|cli_matrix|bench_)') ;;
+	release) [ -z "$has_run_default" ] || left_out+=(default) ;;
+	asan) left_out+=(plain) ;;
 	arm64)
 		run=(emulated) options+=(-E "^($not_emulated)\$")
 		echo "    skipped, because they cannot run in the emulator: ${not_emulated//|/ }" ;;
 	esac
-	"${run[@]}" ctest --test-dir "$1" -C all --output-on-failure -j "$2" --no-tests=error "${options[@]}" \
-		-L "^($(IFS='|'; echo "${labels[*]}"))\$" < /dev/null 2>&1 |
-		tee "$report.txt" | grep -v -E "$uninteresting" || true
-	cp "$1/Testing/Temporary/LastTest.log" "$report.log"
-}
-
-# ---- background jobs: one at a time, at the lowest priority, for work that no delay can make fail
-
-# in_background OUTPUT COMMAND...
-in_background() {
-	(
-		trap 'exit 130' INT # a background job would ignore Ctrl-C
-		renice -n 19 -p $BASHPID > /dev/null
-		[ -z "$last_job" ] || tail --pid="$last_job" -s 0.2 -f /dev/null
-		"${@:2}"
-	) < /dev/null &> "$1" &
-	last_job=$!
-}
-
-# background_build PRESET LABEL...: builds ahead for a later stage, which reports any failure
-background_build() {
-	local preset=$1 labels
-	is_chosen "$@" || return 0
-	attempt setup_needs "${labels[@]}"
-	[ "$attempted" = 0 ] || return 0
-	in_background "build/reports/build-$preset.out" build_stage
-	build_job[$preset]=$last_job
-}
-
-# background_stage PRESET WHAT LABEL...: as `stage`, but the result is printed at the end
-background_stage() {
-	local preset=$1 labels report is_ready
-	is_chosen "$preset" "${@:3}" || return 0
-	prepare_stage "$2, in the background"
-	[ -n "$is_ready" ] || return 0
-	mkdir "$report" # two runs of ctest cannot share a directory for their logs
-	echo "subdirs([[$PWD/build/$preset]])" > "$report/CTestTestfile.cmake"
-	echo "==> $preset: result of $2 (${labels[*]})" > "$report/title"
-	in_background "$report/output" run_ctest "$report" "$jobs"
-	background_reports+=("$report")
+	write_test_file > "$report/CTestTestfile.cmake"
+	MOSAIC_TIMES=$PWD/$report/times "${run[@]}" ctest --test-dir "$report" -C all --output-on-failure -j "$slots" \
+		--no-tests=error --no-label-summary "${options[@]}" -L "$(any_of "${labels[@]}")" \
+		-LE "$(any_of "${left_out[@]}")" 2>&1 | tee "$report.txt" | test_progress && touch "$report/succeeded"
+	cp "$report/Testing/Temporary/LastTest.log" "$report.log"
 }
 
 finish_background() {
-	local report begin=$SECONDS
-	[ -n "$last_job" ] || return 0
-	wait "$last_job" || true # count() notices a run that did not finish
-	echo "==> waited $((SECONDS - begin)) s for the background jobs"
+	local report
+	[ ${#background_reports[@]} = 0 ] || echo "==> waiting for the background stages"
+	await_lanes
 	for report in "${background_reports[@]}"; do
 		cat "$report/title" "$report/output"
-		count "$report.txt"
+		count "$report"
 	done
 }
 
@@ -173,16 +236,27 @@ leave_out() {
 	skipped=$((skipped + 1))
 }
 
-# count REPORT: adds up what ctest wrote at its end. Where that is missing, because the build failed
-# or there was no test, the stage itself is the failure. ctest's "passed" includes skipped tests.
+# count REPORT: adds up what ctest wrote at its end. Where that is missing, because ctest was killed
+# or found no test, the stage itself is the failure. ctest's "passed" includes skipped tests.
 count() {
 	local all bad left
-	read -r bad all < <(sed -n 's/.* tests passed, \([0-9]*\) tests\? failed out of \([0-9]*\).*/\1 \2/p' "$1") || {
+	# A failed test may have printed the summary of a ctest run of its own.
+	read -r bad all < <(sed -n 's/.* tests passed, \([0-9]*\) tests\? failed out of \([0-9]*\).*/\1 \2/p' "$1.txt" | tail -n 1) || {
 		failed=$((failed + 1))
 		return
 	}
-	left=$(grep -c '(Skipped)$' "$1" || true)
+	[[ $bad != 0 || -e $1/succeeded ]] || bad=1
+	left=$(grep -c '(Skipped)$' "$1.txt" || true)
 	passed=$((passed + all - bad - left)) failed=$((failed + bad)) skipped=$((skipped + left))
+}
+
+summarize() {
+	local reasons
+	reasons=$(say_skipped build/reports/*.log)
+	echo "==> total time: $SECONDS s; the full output is in build/reports"
+	[ -z "$reasons" ] || printf 'These tests were skipped in whole or in part:\n%s\n' "$reasons"
+	echo "$passed passed, $failed failed$([ "$skipped" = 0 ] || echo ", $skipped skipped")"
+	[ "$failed" = 0 ] && [ "$passed" -gt 0 ]
 }
 
 # say_skipped LOG...: what was left out and why, as the tests have said it

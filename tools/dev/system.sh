@@ -40,9 +40,13 @@ as_root() {
 # setup PACKAGES: installs the Debian packages that are missing. Other systems may have the libraries under
 # other names, so there only the build tools are required, and CMake names the libraries that it cannot find.
 setup() {
-	local package missing=()
+	local package missing=() present
+	# One query for all: each takes as long as reading the whole database.
+	present=" $(dpkg-query -W -f '${Package}=${db:Status-Status} ' 2> /dev/null || true)"
 	for package in $1; do
-		installed "$package" || missing+=("$package")
+		# A program that was installed in another way counts as well.
+		[[ $present = *" $package=installed "* ]] || has_command "$(program_of "$package")" ||
+			[[ " ${missing[*]} " = *" $package "* ]] || missing+=("$package")
 	done
 	[ ${#missing[@]} -gt 0 ] || return 0
 	if has_apt; then
@@ -63,12 +67,6 @@ program_of() {
 	maven) echo mvn ;;
 	cmake | pkg-config | make | git | python3 | g++) echo "$1" ;;
 	esac
-}
-
-# A program that was installed in another way counts as well.
-installed() {
-	has_command "$(program_of "$1")" ||
-		dpkg-query -W -f '${db:Status-Status}\n' "$1" 2> /dev/null | grep -qx installed
 }
 
 # require_programs MISSING-PACKAGE...

@@ -1,0 +1,83 @@
+# A suite selects tests across their labels. Each suite is a further ctest label; see CONTRIBUTING.md.
+# The lists hold regular expressions for the name of a test, or of a target that tests need.
+
+# `default`: what `./dev test` and plain ctest run. These tests take five minutes on two cores,
+# compilation included, and need nothing outside a clone.
+set(mosaic_default_labels unit contract client crash sim)
+set(mosaic_not_default
+	# These read the captured frames and stores in ../shared.
+	.*_vectors cli_store wire_test_json_write
+	# These test the manual, the benchmarks and the test tools.
+	cli_manual_.* cli_.*_runner bench_.* kit_mutants sim_sweep
+	# These compile projects against an installation.
+	client_cmake client_examples plugins_new plugins_hooks_.*
+	# tests/interop runs this one, with its Java peers.
+	client_codecs
+	# These take long.
+	cli_matrix archive_clouds archive_replay
+)
+
+# `platform`: what CI repeats on Debian 13, because it depends on the compiler, the libraries or
+# a container's restrictions.
+set(mosaic_platform_of_default kit_.* plugins_.* cli_.* bad_.* client_package archive_s3 monitoring_listener
+	monitoring_plugin)
+set(mosaic_platform released_0e162787 released_0e162787_abi)
+
+# `plain`: not run with AddressSanitizer. These start hundreds of processes, which it makes slow.
+set(mosaic_plain cli_manual_.* cli_matrix bench_.*)
+
+# `twice`: CI runs these with and without AddressSanitizer, like the default tests. It runs any other
+# test that both builds have only with the sanitizer, so list each one that skips a check there.
+set(mosaic_twice
+	# Only the plain build has a group member in Java.
+	soak
+	# Their limits on memory use do not apply under the sanitizer.
+	robust_clients robust_wire
+)
+
+# `exhaustive`: repetitions that only `./dev test --all` runs.
+set(mosaic_exhaustive
+	# robust_mode_* runs the same script for every mode, without the Java and Go clients.
+	"interop_mode_(single-master|two-masters|two-pairs-async-.*)"
+	# In robust_matrix_pairwise, every two plugins still meet.
+	robust_matrix
+	# production_migration_5 follows the same guide.
+	production_migration_4
+	# Each release takes a build. CI upgrades from the oldest and the newest, and covers release, order and
+	# replication plugin pairwise. released_* checks the plugins and stores of every release.
+	"upgrade_(d7501157|68bb58f2)_(build|.*-first.*)"
+	"upgrade_8b4a849_(slave-first_repl-async|master-first_repl-sync)"
+	"upgrade_0e162787_(slave-first_repl-sync|master-first_repl-async)"
+)
+if(MOSAIC_SANITIZE) # CI runs these only in the plain build
+	list(APPEND mosaic_exhaustive
+		# sim_scenarios runs the same scenarios with the sanitizer.
+		sim_same_seed_same_run sim_sweep
+		# The sanitizer sees the same cases with store-mmap, and store-uring in the contract and fault tests.
+		"robust_(disk|life|lost_files)_uring" fault_flips_uring
+	)
+endif()
+
+# mosaic_suites(RESULT NAME LABEL)   returns the suites of a test or target
+function(mosaic_suites result name label)
+	foreach(list not_default platform_of_default platform plain twice exhaustive)
+		list(JOIN mosaic_${list} "|" names)
+		set(is_${list} OFF)
+		if(name MATCHES "^(${names})$")
+			set(is_${list} ON)
+		endif()
+	endforeach()
+	set(suites)
+	if(label IN_LIST mosaic_default_labels AND NOT is_not_default)
+		list(APPEND suites default)
+		if(is_platform_of_default)
+			set(is_platform ON)
+		endif()
+	endif()
+	foreach(suite platform plain twice exhaustive)
+		if(is_${suite})
+			list(APPEND suites ${suite})
+		endif()
+	endforeach()
+	set(${result} ${suites} PARENT_SCOPE)
+endfunction()
