@@ -43,7 +43,7 @@ stop_tree() {
 }
 
 # with_priority low|idle COMMAND...: for a subshell, whose priority cannot be raised again.
-# `low` yields to the tests, and `idle` also to `low`.
+# `low` yields to the tests, and `idle` also to `low`. Any other word leaves the priority unchanged.
 with_priority() {
 	local self=$BASHPID
 	case $1 in

@@ -2,7 +2,7 @@
 # Runs the tables of tests in `dev`. A stage runs the tests of some labels in one build.
 #
 # Tests with real processes run in the foreground, as many at a time as their measured CPU use allows.
-# Work that no delay can fail fills the remaining processor time from background lanes.
+# Work without deadlines runs in background lanes, and uses the remaining processor time.
 # shellcheck disable=SC2154 # `dev` sets jobs, attempted and not_emulated; lanes.sh sets job and last_job_of
 
 passed=0 failed=0 skipped=0
