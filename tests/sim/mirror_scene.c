@@ -229,7 +229,29 @@ void mosaic_tool_ask(struct engine *e, struct ask *ask, const char *address, uin
 	for (struct mirror_process *p = current->processes; p < current->processes + PROCESSES; p++)
 		if (e == &p->engines[SOURCE])
 			check_source_request(ask->data, &p->task.mirror);
-	engine_ask(e, ask, address, timeout_ns);
+	if (e == current->held.engine && ask->code == current->held.code &&
+	    !current->held.exchange && strcmp(exchange_field(ask->data, "queueId"), "0") == 0)
+		current->held.exchange = ask->data;
+	else
+		engine_ask(e, ask, address, timeout_ns);
+}
+
+void hold_request(struct sites *s, const struct mirror_process *p, enum site site, int32_t code)
+{
+	s->held.engine = &p->engines[site];
+	s->held.code = code;
+	s->held.exchange = NULL;
+	for (int ms = 0; ms < PATIENCE_MS && !s->held.exchange; ms++)
+		pass_ms(s->w, 1);
+	assert_non_null(s->held.exchange);
+}
+
+void release_request(struct sites *s, struct mirror_process *p)
+{
+	struct exchange *x = s->held.exchange;
+	struct sim_node *was = sim_enter(p->node->sim, p->node);
+	engine_ask(x->side->engine, &x->ask, x->address, x->timeout_ns);
+	sim_leave(p->node->sim, was);
 }
 
 /* ---- processes ---- */

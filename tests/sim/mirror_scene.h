@@ -35,6 +35,11 @@ struct sites {
 	/* If set, the source responds like a proxy, or returns at most this many records. */
 	bool is_proxy;
 	const char *pull_limit;
+	struct {
+		const struct engine *engine;
+		int32_t code;
+		struct exchange *exchange; /* NULL until the request has been caught */
+	} held;
 };
 
 /* The source has TOPIC with QUEUES queues, and the group "G". The default file mirrors both. */
@@ -63,6 +68,9 @@ int64_t offset_at(struct sites *s, enum site site, int queue);
 struct mirror_process *process_start(struct sites *s, int index,
 				     void (*start_task)(struct mirror_task *task), bool is_forced);
 void process_kill(struct mirror_process *p);
+/* Waits for the process's next such request about queue 0, and keeps it from being sent. */
+void hold_request(struct sites *s, const struct mirror_process *p, enum site site, int32_t code);
+void release_request(struct sites *s, struct mirror_process *p);
 /* Runs a task in the last process until it ends, and returns its exit status. */
 int run_task(struct sites *s, void (*start_task)(struct mirror_task *task), bool is_forced);
 /* Returns true if a finding of that task contains the text. */

@@ -186,14 +186,19 @@ static void a_topic_that_was_recreated_between_two_pulls_stops(void **state)
 	expect_divergence();
 }
 
-static void expired_messages_stop_the_queue_as_a_gap(void **state)
+static void shorten_source_retention(void)
 {
-	(void)state;
-	process_kill(with_copy(3));
 	stop(s->w, OTHER);
 	s->w->cluster.config.slave_keep_bytes = 128 << 10;
 	s->w->cluster.config.is_greedy = true;
 	start(s->w, OTHER);
+}
+
+static void expired_messages_stop_the_queue_as_a_gap(void **state)
+{
+	(void)state;
+	process_kill(with_copy(3));
+	shorten_source_retention();
 	fill_segments(s->w, OTHER);
 	start_mirror(0);
 	pass_ms(s->w, 5000);
@@ -316,6 +321,71 @@ static void two_mirrors_lose_and_repeat_nothing_during_faults(void **state)
 		expect_all_at_target(&acknowledged);
 		buf_free(&acknowledged);
 	}
+}
+
+/* Runs `status` with one of its requests delayed, while the running mirror copies `fill`. */
+static void expect_status_despite_delay(enum site site, int32_t code, void (*fill)(void))
+{
+	struct mirror_process *p = process_start(s, 1, mirror_start_status, false);
+	hold_request(s, p, site, code);
+	pass_ms(s->w, 500);
+	fill();
+	pass_ms(s->w, 500);
+	assert_int_equal(end_at(s, TARGET, TOPIC, 0), end_at(s, SOURCE, TOPIC, 0));
+	release_request(s, p);
+	pass_ms(s->w, 2000);
+	assert_int_equal(p->status, 0);
+}
+
+static void send_one_more(void)
+{
+	fill_queue(s, SOURCE, 0, 1);
+}
+
+static void a_copy_by_another_process_is_no_divergence(void **state)
+{
+	(void)state;
+	with_copy(3);
+	expect_status_despite_delay(TARGET, REQ_GET_MAX_OFFSET, send_one_more);
+}
+
+static void expire_the_first_messages(void)
+{
+	fill_segments(s->w, OTHER);
+	assert_int_equal(
+		ask_at(s, SOURCE, REQ_GET_MIN_OFFSET, FIELDS("topic", TOPIC, "queueId", "0"), ""),
+		0);
+	assert_true(s->w->offset > 3);
+}
+
+static void an_expiry_after_a_copy_by_another_process_is_no_gap(void **state)
+{
+	(void)state;
+	shorten_source_retention();
+	with_copy(3);
+	expect_status_despite_delay(SOURCE, REQ_GET_MIN_OFFSET, expire_the_first_messages);
+}
+
+/* The second process reads the source's end, and then sees a higher offset that the first has
+ * committed. The new master does not know the forwarding position, so it cannot correct it. */
+static void a_commit_by_another_process_does_not_rewind_the_forwarding(void **state)
+{
+	(void)state;
+	struct mirror_process *first = with_copy(3);
+	assert_int_equal(promote_target(false), 0);
+	struct mirror_process *second = start_mirror(1);
+	hold_request(s, second, TARGET, REQ_PULL_MESSAGE);
+	fill_queue(s, SOURCE, 0, 2);
+	pass_ms(s->w, 20000);
+	process_kill(first);
+	crash_and_restart(master_at(s, TARGET), MOSAIC_CRASH_PROCESS);
+	pass_ms(s->w, 30000);
+	struct exchange *x = s->held.exchange;
+	text_copy(x->address, sizeof(x->address), slice_str(x->broker->address));
+	release_request(s, second);
+	fill_queue(s, SOURCE, 0, 1);
+	pass_ms(s->w, 10000);
+	expect_numbers(TOPIC, 0, "1 2 3 4 5 6");
 }
 
 static void a_mirror_waits_for_a_nameserver_that_lists_no_broker(void **state)
@@ -574,6 +644,9 @@ int main(void)
 		SCENE(expired_messages_stop_the_queue_as_a_gap),
 		SCENE(a_proxy_serves_named_topics),
 		SCENE(two_mirrors_lose_and_repeat_nothing_during_faults),
+		SCENE(a_copy_by_another_process_is_no_divergence),
+		SCENE(an_expiry_after_a_copy_by_another_process_is_no_gap),
+		SCENE(a_commit_by_another_process_does_not_rewind_the_forwarding),
 		SCENE(a_mirror_waits_for_a_nameserver_that_lists_no_broker),
 		SCENE(a_planned_switch_forwards_each_late_message_once),
 		SCENE(promote_refuses_while_a_group_has_members),

@@ -42,6 +42,7 @@ struct mirror_stream {
 	bool is_rewinding;    /* the source has replaced forwarded records, so positions are void */
 	struct {
 		int64_t low, high, probe; /* the queues agree up to an offset from low to high */
+		int64_t forwarded;        /* as it was known before source_end was requested */
 		bool has_match, has_mismatch;
 	} search;
 	uint32_t stride, n_pulls, record_bytes; /* estimates for the next read */

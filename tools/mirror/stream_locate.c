@@ -5,6 +5,10 @@
  * else where the copy ended. In both phases, the last copied record must still be the source's:
  * offsets alone do not show that a topic was recreated, or that the source is another cluster.
  *
+ * Another process may copy meanwhile. The offsets are therefore read one after another, from the
+ * lowest to the highest: the source's first, the target's end, the source's end. All of them only
+ * grow, so a later one that is lower shows a real gap or loss.
+ *
  * If the records differ, a copy stops. Forwarding searches for the last record that both queues
  * have, because a source that returns after a power failure may have lost its newest ones.
  */
@@ -55,7 +59,7 @@ static int64_t forwarded_end(const struct mirror_stream *s)
 static void begin_at(struct mirror_stream *s, int64_t common, uint64_t fingerprint)
 {
 	int64_t forwarded = s->phase == PHASE_FORWARD ? forwarded_end(s) : -1;
-	bool resumes = forwarded >= 0 && forwarded <= s->source_end;
+	bool resumes = forwarded >= 0 && s->search.forwarded <= s->source_end;
 	if (!resumes || forwarded != s->next)
 		s->fingerprint = resumes && forwarded != common ? 0 : fingerprint;
 	s->next = resumes ? forwarded : common;
@@ -161,17 +165,31 @@ static void begin_empty(void *stream)
 	begin_at(s, start_offset(s), 0);
 }
 
-static void on_ends(void *stream)
+static void ask_for_offset(struct mirror_stream *s, const struct mirror_broker *b, int32_t code,
+			   void (*then)(void *stream))
+{
+	exchanges_clear(&s->batch);
+	(void)stream_ask(s, b, code);
+	exchanges_run(&s->batch, then);
+}
+
+/* Returns false after it has stopped the stream. */
+static bool take_offset(struct mirror_stream *s, int64_t *offset, int64_t least)
+{
+	const struct exchange *x = s->batch.items[0];
+	if (x->why) {
+		stream_stop(s, STREAM_FAILING, "%s", x->why);
+		return false;
+	}
+	*offset = num_max(x->offset, least);
+	return true;
+}
+
+static void on_source_end(void *stream)
 {
 	struct mirror_stream *s = stream;
-	s->target_end = s->batch.items[2]->offset;
-	EACH_EXCHANGE(&s->batch, x)
-		if (x->why) {
-			stream_stop(s, STREAM_FAILING, "%s", x->why);
-			return;
-		}
-	s->source_first = num_max(s->batch.items[0]->offset, 0);
-	s->source_end = num_max(s->batch.items[1]->offset, s->source_first);
+	if (!take_offset(s, &s->source_end, s->source_first))
+		return;
 	if (s->goal < 0)
 		s->goal = s->source_end;
 	int64_t end = copied_end(s), top = num_min(end, s->source_end);
@@ -190,14 +208,25 @@ static void on_ends(void *stream)
 		compare(s, top);
 }
 
+static void on_target_end(void *stream)
+{
+	struct mirror_stream *s = stream;
+	s->search.forwarded = forwarded_end(s);
+	if (take_offset(s, &s->target_end, -1))
+		ask_for_offset(s, &s->topic->pair->source, REQ_GET_MAX_OFFSET, on_source_end);
+}
+
+static void on_source_first(void *stream)
+{
+	struct mirror_stream *s = stream;
+	if (take_offset(s, &s->source_first, 0))
+		ask_for_offset(s, &s->topic->pair->target, REQ_GET_MAX_OFFSET, on_target_end);
+}
+
 static void ask_for_ends(void *stream)
 {
 	struct mirror_stream *s = stream;
-	const struct broker_pair *p = s->topic->pair;
-	(void)stream_ask(s, &p->source, REQ_GET_MIN_OFFSET);
-	(void)stream_ask(s, &p->source, REQ_GET_MAX_OFFSET);
-	(void)stream_ask(s, &p->target, REQ_GET_MAX_OFFSET);
-	exchanges_run(&s->batch, on_ends);
+	ask_for_offset(s, &s->topic->pair->source, REQ_GET_MIN_OFFSET, on_source_first);
 }
 
 void stream_locate(void *stream)
