@@ -44,7 +44,7 @@ set(mosaic_exhaustive
 	# interop_why_mosaic has the same clients, and cli_why a broker without pull ranges.
 	interop_why_apache
 	# CI has the switch from DLedger. The mirror reads every source with the same requests.
-	"interop_mirror_(apache4|rocksdb|proxy|mosaic)"
+	"interop_mirror_(grpc|apache4|rocksdb|proxy|mosaic)"
 	# In robust_matrix_pairwise, every two plugins still meet.
 	robust_matrix
 	# The other tests of tests/containers run the same images without an engine.

@@ -77,7 +77,7 @@ foreach(broker mosaic apache)
 	set_tests_properties(interop_why_${broker} PROPERTIES FIXTURES_REQUIRED interop)
 endforeach()
 
-foreach(source dledger apache4 rocksdb proxy mosaic)
+foreach(source dledger grpc apache4 rocksdb proxy mosaic)
 	mosaic_run(interop_mirror_${source} interop COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/mirror_from ${source})
 	set_tests_properties(interop_mirror_${source} PROPERTIES FIXTURES_REQUIRED interop)
 endforeach()

@@ -1,10 +1,12 @@
 /* The tasks of `mosaic mirror` between two simulated clusters. RUNS sets the number of seeds. */
 #include "sim/consumer_scene.h"
 #include "sim/mirror_scene.h"
+#include "wire/message.h"
 #include <stdio.h>
 #include <stdlib.h>
 
 #define RETRY_TOPIC "%RETRY%G"
+#define DEAD_LETTER_TOPIC "%DLQ%G"
 #define POP_RETRY_TOPIC "%RETRY%G_" TOPIC
 
 static struct sites *s;
@@ -427,6 +429,98 @@ static void a_planned_switch_forwards_each_late_message_once(void **state)
 	expect_numbers(RETRY_TOPIC, 0, "5");
 }
 
+/* Returns the number of the message that the group has popped, or 0. */
+static int32_t pop_one(enum site site, struct message *m)
+{
+	int32_t number;
+	uint32_t len;
+	if (ask_at(s, site, REQ_POP_MESSAGE,
+		   FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "-1", "maxMsgNums", "1",
+			  "initMode", "0", "invisibleTime", "600000", "pollTime", "0", "bornTime",
+			  "0"), "") != RES_SUCCESS)
+		return 0;
+	assert_int_equal(record_decode((const uint8_t *)s->w->body, s->w->body_len, false, m, &len),
+			 RECORD_MESSAGE);
+	assert_int_equal(num_parse_i32(m->body, &number), 0);
+	return number;
+}
+
+/* Acknowledges the message of the latest pop at the source. */
+static void acknowledge(const struct message *m)
+{
+	char offset[24], receipt[96];
+	snprintf(offset, sizeof(offset), "%lld", (long long)m->queue_offset);
+	snprintf(receipt, sizeof(receipt), "%s %lld 600000 0 0 b3 0 %s", offset,
+		 (long long)s->w->pop_ms, offset);
+	assert_int_equal(ask_at(s, SOURCE, REQ_ACK_MESSAGE,
+				FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0",
+				       "offset", offset, "extraInfo", receipt), ""), RES_SUCCESS);
+}
+
+static void send_to_dead_letters(const struct message *m)
+{
+	char offset[24];
+	snprintf(offset, sizeof(offset), "%lld", (long long)m->phys_offset);
+	assert_int_equal(ask_at(s, SOURCE, REQ_CONSUMER_SEND_MSG_BACK,
+				FIELDS("group", "G", "offset", offset, "delayLevel", "-1"), ""), 0);
+}
+
+/* At the source, 1 and 3 are acknowledged, 2 is invisible, 4 is a dead letter, and 5 is fresh. 6 is
+ * a pending timer, and 7 a pop that Apache RocketMQ has moved to a retry topic. */
+static void a_pop_group_continues_at_its_first_unacknowledged_message(void **state)
+{
+	char deliveries[] = "0000000"; /* by number */
+	struct message m;
+	(void)state;
+	with_copy(5);
+	for (int number = 1; number <= 4; number++) {
+		assert_int_equal(pop_one(SOURCE, &m), number);
+		if (number == 4)
+			send_to_dead_letters(&m);
+		if (number != 2)
+			acknowledge(&m);
+	}
+	assert_int_equal(promote_target(false), 1);
+	assert_true(was_found(s, "the group G still has consumers"));
+	pass_ms(s->w, 130000);
+	assert_int_equal(send_to(s, SOURCE, TOPIC, 0, "TIMER_DELAY_SEC\00120\2"), RES_SUCCESS);
+	create_topic_at(s, SOURCE, POP_RETRY_TOPIC, "1", "");
+	assert_int_equal(send_to(s, SOURCE, POP_RETRY_TOPIC, 0, ""), RES_SUCCESS);
+	/* Unlike Apache RocketMQ's pop service, the send has created a group. */
+	assert_int_equal(ask_at(s, SOURCE, REQ_DELETE_SUBSCRIPTIONGROUP,
+				FIELDS("groupName", "G_" TOPIC), ""), RES_SUCCESS);
+	assert_int_equal(promote_target(false), 0);
+	pass_ms(s->w, 30000);
+	for (int32_t number; (number = pop_one(TARGET, &m)) > 0;)
+		deliveries[number - 1]++;
+	assert_string_equal(deliveries, "0111111");
+	expect_numbers(DEAD_LETTER_TOPIC, 0, "4");
+}
+
+static void dead_letters_that_a_listed_group_has_consumed_are_not_forwarded(void **state)
+{
+	(void)state;
+	for (int is_proxy = 0; is_proxy < 2; is_proxy++) {
+		sites_destroy(s);
+		s = sites_create(TARGET);
+		s->is_proxy = is_proxy;
+		s->settings = "{\"groups\":[\"G\",\"Repair\"]}";
+		assert_int_equal(ask_at(s, SOURCE, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, NULL,
+					"{\"groupName\":\"Repair\"}"), RES_SUCCESS);
+		with_copy(1);
+		create_topic_at(s, SOURCE, DEAD_LETTER_TOPIC, "1", "");
+		for (int i = 0; i < 2; i++)
+			assert_int_equal(send_to(s, SOURCE, DEAD_LETTER_TOPIC, 0, ""), RES_SUCCESS);
+		assert_int_equal(ask_at(s, SOURCE, REQ_UPDATE_CONSUMER_OFFSET,
+					FIELDS("consumerGroup", "Repair", "topic",
+					       DEAD_LETTER_TOPIC, "queueId", "0", "commitOffset",
+					       "1"), ""), RES_SUCCESS);
+		assert_int_equal(promote_target(false), 0);
+		pass_ms(s->w, 15000);
+		expect_numbers(DEAD_LETTER_TOPIC, 0, "3");
+	}
+}
+
 static void promote_refuses_while_a_group_has_members(void **state)
 {
 	(void)state;
@@ -649,6 +743,8 @@ int main(void)
 		SCENE(a_commit_by_another_process_does_not_rewind_the_forwarding),
 		SCENE(a_mirror_waits_for_a_nameserver_that_lists_no_broker),
 		SCENE(a_planned_switch_forwards_each_late_message_once),
+		SCENE(a_pop_group_continues_at_its_first_unacknowledged_message),
+		SCENE(dead_letters_that_a_listed_group_has_consumed_are_not_forwarded),
 		SCENE(promote_refuses_while_a_group_has_members),
 		SCENE(an_interrupted_promotion_can_be_repeated),
 		SCENE(nothing_moves_a_group_after_the_promotion),

@@ -167,11 +167,14 @@ static void ask_for_members(struct mirroring *m)
 	const char *name;
 	json_t *config;
 	EACH_PAIR(m, p)
-		json_object_foreach(p->source_groups, name, config)
-			if (mirror_selects_group(m, name))
-				exchange_put(exchange_add(&m->batch, &p->source,
-							  REQ_GET_CONSUMER_CONNECTION_LIST),
-					     "consumerGroup", name);
+		json_object_foreach(p->source_groups, name, config) {
+			if (!mirror_selects_group(m, name))
+				continue;
+			struct exchange *x = exchange_add(&m->batch, &p->source,
+							  REQ_GET_CONSUMER_CONNECTION_LIST);
+			exchange_put(x, "consumerGroup", name);
+			exchange_put(x, "mosaicCurrent", "true"); /* adds pop consumers */
+		}
 	exchanges_run(&m->batch, on_members);
 }
 

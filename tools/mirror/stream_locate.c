@@ -12,6 +12,7 @@
  * If the records differ, a copy stops. Forwarding searches for the last record that both queues
  * have, because a source that returns after a power failure may have lost its newest ones.
  */
+#include "metadata/names.h"
 #include "mirror/stream.h"
 
 #define WAIT_NS SECOND_NS
@@ -20,16 +21,17 @@
 
 static void compare(struct mirror_stream *s, int64_t probe);
 
-/* Returns where a queue begins of which the target has no copy. */
+/* Returns where a queue begins of which the target has no copy. Retries and dead letters get new
+ * offsets, so their readers would repeat every consumed one that is forwarded. */
 static int64_t start_offset(const struct mirror_stream *s)
 {
 	const struct mirrored_topic *t = s->topic;
 	int64_t start = -1;
 	const char *group;
 	json_t *queues;
-	if (t->group) {
+	if (t->group && slice_has_prefix(slice_str(t->name), RETRY_PREFIX)) {
 		start = mirror_source_offset(t, t->group, s->id);
-	} else if (s->mirror->config->starts_at_unconsumed) {
+	} else if (t->group || s->mirror->config->starts_at_unconsumed) {
 		json_object_foreach(json_object_get(t->pair->consumers, t->name), group, queues) {
 			int64_t offset = mirror_queue_offset(queues, s->id);
 			if (offset >= 0 && (start < 0 || offset < start))

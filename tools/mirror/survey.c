@@ -285,7 +285,7 @@ static void ask_for_routes(struct mirroring *m)
 	json_array_foreach(is_promoted ? c->groups : NULL, k, group) {
 		const char *name = json_string_value(group);
 		ask_for_route(m, group, "%%RETRY%%%s", name);
-		ask_for_route(m, group, "%%DLQ%%%s", name);
+		ask_for_route(m, NULL, "%%DLQ%%%s", name); /* any group may read it */
 		json_array_foreach(c->topics, i, topic) {
 			ask_for_route(m, group, "%%RETRY%%%s_%s", name, json_string_value(topic));
 			ask_for_route(m, group, "%%RETRY%%%s+%s", name, json_string_value(topic));
