@@ -114,7 +114,7 @@ static bool next_status(struct mirror_reports *r, uint32_t *pos, struct topic_st
 		return false;
 	while ((e = map_next(&r->tables->topics->table, pos))) {
 		const struct topic *topic = e->value;
-		if (!topic->is_mirrored)
+		if (!topic->awaits_promotion)
 			continue;
 		const struct topic_report *report = report_of(r, topic);
 		uint64_t silence_ns = host_now_ns(r->tables->host) - report->heard_ns;

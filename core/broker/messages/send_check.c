@@ -162,7 +162,7 @@ static bool send_check_welcome(const struct sends *sends, const struct send *s, 
 			    s->to->name);
 		return false;
 	}
-	if (s->to->is_mirrored) {
+	if (s->to->awaits_promotion) {
 		SEND_REFUSE(to, RES_NO_PERMISSION,
 			    "topic[%s] is read-only because a mirror copies it from another "
 			    "cluster; send to that cluster, or run \"mosaic mirror promote\"",

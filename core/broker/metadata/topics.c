@@ -147,10 +147,10 @@ void topic_set_attributes(struct topic *topic, char *text)
 		      : slice_is(type, "LITE")   ? TOPIC_LITE
 						 : TOPIC_PLAIN;
 	struct mosaic_slice phase = attributes_find(text, ATTRIBUTE_MIRROR_PHASE);
-	topic->is_mirrored =
+	topic->awaits_promotion =
 		slice_is(phase, MIRROR_PHASE_COPY) || slice_is(phase, MIRROR_PHASE_SEALED);
 	topic->has_mirror = attributes_find(text, ATTRIBUTE_MIRROR_NAME).len > 0;
-	topic->has_send_rules = topic->type != TOPIC_PLAIN || topic->is_mirrored;
+	topic->has_send_rules = topic->type != TOPIC_PLAIN || topic->awaits_promotion;
 }
 
 struct topic *topics_insert(struct topics *t, struct mosaic_slice name)

@@ -44,9 +44,9 @@ struct topic {
 	bool is_first_life; /* made since the start, and none of its name is known to have been */
 	bool is_unsaved; /* what is sent to it waits until topics.json has it */
 	uint8_t type;    /* enum topic_type, cached from the attributes */
-	bool is_mirrored; /* a mirror copies into it, so it refuses sends; likewise cached */
-	bool has_mirror;  /* in any phase */
-	bool has_send_rules; /* it has a type or is mirrored: one test for a plain send */
+	bool awaits_promotion; /* a mirror copies into it, so it refuses sends; likewise cached */
+	bool has_mirror;       /* in any phase */
+	bool has_send_rules; /* it has a type or awaits a promotion: one test for a plain send */
 	uint32_t dedup_window_s; /* cached from the attributes; 0: none */
 	char *attributes; /* JSON object text, "{}"; topic_set_attributes() changes it */
 	json_t *mapping;  /* of a static topic (mappings.h), else NULL */

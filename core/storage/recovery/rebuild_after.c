@@ -56,7 +56,7 @@ static int find_first(struct recovery *r, struct queue *q)
 	int rc = qr->has_looked ? 0 : look_at_ends(r, q);
 	if (rc == 0)
 		rc = queue_bound(&qr->units, q, r->info.begin, &qr->low, &qr->high);
-	if (rc != 0 || !qr->topic.is_mirrored || qr->low > qr->begin)
+	if (rc != 0 || !qr->topic.has_raised_queues || qr->low > qr->begin)
 		return rc;
 	/* Only the first file has such fillers. */
 	qr->high = qr->begin + qr->segment_units;

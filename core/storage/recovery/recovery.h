@@ -50,7 +50,7 @@ struct log_topic {
 	enum { TOPIC_UNKNOWN, TOPIC_KNOWN, TOPIC_ELSEWHERE } is;
 	uint64_t begin; /* records below are of an earlier topic of this name, and deleted */
 	uint64_t new_from; /* records from here on are newer than the owner's table */
-	bool is_mirrored;  /* its queues may begin above 0 although nothing has expired */
+	bool has_raised_queues; /* they may begin above 0 although nothing has expired */
 };
 
 /* What is recovered. */
