@@ -175,7 +175,7 @@ groups:
           severity: warning
         annotations:
           summary: "The mirror has stopped copying {{ $labels.topic }} to {{ $labels.instance }}."
-          description: "Check that the mirror is running, and run mosaic mirror status with its file."
+          description: "Check that the mirror is running, and run mosaic mirror status with its file. After a promotion, mosaic mirror finish ends it."
       - alert: MosaicArchiveFailing
         expr: >-
           mosaic_plugin_archive_failing == 1

@@ -22,8 +22,8 @@ struct append {
 	struct topic *topic;
 	struct queue *queue;
 	int32_t queue_id;
-	int64_t offset, source_end; /* NO_OFFSET if absent */
-	int64_t last_offset;        /* of the last record, at the source */
+	int64_t offset, lag; /* NO_OFFSET if absent */
+	int64_t last_offset; /* of the last record, at the source */
 	uint32_t n_records;
 	uint64_t bytes, body_bytes; /* of the records as they will be stored */
 };
@@ -86,7 +86,7 @@ static bool read_request(struct append *a)
 	const struct request *req = a->req;
 	const struct tables *t = &a->mirror->tables;
 	if (!read_offset(req, MIRROR_FIELD_OFFSET, &a->offset) ||
-	    !read_offset(req, MIRROR_FIELD_SOURCE_END, &a->source_end))
+	    !read_offset(req, MIRROR_FIELD_LAG, &a->lag))
 		return false;
 	a->topic = mirror_open_topic(
 		a->mirror, req, a->offset == NO_OFFSET ? MIRROR_PHASE_FORWARD : MIRROR_PHASE_COPY);
@@ -233,6 +233,7 @@ static int store_records(const struct append *a)
 	log_batch_end(&batch, &end);
 	if (a->offset == NO_OFFSET)
 		*forwarded_position(a) = a->last_offset + 1;
+	mirror_reports_note(&a->mirror->reports, a->topic, a->queue_id, a->lag - a->n_records);
 	stats_put(t->stats, a->topic, a->n_records, a->body_bytes, a->bytes);
 	return 0;
 }
@@ -267,8 +268,8 @@ void mirror_on_append(void *mirror, struct request *req)
 	struct append a = { .mirror = OBJECT_OF(mirror, mirror, MIRROR_MAGIC), .req = req };
 	if (!read_request(&a))
 		return;
+	mirror_reports_note(&a.mirror->reports, a.topic, a.queue_id, a.lag);
 	if (a.offset != NO_OFFSET) {
-		mirror_reports_note(&a.mirror->reports, a.topic, a.queue_id, a.source_end);
 		if (a.offset != a.queue->max_offset && !may_raise(&a)) {
 			refuse_offset(&a, a.queue->max_offset);
 			return;

@@ -39,9 +39,9 @@ void mirror_reports_init(struct mirror_reports *r, const struct tables *tables);
 void mirror_reports_fini(struct mirror_reports *r);
 /* Counts the silence of each mirrored topic from now on. */
 void mirror_reports_start(struct mirror_reports *r);
-/* Notes a request of the topic's mirror. The queue exists; a negative `source_end` is unknown. */
+/* Notes a request of the topic's mirror. The queue exists; a negative `lag` is unknown. */
 void mirror_reports_note(struct mirror_reports *r, const struct topic *topic, int32_t queue_id,
-			 int64_t source_end);
+			 int64_t lag);
 /* Returns the queue's value for MIRROR_FIELD_POSITION. The pointer is valid until the next call. */
 int64_t *mirror_reports_position(struct mirror_reports *r, const struct topic *topic,
 				 int32_t queue_id);

@@ -40,9 +40,8 @@ static void commit(const struct tables *t, const struct request *req, const stru
 	const struct group *group = groups_find(t->groups, o->group);
 	struct mosaic_slice name = slice_str(topic->name);
 	int64_t offset = num_min(o->offset, end_of(t, topic, o->queue_id));
-	if (!group || group->consume_enable ||
-	    !slice_eq(attributes_find(group->extra, ATTRIBUTE_MIRROR_NAME),
-		      header_str(&req->header, MIRROR_FIELD_NAME)))
+	if (!group || !slice_eq(attributes_find(group->extra, ATTRIBUTE_MIRROR_NAME),
+				header_str(&req->header, MIRROR_FIELD_NAME)))
 		return;
 	if (offset != offsets_get(t->offsets, name, o->group, o->queue_id))
 		offsets_commit(t->offsets, name, o->group, o->queue_id, offset);

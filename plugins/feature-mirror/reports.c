@@ -11,7 +11,7 @@
 struct topic_report {
 	uint64_t heard_ns;
 	uint32_t n_queues;
-	int64_t *source_ends; /* by queue id; 0: unknown */
+	int64_t *lags; /* by queue id */
 	uint32_t n_positions;
 	int64_t *positions; /* by queue id */
 };
@@ -25,7 +25,7 @@ static void free_report(struct topic_report *report)
 {
 	if (!report)
 		return;
-	free(report->source_ends);
+	free(report->lags);
 	free(report->positions);
 	free(report);
 }
@@ -62,22 +62,22 @@ static struct topic_report *report_of(struct mirror_reports *r, const struct top
 }
 
 void mirror_reports_note(struct mirror_reports *r, const struct topic *topic, int32_t queue_id,
-			 int64_t source_end)
+			 int64_t lag)
 {
 	struct topic_report *report = report_of(r, topic);
 	report->heard_ns = host_now_ns(r->tables->host);
-	if (source_end < 0)
+	if (lag < 0)
 		return;
 	if ((uint32_t)queue_id >= report->n_queues) {
 		uint32_t n = (uint32_t)topic_queue_count(topic);
-		int64_t *ends = mem_alloc(n * sizeof(*ends));
+		int64_t *lags = mem_alloc(n * sizeof(*lags));
 		if (report->n_queues > 0)
-			memcpy(ends, report->source_ends, report->n_queues * sizeof(*ends));
-		free(report->source_ends);
-		report->source_ends = ends;
+			memcpy(lags, report->lags, report->n_queues * sizeof(*lags));
+		free(report->lags);
+		report->lags = lags;
 		report->n_queues = n;
 	}
-	report->source_ends[queue_id] = source_end;
+	report->lags[queue_id] = lag;
 }
 
 int64_t *mirror_reports_position(struct mirror_reports *r, const struct topic *topic,
@@ -93,20 +93,22 @@ int64_t *mirror_reports_position(struct mirror_reports *r, const struct topic *t
 	return &report->positions[queue_id];
 }
 
-static int64_t lag_of(const struct mirror_reports *r, const struct topic *topic,
-		      const struct topic_report *report)
+static int64_t lag_of(const struct topic_report *report)
 {
 	int64_t lag = 0;
-	for (uint32_t id = 0; id < report->n_queues; id++) {
-		const struct queue *q =
-			log_queue_find(r->tables->log, slice_str(topic->name), (int32_t)id);
-		int64_t behind = num_max(report->source_ends[id] - (q ? q->max_offset : 0), 0);
-		lag += num_min(behind, INT64_MAX - lag);
-	}
+	for (uint32_t id = 0; id < report->n_queues; id++)
+		lag += num_min(report->lags[id], INT64_MAX - lag);
 	return lag;
 }
 
-/* Finds the next topic in the phase "copy". A slave has none, because no mirror reports to it. */
+static bool is_forwarded(const struct topic *topic)
+{
+	return topic->has_mirror &&
+	       slice_is(attributes_find(topic->attributes, ATTRIBUTE_MIRROR_PHASE),
+			MIRROR_PHASE_FORWARD);
+}
+
+/* Finds the next topic of an unfinished mirror. A slave has none: no mirror reports to it. */
 static bool next_status(struct mirror_reports *r, uint32_t *pos, struct topic_status *status)
 {
 	const struct map_entry *e;
@@ -114,11 +116,11 @@ static bool next_status(struct mirror_reports *r, uint32_t *pos, struct topic_st
 		return false;
 	while ((e = map_next(&r->tables->topics->table, pos))) {
 		const struct topic *topic = e->value;
-		if (!topic->awaits_promotion)
+		if (!topic->awaits_promotion && !is_forwarded(topic))
 			continue;
 		const struct topic_report *report = report_of(r, topic);
 		uint64_t silence_ns = host_now_ns(r->tables->host) - report->heard_ns;
-		*status = (struct topic_status){ topic, lag_of(r, topic, report),
+		*status = (struct topic_status){ topic, lag_of(report),
 						 (int64_t)(silence_ns / SECOND_NS) };
 		return true;
 	}

@@ -44,6 +44,11 @@ static int promote_target(bool is_forced)
 	return run_task(s, mirror_start_promote, is_forced);
 }
 
+static const char *last_result(void)
+{
+	return s->processes[PROCESSES - 1].task.result;
+}
+
 static int32_t pull_as_group(enum site site)
 {
 	return ask_at(s, site, REQ_PULL_MESSAGE,
@@ -528,7 +533,33 @@ static void promote_refuses_while_a_group_has_members(void **state)
 	join_as_push_consumer(s->w, OTHER);
 	assert_int_equal(promote_target(false), 1);
 	assert_true(was_found(s, "the group G still has consumers"));
+	assert_string_equal(last_result(), "The target was not promoted.");
 	assert_int_equal(send_to(s, TARGET, TOPIC, 0, ""), RES_NO_PERMISSION);
+	assert_int_equal(pull_as_group(TARGET), RES_NO_PERMISSION);
+	assert_non_null(strstr(s->w->remark, "the mirror site"));
+	assert_int_equal(pop_one(TARGET, NULL), 0);
+	assert_non_null(strstr(s->w->remark, "the mirror site"));
+	stop(s->w, OTHER);
+	assert_int_equal(promote_target(false), 1);
+	assert_non_null(strstr(last_result(), "--force"));
+}
+
+static void a_promotion_is_incomplete_while_a_target_broker_is_not_registered(void **state)
+{
+	(void)state;
+	with_copy(1);
+	assert_true(has_topic(TARGET, TOPIC) && answer_has(s->w, "\"mirror.brokers\":\"b0;\""));
+	create_topic_at(s, TARGET, TOPIC, "3", "+mirror.brokers=b0;retired;");
+	pass_ms(s->w, 6000);
+	assert_true(has_topic(TARGET, TOPIC) && !answer_has(s->w, "retired"));
+	stop(s->w, OTHER);
+	create_topic_at(s, TARGET, TOPIC, "3", "+mirror.brokers=b0;down;");
+	assert_int_equal(promote_target(true), 1);
+	assert_true(was_found(s, "the target broker down has copies"));
+	assert_non_null(strstr(last_result(), "incomplete"));
+	assert_int_equal(pull_as_group(TARGET), RES_SUCCESS);
+	assert_int_equal(promote_target(false), 1);
+	assert_int_equal(run_task(s, mirror_start_finish, true), 1);
 }
 
 /* No mirror runs, so the promotion must also copy the last message. */
@@ -578,6 +609,11 @@ static void nothing_moves_a_group_after_the_promotion(void **state)
 	fill_queue(s, TARGET, 0, 1);
 }
 
+static int32_t update_group(const char *config)
+{
+	return ask_at(s, TARGET, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, NULL, config);
+}
+
 static void the_target_checks_copied_offsets(void **state)
 {
 	static const char *const malformed[] = { "G,0,1", "G,3,1\n", "G,-1,1\n", "G,0,-1\n", "G\n",
@@ -591,7 +627,11 @@ static void the_target_checks_copied_offsets(void **state)
 	assert_int_equal(offset_at(s, TARGET, 0), -1);
 	assert_int_equal(ask_at(s, TARGET, REQ_MOSAIC_COPY_OFFSETS, fields, "G,0,9\n"), 0);
 	assert_int_equal(offset_at(s, TARGET, 0), 2);
-	create_group(s->w, master_at(s, TARGET)); /* which enables it */
+	assert_int_equal(update_group("{\"groupName\":\"G\"}"), RES_SYSTEM_ERROR);
+	assert_non_null(strstr(s->w->remark, "a mirror copies its offsets"));
+	assert_int_equal(update_group("{\"groupName\":\"G\",\"consumeEnable\":false}"), 0);
+	assert_int_equal(
+		update_group("{\"groupName\":\"G\",\"attributes\":{\"-mirror.name\":\"\"}}"), 0);
 	assert_int_equal(ask_at(s, TARGET, REQ_MOSAIC_COPY_OFFSETS, fields, "G,0,1\n"), 0);
 	assert_int_equal(offset_at(s, TARGET, 0), 2);
 }
@@ -690,6 +730,14 @@ static void a_mistake_in_the_file_changes_nothing(void **state)
 	create_topic_at(s, TARGET, "Both", "1", "");
 	create_topic_at(s, SOURCE, "Lite", "1", "+message.type=LITE");
 	expect_refusal(same, "the same cluster");
+	snprintf(same, sizeof(same), "{\"target\":{\"namesrv\":\"%s\"}}",
+		 s->w->members[master_at(s, TARGET)]->address);
+	expect_refusal(same, "probably a broker: correct \"target.namesrv\"");
+	(void)run_task(s, mirror_start_check, false);
+	assert_false(was_found(s, "has no target broker"));
+	snprintf(same, sizeof(same), "{\"source\":{\"namesrv\":\"%s\"}}",
+		 s->w->members[OTHER]->address);
+	expect_refusal(same, "probably a broker: correct \"source.namesrv\"");
 	expect_refusal("{\"brokers\":{}}", "b3 has no target broker");
 	expect_refusal("{\"topics\":[\"Orders\",\"Order\"]}", "has no topic Order");
 	expect_refusal("{\"topics\":[\"None*\"]}", "selects no topic");
@@ -724,6 +772,34 @@ static void swapped_addresses_and_other_names_are_refused(void **state)
 	assert_true(was_found(s, "is a copy from Elsewhere/b3"));
 }
 
+static void a_topic_without_the_attributes_stops_the_mirror(void **state)
+{
+	(void)state;
+	struct mirror_process *p = with_copy(1);
+	pass_ms(s->w, 1000);
+	create_topic_at(s, TARGET, TOPIC, "3", "+mirror.phase=done");
+	create_topic_at(s, TARGET, TOPIC, "3", "-mirror.name,-mirror.phase");
+	pass_ms(s->w, 6000);
+	assert_int_equal(p->status, 1);
+	assert_non_null(strstr(p->task.result, "has stopped"));
+	assert_int_equal(run_task(s, mirror_start_status, false), 1);
+	assert_true(was_found(s, "stop the mirror if it has ended"));
+	assert_false(was_found(s, "delete"));
+}
+
+static void check_does_not_list_the_groups_of_mirrors(void **state)
+{
+	(void)state;
+	with_copy(1);
+	assert_int_equal(ask_at(s, SOURCE, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, NULL,
+				"{\"groupName\":\"mirror-makers\"}"), RES_SUCCESS);
+	create_topic_at(s, SOURCE, "%RETRY%mirror-makers", "1", "");
+	s->settings = "{\"name\":\"second\"}";
+	(void)run_task(s, mirror_start_check, false);
+	assert_true(was_found(s, "the group mirror-makers and its offsets"));
+	assert_false(was_found(s, "the group mirror-site"));
+}
+
 #define SCENE(name) cmocka_unit_test_setup_teardown(name, create_sites, destroy_sites)
 
 int main(void)
@@ -746,6 +822,7 @@ int main(void)
 		SCENE(a_pop_group_continues_at_its_first_unacknowledged_message),
 		SCENE(dead_letters_that_a_listed_group_has_consumed_are_not_forwarded),
 		SCENE(promote_refuses_while_a_group_has_members),
+		SCENE(a_promotion_is_incomplete_while_a_target_broker_is_not_registered),
 		SCENE(an_interrupted_promotion_can_be_repeated),
 		SCENE(nothing_moves_a_group_after_the_promotion),
 		SCENE(the_target_checks_copied_offsets),
@@ -754,6 +831,8 @@ int main(void)
 		SCENE(the_old_site_becomes_the_mirror_of_the_new_one),
 		SCENE(a_mistake_in_the_file_changes_nothing),
 		SCENE(swapped_addresses_and_other_names_are_refused),
+		SCENE(a_topic_without_the_attributes_stops_the_mirror),
+		SCENE(check_does_not_list_the_groups_of_mirrors),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -48,7 +48,8 @@ static void keep_unread_queues(struct admin *a, struct defined_master *m, const 
 		    "when they have been consumed", name, m->broker->name);
 }
 
-/* A mirror keeps its state in attributes, and stops silently if they change. */
+/* A broker accepts the release of a mirror's group and the deletion of its topic, because it cannot
+ * tell that they come from a file that was written without the mirror. */
 static bool disturbs_mirror(const json_t *current, const json_t *wanted)
 {
 	const json_t *now = json_object_get(current, "attributes");

@@ -53,6 +53,9 @@ int consume_look(struct consume *c)
 		return 1;
 	if (output_reader_has_left())
 		return MOSAIC_E_IO;
+	if (atomic_load(&c->is_group_mirrored))
+		return err_set(&c->err, MOSAIC_E_DENIED,
+			       "the group is disabled until its mirror is promoted");
 	if (atomic_load(&c->is_denied))
 		return err_set(
 			&c->err, MOSAIC_E_DENIED,
@@ -91,6 +94,7 @@ static void on_log(void *data, int32_t level, const char *line)
 	if (strstr(line, "event=listeners_still_run")) /* on purpose, after a failed write */
 		return;
 	if (strstr(line, "event=request_denied")) {
+		atomic_store(&c->is_group_mirrored, strstr(line, "mosaic mirror promote") != NULL);
 		fprintf(stderr, "mosaic consume: %s\n", line);
 		atomic_store(&c->is_denied, true);
 	} else if (!atomic_load(&c->is_denied) && !strstr(line, "event=offset_moved") &&

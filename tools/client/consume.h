@@ -36,6 +36,7 @@ struct consume {
 	uint64_t last_ns;       /* when a message came, or it began */
 	atomic_bool is_told;    /* of a broker that does not answer, since the last message */
 	atomic_bool is_denied; /* a server has refused a request for lack of permission */
+	atomic_bool is_group_mirrored; /* the reason of the denial */
 	struct mosaic_error err;
 };
 

@@ -3,6 +3,7 @@
 #include "metadata/names.h"
 #include "mirror/stream.h"
 #include "mirror/tasks.h"
+#include <stdio.h>
 
 /* ---- omissions ---- */
 
@@ -24,6 +25,16 @@ static void find_unselected_topics(struct broker_pair *p)
 				    "the topic %s is not in \"topics\"", name);
 }
 
+/* Also recognizes the default groups of other mirrors. Consumers would have a retry topic. */
+static bool is_group_of_mirror(const struct broker_pair *p, const char *group)
+{
+	char retry_topic[300];
+	snprintf(retry_topic, sizeof(retry_topic), "%s%s", RETRY_PREFIX, group);
+	return strcmp(group, p->mirror->config->group) == 0 ||
+	       (slice_has_prefix(slice_str(group), "mirror-") &&
+		!json_object_get(p->source_topics, retry_topic));
+}
+
 static void find_unselected_groups(struct broker_pair *p)
 {
 	struct mirroring *m = p->mirror;
@@ -31,7 +42,7 @@ static void find_unselected_groups(struct broker_pair *p)
 	json_t *value;
 	json_object_foreach(p->source_groups, key, value)
 		if (!mirror_selects_group(m, key) && !admin_is_system_group(key) &&
-		    strcmp(key, m->config->group) != 0)
+		    !is_group_of_mirror(p, key))
 			mirror_find(m, FINDING_OMISSION,
 				    "the group %s and its offsets: it is not in \"groups\"", key);
 	json_object_foreach(p->consumers, key, value) {

@@ -1,4 +1,5 @@
 #include "mirror/definitions.h"
+#include "base/mem.h"
 #include "metadata/attributes.h"
 #include "mirror/plan.h"
 #include "wire/mirror_fields.h"
@@ -24,6 +25,56 @@ static json_t *copy_attributes(const json_t *config, const struct attribute *kno
 	}
 	json_decref(scratch);
 	return changes;
+}
+
+/* ---- brokers ---- */
+
+static int compare_names(const void *a, const void *b)
+{
+	return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Writes the value of ATTRIBUTE_MIRROR_BROKERS. Without the source, only this list shows that a
+ * broker which is not registered has copies. */
+static void list_brokers(const struct mirroring *m, struct buf *list)
+{
+	const char **names = mem_alloc((map_count(&m->pairs) + 1) * sizeof(*names));
+	size_t n = 0;
+	EACH_PAIR(m, p) {
+		bool has_copies = false;
+		EACH_VALUE(&p->topics, const struct mirrored_topic, t)
+			has_copies |= t->is_served || t->phase != PHASE_ABSENT;
+		if (has_copies && !strpbrk(p->target.name, ";,=\"\\"))
+			names[n++] = p->target.name;
+	}
+	qsort((void *)names, n, sizeof(*names), compare_names);
+	for (size_t i = 0; i < n; i++)
+		buf_printf(list, "%s;", names[i]);
+	free((void *)names);
+}
+
+static const char *saved_brokers(const struct mirrored_topic *t)
+{
+	return mirror_attribute(json_object_get(t->pair->target_topics, t->name),
+				ATTRIBUTE_MIRROR_BROKERS);
+}
+
+void mirror_find_absent_brokers(struct mirroring *m)
+{
+	EACH_TOPIC(m, t) {
+		const char *list = saved_brokers(t);
+		for (const char *end; (end = strchr(list, ';')); list = end + 1) {
+			char name[BROKER_NAME_MAX + 1];
+			text_copy(name, sizeof(name), slice(list, (size_t)(end - list)));
+			const char *source = mirror_source_of(m->config, name);
+			const struct broker_pair *p =
+				source ? map_get(&m->pairs, slice_str(source)) : NULL;
+			if (!p || !p->target.is_listed)
+				mirror_find(m, FINDING_FAILURE,
+					    "the target broker %s has copies, but is not "
+					    "registered with the NameServer: start it", name);
+		}
+	}
 }
 
 /* ---- topics ---- */
@@ -57,7 +108,7 @@ static void update_topic(struct mirrored_topic *t, uint32_t min_queues, const ch
 }
 
 /* Also takes over a retry or dead-letter topic that the target has created for its consumers. */
-static void create_topic(struct mirrored_topic *t, enum mirror_phase phase)
+static void create_topic(struct mirrored_topic *t, enum mirror_phase phase, const char *brokers)
 {
 	const struct broker_pair *p = t->pair;
 	const json_t *config = json_object_get(p->source_topics, t->name);
@@ -65,9 +116,9 @@ static void create_topic(struct mirrored_topic *t, enum mirror_phase phase)
 	char identity[2 * BROKER_NAME_MAX + 2];
 	buf_printf(&list,
 		   "+" ATTRIBUTE_MIRROR_NAME "=%s,+" ATTRIBUTE_MIRROR_PHASE
-		   "=%s,+" ATTRIBUTE_MIRROR_SOURCE "=%s",
+		   "=%s,+" ATTRIBUTE_MIRROR_SOURCE "=%s,%s",
 		   p->mirror->config->name, mirror_phase_name(phase),
-		   mirror_source_identity(p, identity, sizeof(identity)));
+		   mirror_source_identity(p, identity, sizeof(identity)), brokers);
 	if (json_object_get(p->target_topics, t->name)) {
 		update_topic(t, t->source_queues, buf_cstr(&list));
 	} else {
@@ -159,8 +210,8 @@ void mirror_read_about_groups(struct mirroring *m)
 		else if (is_used && !is_held)
 			mirror_find(
 				m, FINDING_MISTAKE,
-				"the group %s already has offsets on the target broker %s: delete "
-				"it there, or leave it out of \"groups\"",
+				"the group %s already has offsets on the target broker %s, which "
+				"the mirror does not overwrite: leave it out of \"groups\"",
 				name, p->target.name);
 		if (!root || is_used || is_held)
 			(void)map_remove(&p->new_groups, slice_str(name));
@@ -173,6 +224,10 @@ void mirror_read_about_groups(struct mirroring *m)
 void mirror_define(struct mirroring *m)
 {
 	bool is_promoted = mirror_count_topics(m, PHASE_SEALED, PHASE_FORWARD) > 0;
+	struct buf brokers = BUF_INIT;
+	buf_append_str(&brokers, "+" ATTRIBUTE_MIRROR_BROKERS "=");
+	size_t value_at = brokers.len;
+	list_brokers(m, &brokers);
 	EACH_PAIR(m, p)
 		EACH_KEY(&p->new_groups, name)
 			hold_group(p, name);
@@ -180,10 +235,15 @@ void mirror_define(struct mirroring *m)
 		if (!t->is_served || !t->pair->target_topics || !t->pair->source_topics)
 			continue;
 		if (t->phase == PHASE_ABSENT)
-			create_topic(t, is_promoted ? PHASE_FORWARD : PHASE_COPY);
+			create_topic(t, is_promoted ? PHASE_FORWARD : PHASE_COPY,
+				     buf_cstr(&brokers));
 		else if (t->source_queues > t->target_queues)
 			update_topic(t, t->source_queues, "");
+		else if (mirror_count_problems(m) == 0 &&
+			 strcmp(saved_brokers(t), buf_cstr(&brokers) + value_at) != 0)
+			update_topic(t, 0, buf_cstr(&brokers));
 	}
+	buf_free(&brokers);
 }
 
 uint32_t mirror_read_changes(struct mirroring *m)

@@ -15,5 +15,7 @@ void mirror_advance_topic(struct mirrored_topic *t, enum mirror_phase phase, con
 void mirror_release_groups(struct mirroring *m);
 /* Records the changes that have failed. Returns the number of those that have succeeded. */
 uint32_t mirror_read_changes(struct mirroring *m);
+/* Records a failure for each target broker that has copies, but is not registered. */
+void mirror_find_absent_brokers(struct mirroring *m);
 
 #endif

@@ -104,7 +104,7 @@ static bool has_target(struct broker_pair *p)
 {
 	if (p->target.is_listed || p->target.address[0] != '\0')
 		return true;
-	if (map_count(&p->mirror->findings[FINDING_FAILURE]) == 0)
+	if (p->mirror->has_target_list && map_count(&p->mirror->findings[FINDING_FAILURE]) == 0)
 		mirror_find(
 			p->mirror, FINDING_MISTAKE,
 			"the source broker %s has no target broker%s%s: start one, or map it to "
@@ -125,7 +125,9 @@ static bool may_write(struct broker_pair *p, const char *name, bool is_of_group)
 		mirror_find(
 			p->mirror, FINDING_MISTAKE,
 			"the topic %s exists on the target broker %s, and does not belong to the "
-			"mirror %s: delete it there, or leave it out of \"topics\"",
+			"mirror %s, which writes only to topics that it has created: check "
+			"\"name\" and \"target\", leave the topic out of \"topics\", or stop "
+			"the mirror if it has ended",
 			name, p->target.name, p->mirror->config->name);
 	else if (strcmp(origin, mirror_source_identity(p, identity, sizeof(identity))) != 0)
 		mirror_find(p->mirror, FINDING_MISTAKE,

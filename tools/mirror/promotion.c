@@ -8,7 +8,8 @@
  *                            ends of the queues together with the phase "forward"
  *   a group is disabled      enables it
  *
- * A forced promotion does the same without any request to the source.
+ * A forced promotion does the same without any request to the source. A target broker that is not
+ * registered does not hold back the others, but leaves the promotion incomplete.
  */
 #include "mirror/cycle.h"
 #include "mirror/definitions.h"
@@ -19,6 +20,16 @@
 #define WAIT_NS (500 * MS_NS)
 #define STALL_NS (30 * SECOND_NS)
 
+/* Returns true if the source may be lost, or cannot be copied any further. */
+static bool may_need_force(const struct mirror_task *task)
+{
+	const struct mirroring *m = &task->mirror;
+	bool is_lost = map_count(&m->findings[FINDING_FAILURE]) > 0;
+	EACH_TOPIC(m, t)
+		is_lost |= !t->pair->source.is_listed;
+	return !m->skips_source && (is_lost || task->progress.n_stopped > 0);
+}
+
 static void end_promotion(struct mirror_task *task)
 {
 	const struct mirroring *m = &task->mirror;
@@ -27,7 +38,7 @@ static void end_promotion(struct mirror_task *task)
 	if (mirror_count_problems(m) > 0 && task->has_promoted)
 		result = "The promotion is incomplete. Run the command again.";
 	else if (mirror_count_problems(m) > 0)
-		result = m->skips_source
+		result = !may_need_force(task)
 				 ? "The target was not promoted."
 				 : "The target was not promoted. If the source is lost, use "
 				   "--force, which gives up what has not been copied.";
@@ -214,10 +225,12 @@ static void take_step(void *mirroring)
 		exchanges_run(&m->batch, on_final_offsets);
 	} else {
 		mirror_release_groups(m);
-		if (m->batch.n > 0)
+		if (m->batch.n > 0) {
 			apply_changes(m);
-		else
-			end_promotion(task);
+			return;
+		}
+		mirror_find_absent_brokers(m);
+		end_promotion(task);
 	}
 }
 
@@ -234,6 +247,7 @@ static void on_finished(void *mirroring)
 {
 	struct mirroring *m = mirroring;
 	(void)mirror_read_changes(m);
+	mirror_find_absent_brokers(m);
 	mirror_end(mirror_task_of(m), mirror_count_problems(m) == 0
 					      ? "The mirror is finished, and forwards nothing more."
 					      : "The mirror is not finished.");

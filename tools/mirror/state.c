@@ -79,6 +79,10 @@ void mirror_find_failed(struct mirroring *m, const struct exchange *x, const cha
 	if (x->is_denied)
 		mirror_find(m, FINDING_MISTAKE, "the mirror's user at the %s needs %s: %s",
 			    x->side->name, permission, x->why);
+	else if (!x->broker && x->code == RES_REQUEST_CODE_NOT_SUPPORTED)
+		mirror_find(m, FINDING_MISTAKE,
+			    "%s is not a NameServer, but probably a broker: correct \"%s.namesrv\" "
+			    "(default port: 9876)", x->address, x->side->name);
 	else
 		mirror_find(m, FINDING_FAILURE, "%s", x->why);
 }

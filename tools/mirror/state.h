@@ -62,6 +62,7 @@ struct mirroring {
 	void (*cycled)(void *mirroring);
 
 	bool is_behind_proxy; /* the source lists neither brokers nor topics */
+	bool has_target_list; /* the target's NameServer has listed its brokers */
 	bool has_changed;     /* this cycle has created a topic or group */
 	void (*surveyed)(struct mirroring *m);
 	/* The memory of the streams (stream.h). */

@@ -107,12 +107,10 @@ static void append(struct mirror_stream *s, struct buf records, uint32_t count)
 	exchanges_clear(&s->batch);
 	struct exchange *x = stream_ask(s, &s->topic->pair->target, REQ_MOSAIC_APPEND_COPIES);
 	exchange_put(x, MIRROR_FIELD_NAME, s->mirror->config->name);
+	exchange_put_i64(x, MIRROR_FIELD_LAG, stream_lag(s));
 	if (s->phase == PHASE_COPY) {
 		exchange_put_i64(x, MIRROR_FIELD_OFFSET, s->next);
 		exchange_put(x, MIRROR_FIELD_MAY_RAISE, s->target_end == 0 ? "true" : "false");
-		exchange_put_i64(x, MIRROR_FIELD_SOURCE_END,
-				 s->target_end == 0 && count == 0 ? s->source_end - s->next
-								  : s->source_end);
 	} else {
 		exchange_put_i64(x, MIRROR_FIELD_POSITION, s->token);
 	}

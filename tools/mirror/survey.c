@@ -261,8 +261,8 @@ static bool refuses_patterns(struct mirroring *m, const json_t *list)
 		if (mirror_is_pattern(json_string_value(item))) {
 			mirror_find(
 				m, FINDING_MISTAKE,
-				"the source is a proxy, which lists no topics or groups: replace "
-				"the pattern %s with names",
+				"\"source.namesrv\" is a proxy or a broker, not a NameServer: "
+				"correct it, or for a proxy replace the pattern %s with names",
 				json_string_value(item));
 			return true;
 		}
@@ -301,6 +301,8 @@ static void read_cluster(struct mirroring *m, struct exchange *x)
 	const char *name;
 	if (is_source && x->code != EXCHANGE_NO_RESPONSE)
 		m->is_behind_proxy = x->code == RES_REQUEST_CODE_NOT_SUPPORTED;
+	if (!is_source)
+		m->has_target_list = root != NULL;
 	if (!root && !(is_source && x->code == RES_REQUEST_CODE_NOT_SUPPORTED))
 		mirror_find_failed(m, x, GET_CLUSTER);
 	/* A NameServer that has just started must not make the file look wrong. */

@@ -140,7 +140,10 @@ static void on_run_cycled(void *mirroring)
 	}
 	if (map_count(&m->findings[FINDING_MISTAKE]) > 0 && !has_failure && !m->has_changed &&
 	    mirror_count_topics(m, PHASE_COPY, PHASE_FORWARD) == 0) {
-		mirror_end(task, "The mirror has not started.");
+		mirror_end(task, task->progress.n_queues == 0
+					 ? "The mirror has not started."
+					 : "The mirror has stopped, because no topic at the target "
+					   "belongs to it any more.");
 		return;
 	}
 	log_new_findings(task);

@@ -10,6 +10,7 @@
 #include "metadata/names.h"
 #include "metadata/system_topics.h"
 #include "wire/codes.h"
+#include "wire/mirror_fields.h"
 #include <stdlib.h>
 
 /* Why a topic may not be changed: a code and a remark, or 0. */
@@ -72,6 +73,15 @@ static bool abandons_lite_topics(const struct control *c, struct mosaic_slice na
 	       !slice_is(attributes_message_type(s->attributes), "LITE");
 }
 
+/* The defaults of "mqadmin updateTopic" can remove queues. The mirror writes to all of them, and
+ * reads them to compare its copies with the source. */
+static bool disturbs_mirror(const struct topic *topic, const struct topic_settings *s)
+{
+	struct mosaic_slice phase = attributes_find(s->attributes, ATTRIBUTE_MIRROR_PHASE);
+	return topic && topic->has_mirror && phase.len > 0 && !slice_is(phase, MIRROR_PHASE_DONE) &&
+	       (s->read_queues < topic->read_queues || (topic->perm & ~s->perm & PERM_READ));
+}
+
 /* Checks and applies one config. 0, or a code and a remark. */
 static int32_t apply_settings(struct control *c, struct mosaic_slice name, struct topic_settings *s,
 		     const json_t *changes, struct buf *remark)
@@ -111,6 +121,11 @@ static int32_t apply_settings(struct control *c, struct mosaic_slice name, struc
 		buf_printf(remark, "cannot change the type of topic \"%s\", because the topic has "
 				   "lite topics: wait until they expire, or delete the topic",
 			   topic->name);
+		code = RES_INVALID_PARAMETER;
+	} else if (disturbs_mirror(topic, s)) {
+		buf_printf(remark, "a mirror manages topic \"%s\": keep it readable and keep its "
+				   "%d read queues until \"mosaic mirror finish\"",
+			   topic->name, topic->read_queues);
 		code = RES_INVALID_PARAMETER;
 	} else if (!topics_set(c->tables.topics, name, s)) {
 		buf_printf(remark, "cannot create the topic: the broker has reached the limit "

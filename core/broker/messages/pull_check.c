@@ -116,6 +116,13 @@ static bool PRINTF_LIKE(3, 4)
 	return false;
 }
 
+static __attribute__((noinline)) bool pull_refuse_group(struct pull *p)
+{
+	char text[GROUP_REFUSAL_BYTES];
+	return pull_forbid(p, FORBIDDEN_GROUP, "%s",
+			   group_refusal(p->group_config, text, sizeof(text)));
+}
+
 /* ---- checks ---- */
 
 static bool pull_check_header_sub(struct pull *p)
@@ -192,8 +199,7 @@ static bool pull_check(struct pull *p)
 		return false;
 	}
 	if (!p->group_config->consume_enable)
-		return pull_forbid(p, FORBIDDEN_GROUP,
-				   "subscription group no permission, %.*s", SLICE_ARG(p->group));
+		return pull_refuse_group(p);
 	p->topic_config = map_get_hinted(&t->topics->table, p->topic, &p->args.topic_hint);
 	if (!p->topic_config && topics_is_unused_light(t->topics, p->topic)) {
 		pull_unused_light(p);

@@ -28,6 +28,7 @@ const struct attribute topic_attributes[] = {
 	{ .name = ATTRIBUTE_DEDUP_WINDOW, .is_changeable = true, .most = DEDUP_WINDOW_MAX_S },
 	{ .name = ATTRIBUTE_MIRROR_NAME, .is_changeable = true, .is_text = true },
 	{ .name = ATTRIBUTE_MIRROR_SOURCE, .is_changeable = true, .is_text = true },
+	{ .name = ATTRIBUTE_MIRROR_BROKERS, .is_changeable = true, .is_text = true },
 	{ .name = ATTRIBUTE_MIRROR_ENDS, .is_changeable = true, .is_text = true },
 	{ .name = ATTRIBUTE_MIRROR_PHASE, .is_changeable = true, .values = mirror_phases,
 	  .only_advances = true },
@@ -127,6 +128,17 @@ static bool goes_back(const struct attribute *a, struct mosaic_slice now, const 
 	return false;
 }
 
+/* A mirror has no state but these attributes. Without them, it would forward nothing more. */
+static bool ends_mirror(const json_t *now, const char *key, const json_t *value)
+{
+	struct mosaic_slice phase = json_get_str(now, ATTRIBUTE_MIRROR_PHASE);
+	const json_t *name = json_object_get(now, ATTRIBUTE_MIRROR_NAME);
+	if (!name || phase.len == 0 || slice_is(phase, MIRROR_PHASE_DONE))
+		return false;
+	return slice_has_prefix(slice_str(key), "-mirror.") ||
+	       (strcmp(key, "+" ATTRIBUTE_MIRROR_NAME) == 0 && !json_equal(name, value));
+}
+
 static int check_change(const struct attribute *known, bool is_create, const json_t *now,
 			const char *key, const json_t *value, struct mosaic_error *err)
 {
@@ -148,6 +160,10 @@ static int check_change(const struct attribute *known, bool is_create, const jso
 	if (!is_create && !a->is_changeable)
 		return err_set(err, MOSAIC_E_INVAL,
 			       "attempt to update an unchangeable attribute. key: %s", name);
+	if (ends_mirror(now, key, value))
+		return err_set(err, MOSAIC_E_INVAL,
+			       "cannot change %s, because a mirror manages the topic: run \"mosaic "
+			       "mirror promote\" and \"mosaic mirror finish\" first", name);
 	if (*key == '-')
 		return 0;
 	if (!json_is_string(value))

@@ -9,6 +9,8 @@
 #include "metadata/groups_priv.h"
 #include "metadata/names.h"
 #include "wire/light.h"
+#include "wire/mirror_fields.h"
+#include <stdio.h>
 #include <stdlib.h>
 
 #define SYSTEM_GROUP_PREFIX "CID_RMQ_SYS_"
@@ -149,6 +151,12 @@ int groups_set(struct groups *g, const json_t *config, struct group **out, struc
 	json_t *attributes = attributes_of(group);
 	int rc = attributes_alter(group_attributes, !group, attributes,
 				  json_object_get(config, "attributes"), err);
+	/* "mqadmin updateSubGroup" enables a group by default. */
+	if (rc == 0 && json_object_get(attributes, ATTRIBUTE_MIRROR_NAME) &&
+	    json_get_bool(config, "consumeEnable", true))
+		rc = err_set(err, MOSAIC_E_INVAL,
+			     "cannot enable the group, because a mirror copies its offsets: set "
+			     "consumeEnable to false, or run \"mosaic mirror promote\" first");
 	if (rc == 0) {
 		if (!group)
 			group = groups_insert(g, name);
@@ -159,6 +167,19 @@ int groups_set(struct groups *g, const json_t *config, struct group **out, struc
 	}
 	json_decref(attributes);
 	return rc;
+}
+
+const char *group_refusal(const struct group *group, char *text, size_t size)
+{
+	struct mosaic_slice mirror = attributes_find(group->extra, ATTRIBUTE_MIRROR_NAME);
+	if (mirror.len > 0)
+		snprintf(text, size,
+			 "subscription group [%s] is disabled because the mirror %.*s copies its "
+			 "offsets from another cluster; consume from that cluster, or run "
+			 "\"mosaic mirror promote\"", group->name, SLICE_ARG(mirror));
+	else
+		snprintf(text, size, "subscription group no permission, %s", group->name);
+	return text;
 }
 
 bool groups_delete(struct groups *g, struct mosaic_slice name)

@@ -81,6 +81,9 @@ NODISCARD int groups_set(struct groups *g, const json_t *config, struct group **
 bool groups_delete(struct groups *g, struct mosaic_slice name);
 /* Makes the groups that were created on this slave regular ones, because it is the master now. */
 void groups_adopt_local(struct groups *g);
+/* Writes the remark for a consumer of a disabled group into `text`, and returns `text`. */
+const char *group_refusal(const struct group *group, char *text, size_t size);
+#define GROUP_REFUSAL_BYTES 600
 void group_write(const struct group *group, struct json_writer *w);
 /* Writes the value of forbiddenTable. */
 void groups_write_forbidden(const struct groups *g, struct json_writer *w);

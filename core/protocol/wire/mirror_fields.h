@@ -3,7 +3,7 @@
  *
  * The body of MOSAIC_APPEND_COPIES has whole records, as a pull returns them. The broker stores all
  * of them or none, in the queue that the fields "topic" and "queueId" name. A request without
- * records only reports the source's end, and has its offset checked.
+ * records only reports the lag, and has its offset checked.
  *
  *   SUCCESS            the records are as durable as a send; 10, 11 and 12 also mean the same
  *   PULL_OFFSET_MOVED  the offset is not the queue's end, which is in MIRROR_FIELD_END
@@ -11,15 +11,17 @@
  *   MESSAGE_ILLEGAL    a record is damaged, out of sequence, too large or not an ordinary message
  *
  * The body of MOSAIC_COPY_OFFSETS has lines "GROUP,QUEUE,OFFSET" for the field "topic". The broker
- * limits each offset to the queue's end, and skips a group that is enabled or lacks the mirror's
- * name. In the phase "sealed", it saves the offsets and responds with the ends of all queues.
+ * limits each offset to the queue's end, and skips a group that lacks the mirror's name.
+ * In the phase "sealed", it saves the offsets and responds with the ends of all queues.
  */
 #ifndef WIRE_MIRROR_FIELDS_H
 #define WIRE_MIRROR_FIELDS_H
 
-/* Attributes of a target topic. A group also has the name, for as long as it is disabled. */
+/* Attributes of a target topic. Before the phase "done", the broker refuses to remove them, and to
+ * take queues from the topic. A group also has the name, and cannot be enabled while it has. */
 #define ATTRIBUTE_MIRROR_NAME "mirror.name"
 #define ATTRIBUTE_MIRROR_SOURCE "mirror.source" /* CLUSTER/BROKER */
+#define ATTRIBUTE_MIRROR_BROKERS "mirror.brokers" /* "NAME;" for each target broker */
 #define ATTRIBUTE_MIRROR_ENDS "mirror.ends"     /* where the copy of each queue ended */
 #define ATTRIBUTE_MIRROR_PHASE "mirror.phase"
 /* The phases, in order. A topic never returns to an earlier one. The first two refuse sends. */
@@ -34,7 +36,7 @@
 #define MIRROR_FIELD_OFFSET "offset"
 /* If true, a queue that has never had a message begins at the offset of these records. */
 #define MIRROR_FIELD_MAY_RAISE "mayRaise"
-#define MIRROR_FIELD_SOURCE_END "sourceEnd" /* optional; the broker derives the lag from it */
+#define MIRROR_FIELD_LAG "lag" /* optional: the messages that remain, including these records */
 /* Optional in "forward". It must be the source offset after the last record that this master has
  * accepted for the queue since it opened, or -1 if there is none. Otherwise the response is
  * PULL_OFFSET_MOVED with that value. A retry or a second mirror then duplicates nothing. */
@@ -47,8 +49,8 @@
 /* The maximum size of a body with several records. They must also fit into one segment. */
 #define MIRROR_BATCH_BYTES_MAX (1 << 20)
 
-/* Members of a master's runtime information, if it has a topic in the phase "copy". The name and
- * the silence are those of the mirror that has been silent for longest. */
+/* Members of a master's runtime information, if it has a topic of an unfinished mirror. The name
+ * and the silence are those of the mirror that has been silent for longest. */
 #define MIRROR_INFO_NAME "mosaicMirrorName"
 #define MIRROR_INFO_TOPIC "mosaicMirrorSilentTopic"
 #define MIRROR_INFO_SILENCE "mosaicMirrorSilentSeconds"

@@ -116,6 +116,7 @@ static bool read_fields(struct pop *p)
 static bool check_group(const struct tables *t, const struct ticket *to, const struct poll_key *key)
 {
 	const struct group *group = groups_find_or_add(t->groups, key->group);
+	char text[GROUP_REFUSAL_BYTES];
 	if (!group)
 		reply_remark(to, RES_SUBSCRIPTION_GROUP_NOT_EXIST,
 			     "subscription group [%.*s] does not exist and was not created: check "
@@ -123,8 +124,7 @@ static bool check_group(const struct tables *t, const struct ticket *to, const s
 			     "\"maxGroups\"",
 			     SLICE_ARG(key->group));
 	else if (!group->consume_enable || groups_is_forbidden(t->groups, key->group, key->topic))
-		reply_remark(to, RES_NO_PERMISSION, "subscription group no permission, %s",
-			     group->name);
+		reply_remark(to, RES_NO_PERMISSION, "%s", group_refusal(group, text, sizeof(text)));
 	else
 		return true;
 	return false;

@@ -55,7 +55,7 @@ static void add(struct message m)
 static struct fake_frame append_as(const char *name, const char *offset, const char *may_raise)
 {
 	fake_conn_request(s.c, REQ_MOSAIC_APPEND_COPIES, buf_slice(&records), "mirror", name,
-			  "topic", "Copy", "queueId", "1", "sourceEnd", "10", "mayRaise", may_raise,
+			  "topic", "Copy", "queueId", "1", "lag", "10", "mayRaise", may_raise,
 			  offset ? "offset" : NULL, offset, NULL);
 	buf_clear(&records);
 	return rig_wait(&s.r, s.c);
@@ -198,7 +198,43 @@ static void the_broker_reports_lag_and_silence(void **state)
 	fake_host_advance_ms(&s.r.host, 61000);
 	assert_true(info_has("\"mosaicMirrorSilentSeconds\":\"61\""));
 	set_attributes("+mirror.phase=forward");
+	assert_true(info_has("\"mosaicMirrorSilentSeconds\":\"61\""));
+	add(source_record(1, "b"));
+	assert_int_equal(append(NULL), 0);
+	assert_true(info_has("\"mosaicMirrorSilentSeconds\":\"0\""));
+	assert_true(info_has("\"mosaicMirrorLag\":\"9\""));
+	set_attributes("+mirror.phase=done");
 	assert_false(info_has("mosaicMirror"));
+}
+
+static int32_t update_topic(const char *n_queues, const char *perm, const char *attributes)
+{
+	fake_conn_request(s.c, REQ_UPDATE_AND_CREATE_TOPIC, NO_BODY, "topic", "Copy",
+			  "readQueueNums", n_queues, "writeQueueNums", n_queues, "perm", perm,
+			  "topicFilterType", "SINGLE_TAG", "attributes", attributes, NULL);
+	return rig_wait(&s.r, s.c).header.code;
+}
+
+static void only_a_finished_mirror_gives_up_its_topic(void **state)
+{
+	static const char *const phases[] = { "+mirror.phase=copy", "+mirror.phase=sealed",
+					      "+mirror.phase=forward" };
+	static const char *const harmful[] = { "-mirror.name", "-mirror.phase", "-mirror.source",
+					       "+mirror.name=other" };
+	(void)state;
+	set_attributes("+mirror.source=C/b");
+	for (size_t i = 0; i < ARRAY_LEN(phases); i++) {
+		set_attributes(phases[i]);
+		for (size_t k = 0; k < ARRAY_LEN(harmful); k++)
+			assert_int_equal(update_topic("2", "6", harmful[k]), RES_SYSTEM_ERROR);
+		assert_int_equal(update_topic("1", "6", ""), RES_INVALID_PARAMETER);
+		assert_int_equal(update_topic("2", "2", ""), RES_INVALID_PARAMETER);
+		assert_int_equal(update_topic("2", "6", "+mirror.name=site,+reserve.time=5"), 0);
+	}
+	assert_int_equal(update_topic("8", "6", ""), 0);
+	assert_int_equal(append(NULL), 0);
+	assert_int_equal(update_topic("8", "6", "+mirror.phase=done"), 0);
+	assert_int_equal(update_topic("1", "2", "-mirror.name,-mirror.phase,-mirror.source"), 0);
 }
 
 #define CASE(name) cmocka_unit_test_setup_teardown(name, open_broker, close_broker)
@@ -213,6 +249,7 @@ int main(void)
 		CASE(a_queue_begins_at_a_high_offset_after_other_records),
 		CASE(the_phase_decides_who_may_write),
 		CASE(the_broker_reports_lag_and_silence),
+		CASE(only_a_finished_mirror_gives_up_its_topic),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -180,7 +180,7 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 		"Mistakes of applications that mosaic doctor reports for this broker" },
 	[METRIC_MIRROR_LAG] = {
 		"mosaic_mirrored_topic_lag_messages", TYPE_GAUGE, "topic",
-		"Messages that a mirror has seen at the source, but not yet copied" },
+		"Messages that a mirror has seen at the source, but not yet transferred" },
 	[METRIC_MIRROR_SILENCE] = {
 		"mosaic_mirrored_topic_silence_seconds", TYPE_GAUGE, "topic",
 		"Time since the last request of the mirror that copies the topic" },
