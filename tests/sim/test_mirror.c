@@ -437,7 +437,7 @@ static void a_planned_switch_forwards_each_late_message_once(void **state)
 /* Returns the number of the message that the group has popped, or 0. */
 static int32_t pop_one(enum site site, struct message *m)
 {
-	int32_t number;
+	int32_t number = 0;
 	uint32_t len;
 	if (ask_at(s, site, REQ_POP_MESSAGE,
 		   FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "-1", "maxMsgNums", "1",
