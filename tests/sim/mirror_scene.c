@@ -227,8 +227,12 @@ void mosaic_tool_ask(struct engine *e, struct ask *ask, const char *address, uin
 void mosaic_tool_ask(struct engine *e, struct ask *ask, const char *address, uint64_t timeout_ns)
 {
 	for (struct mirror_process *p = current->processes; p < current->processes + PROCESSES; p++)
-		if (e == &p->engines[SOURCE])
+		if (e == &p->engines[SOURCE]) {
 			check_source_request(ask->data, &p->task.mirror);
+			if (current->silent_address && ask->code == REQ_PULL_MESSAGE &&
+			    ++current->n_source_pulls % 3 == 0)
+				address = current->silent_address;
+		}
 	if (e == current->held.engine && ask->code == current->held.code &&
 	    !current->held.exchange && strcmp(exchange_field(ask->data, "queueId"), "0") == 0)
 		current->held.exchange = ask->data;

@@ -35,6 +35,8 @@ struct sites {
 	/* If set, the source responds like a proxy, or returns at most this many records. */
 	bool is_proxy;
 	const char *pull_limit;
+	const char *silent_address; /* if set, every third pull of the source goes there */
+	uint32_t n_source_pulls;
 	struct {
 		const struct engine *engine;
 		int32_t code;

@@ -232,6 +232,18 @@ static void a_proxy_serves_named_topics(void **state)
 	expect_numbers(POP_RETRY_TOPIC, 0, "4");
 }
 
+static void responses_that_a_proxy_discards_do_not_stall_the_copy(void **state)
+{
+	const struct member *slave = s->w->members[master_at(s, TARGET) == A ? B : A];
+	(void)state;
+	fill_queue(s, SOURCE, 0, 300);
+	s->is_proxy = true;
+	s->silent_address = slave->address;
+	cut_off(start_mirror(0)->node, slave->node);
+	pass_ms(s->w, 8000);
+	assert_int_equal(end_at(s, TARGET, TOPIC, 0), 300);
+}
+
 /* ---- faults ---- */
 
 static void crash_and_restart(enum who who, uint32_t how)
@@ -813,6 +825,7 @@ int main(void)
 		SCENE(a_topic_that_was_recreated_between_two_pulls_stops),
 		SCENE(expired_messages_stop_the_queue_as_a_gap),
 		SCENE(a_proxy_serves_named_topics),
+		SCENE(responses_that_a_proxy_discards_do_not_stall_the_copy),
 		SCENE(two_mirrors_lose_and_repeat_nothing_during_faults),
 		SCENE(a_copy_by_another_process_is_no_divergence),
 		SCENE(an_expiry_after_a_copy_by_another_process_is_no_gap),

@@ -94,8 +94,8 @@ void mirroring_init(struct mirroring *m, const struct mirror_config *config,
 {
 	*m = (struct mirroring){ .config = config,
 				 .host = host,
-				 .source = { "source", source, 0 },
-				 .target = { "target", target, 0 },
+				 .source = { .name = "source", .engine = source },
+				 .target = { .name = "target", .engine = target },
 				 .batch = { .host = host, .owner = m } };
 	list_init(&m->waiting_streams);
 }

@@ -9,6 +9,7 @@
 
 #define TIMEOUT_NS (10 * SECOND_NS) /* longer than a broker waits for its disk and its slaves */
 #define NAMESRV_TIMEOUT_NS (3 * SECOND_NS)
+#define PATIENCE_MIN_NS (50 * MS_NS)
 #define IN_FLIGHT_MAX 128 /* of one batch */
 
 static void start_waiting(struct exchange_batch *batch);
@@ -56,6 +57,16 @@ static void read_response(struct exchange *x, const struct header *h, struct mos
 		buf_append_slice(&x->answer, body);
 }
 
+/* Returns how long the next attempt waits. A long poll, which has a longer timeout, gets all. */
+static uint64_t next_patience(const struct exchange *x)
+{
+	if (!x->side->drops_responses || !x->broker || x->timeout_ns > TIMEOUT_NS)
+		return x->timeout_ns;
+	uint64_t ns = x->patience_ns > 0 ? 2 * x->patience_ns
+					 : PATIENCE_MIN_NS + 2 * x->side->latency_ns;
+	return ns < x->timeout_ns ? ns : x->timeout_ns;
+}
+
 static void send_request(struct exchange *x)
 {
 	const struct engine *e = x->side->engine;
@@ -66,7 +77,9 @@ static void send_request(struct exchange *x)
 	snprintf(x->address, sizeof(x->address), "%s",
 		 x->broker ? x->broker->address : e->namesrv[x->side->namesrv_at]);
 	if (x->address[0] != '\0') {
-		mosaic_tool_ask(x->side->engine, &x->ask, x->address, x->timeout_ns);
+		x->sent_ns = host_now_ns(x->batch->host);
+		x->patience_ns = next_patience(x);
+		mosaic_tool_ask(x->side->engine, &x->ask, x->address, x->patience_ns);
 		return;
 	}
 	explain(x, "has no master that the NameServer lists");
@@ -86,6 +99,15 @@ static void on_response(struct ask *ask)
 	const struct engine *e = x->side->engine;
 	if (e->is_closing)
 		return;
+	uint64_t elapsed_ns = host_now_ns(batch->host) - x->sent_ns;
+	bool is_overdue = ask->status == MOSAIC_E_TIMEOUT || elapsed_ns >= x->patience_ns;
+	if (ask->status != 0 && is_overdue && x->patience_ns < x->timeout_ns) {
+		send_request(x);
+		return;
+	}
+	if (ask->status == 0 && x->timeout_ns <= TIMEOUT_NS)
+		x->side->latency_ns = (uint64_t)num_max((int64_t)elapsed_ns,
+							(int64_t)(x->side->latency_ns / 8 * 7));
 	if (ask->status == 0)
 		read_response(x, ask->response, ask->answer);
 	else

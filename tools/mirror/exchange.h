@@ -16,6 +16,10 @@ struct mirror_side {
 	const char *name; /* "source" or "target" */
 	struct engine *engine;
 	uint32_t namesrv_at;
+	/* Apache RocketMQ's proxy discards responses while 64 KiB wait on the connection. Requests
+	 * are then repeated long before their timeout, which is harmless for those of a source. */
+	bool drops_responses;
+	uint64_t latency_ns; /* of the slowest recent response */
 };
 
 struct mirror_broker {
@@ -49,6 +53,7 @@ struct exchange {
 	struct ask ask;
 	char address[ENGINE_ADDRESS_MAX];
 	uint32_t n_tried;
+	uint64_t sent_ns, patience_ns; /* of the latest attempt */
 };
 
 struct exchange_batch {

@@ -13,6 +13,7 @@
 
 #define STRIDE_MAX 32 /* records that a broker returns for one pull */
 #define PULLS_MAX 96
+#define PROXY_PULLS_MAX 4 /* more responses at once make a proxy discard most of them */
 #define RECORDS_MAX (STRIDE_MAX * PULLS_MAX)
 #define PULL_BYTES 4096 /* reserved for a request and its response's header */
 #define ROUND_BYTES (MIRROR_BATCH_BYTES_MAX / 8 * 7)
@@ -170,7 +171,8 @@ static void adapt(struct mirror_stream *s, const struct round *r)
 	} else if (r->n_useful >= s->n_pulls) {
 		s->n_pulls *= 2;
 	}
-	s->n_pulls = (uint32_t)num_min(s->n_pulls, PULLS_MAX);
+	s->n_pulls = (uint32_t)num_min(s->n_pulls,
+				       s->mirror->is_behind_proxy ? PROXY_PULLS_MAX : PULLS_MAX);
 	/* Larger requests cost a round if they fail, so they are tried rarely. */
 	const struct mosaic_host *host = s->mirror->host;
 	if (r->shortest > 0 || host->random(host) % 16 != 0)

@@ -300,7 +300,8 @@ static void read_cluster(struct mirroring *m, struct exchange *x)
 	json_t *root = exchange_json(x), *data;
 	const char *name;
 	if (is_source && x->code != EXCHANGE_NO_RESPONSE)
-		m->is_behind_proxy = x->code == RES_REQUEST_CODE_NOT_SUPPORTED;
+		m->source.drops_responses = m->is_behind_proxy =
+			x->code == RES_REQUEST_CODE_NOT_SUPPORTED;
 	if (!is_source)
 		m->has_target_list = root != NULL;
 	if (!root && !(is_source && x->code == RES_REQUEST_CODE_NOT_SUPPORTED))
