@@ -22,6 +22,7 @@
 #define NEAR_PAGES 64
 #define PROBE_PAGES 256                /* a page that is not mapped yet costs 50 ns */
 #define FIRST_PAGES 16                 /* of a probe; what is cold is often cold from there on */
+#define PROBE_GAP (UINT64_C(128) << 10) /* the longest skip of a reader that goes on */
 #define WARM_NS UINT64_C(50000000)     /* how long a probe is believed: 50 ms */
 #define READ_AHEAD ((size_t)512 << 10) /* most that a read waits for beyond its own bytes */
 #define READ_STEP ((size_t)64 << 10)
@@ -77,6 +78,19 @@ static bool is_known_warm(const struct mmap_log *log, uint64_t now, uint64_t off
 	return false;
 }
 
+/* Returns how many pages to probe. Looking ahead is wasted on a reader that skips far. */
+static uint64_t pages_to_probe(const struct mmap_log *log, uint64_t offset)
+{
+	if (log->base.end - offset <= NEAR_BYTES)
+		return NEAR_PAGES;
+	for (uint32_t i = 0; i < WARM_STRETCHES; i++) {
+		const struct warm *w = &log->warm[i];
+		if (offset >= w->from && offset <= w->upto + PROBE_GAP && w->upto != UINT64_MAX)
+			return PROBE_PAGES;
+	}
+	return 0;
+}
+
 /*
  * Whether [offset, offset + len) of a segment can be touched without waiting for the disk. One
  * probe looks at a whole stretch and is believed for a moment: readers go forward in small steps,
@@ -93,7 +107,7 @@ static bool is_warm(struct mmap_log *log, const struct log_segment *segment, uin
 	uint64_t page = log->page_bytes, from = mlog_page_floor(log, in_segment);
 	uint64_t need = (in_segment + len - from + page - 1) / page;
 	uint64_t left = (log->base.segment_bytes - from) / page;
-	uint64_t wish = log->base.end - offset > NEAR_BYTES ? PROBE_PAGES : NEAR_PAGES;
+	uint64_t wish = pages_to_probe(log, offset);
 	uint64_t most = left < wish ? left : wish;
 	size_t n_pages = need > most ? need : most, present = 0, part = FIRST_PAGES;
 	for (size_t at = 0; at < n_pages && at == present; at += part, part = 3 * at) {
@@ -276,6 +290,12 @@ static void cold_count(struct mmap_log *log, struct mmap_cold *cold)
 	uint64_t upto = from + mlog_page_floor(log, cold_bytes(cold) + log->page_bytes - 1);
 	if (cold->only_asks) {
 		cold->n_fetched = upto - from;
+		return;
+	}
+	log->reads_on = cold->n_behind > 0;
+	if (cold->read == &log->prefetch) {
+		cold->n_fetched = upto - from;
+		log->brought_upto = upto;
 	} else if (from + READ_ON_GAP >= log->brought_from && from < log->brought_upto) {
 		cold->n_fetched = (from < log->brought_from ? log->brought_from - from : 0) +
 				  (upto > log->brought_upto ? upto - log->brought_upto : 0);
@@ -350,6 +370,8 @@ int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool i
 	if (!is_warm(log, segment, offset, read->len))
 		return mlog_read_cold(log, segment, limit, is_scattered, read);
 	segment->refs++;
+	if (log->reads_on && !is_scattered)
+		mlog_prefetch(log, offset);
 	return 0;
 }
 

@@ -71,6 +71,8 @@ struct mmap_log {
 	struct log_stream base;     /* first */
 	struct worker reader;       /* brings in what is cold */
 	uint64_t brought_from, brought_upto; /* what the last read-ahead has requested */
+	bool reads_on;                       /* its reader is sequential */
+	struct mosaic_read prefetch;         /* of what follows; pending while req.data is set */
 	_Atomic uint64_t committed; /* `end` for the syncer; release, with its acquire */
 	uint64_t page_bytes;        /* of memory: 4 KiB, on other machines 16 or 64 */
 
@@ -131,6 +133,10 @@ void mlog_commit(struct log_stream *log, uint32_t len);
 int32_t mlog_read(struct log_stream *log, uint64_t offset, uint32_t len, bool is_scattered,
 		  struct mosaic_read *read);
 void mlog_unpin(struct mosaic_read *read);
+
+/* log_prefetch.c */
+/* Call this after a cached read at `offset`, while `reads_on` is set. */
+void mlog_prefetch(struct mmap_log *log, uint64_t offset);
 
 /* log_sync.c */
 void mlog_start_sync(struct log_stream *log);

@@ -19,6 +19,8 @@
 #define LOAD_ON_BYTES (UINT32_C(512) << 10) /* when it is read on */
 #define READ_ON_GAP (UINT64_C(64) << 10)    /* so near to the end of a block is reading on */
 #define WALK_BYTES (UINT32_C(512) << 10)    /* who reads so much at once is no consumer */
+#define AHEAD_SHARE 32 /* of the cache, at most, is loaded ahead of one reader */
+#define AHEAD_LOADS 4
 #define PASSED_SHARE 8
 #define PASSED_LEAST (UINT64_C(4) << 20) /* a walker comes back for the end of its last piece */
 
@@ -199,6 +201,15 @@ static uint64_t load_limit(const struct uring_log *log, uint64_t start)
 	return limit < tail ? limit : tail;
 }
 
+/* Returns where a load from `start` must end at the latest, so that it repeats no other load. */
+static uint64_t next_cached(const struct uring_log *log, uint64_t start, uint64_t upto)
+{
+	for (const struct block *block = log->cache.newest; block; block = block->older)
+		if (block->start > start && block->start < upto)
+			upto = block->start;
+	return upto;
+}
+
 static uint32_t load_on_bytes(const struct uring_log *log)
 {
 	uint64_t half = page_down(pace_read_ahead(&log->base.pace) / 2); /* two loads overlap */
@@ -206,21 +217,35 @@ static uint32_t load_on_bytes(const struct uring_log *log)
 	return half < LOAD_ON_BYTES ? (uint32_t)half : LOAD_ON_BYTES;
 }
 
+/* Returns the block that is cached or loading at `start`, or NULL if none should be loaded. */
+static struct block *load_ahead(struct uring_log *log, uint64_t start)
+{
+	if (start >= ulog_tail_start(log) || log->n_loading >= LOADS_MOST / 2 ||
+	    is_narrow(log, start))
+		return NULL;
+	struct block *block = cache_find(log, start);
+	if (block)
+		return block;
+	uint64_t limit = load_limit(log, start);
+	uint64_t upto = next_cached(log, start, start + load_on_bytes(log));
+	block = load_start(log, start, upto < limit ? upto : limit, true);
+	if (block)
+		block->is_sequential = true;
+	return block;
+}
+
 void cache_load_on(struct uring_log *log, struct block *block, uint64_t offset)
 {
 	if (!block->is_sequential || offset < block->start + block->capacity / 2)
 		return;
 	block->is_sequential = false; /* once */
-	uint64_t start = block->upto;
-	if (start >= ulog_tail_start(log) || log->n_loading >= LOADS_MOST / 2 ||
-	    cache_find(log, start) || is_narrow(log, start))
-		return;
-	uint64_t limit = load_limit(log, start);
-	uint64_t upto = start + load_on_bytes(log);
-	upto = upto < limit ? upto : limit;
-	struct block *next = load_start(log, start, upto, true);
-	if (next)
-		next->is_sequential = true;
+	/* While there are few readers, the disk works on further blocks as they use this one. */
+	uint64_t most = log->base.stream.store->options.cache_bytes / AHEAD_SHARE;
+	uint64_t ahead = pace_read_ahead(&log->base.pace);
+	uint64_t upto = block->upto + (ahead < most ? ahead : most);
+	do
+		block = load_ahead(log, block->upto);
+	while (block && block->upto < upto && log->n_loading < AHEAD_LOADS);
 }
 
 struct block *cache_load(struct uring_log *log, uint64_t offset, uint32_t len, bool is_exact)
@@ -238,6 +263,7 @@ struct block *cache_load(struct uring_log *log, uint64_t offset, uint32_t len, b
 	block = start > 0 ? cache_find(log, start > READ_ON_GAP ? start - READ_ON_GAP : 0) : NULL;
 	bool is_sequential = block || start == log->base.begin;
 	uint64_t least = start + (is_sequential ? load_on_bytes(log) : LOAD_BYTES);
+	least = next_cached(log, start, least);
 	upto = upto > least ? upto : least;
 	block = load_start(log, start, upto < limit ? upto : limit, true);
 	if (block)

@@ -70,7 +70,7 @@ static int32_t read_copy(struct uring_log *log, uint64_t offset, uint32_t len, s
 
 /* 0, E_..., or MOSAIC_PENDING and *missing. */
 static int32_t read_now(struct uring_log *log, uint64_t offset, uint32_t len, struct block *loaded,
-			struct mosaic_read *read, uint64_t *missing)
+			bool is_scattered, struct mosaic_read *read, uint64_t *missing)
 {
 	struct block *block = source_of(log, offset, loaded);
 	*missing = offset;
@@ -80,7 +80,7 @@ static int32_t read_now(struct uring_log *log, uint64_t offset, uint32_t len, st
 			     ? lend(block, offset, len, read)
 			     : read_copy(log, offset, len, loaded, read, missing);
 	cache_used(block, len);
-	if (rc == 0 && block->is_cached)
+	if (rc == 0 && block->is_cached && !is_scattered)
 		cache_load_on(log, block, offset);
 	return rc;
 }
@@ -172,7 +172,8 @@ void ulog_read_on(struct uring_cold *cold, struct block *loaded, int32_t os_errn
 	if (cold->offset >= log->base.begin && cold->offset + cold->len <= log->base.end)
 		rc = os_errno != 0
 			     ? cold_failed(cold)
-			     : read_now(log, cold->offset, cold->len, loaded, cold->read, &missing);
+			     : read_now(log, cold->offset, cold->len, loaded, cold->is_scattered,
+					cold->read, &missing);
 	if (rc == MOSAIC_E_AGAIN)
 		return; /* it is being judged */
 	if (rc == MOSAIC_PENDING)
@@ -205,7 +206,7 @@ int32_t ulog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool i
 	limit = limit < log->base.end ? limit : log->base.end;
 	len = limit - offset < len ? (uint32_t)(limit - offset) : len;
 	uint64_t missing;
-	int32_t rc = read_now(log, offset, len, NULL, read, &missing);
+	int32_t rc = read_now(log, offset, len, NULL, is_scattered, read, &missing);
 	if (rc != MOSAIC_PENDING)
 		return rc;
 	struct uring_cold *cold = calloc(1, sizeof(*cold));
@@ -215,6 +216,7 @@ int32_t ulog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool i
 		return rc;
 	}
 	*cold = (struct uring_cold){ .log = log, .read = read, .offset = offset, .len = len };
+	cold->is_scattered = is_scattered;
 	cold->tries = is_scattered ? TRIES_WIDE : 0;
 	cold_wait(cold, missing);
 	return MOSAIC_PENDING;

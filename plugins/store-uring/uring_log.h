@@ -125,7 +125,7 @@ struct narrow {
 struct uring_cold {
 	struct mosaic_work work; /* first: what a failure means */
 	struct lost lost;
-	bool was_judged;
+	bool was_judged, is_scattered;
 	struct uring_cold *next;
 	struct uring_log *log;
 	struct mosaic_read *read;

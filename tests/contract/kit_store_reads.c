@@ -439,6 +439,65 @@ static void scattered_reads_fetch_their_own_pages_alone(void **state)
 	stop(&k);
 }
 
+static void read_and_unpin(struct store_kit *k, uint64_t offset)
+{
+	struct mosaic_read read = { 0 };
+	assert_int_equal(kit_read(k, k->log, offset, 100, &read), 0);
+	k->ops->unpin(k->log, &read);
+}
+
+static void a_load_ends_where_a_cached_block_begins(void **state)
+{
+	struct store_kit k;
+	start_cold(&k, state);
+	disk.n_bytes = 0;
+	read_and_unpin(&k, 128 << 10);
+	read_and_unpin(&k, 0);
+	assert_int_equal(disk.n_bytes, (128 + 64) << 10);
+	stop(&k);
+}
+
+static void a_scattered_read_does_not_continue_read_ahead(void **state)
+{
+	struct store_kit k;
+	struct mosaic_read read = { 0 };
+	start_cold(&k, state);
+	read_and_unpin(&k, 0);
+	uint32_t n_loads = disk.n_by_ring;
+	assert_int_equal(k.ops->read_scattered(k.log, 400 << 10, 100, &read), 0);
+	k.ops->unpin(k.log, &read);
+	assert_int_equal(disk.n_by_ring, n_loads);
+	read_and_unpin(&k, 400 << 10);
+	assert_int_equal(disk.n_by_ring, n_loads + 1);
+	stop(&k);
+}
+
+static void a_reader_that_skips_far_probes_only_its_own_pages(void **state)
+{
+	struct store_kit k;
+	start_cold(&k, state);
+	disk.nothing_is_resident = 0;
+	kit_append(&k, k.log, 35 * SEGMENT); /* readers near the end probe differently */
+	disk.n_probes = 0;
+	read_and_unpin(&k, 2 * SEGMENT);
+	read_and_unpin(&k, 2 * SEGMENT + SEGMENT / 2);
+	assert_int_equal(disk.n_probes, 2);
+	stop(&k);
+}
+
+static void read_ahead_continues_before_it_is_used_up(void **state)
+{
+	enum { AHEAD = 512 << 10 };
+	struct store_kit k;
+	start_cold(&k, state);
+	disk.n_bytes = 0;
+	read_and_unpin(&k, 0);
+	read_and_unpin(&k, AHEAD - PAGE);
+	assert_int_equal(kit_close(&k), 0); /* waits for the store's own reads */
+	assert_true(disk.n_bytes > AHEAD + PAGE);
+	kit_fini(&k);
+}
+
 /* Milliseconds to read what was written in another life, while somebody writes. */
 static uint64_t read_beside_a_writer(struct store_kit *k)
 {
@@ -478,14 +537,26 @@ static const struct CMUnitTest rules[] = {
 	KIT_RULE(the_last_bytes_may_be_cold_too),
 	KIT_RULE(a_reader_at_the_end_seldom_asks_the_kernel),
 	KIT_RULE(what_a_read_has_fetched_ahead_is_not_asked_for),
+	KIT_RULE(read_ahead_continues_before_it_is_used_up),
 	KIT_RULE(scattered_reads_fetch_their_own_pages_alone),
 	KIT_RULE(who_reads_from_far_back_has_a_rate_beside_a_writer),
 };
 
-#define N_RULES (sizeof(rules) / sizeof(rules[0]))
+static const struct CMUnitTest mmap_rules[] = {
+	KIT_RULE(a_reader_that_skips_far_probes_only_its_own_pages),
+};
+
+static const struct CMUnitTest uring_rules[] = {
+	KIT_RULE(a_load_ends_where_a_cached_block_begins),
+	KIT_RULE(a_scattered_read_does_not_continue_read_ahead),
+};
+
+#define COUNT(array) (sizeof(array) / sizeof((array)[0]))
 
 int main(void)
 {
-	return kit_run(&mosaic_plugin_store_mmap, rules, N_RULES) +
-	       kit_run(&mosaic_plugin_store_uring, rules, N_RULES);
+	return kit_run(&mosaic_plugin_store_mmap, rules, COUNT(rules)) +
+	       kit_run(&mosaic_plugin_store_mmap, mmap_rules, COUNT(mmap_rules)) +
+	       kit_run(&mosaic_plugin_store_uring, rules, COUNT(rules)) +
+	       kit_run(&mosaic_plugin_store_uring, uring_rules, COUNT(uring_rules));
 }
