@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mount.h>
+#include <sys/resource.h>
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -135,10 +136,13 @@ static uint32_t n_descriptors(void)
 	return n;
 }
 
-static void many_queues_need_few_descriptors(void **state)
+static void check_descriptors(void **state, rlim_t limit, uint32_t n_kept)
 {
 	struct store_kit k;
+	struct rlimit old;
 	char topic[32];
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &old), 0);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &(struct rlimit){ limit, old.rlim_max }), 0);
 	start(&k, state);
 	kit_open_at(&k, 0);
 	uint32_t before = n_descriptors();
@@ -153,9 +157,19 @@ static void many_queues_need_few_descriptors(void **state)
 			struct mosaic_stream *q = kit_queue(&k, topic, 0);
 			kit_check(&k, q, 0, kit_info(&k, q).end);
 		}
-		assert_in_range(n_descriptors(), before, before + 256 + 16); /* queues, segments */
+		assert_in_range(n_descriptors() - before, n_kept, n_kept + 16); /* and segments */
 	}
 	stop(&k);
+	assert_int_equal(setrlimit(RLIMIT_NOFILE, &old), 0);
+}
+
+static void many_queues_need_few_descriptors(void **state)
+{
+	struct rlimit limit;
+	assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
+	check_descriptors(state, 1024, 256);
+	rlim_t high = limit.rlim_max < 8192 ? limit.rlim_max : 8192;
+	check_descriptors(state, high, high > 4096 ? (uint32_t)high / 16 : 256);
 }
 
 /* Its folders cost more than all that a send does: they are made before a sync waits for them. */

@@ -7,8 +7,10 @@
 #include "io.h"
 
 #include <stdlib.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
+#define FILES_MOST 4096
 #define STALE UINT64_MAX /* start of a file that is gone; closed with its last reference */
 
 static void file_unlink_lru(struct mosaic_store *store, struct queue_file *file)
@@ -55,20 +57,29 @@ void cqueue_file_unref(struct queue_file *file)
 		file_close(file);
 }
 
+/* A lagging queue whose file was closed waits for a worker thread at every read. */
+static uint64_t files_max(void)
+{
+	struct rlimit limit;
+	uint64_t share = getrlimit(RLIMIT_NOFILE, &limit) == 0 ? limit.rlim_cur / 16 : 0;
+	share = share < FILES_MOST ? share : FILES_MOST;
+	return share > QUEUE_FILES_LEAST ? share : QUEUE_FILES_LEAST;
+}
+
 void cqueue_file_keep(struct cqueue *q, uint32_t slot, uint64_t start, int fd)
 {
 	struct mosaic_store *store = q->base.store;
 	struct queue_file *file = q->files[slot];
+	uint64_t most = files_max();
 	if (file && file->refs == 0)
 		file_close(file);
-	for (file = store->lru_old; file && store->n_files >= QUEUE_FILES_MOST;) {
+	for (file = store->lru_old; file && store->n_files >= most;) {
 		struct queue_file *next = file->newer;
 		if (file->refs == 0)
 			file_close(file);
 		file = next;
 	}
-	bool is_room = !q->files[slot] && store->n_files < QUEUE_FILES_MOST &&
-		       !io_is_scarce(fd);
+	bool is_room = !q->files[slot] && store->n_files < most && !io_is_scarce(fd);
 	file = is_room ? calloc(1, sizeof(*file)) : NULL;
 	if (!file) {
 		close(fd);

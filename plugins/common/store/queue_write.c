@@ -221,7 +221,7 @@ static void write_schedule(struct queue_write *w)
 	const struct cqueue *q = w->queue;
 	bool is_small = w->to - w->from < WRITE_RUN;
 	/* It would drive out the file of a busier queue, closed by the core thread. */
-	w->closes_file = store->n_files >= QUEUE_FILES_MOST && is_small;
+	w->closes_file = store->n_files >= QUEUE_FILES_LEAST && is_small;
 	/* One of the many of a batch; else somebody may wait for room. */
 	w->job.is_patient = (store->batch || w->from == q->begin) && !q->room;
 	/* A large write is never delayed, because its queue is filling memory quickly. */
