@@ -4,10 +4,11 @@
  */
 #include "deferred/follower.h"
 #include "messages/burst.h"
+#include "records/read_batch.h"
 
-#define READ_AHEAD_BYTES (512u << 10)
 /* At most so many records in a row: the loop serves others in between. */
 #define RUN_MAX 64
+#define BATCH_BYTES (256u << 10)
 #define RETRY_NS (100 * MS_NS)
 
 static void follower_run(struct follower *f);
@@ -138,16 +139,78 @@ static bool awaits_repair(const struct follower *f)
 							   f->unit.size, DAMAGE_MISMATCH);
 }
 
-/* Read-ahead is wasted if it does not reach the next record, and no other reader wants it. */
+static void drop_batch(struct follower *f)
+{
+	if (f->batch)
+		read_batch_unref(f->batch);
+	f->batch = NULL;
+}
+
+static void batch_fetched(struct read_batch *b, int32_t status)
+{
+	struct follower *f = b->data;
+	f->batch = b;
+	if (status != 0 || follower_has_left(f))
+		drop_batch(f);
+	go_on(f, 0);
+}
+
+/* Adds the due records of the units. Returns the log offset of the next record, or 0. */
+static uint64_t add_due(struct follower *f, struct read_batch *b, const struct mosaic_read *units)
+{
+	const struct commit_log *log = log_bytes(f->log);
+	uint64_t bytes = 0;
+	for (uint32_t i = 1; i < units->len / QUEUE_UNIT_BYTES; i++) {
+		struct queue_unit unit;
+		queue_unit_decode(units->ptr + (size_t)i * QUEUE_UNIT_BYTES, &unit);
+		bytes += unit.size;
+		if (!unit_fits(log, &unit) ||
+		    damage_readable(log, unit.phys_offset, unit.size) < unit.size)
+			return 0;
+		if (i == READ_BATCH_MAX || bytes > BATCH_BYTES || f->due_in(f, &unit) > 0)
+			return unit.phys_offset;
+		read_batch_add(b, &unit, f->planned++);
+	}
+	return 0;
+}
+
+/* Requests the next due records at once, if they lie far apart. Returns 0 or MOSAIC_PENDING. */
+static int fetch_batch(struct follower *f)
+{
+	drop_batch(f);
+	f->planned = f->cursor + 1;
+	int rc = queue_read(f->queue, f->cursor, READ_BATCH_MAX + 1, &f->units);
+	if (rc != 0)
+		return rc == MOSAIC_PENDING ? rc : 0;
+	struct read_batch *b = read_batch_create(f->queue);
+	if (b)
+		read_batch_add(b, &f->unit, f->cursor);
+	bool is_scattered = b && read_batch_plan(b, add_due(f, b, &f->units));
+	queue_unpin(f->queue, &f->units);
+	f->batch = b;
+	if (!is_scattered) {
+		drop_batch(f);
+		return 0;
+	}
+	b->done = batch_fetched;
+	b->data = f;
+	rc = read_batch_start(b, queue_topic(f->queue));
+	if (rc == MOSAIC_PENDING)
+		f->batch = NULL;
+	return rc;
+}
+
 static int read_record(struct follower *f)
 {
 	struct commit_log *log = log_bytes(f->log);
-	uint64_t at = f->unit.phys_offset, gap = at - f->last_read;
-	f->last_read = at;
-	if (gap > READ_AHEAD_BYTES && !commit_log_is_proven(log, at) &&
-	    !cold_reads_are_dense(&log->cold, host_now_ns(f->host), at, 0))
-		return record_read_alone(log, at, f->unit.size, &f->record);
-	return record_read(log, at, &f->record);
+	const struct queue_unit *unit = &f->unit;
+	bool may_batch = f->cursor >= f->planned && !commit_log_is_proven(log, unit->phys_offset) &&
+			 unit_fits(log, unit) &&
+			 damage_readable(log, unit->phys_offset, unit->size) == unit->size;
+	if (may_batch && fetch_batch(f) == MOSAIC_PENDING)
+		return MOSAIC_PENDING;
+	return f->batch ? record_read_batched(f->batch, unit, &f->record)
+			: record_read(log, unit->phys_offset, &f->record);
 }
 
 /* One record. 0: done, look at the next; MOSAIC_PENDING; else the follower waits. */
@@ -191,10 +254,12 @@ static void follower_run(struct follower *f)
 	for (uint32_t i = 0; i < RUN_MAX && rc == 0; i++)
 		rc = follow_one(f);
 	f->is_busy = rc == MOSAIC_PENDING;
-	if (rc == 0)
+	if (rc == 0) {
 		run_after(f, 0);
-	else if (rc != MOSAIC_PENDING)
+	} else if (rc != MOSAIC_PENDING) {
 		tell_lost(f);
+		drop_batch(f);
+	}
 }
 
 static void timer_fired(struct mosaic_timer *timer)
@@ -248,6 +313,8 @@ void follower_stop(struct follower *f)
 	if (!f->is_started)
 		return;
 	tell_lost(f);
+	drop_batch(f);
+	f->planned = 0;
 	queue_unwatch(&f->watch);
 	f->is_started = false;
 	f->host->timer_stop(f->host, &f->timer);

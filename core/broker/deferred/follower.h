@@ -35,7 +35,8 @@ struct follower {
 	struct mosaic_timer timer;
 	bool is_busy, is_started;
 	int64_t at; /* the cursor for which it is busy */
-	uint64_t last_read; /* log offset of the previous record */
+	struct read_batch *batch; /* of due records that lie far apart, or NULL */
+	int64_t planned;          /* no further batch begins below this queue offset */
 	struct mosaic_read units;
 	struct record_read record;
 };

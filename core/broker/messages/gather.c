@@ -4,7 +4,7 @@
  *   gather_locate   whether the offset lies in the queue; gather_archive.c reads below the log
  *   gather_collect  units of the queue that match: records. A filter that reads messages is shown
  *                   each record that the tag lets through (gather_filter.c)
- *   gather_prefetch cold records that lie far apart are requested all at once (gather_batch.c)
+ *   gather_prefetch records that may be cold are fetched together (gather_batch.c)
  *   gather_lend     runs of records that follow each other are lent by the store
  *   gather_prove    records that may have come from a disk are compared with their units and
  *                   checksums (records/damage.h); what does not fit is left out
@@ -67,8 +67,10 @@ static int gather_walk(struct gather *g, struct mosaic_slice units)
 		bool matches = subscription_matches(g->want.sub, unit.tags_code);
 		if (!gather_has_record(g, &unit, matches))
 			continue;
-		if (gather_is_full(g, &unit))
+		if (gather_is_full(g, &unit)) {
+			g->following = unit.phys_offset;
 			return WALK_ENDS;
+		}
 		if (matches)
 			gather_take(g, &unit);
 	}
@@ -109,14 +111,14 @@ static int gather_collect(struct gather *g)
 	int64_t limit = gather_limit(g);
 	int rc = 0;
 	g->count_most = (uint32_t)shrunk(GATHER_COUNT_MAX, g->want.n_waits, COUNT_WAITS);
-	g->cost = 0;
+	g->cost = g->following = 0;
 	g->has_expired = false;
 	g->n_records = g->n_bytes = 0;
 	g->next = g->want.offset;
 	while (rc == 0 && g->next < limit && g->next < queue->visible) {
 		uint32_t n = (uint32_t)(limit - g->next);
-		/* Where every tag will do, the first units may be enough. */
-		uint32_t step = GATHER_COUNT_MAX + 3 * (uint32_t)(g->next - g->want.offset);
+		/* Where every tag will do, the first units may be enough; one more ends the walk. */
+		uint32_t step = GATHER_COUNT_MAX + 1 + 3 * (uint32_t)(g->next - g->want.offset);
 		step = step < STEP_UNITS_MOST ? step : STEP_UNITS_MOST;
 		if (g->want.sub->all && n > step)
 			n = step;

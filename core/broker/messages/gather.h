@@ -23,6 +23,7 @@ struct gather_want {
 	uint32_t n_waits;      /* for the store, by the tries before this one */
 	int64_t cold_offset;   /* `next` as it was when the first try began to wait, or 0 */
 	struct mosaic_slice topic;
+	struct mosaic_slice group; /* groups get equal shares of the disk */
 	int32_t queue_id;
 	struct queue *queue;
 	const struct subscription *sub;
@@ -59,7 +60,8 @@ struct gather {
 	/* For warmed(): how long the read took, and for how much of that `coldRead` held reads. */
 	uint64_t waited_ns, limited_ns;
 	/* private */
-	struct gather_batch *batch; /* gather_batch.c; NULL: none */
+	struct read_batch *batch; /* gather_batch.c; NULL: none */
+	uint64_t following;       /* log offset of the record after a full result, or 0 */
 	int64_t batch_end;          /* the offset after a batch that was waited for, or 0 */
 	uint64_t borrowed;          /* a bit for each piece that belongs to the batch */
 	uint64_t began_ns, limited_before_ns; /* when the wait began */

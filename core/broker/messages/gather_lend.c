@@ -41,20 +41,29 @@ void gather_nothing(struct gather *g, int32_t code, const char *remark, int64_t 
 
 void gather_pend(struct gather *g, struct queue *queue)
 {
-	gather_release(g);
+	gather_release_pieces(g);
+	if (!queue || g->batch_end == 0) /* a wait for units must not lose a completed batch */
+		gather_drop_batch(g);
 	g->cold_queue = queue;
 	g->began_ns = host_now_ns(g->want.log->host);
 	g->limited_before_ns = g->want.log->cold.store.limited_ns;
 	(void)queue_await(g->want.queue, MOSAIC_PENDING);
 }
 
-static void gather_resume(struct gather *g, int32_t status)
+void gather_resume(struct gather *g, int32_t status)
 {
 	struct cold_reads *cold = &g->want.log->cold;
 	g->waited_ns = host_now_ns(g->want.log->host) - g->began_ns;
 	g->limited_ns = g->cold_queue ? 0 : cold->store.limited_ns - g->limited_before_ns;
 	cold->waited_ns += g->waited_ns;
+	struct read_batch *b = g->batch;
+	g->batch = NULL;
+	g->batch_end = 0;
+	cold->completed = b && read_batch_is_current(b) ? b : NULL;
 	g->warmed(g, status);
+	cold->completed = NULL;
+	if (b)
+		read_batch_unref(b);
 }
 
 static void gather_warmed(struct mosaic_req *req)
@@ -79,20 +88,6 @@ void gather_read_init(struct gather *g, struct mosaic_read *read)
 	read->req.data = g;
 }
 
-int gather_prefetch(struct gather *g, const struct gather_record *records, uint32_t n)
-{
-	struct gather_batch *batch = gather_start_batch(g, records, n, gather_resume);
-	if (!batch)
-		return 0;
-	if (gather_batch_is_pending(batch)) {
-		gather_pend(g, NULL);
-		return MOSAIC_PENDING;
-	}
-	gather_release(g);
-	g->batch = batch;
-	return 0;
-}
-
 /* ---- lending ---- */
 
 int gather_lend_run(struct gather *g, uint64_t at, uint64_t end, uint64_t wish)
@@ -101,7 +96,7 @@ int gather_lend_run(struct gather *g, uint64_t at, uint64_t end, uint64_t wish)
 		if (g->n_pieces == GATHER_PIECES_MAX)
 			return MOSAIC_E_LIMIT;
 		struct mosaic_read *read = &g->pieces[g->n_pieces];
-		if (UNLIKELY(g->batch) && gather_borrow(g, at, wish, read)) {
+		if (UNLIKELY(g->batch) && read_batch_borrow(g->batch, at, wish, read)) {
 			g->borrowed |= UINT64_C(1) << g->n_pieces++;
 			at += read->len;
 			continue;

@@ -3,6 +3,7 @@
 #define MESSAGES_GATHER_PRIV_H
 
 #include "messages/gather.h"
+#include "records/read_batch.h"
 
 #define WALK_ENDS 2 /* beside 0, MOSAIC_PENDING and errors */
 
@@ -16,9 +17,8 @@ struct gather_place {
 void gather_read_init(struct gather *g, struct mosaic_read *read);
 /* A read of this queue pends, or of the log (NULL). The pieces lent so far go back. */
 void gather_pend(struct gather *g, struct queue *queue);
-/* Reads the records as one batch if they lie far apart. Returns MOSAIC_PENDING, or 0 if the caller
- * can go on to lend them. It may release the pieces. */
-int gather_prefetch(struct gather *g, const struct gather_record *records, uint32_t n);
+/* Ends the wait. Calls warmed(), and offers g->batch to the run that follows. */
+void gather_resume(struct gather *g, int32_t status);
 /* Like gather_release(), but keeps the batch. */
 void gather_release_pieces(struct gather *g);
 /* Has the store lend [at, end), and perhaps all up to `wish`. 0, MOSAIC_PENDING or an error. */
@@ -31,17 +31,11 @@ const uint8_t *gather_bytes(const struct gather *g, struct gather_place *place, 
 
 /* ---- gather_batch.c ---- */
 
-typedef void (*gather_resume_fn)(struct gather *g, int32_t status);
-
-/* Returns NULL if plain reads suit the records better. A pending batch calls `resume`, and then
- * drops its own reference. Any other belongs to the caller. */
-struct gather_batch *gather_start_batch(struct gather *g, const struct gather_record *records,
-					uint32_t n, gather_resume_fn resume);
-bool gather_batch_is_pending(const struct gather_batch *b);
+/* Reads the records as one batch if they may be cold. Returns MOSAIC_PENDING, or 0 if the caller
+ * can go on to lend them. It may release the pieces. */
+int gather_prefetch(struct gather *g, const struct gather_record *records, uint32_t n);
 /* Uses the log's completed batch, if it has records that this gather wants. */
 void gather_adopt_batch(struct gather *g);
-/* Points `piece` at the start of [at, end) in g->batch. Returns false if the batch lacks it. */
-bool gather_borrow(const struct gather *g, uint64_t at, uint64_t end, struct mosaic_read *piece);
 void gather_drop_batch(struct gather *g);
 
 /* ---- gather_take.c ---- */

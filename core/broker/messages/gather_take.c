@@ -2,32 +2,19 @@
 #include "messages/gather_priv.h"
 #include "records/damage.h"
 
-/* DefaultMessageStore.getMessage of 5.3.3: limits of one answer, by where the data is. */
-#define HOT_BYTES (256 * 1024)
-#define HOT_COUNT 32
-#define COLD_BYTES (64 * 1024)
-#define COLD_COUNT 8
+/* As for cached messages in 5.3.3. Its lower limits for others would only add round trips. */
+#define RESPONSE_BYTES (256 * 1024)
 
 bool gather_is_near_end(const struct commit_log *log, uint64_t memory_bytes, uint64_t phys)
 {
 	return log->end - phys <= memory_bytes / 100 * 40;
 }
 
-static bool is_near_end(const struct gather *g, uint64_t phys)
-{
-	return gather_is_near_end(g->want.log, g->want.memory_bytes, phys);
-}
-
 bool gather_is_far_behind(const struct gather *g)
 {
 	return g->n_records > 0 &&
-	       !is_near_end(g, g->records[g->n_records - 1].unit.phys_offset);
-}
-
-/* Apache goes by the distance to the end of the log; a store that answers at once knows better. */
-static bool gather_is_hot(const struct gather *g, uint64_t phys)
-{
-	return g->want.n_waits == 0 || g->batch_end > 0 || is_near_end(g, phys);
+	       !gather_is_near_end(g->want.log, g->want.memory_bytes,
+				   g->records[g->n_records - 1].unit.phys_offset);
 }
 
 /* MessageStore.isTheBatchFull of 5.3.3 */
@@ -37,11 +24,8 @@ bool gather_is_full(const struct gather *g, const struct queue_unit *unit)
 	uint32_t count = g->n_records;
 	if (count == 0)
 		return false;
-	if (count >= g->want.max_count || count >= g->count_most ||
-	    total > (uint64_t)g->want.max_bytes)
-		return true;
-	return gather_is_hot(g, unit->phys_offset) ? total > HOT_BYTES || count >= HOT_COUNT
-						   : total > COLD_BYTES || count >= COLD_COUNT;
+	return count >= g->want.max_count || count >= g->count_most ||
+	       total > (uint64_t)g->want.max_bytes || total > RESPONSE_BYTES;
 }
 
 void gather_take(struct gather *g, const struct queue_unit *unit)

@@ -66,6 +66,7 @@ static bool pull_has_news(void *ctx, struct queue *queue, struct selector *selec
 	subscription_select_by(&sub, selector);
 	g->want = (struct gather_want){ .log = log_bytes(pulls->tables.log),
 					.topic = queue_topic(queue),
+					.group = queue_topic(queue), /* it is unknown here */
 					.queue_id = queue->queue_id,
 					.queue = queue,
 					.sub = &sub,
@@ -196,6 +197,7 @@ static int pull_gather(const struct pull *p, struct gather *g)
 		.n_waits = p->turn.tries,
 		.cold_offset = p->turn.cold_offset,
 		.topic = p->topic,
+		.group = p->group,
 		.queue_id = p->queue_id,
 		.queue = p->queue,
 		.sub = p->sub,

@@ -6,6 +6,7 @@
 #ifndef RECORDS_COLD_READS_H
 #define RECORDS_COLD_READS_H
 
+#include "base/map.h"
 #include <mosaic/draft/disk_reads.h>
 #include <stdbool.h>
 #include <stdint.h>
@@ -25,9 +26,9 @@ struct cold_reads {
 	struct mosaic_disk_reads store; /* the store updates it */
 	uint64_t delivered_bytes;       /* gathered from regions that were on disk */
 	uint64_t waited_ns;             /* summed over pulls and pops */
-	uint32_t n_scattered;           /* pending reads of all batches (messages/gather_batch.c) */
+	struct map owners;              /* of waiting batches (read_batch.c), by name */
 	uint64_t no_batch_until_ns;
-	struct gather_batch *completed; /* set only while the request that waited runs again */
+	struct read_batch *completed; /* set only while the request that waited runs again */
 	struct cold_region regions[COLD_REGIONS];
 };
 

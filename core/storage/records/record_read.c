@@ -3,11 +3,11 @@
 #include "base/mem.h"
 #include "records/damage.h"
 #include "records/queue_search.h"
+#include "records/read_batch.h"
 #include "records/record_start.h"
 #include <stdlib.h>
 
 /* Most records fit into the first read; a longer one is read again as long as it says. */
-#define HEAD_BYTES 64 /* less than any record, but enough to find its true length */
 #define FIRST_BYTES (64u * 1024)
 /* No record is longer, whatever limits it was sent under: frames are not, and what says so is
  * damaged. */
@@ -165,39 +165,47 @@ static int record_step(struct record_read *r, uint32_t need, uint32_t want)
 	}
 	r->read.req.done = record_fetched;
 	r->read.req.data = r;
-	int rc = r->is_scattered ? commit_log_read_scattered(r->log, r->offset, r->want, &r->read)
-				 : commit_log_read(r->log, r->offset, r->want, &r->read);
+	int rc = commit_log_read(r->log, r->offset, r->want, &r->read);
 	return rc == 0 ? record_try(r) : rc;
 }
 
 static int record_begin(struct commit_log *log, const struct queues *queues, uint64_t offset,
-			uint32_t first_bytes, bool is_scattered, struct record_read *r)
+			struct record_read *r)
 {
 	r->log = log;
-	r->is_scattered = is_scattered;
 	r->queues = queues;
 	r->offset = offset;
 	r->copy = NULL;
 	cursor_init(&r->unit, log->ops, unit_fetched, r);
-	return record_step(r, 1, first_bytes);
+	return record_step(r, 1, FIRST_BYTES);
 }
 
 int record_read(struct commit_log *log, uint64_t offset, struct record_read *r)
 {
-	return record_begin(log, NULL, offset, FIRST_BYTES, false, r);
+	return record_begin(log, NULL, offset, r);
 }
 
-int record_read_alone(struct commit_log *log, uint64_t offset, uint32_t size, struct record_read *r)
+int record_read_batched(const struct read_batch *b, const struct queue_unit *unit,
+			struct record_read *r)
 {
-	uint32_t first_bytes = size >= HEAD_BYTES && size < FIRST_BYTES ? size : FIRST_BYTES;
-	return record_begin(log, NULL, offset, first_bytes, log->ops->read_scattered != NULL, r);
+	struct mosaic_read piece;
+	uint64_t at = unit->phys_offset;
+	if (read_batch_is_current(b) && at >= b->log->begin &&
+	    read_batch_borrow(b, at, at + unit->size, &piece)) {
+		r->log = b->log;
+		r->read.ptr = r->copy = memcpy(mem_alloc(piece.len), piece.ptr, piece.len);
+		if (record_decode(r->copy, piece.len, true, &r->m, &r->len) == RECORD_MESSAGE &&
+		    r->m.phys_offset == (int64_t)at)
+			return 0;
+		record_unpin(r);
+	}
+	return record_read(b->log, at, r); /* also finds out what is damaged */
 }
 
 int record_read_named(const struct queues *queues, int64_t offset, struct record_read *r)
 {
 	return offset < 0 ? MOSAIC_E_NOTFOUND
-			  : record_begin(queues->log, queues, (uint64_t)offset, FIRST_BYTES,
-					 false, r);
+			  : record_begin(queues->log, queues, (uint64_t)offset, r);
 }
 
 void record_unpin(struct record_read *r)

@@ -7,7 +7,9 @@
 #include "records/cursor.h"
 #include "wire/message.h"
 
+struct queue_unit;
 struct queues;
+struct read_batch;
 
 /* Storage is the caller's until record_unpin, or until done() when the read pended. */
 struct record_read {
@@ -22,22 +24,21 @@ struct record_read {
 	struct commit_log *log; /* private from here */
 	uint64_t offset;
 	uint32_t need, want;
-	bool is_scattered;
 	struct mosaic_read read;
 	const struct queues *queues; /* NULL: a record is known to begin there */
 	struct cursor unit;
 	uint64_t walked_to;
 	struct mosaic_req next_slice;
-	uint8_t *copy; /* of an archived record */
+	uint8_t *copy; /* of an archived or batched record */
 };
 
 /* 0: m and len are set; MOSAIC_PENDING: done() will run; MOSAIC_E_NOTFOUND, MOSAIC_E_CORRUPT (no
  * whole record begins there, or the disk has lost some of it), or an error of the store. After 0
  * the caller unpins. */
 NODISCARD int record_read(struct commit_log *log, uint64_t offset, struct record_read *r);
-/* The same without read-ahead, for a record whose neighbours nobody wants. `size` is a hint. */
-NODISCARD int record_read_alone(struct commit_log *log, uint64_t offset, uint32_t size,
-				struct record_read *r);
+/* The same, but copies the record from a complete batch if that has it. */
+NODISCARD int record_read_batched(const struct read_batch *b, const struct queue_unit *unit,
+				  struct record_read *r);
 /* The same for an offset that a client names. A body may hold what looks like a record, so the unit
  * in its queue has to confirm the place; else, and until it is revealed: MOSAIC_E_NOTFOUND.
  * Below the local log, it reads the archive. */

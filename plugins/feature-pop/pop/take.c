@@ -159,6 +159,7 @@ static int read_queue(const struct take *t, const struct subscription *sub, int6
 					.memory_bytes = p->pops->limits->memory_bytes,
 					.n_waits = p->cost == 0 ? p->turn.tries : 0,
 					.topic = queue_topic(t->queue),
+					.group = p->key.group,
 					.queue_id = t->queue->queue_id,
 					.queue = t->queue,
 					.sub = sub,

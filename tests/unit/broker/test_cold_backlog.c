@@ -1,5 +1,6 @@
 /* Lagging consumers on a simulated disk, which counts reads and bytes. Like store-uring, it caches
  * what read() fetches, but not what read_scattered() does. */
+#include "base/num.h"
 #include "pop_rig.h"
 
 #define PAGE 4096
@@ -23,6 +24,12 @@ static struct {
 	uint64_t bad_at; /* a read of this byte ends with bad_status */
 	int32_t bad_status;
 	uint32_t lends_at_most;
+	bool is_serial; /* the disk does one read per millisecond */
+	uint64_t busy_until_ns;
+	uint64_t n_unit_reads;
+	bool has_cold_units, waited_for_units; /* every second read of a consume queue pends */
+	const char *group;
+	struct mosaic_req *after_read; /* is posted when the next read has ended */
 } w;
 
 static void read_ends(struct mosaic_timer *timer)
@@ -31,6 +38,10 @@ static void read_ends(struct mosaic_timer *timer)
 	free(timer);
 	w.n_pending--;
 	read->req.done(&read->req);
+	if (w.after_read) {
+		w.r.host.host.post(&w.r.host.host, w.after_read);
+		w.after_read = NULL;
+	}
 }
 
 /* Returns the number of pages that were not cached. */
@@ -44,6 +55,19 @@ static uint64_t fetch(uint64_t offset, uint64_t len, bool caches)
 	return n;
 }
 
+static int32_t pend(struct mosaic_read *read)
+{
+	uint64_t now_ns = host_now_ns(&w.r.host.host);
+	bool is_busy = w.is_serial && w.busy_until_ns > now_ns;
+	w.busy_until_ns = (is_busy ? w.busy_until_ns : now_ns) + MS_NS;
+	if (++w.n_pending > w.max_pending)
+		w.max_pending = w.n_pending;
+	struct pending_read *p = malloc(sizeof(*p));
+	*p = (struct pending_read){ { .fire = read_ends }, read };
+	w.r.host.host.timer_start(&w.r.host.host, &p->timer, w.busy_until_ns - now_ns);
+	return MOSAIC_PENDING;
+}
+
 static int32_t read_disk(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
 			 struct mosaic_read *read, bool is_scattered)
 {
@@ -53,6 +77,11 @@ static int32_t read_disk(struct mosaic_stream *stream, uint64_t offset, uint32_t
 		len = w.lends_at_most;
 	int32_t rc = is_bad ? 0 : w.r.store_ops->read(stream, offset, len, read);
 	w.n_pins += rc == 0 && !is_bad;
+	w.n_unit_reads += !is_log;
+	if (rc == 0 && !is_log && w.has_cold_units && (w.waited_for_units ^= true)) {
+		read->req.status = 0;
+		return pend(read);
+	}
 	if (rc != 0 || !is_log || (!is_bad && fetch(offset, len, false) == 0))
 		return rc;
 	w.n_bytes += PAGE * fetch(offset, is_scattered ? len : len + READ_AHEAD, !is_scattered);
@@ -62,12 +91,7 @@ static int32_t read_disk(struct mosaic_stream *stream, uint64_t offset, uint32_t
 		read->offset = w.bad_at;
 		read->len = 1;
 	}
-	if (++w.n_pending > w.max_pending)
-		w.max_pending = w.n_pending;
-	struct pending_read *p = malloc(sizeof(*p));
-	*p = (struct pending_read){ { .fire = read_ends }, read };
-	w.r.host.host.timer_start(&w.r.host.host, &p->timer, MS_NS);
-	return MOSAIC_PENDING;
+	return pend(read);
 }
 
 static int32_t read_ahead(struct mosaic_stream *stream, uint64_t offset, uint32_t len,
@@ -111,6 +135,7 @@ static void fill(int n_topics)
 		assert_int_equal(f.header.code, RES_SUCCESS);
 	}
 	w.lends_at_most = UINT32_MAX;
+	w.group = "G";
 	w.ops = *w.r.store_ops;
 	w.ops.read = read_ahead;
 	w.ops.read_scattered = read_scattered;
@@ -122,7 +147,7 @@ static void fill(int n_topics)
 static void finish(void)
 {
 	fake_host_advance_ms(&w.r.host, 10);
-	assert_int_equal(w.r.log->bytes.cold.n_scattered, 0);
+	assert_int_equal(map_count(&w.r.log->bytes.cold.owners), 0);
 	rig_close(&w.r);
 	assert_int_equal(w.n_pins, 0);
 }
@@ -132,7 +157,7 @@ static struct fake_frame await_answer(struct mosaic_conn *c)
 	struct fake_frame f;
 	fake_host_run(&w.r.host);
 	for (int ms = 0; !fake_conn_next(c, &f); ms++) {
-		assert_true(ms < 1000);
+		assert_true(ms < 5000);
 		fake_host_advance_ms(&w.r.host, 1);
 	}
 	return f;
@@ -153,7 +178,7 @@ static int count_records(const struct fake_frame *f)
 static void post_pull(struct mosaic_conn *c, int topic, int64_t offset, const char *type,
 		      const char *expression)
 {
-	fake_conn_request(c, REQ_PULL_MESSAGE, NO_BODY, "consumerGroup", "G", "topic",
+	fake_conn_request(c, REQ_PULL_MESSAGE, NO_BODY, "consumerGroup", w.group, "topic",
 			  topic_name(topic), "queueId", "0", "queueOffset", NUMBER(offset),
 			  "maxMsgNums", "32", "sysFlag", "4", "subscription", expression,
 			  "expressionType", type, NULL);
@@ -196,6 +221,29 @@ static void a_pull_reads_only_its_own_records_and_all_at_once(void **state)
 	finish();
 }
 
+static void a_pull_of_one_message_reads_only_that(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	fake_conn_request(w.c, REQ_PULL_MESSAGE, NO_BODY, "consumerGroup", "G", "topic", "T0",
+			  "queueId", "0", "queueOffset", "0", "maxMsgNums", "1", "sysFlag", "4",
+			  "subscription", "*", NULL);
+	struct fake_frame f = await_answer(w.c);
+	assert_int_equal(count_records(&f), 1);
+	assert_in_range(w.n_bytes, PAGE, 2 * PAGE);
+	finish();
+}
+
+static void cold_consume_queues_cause_no_second_read_of_the_log(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	w.has_cold_units = true;
+	assert_int_equal(drain("TAG", "*"), ROUNDS);
+	assert_read_once_each(ROUNDS);
+	finish();
+}
+
 static void filters_read_each_candidate_once(void **state)
 {
 	(void)state;
@@ -221,20 +269,40 @@ static void pops_read_each_record_once(void **state)
 	finish();
 }
 
-static void delay_levels_read_distant_records_alone(void **state)
+/* Stores n messages with a delay of 5 s. */
+static void fill_delayed(int n, int gap_ms)
 {
-	static char filler[600000];
-	(void)state;
-	fill(0);
+	static char filler[100000];
 	memset(filler, 'x', sizeof(filler) - 1);
-	for (int i = 0; i < 8; i++) {
+	for (int i = 0; i < n; i++) {
+		rig_send(&w.r, w.c, "Late", 0, "DELAY\0012\2", "late");
 		rig_send(&w.r, w.c, "Other", 0, "", filler);
-		rig_send(&w.r, w.c, "T0", 0, "DELAY\0011\2", "late");
+		fake_host_advance_ms(&w.r.host, gap_ms);
 	}
 	w.r.log->bytes.unproven = w.r.log->bytes.end;
-	fake_host_advance_ms(&w.r.host, 2000);
-	assert_int_equal(log_queue_find(w.r.log, slice_str("T0"), 0)->visible, 8);
-	assert_in_range(w.n_bytes, 8 * PAGE, 16 * PAGE);
+}
+
+static int64_t count_delivered(void)
+{
+	const struct queue *q = log_queue_find(w.r.log, slice_str("Late"), 0);
+	return q ? q->visible : 0;
+}
+
+static void delay_levels_read_their_due_records_at_once(void **state)
+{
+	(void)state;
+	fill(0);
+	fill_delayed(64, 0);
+	fake_host_advance_ms(&w.r.host, 6000);
+	assert_int_equal(count_delivered(), 64);
+	assert_read_once_each(64);
+	finish();
+	fill(0);
+	fill_delayed(4, 1000);
+	fake_host_advance_ms(&w.r.host, 2500);
+	assert_int_equal(count_delivered(), 2);
+	assert_in_range(w.n_bytes, 2 * PAGE, 4 * PAGE);
+	assert_int_equal(w.n_pins, 0);
 	finish();
 }
 
@@ -242,8 +310,41 @@ static void close_records_use_read_ahead(void **state)
 {
 	(void)state;
 	fill(4);
+	w.r.broker->config.messages.memory_bytes = 100; /* far behind the end */
+	post_pull(w.c, 0, 0, "TAG", "*");
+	struct fake_frame f = await_answer(w.c);
+	assert_int_equal(count_records(&f), 32);
 	assert_int_equal(drain("TAG", "*"), ROUNDS);
 	assert_in_range(w.n_reads, 1, w.r.log->bytes.end / READ_AHEAD + 1);
+	finish();
+}
+
+/* As if other queues wanted every byte. */
+static void make_dense(void)
+{
+	struct commit_log *log = &w.r.log->bytes;
+	for (uint64_t at = 0; at < log->end; at += PAGE)
+		cold_reads_want(&log->cold, host_now_ns(log->host), at, PAGE);
+}
+
+static void a_pull_waits_once_and_for_at_most_16_mib_of_read_ahead(void **state)
+{
+	static char filler[1 << 20];
+	(void)state;
+	fill(0);
+	memset(filler, 'x', sizeof(filler) - 1);
+	for (int i = 0; i < 24; i++) {
+		rig_send(&w.r, w.c, "T0", 0, "", "small");
+		rig_send(&w.r, w.c, "Other", 0, "", filler);
+	}
+	w.r.log->bytes.unproven = w.r.log->bytes.end;
+	make_dense();
+	w.n_unit_reads = 0;
+	post_pull(w.c, 0, 0, "TAG", "*");
+	struct fake_frame f = await_answer(w.c);
+	assert_int_equal(count_records(&f), 16);
+	assert_int_equal(w.n_unit_reads, 2);
+	assert_int_equal(w.max_pending, 1);
 	finish();
 }
 
@@ -269,19 +370,96 @@ static void topics_that_all_lag_share_the_read_ahead(void **state)
 	finish();
 }
 
-static void many_pulls_get_short_batches(void **state)
+enum { PULLS = 200 };
+
+static void post_replay(void)
 {
-	enum { PULLS = 100 };
-	(void)state;
-	fill(TOPICS);
+	w.group = "Replay";
 	for (int i = 0; i < PULLS; i++)
 		post_pull(w.c, 0, 0, "TAG", "*");
+	fake_host_run(&w.r.host);
+	w.group = "G";
+}
+
+/* Returns the number of messages in the shortest response. */
+static int await_replay(void)
+{
+	int shortest = 32;
 	for (int i = 0; i < PULLS; i++) {
 		struct fake_frame f = await_answer(w.c);
 		assert_int_equal(count_records(&f), rig_i64(&f, "nextBeginOffset"));
-		assert_in_range(count_records(&f), 4, 32);
+		shortest = (int)num_min(shortest, count_records(&f));
 	}
-	assert_in_range(w.max_pending, 256, 256 + 4 * PULLS);
+	return shortest;
+}
+
+static void many_pulls_of_a_group_take_turns_with_short_batches(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	post_replay();
+	assert_in_range(await_replay(), 4, 16);
+	assert_in_range(w.max_pending, 128, 128 + 32);
+	finish();
+}
+
+static void a_replay_delays_neither_another_group_nor_due_messages(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	struct mosaic_conn *other = rig_dial(&w.r);
+	fill_delayed(32, 0);
+	fake_host_advance_ms(&w.r.host, 4900);
+	w.is_serial = true;
+	post_replay();
+	uint64_t began_ns = host_now_ns(&w.r.host.host);
+	post_pull(other, 1, 0, "TAG", "*");
+	struct fake_frame f = await_answer(other);
+	assert_int_equal(count_records(&f), 32);
+	assert_in_range(host_now_ns(&w.r.host.host) - began_ns, 0, (128 + 32) * MS_NS);
+	fake_host_advance_ms(&w.r.host, 200);
+	assert_int_equal(count_delivered(), 32);
+	assert_true(w.n_pending > 100); /* the replay goes on */
+	await_replay();
+	finish();
+}
+
+static uint64_t n_runs_before, max_runs;
+
+/* Runs once in each iteration of the event loop, while pulls run. */
+static void count_runs(struct mosaic_req *req)
+{
+	uint64_t n_runs = w.n_unit_reads - n_runs_before;
+	max_runs = n_runs > max_runs ? n_runs : max_runs;
+	n_runs_before = w.n_unit_reads;
+	if (n_runs > 0)
+		w.r.host.host.post(&w.r.host.host, req);
+}
+
+static void pulls_that_shared_a_read_leave_the_event_loop_to_others(void **state)
+{
+	struct mosaic_req counter = { .done = count_runs };
+	(void)state;
+	fill(TOPICS);
+	make_dense();
+	post_replay();
+	fetch(0, w.r.log->bytes.end, true);
+	n_runs_before = w.n_unit_reads;
+	w.after_read = &counter;
+	assert_int_equal(await_replay(), 32);
+	assert_in_range(max_runs, 1, 32);
+	finish();
+}
+
+static void waiting_batches_end_when_the_log_closes(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	post_replay();
+	w.r.log->bytes.is_open = false;
+	fake_host_advance_ms(&w.r.host, 1);
+	w.r.log->bytes.is_open = true;
+	assert_int_equal(w.n_reads, 128);
 	finish();
 }
 
@@ -377,12 +555,18 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_pull_reads_only_its_own_records_and_all_at_once),
+		cmocka_unit_test(a_pull_of_one_message_reads_only_that),
+		cmocka_unit_test(cold_consume_queues_cause_no_second_read_of_the_log),
 		cmocka_unit_test(filters_read_each_candidate_once),
 		cmocka_unit_test(pops_read_each_record_once),
-		cmocka_unit_test(delay_levels_read_distant_records_alone),
+		cmocka_unit_test(delay_levels_read_their_due_records_at_once),
 		cmocka_unit_test(close_records_use_read_ahead),
+		cmocka_unit_test(a_pull_waits_once_and_for_at_most_16_mib_of_read_ahead),
 		cmocka_unit_test(topics_that_all_lag_share_the_read_ahead),
-		cmocka_unit_test(many_pulls_get_short_batches),
+		cmocka_unit_test(many_pulls_of_a_group_take_turns_with_short_batches),
+		cmocka_unit_test(a_replay_delays_neither_another_group_nor_due_messages),
+		cmocka_unit_test(pulls_that_shared_a_read_leave_the_event_loop_to_others),
+		cmocka_unit_test(waiting_batches_end_when_the_log_closes),
 		cmocka_unit_test(other_stores_deliver_everything),
 		cmocka_unit_test(only_damaged_records_are_left_out),
 		cmocka_unit_test(a_failed_read_skips_nothing),

@@ -117,7 +117,7 @@ static void cold_messages_that_do_not_match_are_got_past(void **state)
 	send_numbers(&r, 0, 50);
 	cool_disk(&r);
 	assert_got(pull(&r, c, "n = 20", 0), "", 16);
-	assert_got(pull(&r, c, "n = 20", 0), "20", 48); /* a view that is warm counts extra */
+	assert_got(pull(&r, c, "n = 20", 0), "20", 49); /* a view that is warm counts extra */
 	rig_close(&r);
 }
 
