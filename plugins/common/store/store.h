@@ -314,8 +314,8 @@ int32_t doc_save(struct mosaic_store *store, struct mosaic_doc *doc);
 			"0", "0", "64GiB", NULL,                                                   \
 			"Maximum bytes per second read from disk for lagging consumers while "     \
 			"messages are being written. The limit is raised to at least three times " \
-			"the write rate. With 0, they get what the disk can spare without "        \
-			"delaying sends"                                                           \
+			"the write rate. With 0, they read as fast as the disk can while its "    \
+			"latency stays low"                                                        \
 	}
 
 #endif
