@@ -79,7 +79,7 @@ static void gather_warmed(struct mosaic_req *req)
 		damage_lost(g->want.log, read); /* the records in it are skipped */
 		status = 0;
 	}
-	gather_resume(g, status == MOSAIC_E_NOTFOUND ? 0 : status);
+	gather_resume(g, read_was_trimmed(status) ? 0 : status);
 }
 
 void gather_read_init(struct gather *g, struct mosaic_read *read)

@@ -34,6 +34,7 @@ static void pull_wait_warm(const struct pull *p, struct pull_work *w)
 	w->kept = request_keep(p->req);
 	ASSERT(w->kept); /* a pull is small: a header and a topic name */
 	ticket_awaits_disk(&w->kept->req.ticket);
+	read_waiters_add(&p->pulls->waiters, w->kept);
 }
 
 static bool has_master(const struct pulls *pulls)
@@ -307,6 +308,7 @@ static void pull_warmed(struct gather *g, int32_t status)
 	stats_disk_waited(pulls->tables.stats, header_str(&kept->req.header, "topic"),
 			  header_str(&kept->req.header, "consumerGroup"), g->waited_ns,
 			  g->limited_ns);
+	read_waiters_remove(&pulls->waiters, kept);
 	w->kept = NULL;
 	pull_work_give_back(w);
 	if (turn.tries > COLD_TRIES)
@@ -343,7 +345,8 @@ void pull_on_message(void *pulls, struct request *req)
 	if (pull_open(&p)) {
 		pull_end_reset(&p);
 		pull_commit(&p);
-		pull_run(&p);
+		if (p.args.offset >= p.queue->visible || read_waiters_admit(&p.pulls->waiters, req))
+			pull_run(&p);
 	}
 	pull_end(&p);
 }

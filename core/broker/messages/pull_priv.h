@@ -5,6 +5,7 @@
 #include "base/object.h"
 #include "messages/gather.h"
 #include "messages/pulls.h"
+#include "messages/read_waiters.h"
 
 /* Why a pull runs. */
 struct pull_turn {
@@ -63,6 +64,7 @@ struct pulls {
 	const struct message_limits *limits;
 	struct holds *holds;
 	struct pull_work *free_works;
+	struct read_waiters waiters;
 	uint32_t group_hint; /* base/map_hint.h: the group of the last pull */
 	bool is_stopping;
 	struct map light_waits; /* pull_light.c: by the name of the light queue */

@@ -126,7 +126,7 @@ static int32_t batch_status(const struct read_batch *b)
 	for (uint32_t i = 0; i < b->n_started; i++) {
 		const struct mosaic_read *r = &b->runs[i].read;
 		int32_t status = r->req.status;
-		if (status == MOSAIC_E_NOTFOUND || is_whole(&b->runs[i]))
+		if (read_was_trimmed(status) || is_whole(&b->runs[i]))
 			continue;
 		b->log->cold.no_batch_until_ns = host_now_ns(b->log->host) + PAUSE_NS;
 		if (status == MOSAIC_E_LOST)

@@ -60,6 +60,12 @@ bool read_batch_borrow(const struct read_batch *b, uint64_t at, uint64_t end,
 		       struct mosaic_read *piece);
 void read_batch_unref(struct read_batch *b);
 
+/* Returns true if a pending read has ended because its bytes were deleted. The stores differ. */
+static inline bool read_was_trimmed(int32_t status)
+{
+	return status == MOSAIC_E_NOTFOUND || status == MOSAIC_E_CANCELED;
+}
+
 static inline struct read_batch *read_batch_ref(struct read_batch *b)
 {
 	b->refs++;

@@ -32,11 +32,19 @@ static int pop_wait_warm(struct pop *p)
 	p->pops->read = NULL;
 	if (p->n_picks > 0 || (p->has_passed && p->left_ms < -POP_LATE_MS))
 		return 0;
+	/* A notification saves no progress, so after the wait its filter would read the same
+	 * records again. It reports a message instead, and the pop that follows passes them. */
+	if (p->req->header.code == REQ_NOTIFICATION && p->sub.reads_messages && p->cost > 0) {
+		p->cost = POP_COST_MOST;
+		return 0;
+	}
 	read->turn = (struct pop_turn){ p->has_passed ? 1 : p->turn.tries + 1, p->turn.chance };
 	read->kept = request_keep(p->req);
-	if (read->kept)
-		ticket_awaits_disk(&read->kept->req.ticket);
-	return read->kept ? MOSAIC_PENDING : MOSAIC_E_NOMEM;
+	if (!read->kept)
+		return MOSAIC_E_NOMEM;
+	ticket_awaits_disk(&read->kept->req.ticket);
+	read_waiters_add(&p->pops->waiters, read->kept);
+	return MOSAIC_PENDING;
 }
 
 static int take_with_read(struct pop *p)
@@ -144,7 +152,7 @@ static void pop_run(void *pops, const struct request *req, struct pop_turn turn)
 	p.turn = turn;
 	if (turn.tries == 0 && !p.only_looks && p.left_ms < -POP_LATE_MS)
 		pop_refuse_late(p.pops, req, p.left_ms);
-	else if (!pop_try(&p))
+	else if ((turn.tries > 0 || read_waiters_admit(&p.pops->waiters, req)) && !pop_try(&p))
 		pop_wait(&p);
 	subscription_fini(&p.sub);
 }
@@ -158,10 +166,12 @@ static void pop_warmed(struct gather *g, int32_t status)
 {
 	struct pop_read *read = CONTAINER_OF(g, struct pop_read, gather);
 	const struct request *req = read->kept ? &read->kept->req : NULL;
-	if (req)
+	if (req) {
+		read_waiters_remove(&read->pops->waiters, read->kept);
 		stats_disk_waited(read->pops->tables.stats, header_str(&req->header, "topic"),
 				  header_str(&req->header, "consumerGroup"), g->waited_ns,
 				  g->limited_ns);
+	}
 	if (req && status != 0) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "the store cannot read the message: %s", status_text(status));

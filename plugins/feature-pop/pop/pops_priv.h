@@ -4,6 +4,7 @@
 
 #include "base/object.h"
 #include "messages/gather.h"
+#include "messages/read_waiters.h"
 #include "pop/journal.h"
 #include "pop/outbox.h"
 #include "pop/polls.h"
@@ -51,6 +52,7 @@ struct pops {
 	struct offsets_watch offsets_watch;
 	struct groups_watch groups_watch;
 	struct pop_read *read; /* for the next request; may be NULL */
+	struct read_waiters waiters;
 	struct pop_stats stats;
 	uint32_t group_hint; /* base/map_hint.h: the group of the last pop */
 };

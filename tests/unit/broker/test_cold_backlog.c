@@ -1,6 +1,7 @@
 /* Lagging consumers on a simulated disk, which counts reads and bytes. Like store-uring, it caches
  * what read() fetches, but not what read_scattered() does. */
 #include "base/num.h"
+#include "messages/read_waiters.h"
 #include "pop_rig.h"
 
 #define PAGE 4096
@@ -463,6 +464,95 @@ static void waiting_batches_end_when_the_log_closes(void **state)
 	finish();
 }
 
+enum { LARGE = 1 << 20 };
+
+/* Posts a pull or peek that keeps `weight` more bytes in the broker while it waits. Returns false
+ * if it was refused. */
+static bool is_admitted(struct mosaic_conn *c, int32_t code, size_t weight)
+{
+	static char body[LARGE];
+	struct fake_frame f;
+	fake_conn_request(c, code, slice(body, weight), "consumerGroup", "G", "topic", "T0",
+			  "queueId", "0", "queueOffset", "0", "maxMsgNums", "1", "sysFlag", "4",
+			  "subscription", "*", NULL);
+	fake_host_run(&w.r.host);
+	if (!fake_conn_next(c, &f))
+		return true;
+	assert_int_equal(f.header.code, RES_SYSTEM_BUSY);
+	return false;
+}
+
+/* Returns the number of requests that wait. */
+static int flood(struct mosaic_conn *c, int32_t code, size_t weight)
+{
+	uint64_t most = READ_WAITERS_SHARED_BYTES / (READ_WAITER_BYTES + weight) + 1;
+	int n = 0;
+	for (; is_admitted(c, code, weight); n++)
+		assert_true((uint64_t)n < most);
+	return n;
+}
+
+static void assert_floods_are_limited(int32_t code, size_t weight)
+{
+	int n = flood(w.c, code, weight);
+	assert_true(n * (READ_WAITER_BYTES + weight + 2048) >= READ_WAITERS_SHARED_BYTES);
+	assert_true(is_admitted(rig_dial(&w.r), code, 0));
+	for (int i = 0; i < n; i++)
+		assert_int_equal(await_answer(w.c).header.code, RES_SUCCESS);
+	assert_true(is_admitted(w.c, code, 0));
+	assert_int_equal(await_answer(w.c).header.code, RES_SUCCESS);
+}
+
+static void a_flood_of_cold_requests_is_refused_and_others_are_served(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	assert_floods_are_limited(REQ_PULL_MESSAGE, 0);
+	assert_floods_are_limited(REQ_PEEK_MESSAGE, LARGE);
+	finish();
+}
+
+static void new_connections_cannot_exceed_the_limit_on_cold_requests(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	uint64_t n = 0;
+	for (int more; (more = flood(rig_dial(&w.r), REQ_PULL_MESSAGE, LARGE)) > 0;) {
+		n += (uint64_t)more;
+		assert_in_range(n, 1, READ_WAITERS_MAX_BYTES / LARGE);
+	}
+	assert_true(n > READ_WAITERS_SHARED_BYTES / LARGE);
+	post_pull(w.c, 0, ROUNDS, "TAG", "*"); /* needs no read */
+	assert_int_equal(await_answer(w.c).header.code, RES_PULL_NOT_FOUND);
+	finish();
+}
+
+static void waiting_pulls_end_when_their_topic_is_deleted(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	post_replay();
+	struct mosaic_conn *admin = rig_dial(&w.r);
+	fake_conn_request(admin, REQ_DELETE_TOPIC_IN_BROKER, NO_BODY, "topic", "T0", NULL);
+	assert_int_equal(await_answer(admin).header.code, RES_SUCCESS);
+	for (int i = 0; i < PULLS; i++)
+		assert_int_equal(await_answer(w.c).header.code, RES_TOPIC_NOT_EXIST);
+	finish();
+}
+
+static void a_notification_finds_a_match_behind_several_batches(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	post_pop(w.c, (struct pop_ask){ .code = REQ_NOTIFICATION, .topic = "T0", .is_sql = true,
+					.tags = "n = 120" });
+	struct fake_frame f = await_answer(w.c);
+	assert_int_equal(f.header.code, RES_SUCCESS);
+	assert_true(header_bool(&f.header, "hasMsg", false));
+	assert_in_range(w.n_reads, 1, 64);
+	finish();
+}
+
 static void other_stores_deliver_everything(void **state)
 {
 	(void)state;
@@ -516,6 +606,27 @@ static void a_failed_read_skips_nothing(void **state)
 	finish();
 }
 
+/* store-uring cancels a read if retention deletes its segment meanwhile. */
+static void a_canceled_read_is_no_failure(void **state)
+{
+	(void)state;
+	for (int has_batches = 0; has_batches < 2; has_batches++) {
+		fill(TOPICS);
+		w.ops.read_scattered = has_batches ? read_scattered : NULL;
+		w.bad_at = offset_of_record(0);
+		w.bad_status = MOSAIC_E_CANCELED;
+		post_pull(w.c, 0, 0, "TAG", "*");
+		fake_host_run(&w.r.host);
+		w.bad_status = 0;
+		assert_int_equal(await_answer(w.c).header.code, RES_SUCCESS);
+		w.max_pending = 0;
+		post_pull(w.c, 0, 64, "TAG", "*");
+		await_answer(w.c);
+		assert_int_equal(w.max_pending, has_batches ? 32 : 1);
+		finish();
+	}
+}
+
 static void assert_lag_cause(const char *cause)
 {
 	fake_conn_request(w.c, REQ_GET_BROKER_RUNTIME_INFO, NO_BODY, NULL);
@@ -567,7 +678,12 @@ int main(void)
 		cmocka_unit_test(a_replay_delays_neither_another_group_nor_due_messages),
 		cmocka_unit_test(pulls_that_shared_a_read_leave_the_event_loop_to_others),
 		cmocka_unit_test(waiting_batches_end_when_the_log_closes),
+		cmocka_unit_test(a_flood_of_cold_requests_is_refused_and_others_are_served),
+		cmocka_unit_test(new_connections_cannot_exceed_the_limit_on_cold_requests),
+		cmocka_unit_test(waiting_pulls_end_when_their_topic_is_deleted),
+		cmocka_unit_test(a_notification_finds_a_match_behind_several_batches),
 		cmocka_unit_test(other_stores_deliver_everything),
+		cmocka_unit_test(a_canceled_read_is_no_failure),
 		cmocka_unit_test(only_damaged_records_are_left_out),
 		cmocka_unit_test(a_failed_read_skips_nothing),
 		cmocka_unit_test(runtime_information_names_the_cause_of_a_lag),
