@@ -349,6 +349,33 @@ static int32_t mlog_read_cold(struct mmap_log *log, struct log_segment *segment,
 
 /* ---- both ---- */
 
+static void prefetch_done(struct mosaic_req *req)
+{
+	struct mmap_log *log = req->data;
+	if (req->status == 0)
+		mlog_unpin(&log->prefetch);
+	log->reads_on &= req->status == 0;
+	req->data = NULL;
+}
+
+/* Continues the read-ahead before the sequential reader at `offset` has used it up, so that the
+ * disk does not idle. The store uses a read of its own, which gets read-ahead like any other. */
+static void prefetch_next(struct mmap_log *log, uint64_t offset)
+{
+	uint64_t at = log->brought_upto;
+	if (log->prefetch.req.data || offset < log->brought_from || offset >= at ||
+	    at - offset > pace_read_ahead(&log->base.pace))
+		return;
+	log->brought_from = offset;
+	log->reads_on = false;
+	log->prefetch.req = (struct mosaic_req){ .done = prefetch_done, .data = log };
+	int32_t rc = mlog_read(&log->base, at, 1, false, &log->prefetch);
+	if (rc == 0)
+		mlog_unpin(&log->prefetch);
+	if (rc != MOSAIC_PENDING)
+		log->prefetch.req.data = NULL;
+}
+
 int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool is_scattered,
 		  struct mosaic_read *read)
 {
@@ -371,7 +398,7 @@ int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool i
 		return mlog_read_cold(log, segment, limit, is_scattered, read);
 	segment->refs++;
 	if (log->reads_on && !is_scattered)
-		mlog_prefetch(log, offset);
+		prefetch_next(log, offset);
 	return 0;
 }
 

@@ -134,10 +134,6 @@ int32_t mlog_read(struct log_stream *log, uint64_t offset, uint32_t len, bool is
 		  struct mosaic_read *read);
 void mlog_unpin(struct mosaic_read *read);
 
-/* log_prefetch.c */
-/* Call this after a cached read at `offset`, while `reads_on` is set. */
-void mlog_prefetch(struct mmap_log *log, uint64_t offset);
-
 /* log_sync.c */
 void mlog_start_sync(struct log_stream *log);
 

@@ -117,7 +117,7 @@ static int gather_collect(struct gather *g)
 	g->next = g->want.offset;
 	while (rc == 0 && g->next < limit && g->next < queue->visible) {
 		uint32_t n = (uint32_t)(limit - g->next);
-		/* Where every tag will do, the first units may be enough; one more ends the walk. */
+		/* Where every tag will do, the first units may suffice; one more ends the walk. */
 		uint32_t step = GATHER_COUNT_MAX + 1 + 3 * (uint32_t)(g->next - g->want.offset);
 		step = step < STEP_UNITS_MOST ? step : STEP_UNITS_MOST;
 		if (g->want.sub->all && n > step)

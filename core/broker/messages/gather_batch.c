@@ -8,14 +8,6 @@
 
 _Static_assert(GATHER_COUNT_MAX <= READ_BATCH_MAX, "a batch has room for a whole response");
 
-void gather_drop_batch(struct gather *g)
-{
-	if (g->batch)
-		read_batch_unref(g->batch);
-	g->batch = NULL;
-	g->batch_end = 0;
-}
-
 void gather_adopt_batch(struct gather *g)
 {
 	struct read_batch *b = g->want.log->cold.completed;

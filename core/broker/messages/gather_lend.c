@@ -21,6 +21,14 @@ void gather_release_pieces(struct gather *g)
 	g->borrowed = 0;
 }
 
+static void gather_drop_batch(struct gather *g)
+{
+	if (g->batch)
+		read_batch_unref(g->batch);
+	g->batch = NULL;
+	g->batch_end = 0;
+}
+
 void gather_release(struct gather *g)
 {
 	gather_release_pieces(g);

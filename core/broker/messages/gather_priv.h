@@ -36,7 +36,6 @@ const uint8_t *gather_bytes(const struct gather *g, struct gather_place *place, 
 int gather_prefetch(struct gather *g, const struct gather_record *records, uint32_t n);
 /* Uses the log's completed batch, if it has records that this gather wants. */
 void gather_adopt_batch(struct gather *g);
-void gather_drop_batch(struct gather *g);
 
 /* ---- gather_take.c ---- */
 

@@ -14,7 +14,7 @@
 
 #define QUEUE_FOLDER "consumequeue"
 #define QUEUE_PATH_BYTES 512 /* a file name is at most 255 bytes */
-#define QUEUE_FILES_LEAST 256 /* that may be open at once; more if the limit on descriptors is high */
+#define QUEUE_FILES_LEAST 256 /* that may be open at once; more with a high descriptor limit */
 /* With more unsynced queues than this, their file work is spread over time, and one syncfs() is
  * cheaper than a sync of each file. */
 #define QUEUES_MANY 256
