@@ -194,8 +194,9 @@ static void skip_known(struct index *ix)
 
 static void last_loaded(struct index *ix)
 {
-	LOG_INFO(ix->log->host, "index_open", "files=%u at=%" PRIu64 " rebuilt=%d", ix->n_files,
-		 ix->at, ix->is_rebuilt);
+	LOG_INFO(ix->log->host, "index_open",
+		 "files=%u at=%" PRIu64 " rebuilt=%d text=\"the index of message keys is open\"",
+		 ix->n_files, ix->at, ix->is_rebuilt);
 	cursor_drop(&ix->cursor);
 	ix->state = INDEX_FOLLOWING; /* index_follow.c goes on */
 	index_run_waiting(ix);
