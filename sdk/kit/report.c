@@ -125,7 +125,7 @@ static const char *const introductions[PLUGIN_KINDS] = {
 		"An archive keeps commit log records after the broker has deleted them locally. "
 		"The plugin *releases* records by reporting a `release_end`, below which the "
 		"broker may delete its log. If the plugin uses the archive engine, the engine "
-		"follows these rules, and the code of the plugin must follow the [object store "
+		"follows these rules, and the plugin follows the [object store "
 		"rules](#object-store).",
 };
 
@@ -139,9 +139,8 @@ static const char page_head[] =
 	"names a broken rule by its id. `mosaic-plugin-kit --rule ID` repeats just that test.\n"
 	"[Writing a plugin](writing-plugins.md) explains how to run the kit.\n"
 	"\n"
-	"A rule that ends with a version, such as `Since ABI 1.1`, is newer than the\n"
-	"first plugins. If a plugin was compiled with older headers, the kit prints a\n"
-	"warning instead of failing it.\n"
+	"Some rules end with a version, such as `Since ABI 1.1`. If a plugin was\n"
+	"compiled with older headers, breaking such a rule causes only a warning.\n"
 	"\n"
 	"The rules use these terms:\n"
 	"\n"

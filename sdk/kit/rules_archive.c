@@ -272,9 +272,9 @@ const struct rule archive_rules[] = {
 	  "A record can be larger than 4 MiB. If read_log() returns MOSAIC_E_LIMIT, repeat the "
 	  "call with a larger buffer.",
 	  large_records_are_archived },
-	{ "ARCHIVE-15", "a record that is still held can be read again immediately",
-	  "Until the host releases the result of a read(), another read() of one of its records "
-	  "returns 0 instead of MOSAIC_PENDING, without accessing the archive again.",
+	{ "ARCHIVE-15", "a second read of a held record returns immediately",
+	  "The host holds the records from a read() until it releases them. Another read() of a "
+	  "held record must return 0, not MOSAIC_PENDING, without accessing the archive.",
 	  held_records_are_read_at_once },
 	{ "ARCHIVE-16", "status() is consistent",
 	  "After an upload, the state is MOSAIC_ARCHIVE_READY. `release_end` never exceeds "

@@ -484,7 +484,7 @@ const struct rule coordinator_rules[] = {
 	  "If the key has another value, the swap ends with CONFLICT. The caller bases its next "
 	  "decision on the returned value.",
 	  a_conflict_returns_the_value },
-	{ "COORD-03", "of concurrent swaps from the same value, at most one is DONE",
+	{ "COORD-03", "at most one concurrent swap of the same value is DONE",
 	  "The comparison and the change must be one atomic step. Otherwise two replicas can win "
 	  "the same election. The kit tests only one instance, so test several instances yourself.",
 	  one_concurrent_swap_wins },

@@ -585,7 +585,7 @@ const struct rule gateway_rules[] = {
 	  "Received messages, receipts and routes are in the broker's buffers. Copy whatever is "
 	  "needed later, and do not pass these bytes to send_span().",
 	  results_are_only_borrowed },
-	{ "GATE-10", "api->burst_end() follows the calls of each read",
+	{ "GATE-10", "call api->burst_end() after processing each read",
 	  "The broker collects a client's calls and processes them together at burst_end().",
 	  each_burst_is_ended },
 	{ "GATE-11", "the result does not depend on how the input is split",

@@ -718,11 +718,11 @@ const struct rule hook_rules[] = {
 	  "set_property() and remove_property() may move the properties in memory. Call property() "
 	  "again afterwards, or copy the value first.",
 	  properties_are_read_again },
-	{ "HOOK-10", "a deferred request gets a decision",
+	{ "HOOK-10", "a deferred request is eventually decided",
 	  "Pass a timeout of at most 30 seconds to defer(), and call decide() later. If the hook "
 	  "never does, the broker refuses every deferred request.",
 	  deferrals_are_decided },
-	{ "HOOK-11", "the hook receives its requests, from every kind of client",
+	{ "HOOK-11", "the hook handles requests from every kind of client",
 	  "message() is called only if `operations` contains MOSAIC_OP_SEND. A request may be "
 	  "one-way, may come from an IPv6 address, and may have no user, topic or header fields.",
 	  every_caller_is_handled },

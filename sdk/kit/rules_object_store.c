@@ -422,7 +422,7 @@ const struct rule object_store_rules[] = {
 	  a_put_is_atomic },
 	{ "OBJECT-08", "an error never produces a shorter result",
 	  "If a file read or a memory allocation fails, get() and list() must return an error. "
-	  "The engine would take a short result for a damaged archive.",
+	  "The engine treats a short result as a damaged archive.",
 	  errors_do_not_shorten_results },
 	{ "OBJECT-09", "three calls can run at the same time",
 	  "The engine calls put(), get(), list() and remove() on several threads, so these "

@@ -706,10 +706,10 @@ const struct rule replication_rules[] = {
 	  "until the slave has repeated its handshake.",
 	  replicas_are_counted_once },
 	{ "REPL-05", "a slave truncates a diverged log, but keeps acknowledged messages",
-	  "If the slave's log differs from the master's, the slave calls cut_to() with the offset "
-	  "where the difference begins. Bytes below the log's `promised` offset may have been "
-	  "acknowledged to producers, so the slave may remove them only if its role has the flag "
-	  "MOSAIC_ROLE_MAY_FORGET. Without that flag, it stops copying and gives the reason in "
+	  "If its log differs from the master's, the slave calls cut_to() with the first "
+	  "differing offset. Bytes below the log's `promised` offset may have been acknowledged "
+	  "to producers. The slave may remove them only if its role has the flag "
+	  "MOSAIC_ROLE_MAY_FORGET. Otherwise it stops copying and gives the reason in "
 	  "replica_at().",
 	  diverged_logs_are_truncated },
 	{ "REPL-06", "a slave records an epoch before it appends bytes of that epoch",

@@ -572,10 +572,10 @@ const struct rule store_rules[] = {
 	  "discarded the unwritten data, so a second sync could succeed although the data is lost.",
 	  a_failure_is_final },
 	{ "STORE-05", "synced data survives kill -9",
-	  "When the store is opened again, it must contain all data that was synced. With "
-	  "MOSAIC_STORE_CAP_CRASH, it must contain everything that was committed to the commit "
-	  "log. open() sets `was_clean` to 1 only if the previous run ended with a successful "
-	  "close(). Otherwise the host runs its recovery.",
+	  "A reopened store must contain all synced data. With MOSAIC_STORE_CAP_CRASH, it must "
+	  "also contain all committed bytes of the commit log. open() sets `was_clean` to 1 only "
+	  "if the previous run ended with a successful close(). If it is 0, the host runs its "
+	  "recovery.",
 	  a_kill_takes_nothing_that_was_promised },
 	{ "STORE-06", "reserved space never crosses a segment boundary",
 	  "If the rest of the segment is too small, reserve() returns MOSAIC_E_LIMIT and reports "
@@ -657,7 +657,7 @@ const struct rule store_rules[] = {
 	  each_read_has_its_own_pin },
 	{ "STORE-22", "a metadata file can contain any bytes",
 	  "The content may include NUL bytes and may be several MiB long. Names that differ only "
-	  "in their directory or their ending belong to different files.",
+	  "in their directory or suffix are different files.",
 	  documents_hold_any_bytes },
 	{ "STORE-23", "stream_open() creates no files",
 	  "A broker can open many consume queues that never receive a message. Create a queue's "
@@ -668,8 +668,8 @@ const struct rule store_rules[] = {
 	  "must not depend on a later close().",
 	  completed_changes_survive_a_kill },
 	{ "STORE-25", "after distrust(), the next sync covers the bytes again",
-	  "This rule applies if the store implements distrust(). After a crash, bytes can be "
-	  "readable although they never reached the disk, so the host has them synced again.",
+	  "This rule applies if the store implements distrust(). After a crash, readable bytes "
+	  "may never have reached the disk. The host marks them with distrust().",
 	  distrusted_bytes_are_synced_again },
 	{ "STORE-26", "a full disk loses nothing, and appends resume when there is space",
 	  "The kit makes posix_fallocate() fail with ENOSPC. reserve() must then return "

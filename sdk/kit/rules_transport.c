@@ -622,10 +622,10 @@ const struct rule transport_rules[] = {
 	  "wakes consumers.",
 	  frames_arrive_whole },
 	{ "TRANS-02", "closed() is called exactly once, as a connection's last event",
-	  "Call it with a reason at both ends, whichever side has closed the connection. Call it "
-	  "from the event loop, never from inside a function that the host has called, because "
-	  "closed() frees the host's state for the connection. If accepted() rejects a "
-	  "connection, close it without any event.",
+	  "Both ends get closed() with a reason, whichever end closed the connection. Call it "
+	  "from the event loop, never inside a call from the host, because closed() frees the "
+	  "host's state for the connection. If accepted() rejects a connection, close it without "
+	  "any event.",
 	  closed_runs_once_and_last },
 	{ "TRANS-03", "output is sent in order, and each span is released once",
 	  "Call a span's release() when its bytes are no longer needed, and always before "
