@@ -11,8 +11,13 @@ _Static_assert(GATHER_COUNT_MAX <= READ_BATCH_MAX, "a batch has room for a whole
 void gather_adopt_batch(struct gather *g)
 {
 	struct read_batch *b = g->want.log->cold.completed;
-	if (b->queue != g->want.queue || g->want.offset >= b->end)
+	if (b->queue != g->want.queue)
 		return;
+	if (g->want.offset >= b->end) {
+		/* Another pop has taken the records, so the waits were not caused by evictions. */
+		g->want.n_waits = b->end > 0 ? 0 : g->want.n_waits;
+		return;
+	}
 	g->batch = read_batch_ref(b);
 	g->batch_end = b->end;
 }

@@ -7,6 +7,7 @@
 #define IN_ORDER_WEIGHT 16  /* of a batch that waits for read-ahead */
 #define ROUND_READS 2048    /* an owner's waiting batches share these, so none times out */
 #define SHORTEST_BATCH 4
+#define JOINED_MAX 31       /* they all end in one iteration of the event loop */
 #define STARTS_PER_TURN 16  /* cached batches end at once, and sends must get their turn */
 #define RECENT_BYTES (UINT64_C(4) << 20)
 #define SPAN_MAX (UINT64_C(16) << 20) /* of a batch in order: the read-ahead must fit a cache */
@@ -15,7 +16,7 @@
 /* Exists while it has batches that wait, here or in the store. */
 struct read_owner {
 	struct commit_log *log;
-	struct list waiting; /* struct read_batch.link */
+	struct list waiting, started; /* struct read_batch.link */
 	uint32_t n_waiting, load;
 	struct mosaic_req turn;
 	bool has_turn; /* posted or running */
@@ -148,6 +149,7 @@ static struct read_owner *owner_create(struct commit_log *log, struct mosaic_sli
 	o->name_len = name.len;
 	memcpy(o->name, name.ptr, name.len);
 	list_init(&o->waiting);
+	list_init(&o->started);
 	map_put(&log->cold.owners, name, o);
 	return o;
 }
@@ -166,6 +168,37 @@ static void charge(struct read_owner *o, struct read_batch *b)
 	b->owner = o;
 	b->weight = b->is_scattered ? b->n_pending : IN_ORDER_WEIGHT;
 	o->load += b->weight;
+	list_init(&b->joined);
+	list_add_tail(&o->started, &b->link);
+}
+
+/* Returns true if the batch now waits for another one, which is reading its first record. */
+static bool join(struct read_owner *o, struct read_batch *b)
+{
+	LIST_FOR(it, &o->started) {
+		struct read_batch *other = LIST_ENTRY(it, struct read_batch, link);
+		if (other->runs[0].at != b->runs[0].at || other->queue != b->queue ||
+		    other->n_joined == JOINED_MAX)
+			continue;
+		list_add_tail(&other->joined, &b->link);
+		other->n_joined++;
+		return true;
+	}
+	return false;
+}
+
+static void end_with_joined(struct read_batch *b, int32_t status)
+{
+	b->done(read_batch_ref(b), status);
+	while (!list_empty(&b->joined)) {
+		struct read_batch *other = LIST_ENTRY(b->joined.next, struct read_batch, link);
+		list_remove(&other->link);
+		other->source = read_batch_ref(b);
+		other->end = b->end;
+		other->n_repairs = b->n_repairs;
+		other->done(other, status);
+	}
+	read_batch_unref(b);
 }
 
 static struct read_batch *take_waiting(struct read_owner *o)
@@ -205,6 +238,8 @@ static void turn_came(struct mosaic_req *req)
 		if (o->n_waiting == 0 || o->load >= LOAD_MAX || !o->log->is_open)
 			break;
 		struct read_batch *b = take_waiting(o);
+		if (join(o, b))
+			continue;
 		if (read_runs(b))
 			b->done(b, batch_status(b));
 		else
@@ -220,13 +255,16 @@ static void run_ended(struct mosaic_req *req)
 	if (--b->n_pending > 0 || (!b->is_scattered && !read_runs(b)))
 		return;
 	b->owner->load -= b->weight;
+	list_remove(&b->link);
 	owner_go_on(b->owner);
-	b->done(b, batch_status(b));
+	end_with_joined(b, batch_status(b));
 }
 
 int read_batch_start(struct read_batch *b, struct mosaic_slice owner)
 {
 	struct read_owner *o = map_get(&b->log->cold.owners, owner);
+	if (o && join(o, b))
+		return MOSAIC_PENDING;
 	if (o && (o->n_waiting > 0 || o->load >= LOAD_MAX) && !read_batch_is_recent(b)) {
 		list_add_tail(&o->waiting, &b->link);
 		o->n_waiting++;
@@ -248,6 +286,7 @@ bool read_batch_is_current(const struct read_batch *b)
 bool read_batch_borrow(const struct read_batch *b, uint64_t at, uint64_t end,
 		       struct mosaic_read *piece)
 {
+	b = b->source ? b->source : b;
 	for (uint32_t i = 0; i < b->n_started; i++) {
 		const struct mosaic_read *r = &b->runs[i].read;
 		if (r->req.status != 0 || at < r->offset || at - r->offset >= r->len)
@@ -261,7 +300,7 @@ bool read_batch_borrow(const struct read_batch *b, uint64_t at, uint64_t end,
 	return false;
 }
 
-void read_batch_unref(struct read_batch *b)
+static void drop_ref(struct read_batch *b)
 {
 	if (--b->refs > 0)
 		return;
@@ -269,4 +308,11 @@ void read_batch_unref(struct read_batch *b)
 		if (b->runs[i].read.req.status == 0)
 			commit_log_unpin(b->log, &b->runs[i].read);
 	free(b);
+}
+
+void read_batch_unref(struct read_batch *b)
+{
+	if (b->refs == 1 && b->source)
+		drop_ref(b->source);
+	drop_ref(b);
 }

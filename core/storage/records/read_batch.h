@@ -7,7 +7,8 @@
  * dropped. They are unchecked, like any other bytes from disk (damage.h).
  *
  * Each owner, such as a consumer group, has a limited number of reads in the store. Its further
- * batches wait here, so an owner with many queues cannot keep others from the disk. All [core].
+ * batches wait here, so an owner with many queues cannot keep others from the disk. Its
+ * consumers often want the same records, as concurrent pops do, and then share a batch. All [core].
  */
 #ifndef RECORDS_READ_BATCH_H
 #define RECORDS_READ_BATCH_H
@@ -33,10 +34,12 @@ struct read_batch {
 	int64_t end; /* the queue offset after the last record that was requested */
 	struct commit_log *log; /* private from here */
 	struct read_owner *owner;
-	struct list link;   /* in the owner's waiting batches */
+	struct list link;          /* in a list of its owner, or in `joined` of another batch */
+	struct list joined;        /* batches that begin with the same record, and wait for this */
+	struct read_batch *source; /* the batch that this one has joined, once that has ended */
 	uint64_t span;      /* how far the reader advances in the log */
 	uint64_t n_repairs; /* of the log, at the first read */
-	uint32_t refs, n_runs, n_started, n_pending, weight;
+	uint32_t refs, n_runs, n_started, n_pending, n_joined, weight;
 	bool is_scattered;
 	bool is_cold; /* a read in its part of the log had to wait */
 	struct batch_run runs[READ_BATCH_MAX];

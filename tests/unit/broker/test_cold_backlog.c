@@ -270,6 +270,36 @@ static void pops_read_each_record_once(void **state)
 	finish();
 }
 
+static void concurrent_pops_of_a_queue_share_their_reads(void **state)
+{
+	enum { POPS = 16 };
+	(void)state;
+	fill(TOPICS);
+	for (int i = 0; i < POPS; i++)
+		post_pop(w.c, (struct pop_ask){ .topic = "T0", .most = ROUNDS / POPS });
+	for (int i = 0; i < POPS; i++) {
+		struct fake_frame f = await_answer(w.c);
+		assert_int_equal(count_records(&f), ROUNDS / POPS);
+	}
+	assert_int_equal(w.n_reads, ROUNDS);
+	assert_in_range(w.n_bytes, ROUNDS * PAGE, 2 * ROUNDS * PAGE);
+	finish();
+}
+
+static void up_to_32_equal_pulls_share_a_batch(void **state)
+{
+	(void)state;
+	fill(TOPICS);
+	for (int i = 0; i < 33; i++)
+		post_pull(w.c, 0, 0, "TAG", "*");
+	for (int i = 0; i < 33; i++) {
+		struct fake_frame f = await_answer(w.c);
+		assert_int_equal(count_records(&f), 32);
+	}
+	assert_int_equal(w.n_reads, 2 * 32);
+	finish();
+}
+
 /* Stores n messages with a delay of 5 s. */
 static void fill_delayed(int n, int gap_ms)
 {
@@ -371,13 +401,13 @@ static void topics_that_all_lag_share_the_read_ahead(void **state)
 	finish();
 }
 
-enum { PULLS = 200 };
+enum { PULLS = 4 * 64 };
 
 static void post_replay(void)
 {
 	w.group = "Replay";
 	for (int i = 0; i < PULLS; i++)
-		post_pull(w.c, 0, 0, "TAG", "*");
+		post_pull(w.c, i / 64, i % 64, "TAG", "*");
 	fake_host_run(&w.r.host);
 	w.group = "G";
 }
@@ -388,7 +418,7 @@ static int await_replay(void)
 	int shortest = 32;
 	for (int i = 0; i < PULLS; i++) {
 		struct fake_frame f = await_answer(w.c);
-		assert_int_equal(count_records(&f), rig_i64(&f, "nextBeginOffset"));
+		assert_int_equal(f.header.code, RES_SUCCESS);
 		shortest = (int)num_min(shortest, count_records(&f));
 	}
 	return shortest;
@@ -535,8 +565,10 @@ static void waiting_pulls_end_when_their_topic_is_deleted(void **state)
 	struct mosaic_conn *admin = rig_dial(&w.r);
 	fake_conn_request(admin, REQ_DELETE_TOPIC_IN_BROKER, NO_BODY, "topic", "T0", NULL);
 	assert_int_equal(await_answer(admin).header.code, RES_SUCCESS);
+	int n_gone = 0;
 	for (int i = 0; i < PULLS; i++)
-		assert_int_equal(await_answer(w.c).header.code, RES_TOPIC_NOT_EXIST);
+		n_gone += await_answer(w.c).header.code == RES_TOPIC_NOT_EXIST;
+	assert_int_equal(n_gone, PULLS / 4);
 	finish();
 }
 
@@ -670,6 +702,8 @@ int main(void)
 		cmocka_unit_test(cold_consume_queues_cause_no_second_read_of_the_log),
 		cmocka_unit_test(filters_read_each_candidate_once),
 		cmocka_unit_test(pops_read_each_record_once),
+		cmocka_unit_test(concurrent_pops_of_a_queue_share_their_reads),
+		cmocka_unit_test(up_to_32_equal_pulls_share_a_batch),
 		cmocka_unit_test(delay_levels_read_their_due_records_at_once),
 		cmocka_unit_test(close_records_use_read_ahead),
 		cmocka_unit_test(a_pull_waits_once_and_for_at_most_16_mib_of_read_ahead),
