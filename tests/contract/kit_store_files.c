@@ -157,7 +157,8 @@ static void check_descriptors(void **state, rlim_t limit, uint32_t n_kept)
 			struct mosaic_stream *q = kit_queue(&k, topic, 0);
 			kit_check(&k, q, 0, kit_info(&k, q).end);
 		}
-		assert_in_range(n_descriptors() - before, n_kept, n_kept + 16); /* and segments */
+		/* Workers also open and close segments meanwhile. */
+		assert_in_range(n_descriptors() - before, n_kept - 16, n_kept + 16);
 	}
 	stop(&k);
 	assert_int_equal(setrlimit(RLIMIT_NOFILE, &old), 0);

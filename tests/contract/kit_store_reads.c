@@ -29,9 +29,9 @@ extern const struct mosaic_plugin mosaic_plugin_store_mmap, mosaic_plugin_store_
 
 /* Reads of segments that fail, and who has read; workers change it: __atomic. */
 static struct {
-	uint64_t from, upto; /* in the file */
-	int os_errno, n_left;
-	int nothing_is_resident, queues_fail;
+	_Atomic uint64_t from, upto; /* in the file */
+	_Atomic int os_errno, nothing_is_resident, queues_fail;
+	int n_left;
 	uint32_t n_probes, n_by_core, n_by_reader, n_by_others, n_by_ring;
 	uint64_t n_bytes;
 	pthread_t core;
@@ -399,8 +399,10 @@ static void what_a_read_has_fetched_ahead_is_not_asked_for(void **state)
 	struct store_kit k;
 	struct mosaic_read read = { 0 };
 	start_cold(&k, state);
-	assert_int_equal(kit_read(&k, k.log, 0, STEP, &read), 0);
-	k.ops->unpin(k.log, &read);
+	for (int i = 0; i < 2; i++) { /* the second read continues the read-ahead */
+		assert_int_equal(kit_read(&k, k.log, 0, STEP, &read), 0);
+		k.ops->unpin(k.log, &read);
+	}
 	uint32_t n_probes = disk.n_probes;
 	uint64_t from_ns = k.h.host.now_ns(&k.h.host);
 	for (uint64_t at = STEP; at + STEP <= AHEAD; at += STEP) {
