@@ -146,6 +146,15 @@ class Container(Server):
             super().kill()
 
 
+def start_broker(engine, name):
+    """Starts the image's default broker, with an address that other containers can reach."""
+    broker = Container(engine, name)
+    broker.variables['MOSAIC__BROKER__ADDRESS'] = f'{broker.ip}:10911'
+    broker.start(engine.image['Cmd'])
+    broker.await_health()
+    return broker
+
+
 class Sender:
     """Sends numbered messages until finish(). Each must be acknowledged, after retries if necessary."""
 

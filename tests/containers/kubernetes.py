@@ -49,7 +49,7 @@ class ControlPlane:
                             '--disable-admission-plugins=ServiceAccount')
         until('the API server', lambda: self.is_ready(server))
         self.start('kube-controller-manager', '--kubeconfig=config', '--leader-elect=false', '--secure-port=0',
-                   '--controllers=statefulset,endpointslice,disruption')
+                   '--controllers=statefulset,deployment,replicaset,endpointslice,disruption')
         labels = {f'pod-security.kubernetes.io/{mode}': 'restricted' for mode in ('enforce', 'warn')}
         self.call('POST', '/api/v1/namespaces', {'metadata': {'name': NAMESPACE, 'labels': labels}})
         self.call('POST', '/api/v1/nodes', {'metadata': {'name': 'node'}})
@@ -158,7 +158,8 @@ class Pod:
         self.api.call('POST', f'{self.path}/binding', {'metadata': {'name': self.name}, 'target': {'name': 'node'}})
         self.start()
         self.report(is_ready=False)
-        until(f'the startup probe of {self.name}', lambda: self.passes('startupProbe'))
+        if 'startupProbe' in self.definition:
+            until(f'the startup probe of {self.name}', lambda: self.passes('startupProbe'))
         until(f'the liveness probe of {self.name}', lambda: self.passes('livenessProbe'))
         time.sleep(self.definition['readinessProbe'].get('initialDelaySeconds', 0))
         until(f'the readiness probe of {self.name}', lambda: self.passes('readinessProbe'))
@@ -182,7 +183,9 @@ class Pod:
         claim = volume.get('persistentVolumeClaim', {}).get('claimName')
         path, files = self.node.engine.dir / 'volumes' / (claim or f'{self.uid}-{volume["name"]}'), {}
         if source := volume.get('configMap'):
-            files = {key: text.encode() for key, text in self.api.call('GET', f'{CORE}/configmaps/{source["name"]}')['data'].items()}
+            config = self.api.call('GET', f'{CORE}/configmaps/{source["name"]}')
+            files = {key: text.encode() for key, text in config.get('data', {}).items()}
+            files |= {key: base64.b64decode(text) for key, text in config.get('binaryData', {}).items()}
         elif source := volume.get('secret'):
             files = secret(self.api, source['secretName'])
         path.mkdir(parents=True, exist_ok=True)
