@@ -24,6 +24,7 @@ set(CMAKE_INSTALL_DEFAULT_COMPONENT_NAME broker) # beside it: client, plugin
 add_subdirectory(plugins)
 add_subdirectory(sdk/client)
 add_subdirectory(sdk/kit)
+add_subdirectory(sdk/librocketmq)
 add_subdirectory(sdk/plugin)
 add_subdirectory(tools)
 

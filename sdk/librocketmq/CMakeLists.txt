@@ -1,0 +1,11 @@
+# librocketmq.so: RocketMQ's C API. It contains libmosaic, but uses only its public headers. Like
+# Apache's library, it has no version in its SONAME.
+file(GLOB sources CONFIGURE_DEPENDS *.c)
+add_library(rocketmq SHARED ${sources})
+target_include_directories(rocketmq PUBLIC include PRIVATE ${mosaic_SOURCE_DIR}/sdk/include)
+# Cleanup handlers must run if a callback throws or ends its thread.
+target_compile_options(rocketmq PRIVATE -fexceptions)
+target_link_libraries(rocketmq PRIVATE client_objects)
+# nodelete: the library's threads may still run when the application unloads it.
+target_link_options(rocketmq PRIVATE -Wl,--as-needed -Wl,-z,nodelete
+	-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)

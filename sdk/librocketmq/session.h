@@ -1,0 +1,65 @@
+/*
+ * A session is what producers and consumers have in common: the connection settings, and a
+ * libmosaic client while the object runs. It must be the first member of CProducer, CPushConsumer
+ * and CPullConsumer, because settings.c implements their common setters.
+ */
+#ifndef LIBROCKETMQ_SESSION_H
+#define LIBROCKETMQ_SESSION_H
+
+#include <mosaic/client.h>
+#include <pthread.h>
+#include <stdbool.h>
+
+#define SESSION_NAME_BYTES 512 /* holds a topic or group with its namespace */
+
+struct session {
+	/* Guards the settings and the owner's state. It is unlocked in a forked child. Never hold
+	 * it while a callback runs, or while waiting for one. */
+	pthread_mutex_t lock;
+	struct mosaic_client *client; /* NULL unless the session is open in this process */
+	uint32_t max_message;         /* for mosaic_client_options; the owner may set it */
+	char name_space[128];         /* "MQ_INST_...%" or ""; set by session_open() */
+	char *addresses, *domain, *instance, *access_key, *secret_key, *tls_file;
+	bool uses_tls;
+	/* True if a thread has ended inside a callback. The owner must then neither stop nor free
+	 * anything that the library's threads use, because it would wait for that thread. */
+	_Atomic bool has_lost_thread;
+	void (*after_fork)(struct session *session);
+	struct session *next; /* in the list of all sessions */
+};
+
+/*
+ * Initializes a zeroed session. after_fork runs in a forked child, before fork() returns, when
+ * `client` is already NULL. It must forget the owner's libmosaic objects, threads and queued work
+ * without calling or freeing them, and initialize the owner's own locks and counters again. Other
+ * threads of the parent may have been anywhere, even holding `lock`.
+ */
+void session_init(struct session *session, void (*after_fork)(struct session *session));
+/* Closes the session and frees its settings. */
+void session_free(struct session *session);
+
+/* Creates and starts `client`. The caller holds `lock`. Returns OK, or sets the error text and
+ * returns `failure`. */
+int session_open(struct session *session, int failure);
+/* Destroys `client`, if there is one, with its producers and consumers. Waits for their callbacks,
+ * so it must not be called from one. Does not acquire `lock`. */
+void session_close(struct session *session);
+
+/* Returns a topic or group with the session's namespace: either `name` or `buffer`. */
+const char *session_add_namespace(const struct session *session, const char *name,
+				  char buffer[SESSION_NAME_BYTES]);
+/* Returns the part of `name` after the session's namespace. */
+const char *session_strip_namespace(const struct session *session, const char *name);
+
+/*
+ * Runs call(data), which calls the application, on a thread of the library. Returns false without
+ * calling it if the process is exiting. If the application forks in the callback, this function
+ * does not return in the child: the thread ends there. The session must outlive the call.
+ */
+bool session_callback(struct session *session, void (*call)(void *data), void *data);
+/* Returns true if the calling thread is inside session_callback() for this session. */
+bool session_is_in_callback(const struct session *session);
+/* Like pthread_create(), but the thread receives none of the application's signals. */
+int session_start_thread(pthread_t *thread, void *(*run)(void *data), void *data);
+
+#endif
