@@ -64,8 +64,9 @@ broker:
   # RocketMQ's clients refresh their routes every 30 seconds.
   relaySeconds: 35
   # Seconds for which a started replica is not ready. This keeps an update or a node drain from making it the
-  # master while the cluster's DNS still has its old address.
-  warmupSeconds: 30
+  # master while clients have its old address: the cluster's DNS caches that for 30 seconds, and Java for 30
+  # more. The next pod's preStop hook adds 5.
+  warmupSeconds: 55
   # Gives each group a Service, which routes list as the master's address. Clients inside Kubernetes
   # then pause for a few seconds after a crash, instead of up to 30. Needs `failover`.
   groupService: false
@@ -174,8 +175,8 @@ topologyKey: kubernetes.io/hostname
 # Lets a node drain evict only one NameServer, and one replica of each group, at a time.
 disruptionBudgets: true
 
-# Seconds for which a restarted pod must be ready before a rolling update stops the next one. Java clients
-# cache a pod's old address for 30 seconds longer than the cluster's DNS. The next pod's preStop hook adds 5.
+# Seconds for which a restarted pod must be ready before a rolling update stops the next one.
+# A node drain ignores this, and waits only for `warmupSeconds`.
 minReadySeconds: 25
 
 # With `helm template` or Argo CD: seconds until a finished Job and its log are deleted. From then on,
