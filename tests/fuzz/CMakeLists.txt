@@ -12,7 +12,8 @@ function(mosaic_fuzz name)
 		add_executable(fuzz_${name} fuzz_${name}.c)
 		target_compile_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
 		target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
-		mosaic_run(fuzz_${name} fuzz COMMAND fuzz_${name} -max_total_time=5 -seed=1
+		# libFuzzer's default status for a failure is 77, which ctest would report as a skip.
+		mosaic_run(fuzz_${name} fuzz COMMAND fuzz_${name} -error_exitcode=1 -max_total_time=5 -seed=1
 			-max_len=4096 -timeout=5 -artifact_prefix=${found}/ ${found} ${corpus})
 		mosaic_label(fuzz fuzz_${name})
 	else()

@@ -7,7 +7,33 @@
 
 #include "fuzz/fuzz.h"
 #include "wire/header.h"
+#include "wire/json_request.h"
 #include <jansson.h>
+
+/*
+ * Gives members such as "CODE" their standard names, as fastjson does. Consumes `object`.
+ * Returns NULL if that yields a duplicate member, for which JSON defines no meaning.
+ */
+static inline json_t *oracle_standard_names(json_t *object)
+{
+	static const char *const names[] = { "extFields", "code",     "flag",  "opaque",
+					     "version",	  "language", "remark" };
+	json_t *renamed = json_object(), *value;
+	const char *key;
+	json_object_foreach(object, key, value) {
+		const char *name = key;
+		for (size_t i = 0; i < ARRAY_LEN(names); i++)
+			if (json_request_name_is(slice_str(key), names[i]))
+				name = names[i];
+		json_object_set(renamed, name, value);
+	}
+	if (!json_is_object(object) || json_object_size(renamed) != json_object_size(object)) {
+		json_decref(renamed);
+		renamed = NULL;
+	}
+	json_decref(object);
+	return renamed;
+}
 
 static inline bool oracle_is_i32(const json_t *object, const char *key)
 {
@@ -66,8 +92,8 @@ static inline const char *oracle_check(const uint8_t *bytes, size_t len)
 {
 	uint8_t *copy = fuzz_copy(bytes, len);
 	struct header *h = malloc(sizeof(*h));
-	json_t *object = json_loadb((const char *)bytes, len,
-				    JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL);
+	json_t *object = oracle_standard_names(json_loadb(
+		(const char *)bytes, len, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, NULL));
 	const char *wrong = NULL;
 	ASSERT(h);
 	int rc = header_decode(copy, (uint32_t)len, SERIALIZE_JSON, h);

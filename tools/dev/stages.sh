@@ -242,14 +242,22 @@ leave_out() {
 # count REPORT: adds up what ctest wrote at its end. Where that is missing, because ctest was killed
 # or found no test, the stage itself is the failure. ctest's "passed" includes skipped tests.
 count() {
-	local all bad left
+	local all bad left=0 name
 	# A failed test may have printed the summary of a ctest run of its own.
 	read -r bad all < <(sed -n 's/.* tests passed, \([0-9]*\) tests\? failed out of \([0-9]*\).*/\1 \2/p' "$1.txt" | tail -n 1) || {
 		failed=$((failed + 1))
 		return
 	}
 	[[ $bad != 0 || -e $1/succeeded ]] || bad=1
-	left=$(grep -c '(Skipped)$' "$1.txt" || true)
+	# Other programs, such as libFuzzer and curl, use status 77 for failures.
+	while read -r name; do
+		if [[ $(say_skipped "$1.log") = *" $name: "* ]]; then
+			left=$((left + 1))
+		else
+			echo "    FAILED: $name exited with 77, but printed no line \"skipped: REASON\"; see $1.log"
+			bad=$((bad + 1))
+		fi
+	done < <(sed -n 's/.* - \(.*\) (Skipped)$/\1/p' "$1.txt")
 	passed=$((passed + all - bad - left)) failed=$((failed + bad)) skipped=$((skipped + left))
 }
 
