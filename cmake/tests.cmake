@@ -67,6 +67,16 @@ function(mosaic_run name label)
 		ENVIRONMENT "MOSAIC_BUILD=${CMAKE_BINARY_DIR};MOSAIC_SOURCE=${CMAKE_SOURCE_DIR};${R_ENV}")
 endfunction()
 
+# mosaic_skip(NAME LABEL REASON)   reports a test that this build cannot run
+function(mosaic_skip name label reason)
+	mosaic_run(${name} ${label} COMMAND sh -c "echo 'skipped: ${reason}' && exit 77")
+endfunction()
+
+# Hundreds of test programs contain the whole broker, and gold links them faster.
+if(NOT CMAKE_CROSSCOMPILING)
+	find_program(MOSAIC_GOLD ld.gold)
+endif()
+
 # mosaic_test(NAME SOURCE LABEL LIBS LIB...)   a cmocka program, with tests/support/cases.h
 function(mosaic_test name source label)
 	cmake_parse_arguments(T "" "" "LIBS" ${ARGN})
@@ -75,6 +85,9 @@ function(mosaic_test name source label)
 	target_compile_options(${name} PRIVATE -Wno-conversion)
 	if(NOT label STREQUAL fault)
 		target_compile_options(${name} PRIVATE -O0) # optimizing takes longer than these tests run
+	endif()
+	if(MOSAIC_GOLD AND MOSAIC_WERROR) # only with the toolchains that CI knows
+		target_link_options(${name} PRIVATE -fuse-ld=gold -Wl,--build-id=none)
 	endif()
 	target_link_libraries(${name} PRIVATE test_cases ${T_LIBS} lib::cmocka ${CMAKE_DL_LIBS})
 	mosaic_run(${name} ${label} COMMAND ${name})

@@ -45,6 +45,8 @@ get_property(not_built GLOBAL PROPERTY MOSAIC_NOT_BUILT)
 if(NOT not_built) # the page describes every plugin
 	mosaic_run(cli_reference unit
 		COMMAND tests/cli/same_output docs/configuration.md $<TARGET_FILE:mosaic> plugins reference)
+else()
+	mosaic_skip(cli_reference unit "some plugins are not built")
 endif()
 mosaic_run(cli_commands unit
 	COMMAND tests/cli/same_output docs/commands.md $<TARGET_FILE:mosaic> help --markdown)
