@@ -169,7 +169,7 @@ void report_page(void)
 	       "The kit calls the plugin's four operations directly, without the engine.\n");
 	page_of(object_store_rules);
 	printf("\n## Wrappers\n\n"
-	       "A [wrapper](wrapping-plugins.md) follows these rules and those of its kind.\n"
+	       "A [wrapper](writing-plugins.md) follows these rules and those of its kind.\n"
 	       "BASE-07 and BASE-08 apply to it since ABI 1.2. A wrapper whose operations or\n"
 	       "capabilities violate `mosaic/wrap.h` fails to load.\n");
 	page_of(wrap_rules);

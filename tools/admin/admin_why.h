@@ -1,4 +1,4 @@
-/* Explains what became of a message in each consumer group (docs/why.md). */
+/* Explains what became of a message in each consumer group (docs/troubleshooting.md). */
 #ifndef TOOLS_ADMIN_WHY_H
 #define TOOLS_ADMIN_WHY_H
 
