@@ -100,7 +100,7 @@ mosaic_run(cli_completion unit COMMAND tests/cli/completion $<TARGET_FILE:mosaic
 file(GLOB pages CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/docs/*.md)
 list(FILTER pages EXCLUDE REGEX writing-plugins) # tests/plugins/new runs it, with what it builds
 list(FILTER pages EXCLUDE REGEX "/security[.]md$")
-list(FILTER pages EXCLUDE REGEX "docs/(replication|coordinator)") # tests/failover/manual runs them on a cluster
+list(FILTER pages EXCLUDE REGEX docs/coordinator) # tests/failover/manual runs it on a cluster
 list(FILTER pages EXCLUDE REGEX docs/tutorial) # tests/cli/tutorial runs it, in the label interop
 list(FILTER pages EXCLUDE REGEX docs/README) # the index has no commands
 list(FILTER pages EXCLUDE REGEX docs/production) # tests/production/manual runs it
@@ -125,6 +125,7 @@ mosaic_run(cli_cluster_failed_start system COMMAND tests/cli/cluster_failed_star
 if(NOT MOSAIC_SANITIZE) # its program is compiled as users do it, which a sanitizer's library forbids
 	list(APPEND pages README.md)
 endif()
+mosaic_run(cli_manual_statistics unit COMMAND tests/cli/manual $<TARGET_FILE:mosaic> core/STATISTICS.md)
 foreach(page examples/README.md ${pages})
 	string(REGEX REPLACE ".*docs/|/README|[.]md$" "" name ${page})
 	string(TOLOWER ${name} name)
