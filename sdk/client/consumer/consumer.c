@@ -129,13 +129,13 @@ int32_t mosaic_consumer_create(struct mosaic_client *client,
 		.commit_ns = o->commit_ms * MS_NS,
 		.balance = o->balance,
 		.balance_options = o->balance_options,
-		.offset_dir = o->offset_dir,
+		.offset_dir = o->offset_dir, .cpp_offset_file = o->cpp_offset_file,
 		.threads = o->threads,
 		.is_brokered = o->rebalance == MOSAIC_REBALANCE_BROKER,
 	};
 	rc = member_init(&c->member, client, &config, &push_ops, error);
 	c->options.group = c->options.balance = c->options.offset_dir = NULL; /* theirs */
-	c->options.balance_options = NULL;
+	c->options.balance_options = c->options.cpp_offset_file = NULL;
 	struct listeners_config listeners = {
 		.threads = o->threads, .listener = o->listener, .hook = o->hook,
 		.listener_data = o->listener_data, .hook_data = o->hook_data,

@@ -6,7 +6,7 @@
 #include "consumer/push.h"
 #include <stdlib.h>
 
-#define AGAIN_NS SECOND_NS /* after a call that could not be made for want of memory */
+#define AGAIN_NS SECOND_NS /* after a call that lacked memory or was declined */
 
 static bool is_ready(struct mosaic_consumer *c, const struct share *s)
 {

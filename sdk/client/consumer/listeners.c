@@ -101,7 +101,10 @@ static void run_call(struct listeners *l, struct listener_call *call)
 			x.consumed = set.count;
 		}
 		call->result = x.result;
-		if (x.consumed < call->n_items)
+		call->is_short = x.result == MOSAIC_CONSUME_DECLINED;
+		if (call->is_short)
+			call->was_called = false;
+		else if (x.consumed < call->n_items)
 			call->consumed = x.consumed;
 		else
 			call->consumed = x.result == MOSAIC_CONSUMED ? call->n_items : 0;

@@ -69,7 +69,7 @@ int member_init(struct member *m, struct mosaic_client *client, const struct mem
 	*m = (struct member){ .client = client, .engine = &client->engine, .ops = ops,
 			      .asked = finish, .config = *config };
 	m->config.group = m->config.balance = m->config.offset_dir = NULL;
-	m->config.balance_options = NULL;
+	m->config.balance_options = m->config.cpp_offset_file = NULL;
 	list_init(&m->asks);
 	list_init(&m->unlocks);
 	list_init(&m->heartbeat.link);
@@ -77,7 +77,9 @@ int member_init(struct member *m, struct mosaic_client *client, const struct mem
 	if (rc != 0)
 		return rc;
 	m->config.group = mem_strdup(config->group);
-	if (config->is_broadcast)
+	if (config->is_broadcast && config->cpp_offset_file)
+		rc = offset_file_open_cpp(config->cpp_offset_file, &m->file, error);
+	else if (config->is_broadcast)
 		rc = offset_file_open(config->offset_dir, config->group, &m->file, error);
 	m->way = allocate_way(config->balance);
 	if (rc == 0)

@@ -77,7 +77,7 @@ struct member_config {
 	uint64_t commit_ns;
 	const char *balance;    /* NULL: RocketMQ's average */
 	const char *balance_options;
-	const char *offset_dir; /* broadcasting */
+	const char *offset_dir, *cpp_offset_file; /* broadcasting */
 };
 
 struct member {
@@ -223,6 +223,10 @@ void share_failed(struct share *s, void (*again)(struct mosaic_timer *timer), co
 bool share_is_usable(const struct share *s);
 
 /* ---- start_offset.c, pull.c ---- */
+
+/* PullSysFlag of 5.3.3 */
+#define PULL_SUSPEND 0x2
+#define PULL_SUBSCRIPTION 0x4
 
 void start_offset_find(struct share *s);
 void pull_next(struct share *s); /* when there is room and nothing is under way */

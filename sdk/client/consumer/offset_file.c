@@ -3,11 +3,13 @@
 #include "base/hash.h"
 #include "base/map.h"
 #include "base/mem.h"
+#include "consumer/cpp_offsets.h"
 #include "loop/replace_file.h"
 #include "wire/json.h"
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -18,6 +20,9 @@
 struct offset_file {
 	char *path;
 	struct map offsets; /* key -> int64_t on the heap */
+	/* Only for a file in the C++ client's format: its content. `offsets` then holds just this
+	 * consumer's changes. */
+	json_t *shared;
 	bool is_changed;
 	bool is_own; /* the file exists with exactly this name */
 };
@@ -75,6 +80,13 @@ static int read_whole(const char *path, struct buf *out, struct mosaic_error *er
 	return 0;
 }
 
+static int fail_damaged(const struct offset_file *f, struct mosaic_error *error)
+{
+	return err_set(error, MOSAIC_E_CORRUPT,
+		       "%s is not a valid offset file (a broadcasting consumer's saved offsets); "
+		       "repair or remove the file", f->path);
+}
+
 static int load(struct offset_file *f, struct mosaic_error *error)
 {
 	struct buf text = BUF_INIT;
@@ -84,9 +96,7 @@ static int load(struct offset_file *f, struct mosaic_error *error)
 	if (rc == 0 && text.len > 0) {
 		root = json_read(buf_slice(&text), NULL);
 		if (!json_is_object(json_object_get(root, "offsets")))
-			rc = err_set(error, MOSAIC_E_CORRUPT,
-				     "%s is not a valid offset file (a broadcasting consumer's "
-				     "saved offsets); repair or remove the file", f->path);
+			rc = fail_damaged(f, error);
 	}
 	buf_free(&text);
 	if (rc == 0)
@@ -130,6 +140,50 @@ int offset_file_open(const char *dir, const char *group, struct offset_file **ou
 	return rc;
 }
 
+static int load_shared(struct offset_file *f, struct mosaic_error *error)
+{
+	struct buf text = BUF_INIT;
+	if (access(f->path, F_OK) != 0 && errno == ENOENT)
+		return 0;
+	int rc = read_whole(f->path, &text, error);
+	json_t *offsets = rc == 0 ? cpp_offsets_parse(buf_cstr(&text)) : NULL;
+	buf_free(&text);
+	if (!offsets)
+		return rc != 0 ? rc : fail_damaged(f, error);
+	json_decref(f->shared);
+	f->shared = offsets;
+	return 0;
+}
+
+static int create_parents(char *path, struct mosaic_error *error)
+{
+	int rc = 0;
+	for (char *slash = strchr(path, '/'); slash && rc == 0; slash = strchr(slash + 1, '/')) {
+		*slash = '\0';
+		if (slash > path && mkdir(path, 0777) != 0 && errno != EEXIST)
+			rc = err_set_os(error, MOSAIC_E_IO, errno, "cannot create directory %s",
+					path);
+		*slash = '/';
+	}
+	return rc;
+}
+
+int offset_file_open_cpp(const char *path, struct offset_file **out, struct mosaic_error *error)
+{
+	struct offset_file *f = mem_alloc(sizeof(*f));
+	f->path = mem_strdup(path);
+	f->shared = json_object();
+	int rc = f->shared ? create_parents(f->path, error)
+			   : err_set(error, MOSAIC_E_NOMEM, "not enough memory to read %s", path);
+	if (rc == 0)
+		rc = load_shared(f, error);
+	if (rc != 0)
+		offset_file_close(&f);
+	else
+		*out = f;
+	return rc;
+}
+
 void offset_file_close(struct offset_file **file)
 {
 	struct offset_file *f = *file;
@@ -139,6 +193,7 @@ void offset_file_close(struct offset_file **file)
 	for (uint32_t pos = 0; (e = map_next(&f->offsets, &pos));)
 		free(e->value);
 	map_free(&f->offsets);
+	json_decref(f->shared);
 	free(f->path);
 	free(f);
 	*file = NULL;
@@ -149,9 +204,10 @@ void offset_file_close(struct offset_file **file)
 bool offset_file_get(const struct offset_file *f, const char *key, int64_t *offset)
 {
 	const int64_t *found = map_get(&f->offsets, slice_str(key));
-	if (found)
-		*offset = *found;
-	return found != NULL;
+	const json_t *saved = json_object_get(f->shared, key);
+	if (found || saved)
+		*offset = found ? *found : json_integer_value(saved);
+	return found || saved;
 }
 
 void offset_file_put(struct offset_file *f, const char *key, int64_t offset)
@@ -184,17 +240,48 @@ static void write_text(const struct offset_file *f, struct buf *out)
 	buf_append_byte(out, '\n');
 }
 
-int offset_file_write(struct offset_file *f, struct mosaic_error *error)
+/* Writes this consumer's offsets and keeps those of other queues. Returns 0 or an errno value. */
+static int write_shared(struct offset_file *f)
+{
+	struct buf text = BUF_INIT, own = BUF_INIT;
+	struct map_entry *e;
+	int os = 0;
+	(void)load_shared(f, NULL); /* a damaged file is replaced */
+	for (uint32_t pos = 0; (e = map_next(&f->offsets, &pos));) {
+		char *key = slice_dup(e->key);
+		if (json_object_set_new(f->shared, key, json_integer(*(int64_t *)e->value)) != 0)
+			os = ENOMEM;
+		free(key);
+	}
+	cpp_offsets_format(f->shared, &text);
+	/* Concurrent writers must not use the same temporary file. */
+	buf_printf(&own, "%s.%d.%p", f->path, (int)getpid(), (void *)f);
+	if (os == 0)
+		os = replace_file(buf_cstr(&own), buf_slice(&text));
+	if (os == 0 && rename(buf_cstr(&own), f->path) != 0)
+		os = errno;
+	buf_free(&own);
+	buf_free(&text);
+	return os;
+}
+
+static int write_exclusive(const struct offset_file *f)
 {
 	struct buf text = BUF_INIT;
-	if (!f->is_changed)
-		return 0;
-	int rc = check_spelling(f, error);
-	if (rc != 0)
-		return rc;
 	write_text(f, &text);
 	int os = replace_file(f->path, buf_slice(&text));
 	buf_free(&text);
+	return os;
+}
+
+int offset_file_write(struct offset_file *f, struct mosaic_error *error)
+{
+	if (!f->is_changed)
+		return 0;
+	int rc = f->shared ? 0 : check_spelling(f, error);
+	if (rc != 0)
+		return rc;
+	int os = f->shared ? write_shared(f) : write_exclusive(f);
 	if (os != 0)
 		return err_set_os(error, MOSAIC_E_IO, os, "cannot write %s", f->path);
 	f->is_changed = false;

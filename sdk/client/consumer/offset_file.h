@@ -14,6 +14,10 @@ struct offset_file;
  * error: going on without it would consume everything again. */
 NODISCARD int offset_file_open(const char *dir, const char *group, struct offset_file **out,
 			       struct mosaic_error *error);
+/* Opens a file in the format of rocketmq-client-cpp, and creates its directories. As with that
+ * library, several processes may share the file; for each queue, the last write wins. */
+NODISCARD int offset_file_open_cpp(const char *path, struct offset_file **out,
+				   struct mosaic_error *error);
 void offset_file_close(struct offset_file **f); /* writes nothing; NULL is fine */
 bool offset_file_get(const struct offset_file *f, const char *key, int64_t *offset);
 void offset_file_put(struct offset_file *f, const char *key, int64_t offset);

@@ -17,10 +17,6 @@
 #define GONE_NS (5 * SECOND_NS) /* a broker that could not be reached: its slaves are asked */
 #define SHORT_NS (50 * MS_NS) /* an empty answer sooner than this: the broker does not hold back */
 
-/* PullSysFlag of 5.3.3 */
-#define PULL_SUSPEND 0x2
-#define PULL_SUBSCRIPTION 0x4
-
 static bool is_full(const struct share *s)
 {
 	const struct member_config *c = &s->member->config;

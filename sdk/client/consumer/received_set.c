@@ -44,7 +44,9 @@ int received_set_add(struct received_set *set, const struct message *m, const ch
 		shown.sys_flag &= ~SYS_COMPRESSED;
 		rc = received_make(&shown, broker, NULL, SIZE_MAX, r);
 	}
-	if (rc == 0)
-		set->messages[set->count++] = (*r)->api;
-	return rc;
+	if (rc != 0)
+		return rc;
+	(*r)->record_bytes = record_len(m); /* with the stored topic */
+	set->messages[set->count++] = (*r)->api;
+	return 0;
 }

@@ -1,6 +1,8 @@
 #include "engine/received.h"
 #include "codec/codec.h"
 #include "wire/props.h"
+#include <arpa/inet.h>
+#include <mosaic/consumer.h>
 #include <stdlib.h>
 
 static uint32_t count_pairs(struct mosaic_slice props)
@@ -65,6 +67,10 @@ static int make(const struct message *m, struct mosaic_slice body, const char *b
 	memset(r, 0, sizeof(*r));
 	r->bytes = size;
 	r->phys_offset = m->phys_offset;
+	r->prepared_offset = m->prepared_offset;
+	r->born_host = m->born_host;
+	r->store_host = m->store_host;
+	r->record_bytes = record_len(m);
 	r->api.struct_size = sizeof(r->api);
 	char *at = (char *)(r + 1) + count_pairs(m->props) * sizeof(struct mosaic_property);
 	put_pairs(r, m->props, &at);
@@ -112,4 +118,24 @@ const char *mosaic_received_property(const struct mosaic_received *message, cons
 		if (strcmp(message->properties[i].name, name) == 0)
 			value = message->properties[i].value;
 	return value;
+}
+
+static void format_ip(const struct host_address *host, char *out, socklen_t size)
+{
+	if (host->ip_len != 0)
+		(void)inet_ntop(host->ip_len == 4 ? AF_INET : AF_INET6, host->ip, out, size);
+}
+
+void mosaic_received_record(const struct mosaic_received *message, struct mosaic_record_info *out)
+{
+	/* `message` may be a copy, but its properties directly follow the original. */
+	const struct received *r = (const struct received *)(const void *)message->properties - 1;
+	struct mosaic_record_info info = {
+		.struct_size = out->struct_size, .record_bytes = r->record_bytes,
+		.log_offset = r->phys_offset, .prepared_offset = r->prepared_offset,
+		.born_port = r->born_host.port, .store_port = r->store_host.port,
+	};
+	format_ip(&r->born_host, info.born_host, sizeof(info.born_host));
+	format_ip(&r->store_host, info.store_host, sizeof(info.store_host));
+	memcpy(out, &info, out->struct_size < sizeof(info) ? out->struct_size : sizeof(info));
 }

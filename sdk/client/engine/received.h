@@ -11,6 +11,9 @@ struct received {
 	struct received *next;      /* the owner's */
 	size_t bytes;               /* what the block weighs, for bounds */
 	int64_t phys_offset;        /* in the commit log, for sending back */
+	int64_t prepared_offset;
+	struct host_address born_host, store_host;
+	uint32_t record_bytes;
 };
 
 /*

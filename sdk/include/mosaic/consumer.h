@@ -32,7 +32,10 @@ enum mosaic_consume_result {
 	MOSAIC_CONSUMED = 0,
 	/* Concurrent: sent back, comes again after a delay, to the DLQ after max_reconsume.
 	 * Orderly: the queue stands still for suspend_ms, then the same messages come again. */
-	MOSAIC_CONSUME_LATER = 1
+	MOSAIC_CONSUME_LATER = 1,
+	/* The listener did not look at the messages. They are offered again after a second, and no
+	 * retry is counted. The value is unusual because all other values mean LATER. */
+	MOSAIC_CONSUME_DECLINED = 0x7fff0001
 };
 
 enum mosaic_rebalance {
@@ -52,6 +55,20 @@ enum mosaic_expression {
 	 * The broker validates it like an SQL92 condition. */
 	MOSAIC_CUSTOM_FILTER = 2
 };
+
+/* How the broker stored a received message. */
+struct mosaic_record_info {
+	uint32_t struct_size;
+	uint32_t record_bytes;   /* the size in the commit log */
+	int64_t log_offset;      /* the position in the commit log */
+	int64_t prepared_offset; /* the position of a committed transaction's half message */
+	char born_host[48], store_host[48]; /* the IP addresses of the producer and the broker */
+	uint32_t born_port, store_port;
+};
+/* Fills out->struct_size bytes of *out. The message must come from this library and still be
+ * valid. */
+MOSAIC_EXPORT void mosaic_received_record(const struct mosaic_received *message,
+					  struct mosaic_record_info *out);
 
 #undef mosaic_listener /* mosaic/transport.h has used the name for something else */
 /*
@@ -104,6 +121,9 @@ struct mosaic_consumer_options {
 	 * popped for a consumer that has stopped before it could give it to its listener. */
 	uint32_t invisible_ms;
 	const char *balance_options; /* as of a producer; the same in all members */
+	/* Broadcasting: the path of an offset file in the format of rocketmq-client-cpp, which is
+	 * used instead of offset_dir. Missing directories are created. */
+	const char *cpp_offset_file;
 };
 
 /* *out: to be destroyed, before the client or by its destroy. MOSAIC_E_NOTFOUND: no such balance
@@ -125,6 +145,11 @@ MOSAIC_EXPORT int32_t mosaic_consumer_unsubscribe(struct mosaic_consumer *consum
  * group already. Topics that do not exist yet are waited for. */
 MOSAIC_EXPORT int32_t mosaic_consumer_start(struct mosaic_consumer *consumer,
 					    struct mosaic_error *error);
+/* [blocks] Waits until a started consumer has its queues and their start offsets, so that
+ * MOSAIC_FROM_LAST skips no message that is sent afterwards. Does not wait for missing topics, or
+ * for queues that another member has locked. May return MOSAIC_E_TIMEOUT. */
+MOSAIC_EXPORT int32_t mosaic_consumer_await_queues(struct mosaic_consumer *consumer,
+						   uint32_t timeout_ms);
 /* No new calls of the listener until resume. */
 MOSAIC_EXPORT void mosaic_consumer_suspend(struct mosaic_consumer *consumer);
 MOSAIC_EXPORT void mosaic_consumer_resume(struct mosaic_consumer *consumer);
@@ -225,6 +250,38 @@ MOSAIC_EXPORT int32_t mosaic_client_offset_at(struct mosaic_client *client,
 MOSAIC_EXPORT int32_t mosaic_client_committed(struct mosaic_client *client, const char *group,
 					      const struct mosaic_queue *queue, int64_t *offset,
 					      struct mosaic_error *error);
+
+struct mosaic_pull_request {
+	uint32_t struct_size;
+	uint32_t batch;                   /* the maximum number of messages: 32 */
+	const char *group;                /* required */
+	const struct mosaic_queue *queue; /* required */
+	int64_t offset;
+	const char *tags; /* "a || b"; NULL: all messages */
+};
+
+enum mosaic_pull_status {
+	MOSAIC_PULL_FOUND = 0,
+	MOSAIC_PULL_NO_NEW = 1,      /* the offset is the end of the queue */
+	MOSAIC_PULL_NO_MATCH = 2,    /* no message before next_offset has one of the tags */
+	MOSAIC_PULL_OUT_OF_RANGE = 3 /* next_offset is the broker's suggestion */
+};
+
+struct mosaic_pull_result {
+	uint32_t status; /* enum mosaic_pull_status */
+	uint32_t count;
+	const struct mosaic_received *messages;
+	int64_t next_offset, min_offset, max_offset;
+};
+
+/* [blocks] for up to 10 s. Pulls once at an offset. Does not wait for new messages, join the group
+ * or commit. The caller frees *out, which may outlive the client. */
+MOSAIC_EXPORT int32_t mosaic_client_pull(struct mosaic_client *client,
+					 const struct mosaic_pull_request *request,
+					 struct mosaic_pull_result **out,
+					 struct mosaic_error *error);
+/* Frees a result and its messages. Accepts NULL. */
+MOSAIC_EXPORT void mosaic_client_pull_free(struct mosaic_pull_result *result);
 
 /* ---- pop ---- */
 
