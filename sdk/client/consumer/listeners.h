@@ -22,7 +22,7 @@ struct listener_call {
 	int32_t result;    /* of the listener; CONSUME_LATER when it could not be called */
 	uint32_t consumed; /* of them */
 	bool was_called;
-	bool is_short;     /* of memory: it could not be called */
+	bool is_short;     /* memory was short, or the listener declined */
 	uint64_t until_ns; /* not called from then on: it comes back as it is. 0: no limit */
 	_Atomic uint64_t began_ns; /* of the listener; 0: it has not */
 	int64_t began_ms, took_ms; /* the same in wall time */

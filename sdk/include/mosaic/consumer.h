@@ -34,7 +34,8 @@ enum mosaic_consume_result {
 	 * Orderly: the queue stands still for suspend_ms, then the same messages come again. */
 	MOSAIC_CONSUME_LATER = 1,
 	/* The listener did not look at the messages. They are offered again after a second, and no
-	 * retry is counted. The value is unusual because all other values mean LATER. */
+	 * retry is counted; popped messages wait for invisible_ms. The value is unusual because
+	 * all other values mean LATER. */
 	MOSAIC_CONSUME_DECLINED = 0x7fff0001
 };
 

@@ -1,0 +1,406 @@
+/*
+ * The push consumer. It collects settings and subscriptions, and passes them to libmosaic at the
+ * start. Later, only subscriptions and the callback can change.
+ *
+ * A shutdown waits for the running callbacks. If one of them requests it, a new thread does that.
+ */
+#include "consumer_group.h"
+#include "error.h"
+#include "message_ext.h"
+#include <rocketmq/CPushConsumer.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#define THREADS_MAX 1024 /* libmosaic's limit */
+#define CACHED_MAX 65534 /* Apache's library ignores larger values */
+#define CACHED_MIB_MAX 4095
+#define START_WAIT_MS 3000
+
+enum push_state { PUSH_NEW, PUSH_RUNNING, PUSH_STOPPING, PUSH_STOPPED };
+
+struct early_subscription {
+	struct early_subscription *next;
+	const char *tags; /* stored after the topic */
+	char topic[];
+};
+
+struct CPushConsumer {
+	struct session session;
+	char group[SESSION_NAME_BYTES];
+	struct mosaic_consumer_options options;
+	struct early_subscription *subscriptions; /* from before the start, oldest first */
+	struct mosaic_consumer *consumer;         /* valid until the shutdown ends */
+	_Atomic(MessageCallBack) callback;
+	_Atomic enum push_state state;
+	pthread_cond_t stopped;
+	bool has_joined;   /* false while there is no subscription */
+	bool is_destroyed; /* by a callback: the thread that stops the consumer frees it */
+};
+
+/* ---- delivery ---- */
+
+struct push_delivery {
+	CPushConsumer *consumer;
+	MessageCallBack callback;
+	CMessageExt message;
+	int result;
+};
+
+static void run_callback(void *data)
+{
+	struct push_delivery *d = data;
+	d->result = d->callback(d->consumer, &d->message);
+}
+
+/* Receives one message per call, so that a failure retries no other message. */
+static int32_t deliver(void *data, const struct mosaic_received *message, uint32_t count,
+		       uint32_t *consumed)
+{
+	CPushConsumer *c = data;
+	struct push_delivery d = {
+		.consumer = c, .callback = c->callback, .result = E_RECONSUME_LATER,
+		.message = { .received = message, .is_stored = true,
+			     .topic = session_strip_namespace(&c->session, message->topic) },
+	};
+	(void)count;
+	(void)consumed;
+	if (!d.callback || c->state == PUSH_STOPPING ||
+	    !session_callback(&c->session, run_callback, &d))
+		return MOSAIC_CONSUME_DECLINED;
+	return d.result == E_CONSUME_SUCCESS ? MOSAIC_CONSUMED : MOSAIC_CONSUME_LATER;
+}
+
+/* ---- creating and starting ---- */
+
+static void after_fork(struct session *session)
+{
+	CPushConsumer *c = (CPushConsumer *)session;
+	pthread_cond_init(&c->stopped, NULL);
+	if (c->state != PUSH_NEW)
+		c->state = PUSH_STOPPED;
+}
+
+CPushConsumer *CreatePushConsumer(const char *group)
+{
+	CPushConsumer *c = group ? calloc(1, sizeof(*c)) : NULL;
+	if (!c) {
+		(void)(group ? ERROR_NO_MEMORY() : ERROR_NULL());
+		return NULL;
+	}
+	consumer_group_set(c->group, group);
+	/* Apache's library limits neither a callback's time nor how far the others get ahead. */
+	c->options = (struct mosaic_consumer_options){
+		.struct_size = sizeof(c->options), .group = c->group, .listener = deliver,
+		.listener_data = c, .consume_timeout_ms = UINT32_MAX, .max_span = UINT32_MAX,
+	};
+	pthread_cond_init(&c->stopped, NULL);
+	session_init(&c->session, after_fork);
+	(void)SetPushConsumerThreadCount(c, (int)sysconf(_SC_NPROCESSORS_ONLN));
+	return c;
+}
+
+static int fail_stopped(const CPushConsumer *c)
+{
+	return error_set(PUSHCONSUMER_START_FAILED,
+			 "the consumer of group %s was shut down, or started before fork(); create "
+			 "a new consumer", c->group);
+}
+
+static int fail_start(const CPushConsumer *c, const char *reason)
+{
+	return error_set(PUSHCONSUMER_START_FAILED, "cannot start the consumer of group %s: %s",
+			 c->group, reason);
+}
+
+static int create_consumer(CPushConsumer *c)
+{
+	struct mosaic_error error = { .struct_size = sizeof(error) };
+	struct mosaic_consumer_options options = c->options;
+	char *path = NULL;
+	if (options.model == MOSAIC_BROADCASTING) {
+		options.cpp_offset_file = path = consumer_group_offset_file(&c->session, c->group);
+		if (!path)
+			return ERROR_NO_MEMORY();
+	}
+	c->has_joined = false;
+	int status = mosaic_consumer_create(c->session.client, &options, &c->consumer, &error);
+	free(path);
+	return status == 0 ? OK : fail_start(c, error.text);
+}
+
+static int subscribe_now(CPushConsumer *c, const char *topic, const char *tags)
+{
+	struct mosaic_error error = { .struct_size = sizeof(error) };
+	char buffer[SESSION_NAME_BYTES];
+	const char *name = session_add_namespace(&c->session, topic, buffer);
+	if (mosaic_consumer_subscribe(c->consumer, name, MOSAIC_TAGS, tags, &error) == 0)
+		return OK;
+	return error_set(PUSHCONSUMER_START_FAILED, "cannot subscribe to topic \"%s\": %s", topic,
+			 error.text);
+}
+
+/* Applications expect every message that they send after the start, so this waits for the start
+ * offsets. If the servers are unreachable, the consumer keeps trying in the background. */
+static int join_group(CPushConsumer *c)
+{
+	struct mosaic_error error = { .struct_size = sizeof(error) };
+	if (!c->has_joined && mosaic_consumer_start(c->consumer, &error) != 0)
+		return fail_start(c, error.text);
+	c->has_joined = true;
+	(void)mosaic_consumer_await_queues(c->consumer, START_WAIT_MS);
+	return OK;
+}
+
+static int start(CPushConsumer *c)
+{
+	if (c->state != PUSH_NEW)
+		return c->state == PUSH_RUNNING ? OK : fail_stopped(c);
+	if (!c->callback)
+		return fail_start(c, "no message callback is registered");
+	if (c->options.model > MOSAIC_BROADCASTING)
+		return fail_start(c, "the message model must be BROADCASTING or CLUSTERING");
+	int rc = consumer_group_open(&c->session, c->group, PUSHCONSUMER_START_FAILED);
+	if (rc == OK)
+		rc = create_consumer(c);
+	for (const struct early_subscription *s = c->subscriptions; s && rc == OK; s = s->next)
+		rc = subscribe_now(c, s->topic, s->tags);
+	if (rc == OK && c->subscriptions)
+		rc = join_group(c);
+	if (rc == OK)
+		c->state = PUSH_RUNNING;
+	else
+		session_close(&c->session); /* no callback has started */
+	return rc;
+}
+
+int StartPushConsumer(CPushConsumer *c)
+{
+	if (!c)
+		return ERROR_NULL();
+	pthread_mutex_lock(&c->session.lock);
+	int rc = start(c);
+	pthread_mutex_unlock(&c->session.lock);
+	return rc;
+}
+
+static int subscribe_later(CPushConsumer *c, const char *topic, const char *tags)
+{
+	size_t topic_bytes = strlen(topic) + 1, tags_bytes = strlen(tags) + 1;
+	struct early_subscription *s = malloc(sizeof(*s) + topic_bytes + tags_bytes);
+	struct early_subscription **at = &c->subscriptions;
+	if (!s)
+		return ERROR_NO_MEMORY();
+	memcpy(s->topic, topic, topic_bytes);
+	s->tags = memcpy(s->topic + topic_bytes, tags, tags_bytes);
+	while (*at && strcmp((*at)->topic, topic) != 0)
+		at = &(*at)->next;
+	struct early_subscription *replaced = *at;
+	s->next = replaced ? replaced->next : NULL;
+	*at = s;
+	free(replaced);
+	return OK;
+}
+
+static int subscribe(CPushConsumer *c, const char *topic, const char *tags)
+{
+	if (c->state != PUSH_RUNNING)
+		return c->state == PUSH_NEW ? subscribe_later(c, topic, tags) : fail_stopped(c);
+	int rc = subscribe_now(c, topic, tags);
+	return rc == OK ? join_group(c) : rc;
+}
+
+int Subscribe(CPushConsumer *c, const char *topic, const char *expression)
+{
+	if (!c || !topic || !expression)
+		return ERROR_NULL();
+	pthread_mutex_lock(&c->session.lock);
+	int rc = subscribe(c, topic, expression);
+	pthread_mutex_unlock(&c->session.lock);
+	return rc;
+}
+
+/* ---- stopping ---- */
+
+static void free_consumer(CPushConsumer *c)
+{
+	session_free(&c->session);
+	while (c->subscriptions) {
+		struct early_subscription *s = c->subscriptions;
+		c->subscriptions = s->next;
+		free(s);
+	}
+	pthread_cond_destroy(&c->stopped);
+	free(c);
+}
+
+/* Returns true if a callback has destroyed the consumer, which the caller must then free. */
+static bool stop(CPushConsumer *c)
+{
+	mosaic_consumer_stop(c->consumer, UINT32_MAX);
+	session_close(&c->session);
+	pthread_mutex_lock(&c->session.lock);
+	bool is_destroyed = c->is_destroyed;
+	c->state = PUSH_STOPPED;
+	pthread_cond_broadcast(&c->stopped);
+	pthread_mutex_unlock(&c->session.lock);
+	return is_destroyed;
+}
+
+static void *stop_in_background(void *consumer)
+{
+	pthread_detach(pthread_self());
+	if (stop(consumer))
+		free_consumer(consumer);
+	return NULL;
+}
+
+static int shut_down_from_callback(CPushConsumer *c, bool destroys)
+{
+	pthread_t thread;
+	int rc = OK;
+	pthread_mutex_lock(&c->session.lock);
+	if (c->state == PUSH_RUNNING) {
+		if (session_start_thread(&thread, stop_in_background, c) == 0)
+			c->state = PUSH_STOPPING;
+		else
+			rc = error_set(MALLOC_FAILED, "cannot start a thread to stop the consumer");
+	}
+	c->is_destroyed |= destroys && rc == OK;
+	pthread_mutex_unlock(&c->session.lock);
+	return rc;
+}
+
+static int shut_down(CPushConsumer *c, bool destroys)
+{
+	if (c->session.has_lost_thread)
+		return OK;
+	if (session_is_in_callback(&c->session))
+		return shut_down_from_callback(c, destroys);
+	pthread_mutex_lock(&c->session.lock);
+	while (c->state == PUSH_STOPPING)
+		pthread_cond_wait(&c->stopped, &c->session.lock);
+	bool is_running = c->state == PUSH_RUNNING;
+	if (is_running)
+		c->state = PUSH_STOPPING;
+	pthread_mutex_unlock(&c->session.lock);
+	if ((is_running && stop(c)) || destroys)
+		free_consumer(c);
+	return OK;
+}
+
+int ShutdownPushConsumer(CPushConsumer *c)
+{
+	return c ? shut_down(c, false) : ERROR_NULL();
+}
+
+int DestroyPushConsumer(CPushConsumer *c)
+{
+	return c ? shut_down(c, true) : ERROR_NULL();
+}
+
+/* ---- settings ---- */
+
+/* The last registration counts. A NULL callback removes it if it is of the same kind. */
+static int set_callback(CPushConsumer *c, MessageCallBack callback, uint32_t is_orderly)
+{
+	pthread_mutex_lock(&c->session.lock);
+	if (callback || c->options.is_orderly == is_orderly) {
+		c->callback = callback;
+		c->options.is_orderly = is_orderly;
+	}
+	pthread_mutex_unlock(&c->session.lock);
+	return OK;
+}
+
+int RegisterMessageCallback(CPushConsumer *c, MessageCallBack callback)
+{
+	return c && callback ? set_callback(c, callback, 0) : ERROR_NULL();
+}
+
+int RegisterMessageCallbackOrderly(CPushConsumer *c, MessageCallBack callback)
+{
+	return c && callback ? set_callback(c, callback, 1) : ERROR_NULL();
+}
+
+int UnregisterMessageCallback(CPushConsumer *c)
+{
+	return c ? set_callback(c, NULL, 0) : ERROR_NULL();
+}
+
+int UnregisterMessageCallbackOrderly(CPushConsumer *c)
+{
+	return c ? set_callback(c, NULL, 1) : ERROR_NULL();
+}
+
+int SetPushConsumerGroupID(CPushConsumer *c, const char *group)
+{
+	if (!c || !group)
+		return ERROR_NULL();
+	pthread_mutex_lock(&c->session.lock);
+	consumer_group_set(c->group, group);
+	pthread_mutex_unlock(&c->session.lock);
+	return OK;
+}
+
+const char *GetPushConsumerGroupID(CPushConsumer *c)
+{
+	return c ? c->group : ERROR_NULL_TEXT();
+}
+
+static int set_option(CPushConsumer *c, uint32_t *option, uint32_t value)
+{
+	pthread_mutex_lock(&c->session.lock);
+	*option = value;
+	pthread_mutex_unlock(&c->session.lock);
+	return OK;
+}
+
+/* Apache's library returns NULL_POINTER for such a number too. */
+static int fail_number(const char *function)
+{
+	return error_set(NULL_POINTER, "%s: requires a consumer and a number above 0", function);
+}
+
+int SetPushConsumerMessageModel(CPushConsumer *c, CMessageModel model)
+{
+	uint32_t value = model == CLUSTERING ? MOSAIC_CLUSTERING : UINT32_MAX;
+	if (model == BROADCASTING)
+		value = MOSAIC_BROADCASTING;
+	return c ? set_option(c, &c->options.model, value) : ERROR_NULL();
+}
+
+int SetPushConsumerThreadCount(CPushConsumer *c, int count)
+{
+	if (!c || count == 0)
+		return fail_number(__func__);
+	if (count > THREADS_MAX)
+		count = THREADS_MAX;
+	return count < 0 ? OK : set_option(c, &c->options.threads, (uint32_t)count);
+}
+
+/* Has no effect, as in Apache's library: the callback accepts only one message. */
+int SetPushConsumerMessageBatchMaxSize(CPushConsumer *c, int count)
+{
+	return c && count != 0 ? OK : fail_number(__func__);
+}
+
+int SetPushConsumerMaxCacheMessageSize(CPushConsumer *c, int count)
+{
+	if (!c || count <= 0)
+		return fail_number(__func__);
+	return count > CACHED_MAX ? OK : set_option(c, &c->options.max_cached, (uint32_t)count);
+}
+
+int SetPushConsumerMaxCacheMessageSizeInMb(CPushConsumer *c, int mib)
+{
+	if (!c || mib <= 0)
+		return fail_number(__func__);
+	return set_option(c, &c->options.max_cached_bytes,
+			  mib > CACHED_MIB_MAX ? UINT32_MAX : (uint32_t)mib << 20);
+}
+
+int SetPushConsumerMessageTrace(CPushConsumer *c, CTraceModel trace)
+{
+	return c ? set_option(c, &c->options.trace, trace == OPEN) : ERROR_NULL();
+}
