@@ -6,6 +6,11 @@ target_include_directories(rocketmq PUBLIC include PRIVATE ${mosaic_SOURCE_DIR}/
 # Cleanup handlers must run if a callback throws or ends its thread.
 target_compile_options(rocketmq PRIVATE -fexceptions)
 target_link_libraries(rocketmq PRIVATE client_objects)
+if(TARGET plugin_transport_tls) # linked in, so that TLS needs no Mosaic installation
+	target_link_libraries(rocketmq PRIVATE plugin_transport_tls)
+	target_compile_definitions(rocketmq PRIVATE ROCKETMQ_HAS_TLS)
+endif()
+target_link_options(rocketmq PRIVATE -Wl,--wrap=getaddrinfo) # see process.c
 # nodelete: the library's threads may still run when the application unloads it.
 target_link_options(rocketmq PRIVATE -Wl,--as-needed -Wl,-z,nodelete
 	-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)

@@ -1,4 +1,5 @@
 #include "error.h"
+#include "log.h"
 #include <rocketmq/CErrorMessage.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -14,6 +15,7 @@ int error_set(int code, const char *format, ...)
 	vsnprintf(text, sizeof(text), format, arguments);
 	va_end(arguments);
 	memcpy(latest, text, strlen(text) + 1);
+	log_event(E_LOG_LEVEL_ERROR, "call_failed", text);
 	return code;
 }
 

@@ -8,6 +8,7 @@
 
 #include <mosaic/client.h>
 #include <pthread.h>
+#include <signal.h>
 #include <stdbool.h>
 
 #define SESSION_NAME_BYTES 512 /* holds a topic or group with its namespace */
@@ -21,6 +22,10 @@ struct session {
 	char name_space[128];         /* "MQ_INST_...%" or ""; set by session_open() */
 	char *addresses, *domain, *instance, *access_key, *secret_key, *tls_file;
 	bool uses_tls;
+	struct namesrv_watch *watch; /* NULL unless the addresses come from `domain` */
+	sigset_t signal_mask;        /* of the thread that opened the session; callbacks get it */
+	bool is_from_python;
+	bool is_paused_for_exit;
 	/* True if a thread has ended inside a callback. The owner must then neither stop nor free
 	 * anything that the library's threads use, because it would wait for that thread. */
 	_Atomic bool has_lost_thread;
@@ -59,6 +64,9 @@ const char *session_strip_namespace(const struct session *session, const char *n
 bool session_callback(struct session *session, void (*call)(void *data), void *data);
 /* Returns true if the calling thread is inside session_callback() for this session. */
 bool session_is_in_callback(const struct session *session);
+/* Returns true if the session's threads may never finish, as happens when the process exits. The
+ * owner must then neither wait for them nor free anything that they use. */
+bool session_is_abandoned(const struct session *session);
 /* Like pthread_create(), but the thread receives none of the application's signals. */
 int session_start_thread(pthread_t *thread, void *(*run)(void *data), void *data);
 

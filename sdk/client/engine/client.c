@@ -70,6 +70,9 @@ int32_t mosaic_client_create(const struct mosaic_client_options *options,
 	pthread_mutex_init(&c->lock, NULL);
 	pthread_cond_init(&c->changed, NULL);
 	pthread_mutex_init(&c->plugins_lock, NULL);
+	pthread_mutex_init(&c->fork.lock, NULL);
+	sem_init(&c->fork.paused, 0, 0);
+	sem_init(&c->fork.resumed, 0, 0);
 	list_init(&c->members);
 	list_init(&c->calls);
 	logger_init(&c->logger, -1);
@@ -87,6 +90,28 @@ int32_t mosaic_client_create(const struct mosaic_client_options *options,
 const char *mosaic_client_id(const struct mosaic_client *c)
 {
 	return c->engine.client_id;
+}
+
+struct namesrv_change {
+	const char *namesrv;
+	struct mosaic_error *error;
+};
+
+static void change_namesrv(struct client_task *task)
+{
+	const struct namesrv_change *change = task->data;
+	struct engine *e = &task->client->engine;
+	client_task_end(task, engine_set_namesrv(e, change->namesrv, change->error));
+}
+
+int32_t mosaic_client_set_namesrv(struct mosaic_client *c, const char *namesrv,
+				  struct mosaic_error *error)
+{
+	struct mosaic_error why = ERR_INIT;
+	struct namesrv_change change = { namesrv, &why };
+	struct client_task task = { .begin = change_namesrv, .data = &change };
+	int rc = client_task_run(c, &task);
+	return rc == 0 ? 0 : err_set(error, rc, "%s", why.code != 0 ? why.text : status_text(rc));
 }
 
 /* ---- log ---- */
@@ -151,6 +176,7 @@ int32_t mosaic_client_start(struct mosaic_client *c, struct mosaic_error *error)
 		return rc;
 	host_init(&c->host, &c->loop, "client", NULL, NULL);
 	c->host.api.log = write_log;
+	c->host.has_own_workers = true; /* libuv's pool is global, and a forked child lacks it */
 	if (!c->wants_tls)
 		plugin_instance_init(&c->place, &c->tcp);
 	const struct mosaic_transport_ops *ops = &c->place.plugin->ops.transport;
@@ -239,6 +265,7 @@ void mosaic_client_stop(struct mosaic_client *c)
 	if (!was_running || is_calling(c))
 		return;
 	stop_members(c);
+	pthread_mutex_lock(&c->fork.lock);
 	pthread_mutex_lock(&c->lock);
 	c->is_running = false;
 	pthread_mutex_unlock(&c->lock);
@@ -247,6 +274,7 @@ void mosaic_client_stop(struct mosaic_client *c)
 	pthread_join(c->thread, NULL);
 	c->place.plugin->ops.transport.destroy(c->transport);
 	end_loop(c);
+	pthread_mutex_unlock(&c->fork.lock);
 }
 
 void mosaic_client_destroy(struct mosaic_client **client)
@@ -272,6 +300,9 @@ void mosaic_client_destroy(struct mosaic_client **client)
 	pthread_cond_destroy(&c->changed);
 	pthread_mutex_destroy(&c->lock);
 	pthread_mutex_destroy(&c->plugins_lock);
+	pthread_mutex_destroy(&c->fork.lock);
+	sem_destroy(&c->fork.paused);
+	sem_destroy(&c->fork.resumed);
 	free(c);
 	*client = NULL;
 }

@@ -13,6 +13,7 @@
 #include "loop/host.h"
 #include "plugin/plugins.h"
 #include <pthread.h>
+#include <semaphore.h>
 #include <time.h>
 
 /*
@@ -32,7 +33,7 @@ struct mosaic_client {
 	struct logger logger;
 	struct host_loop loop;
 	struct host host;
-	struct loaded_plugin tcp;
+	struct loaded_plugin tcp, linked_tls;
 	struct plugin_instance place; /* the transport in use: tcp, or the TLS plugin */
 	bool wants_tls;
 	struct mosaic_transport *transport;
@@ -40,6 +41,12 @@ struct mosaic_client {
 	struct mosaic_client_options options; /* with defaults; strings are copies */
 	char *plugin_path;
 	pthread_t thread;
+	struct {
+		pthread_mutex_t lock; /* held during a fork, and while the thread is stopped */
+		struct mosaic_req pause;
+		struct mosaic_timer retry;
+		sem_t paused, resumed;
+	} fork;
 	/* Guards `plugins`. It is separate from `lock` because loading can take seconds. */
 	pthread_mutex_t plugins_lock;
 	struct plugins *plugins; /* created on first use */

@@ -5,22 +5,28 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-static int read_namesrv(struct engine *e, const char *namesrv, struct mosaic_error *err)
+int engine_set_namesrv(struct engine *e, const char *namesrv, struct mosaic_error *err)
 {
+	struct mosaic_slice addresses[ENGINE_NAMESRV_MAX];
+	uint32_t n = 0;
 	while (namesrv && *namesrv != '\0') {
 		size_t len = strcspn(namesrv, ";");
-		if (len > 0 && e->n_namesrv == ENGINE_NAMESRV_MAX)
+		if (len > 0 && n == ENGINE_NAMESRV_MAX)
 			return err_set(err, MOSAIC_E_INVAL,
 				       "too many NameServer addresses; the limit is %d",
 				       ENGINE_NAMESRV_MAX);
 		if (len >= ENGINE_ADDRESS_MAX)
 			return err_set(err, MOSAIC_E_INVAL, "a NameServer address is too long");
 		if (len > 0)
-			e->namesrv[e->n_namesrv++] = slice_dup(slice(namesrv, len));
+			addresses[n++] = slice(namesrv, len);
 		namesrv += len + (namesrv[len] == ';');
 	}
-	if (e->n_namesrv == 0)
+	if (n == 0)
 		return err_set(err, MOSAIC_E_INVAL, "no NameServer address is configured");
+	while (e->n_namesrv > 0)
+		free(e->namesrv[--e->n_namesrv]);
+	for (; e->n_namesrv < n; e->n_namesrv++)
+		e->namesrv[e->n_namesrv] = slice_dup(addresses[e->n_namesrv]);
 	return 0;
 }
 
@@ -38,7 +44,7 @@ int engine_init(struct engine *e, const struct mosaic_host *host, const char *na
 	list_init(&e->consumers);
 	list_init(&e->checkers);
 	list_init(&e->lite_sets);
-	return read_namesrv(e, namesrv, err);
+	return engine_set_namesrv(e, namesrv, err);
 }
 
 static void disconnected(void *ctx, struct peer *peer)

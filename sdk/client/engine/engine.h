@@ -84,6 +84,8 @@ struct engine {
 	bool is_closing;
 };
 
+/* Replaces the NameServer addresses, or returns MOSAIC_E_INVAL and keeps them. */
+NODISCARD int engine_set_namesrv(struct engine *e, const char *namesrv, struct mosaic_error *err);
 /* namesrv: "a:1;b:2". 0 or E_INVAL. */
 NODISCARD int engine_init(struct engine *e, const struct mosaic_host *host, const char *namesrv,
 			  uint64_t refresh_ns, uint64_t heartbeat_ns, const char *client_id,

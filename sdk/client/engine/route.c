@@ -450,6 +450,7 @@ static void ask(struct route *r)
 			   .fill = put_header, .done = answered, .data = r };
 	r->ask = a;
 	number_add(&e->numbers.route_asks, 1);
+	r->at %= e->n_namesrv; /* the list may have been replaced */
 	engine_ask(e, a, e->namesrv[r->at], is_in_haste(r) ? NAMESRV_HASTY_NS : NAMESRV_TIMEOUT_NS);
 }
 

@@ -26,6 +26,26 @@ static void add_library_directory(struct plugins *plugins)
 		return; /* the directory need not exist */
 }
 
+static int find_plugin(struct mosaic_client *client, const struct loaded_plugin **out,
+		       struct mosaic_error *error)
+{
+	int rc = client_open_plugins(client, error);
+	if (rc != 0)
+		return rc;
+	add_library_directory(client->plugins);
+	plugins_add_default_folders(client->plugins);
+	return plugins_find(client->plugins, TLS_PLUGIN, MOSAIC_TRANSPORT, out, error);
+}
+
+static int adopt_plugin(struct mosaic_client *client, const struct mosaic_plugin *plugin,
+			struct mosaic_error *error)
+{
+	int rc = plugin_adopt(plugin, "(built in)", NULL, &client->linked_tls, error);
+	if (rc == 0 && strcmp(plugin->name, TLS_PLUGIN) != 0)
+		return err_set(error, MOSAIC_E_INVAL, "the TLS option plugin must be " TLS_PLUGIN);
+	return rc;
+}
+
 static int set_options(struct plugin_instance *transport, const struct mosaic_tls_options *tls,
 		       struct mosaic_error *error)
 {
@@ -35,6 +55,8 @@ static int set_options(struct plugin_instance *transport, const struct mosaic_tl
 	} given[] = { { "trust", tls->trust },
 		      { "certificate", tls->certificate },
 		      { "key", tls->key },
+		      { "keyPassword", tls->key_password },
+		      { "verifyServer", tls->verify_server },
 		      { "serverName", tls->server_name } };
 	for (size_t i = 0; i < ARRAY_LEN(given); i++) {
 		if (!given[i].value)
@@ -63,14 +85,11 @@ int32_t mosaic_client_use_tls(struct mosaic_client *client,
 	int rc = OPTIONS_TAKE(&given, options, MOSAIC_TLS_OPTIONS_LEAST, error);
 	if (rc == 0)
 		rc = memory_check(error);
-	if (rc == 0)
-		rc = client_open_plugins(client, error);
-	if (rc != 0)
-		return rc;
-	add_library_directory(client->plugins);
-	plugins_add_default_folders(client->plugins);
-	const struct loaded_plugin *plugin;
-	rc = plugins_find(client->plugins, TLS_PLUGIN, MOSAIC_TRANSPORT, &plugin, error);
+	const struct loaded_plugin *plugin = &client->linked_tls;
+	if (rc == 0 && given.plugin)
+		rc = adopt_plugin(client, given.plugin, error);
+	else if (rc == 0)
+		rc = find_plugin(client, &plugin, error);
 	if (rc != 0)
 		return rc;
 	plugin_instance_init(&client->place, plugin);

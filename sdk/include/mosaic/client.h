@@ -6,7 +6,7 @@
  * consumers are made on a client and share these. Nothing is shared between clients and nothing is
  * global: as many clients as wanted live in one process. Signals are blocked on every thread of the
  * library, but for those that a fault raises: the program's own handler sees them. After fork()
- * only the parent may use a client; the child may only exec or _exit.
+ * only the parent may use a client; see mosaic_client_before_fork().
  *
  * Threads: every function may be called from any thread, except that the create, start, stop and
  * destroy of one object must not overlap, and that no call on an object may begin once its destroy
@@ -75,16 +75,23 @@ struct mosaic_client_options {
 MOSAIC_EXPORT int32_t mosaic_client_create(const struct mosaic_client_options *options,
 					   struct mosaic_client **out, struct mosaic_error *error);
 
+struct mosaic_plugin;
+
 /* All members except struct_size may be NULL. The files are in PEM format. */
 struct mosaic_tls_options {
 	uint32_t struct_size;
 	uint32_t reserved0;
 	const char *trust;       /* authorities that sign the servers; NULL: those of the system */
 	const char *certificate; /* this client's certificate chain, for servers that require one */
-	const char *key;         /* its unencrypted private key; NULL: in the certificate file */
+	const char *key;         /* its private key; NULL: in the certificate file */
 	/* The name that every server's certificate must contain. NULL: the host name or IP address
 	 * that is dialed. */
 	const char *server_name;
+	const char *key_password; /* for an encrypted key */
+	/* What is verified in a server's certificate: "name" (issuer and name; the default),
+	 * "issuer" or "none". */
+	const char *verify_server;
+	const struct mosaic_plugin *plugin; /* transport-tls, if it is linked into the program */
 };
 /* Makes all connections of the client use TLS and verify the server. Call it once, before
  * mosaic_client_start(), which reads the files. The options are copied. Returns MOSAIC_E_NOTFOUND
@@ -121,6 +128,17 @@ MOSAIC_EXPORT void mosaic_client_stop(struct mosaic_client *client);
 MOSAIC_EXPORT void mosaic_client_destroy(struct mosaic_client **client);
 /* "192.0.2.7@4711#1": as brokers know it. Lives as long as the client. */
 MOSAIC_EXPORT const char *mosaic_client_id(const struct mosaic_client *client);
+/* [blocks] Replaces the NameServer addresses of a running client. An error changes nothing. */
+MOSAIC_EXPORT int32_t mosaic_client_set_namesrv(struct mosaic_client *client, const char *namesrv,
+						struct mosaic_error *error);
+
+/* [blocks] Pauses the client's thread at a point where it holds no lock, for pthread_atfork(). It
+ * waits neither for listeners nor for host name lookups. It may overlap with mosaic_client_stop(),
+ * but not with start or destroy. The same thread must call mosaic_client_after_fork() next. */
+MOSAIC_EXPORT void mosaic_client_before_fork(struct mosaic_client *client);
+/* In the parent, resumes the client. In the child, closes the inherited connections without writing
+ * to them. The child may create new clients, but must neither use nor destroy this one. */
+MOSAIC_EXPORT void mosaic_client_after_fork(struct mosaic_client *client, int32_t is_child);
 
 /* Counted since start, but for connections and bytes_held, which are what there is now; all
  * producers and consumers of the client together. */

@@ -1,0 +1,70 @@
+#include "callback.h"
+#include <stdlib.h>
+#include <unistd.h>
+
+/* These exist only in a Python process. The second is the first one's name before Python 3.13. */
+int python_is_finalizing(void) __asm__("Py_IsFinalizing") __attribute__((weak));
+int old_python_is_finalizing(void) __asm__("_Py_IsFinalizing") __attribute__((weak));
+void *python_thread_state(void) __asm__("PyGILState_GetThisThreadState") __attribute__((weak));
+
+static _Thread_local struct session *current; /* the session whose callback this thread runs */
+
+void callback_prepare(struct session *s)
+{
+	pthread_sigmask(SIG_SETMASK, NULL, &s->signal_mask);
+	s->is_from_python = python_thread_state && python_thread_state();
+}
+
+void callback_after_fork(void)
+{
+	current = NULL;
+}
+
+/* An exiting interpreter frees its callbacks, and ends or suspends the threads that are in them. */
+static bool is_python_exiting(const struct session *s)
+{
+	return s->is_from_python && ((python_is_finalizing && python_is_finalizing()) ||
+				     (old_python_is_finalizing && old_python_is_finalizing()));
+}
+
+bool session_is_abandoned(const struct session *s)
+{
+	return s->has_lost_thread || is_python_exiting(s);
+}
+
+static void leave(const sigset_t *own_mask)
+{
+	current = NULL;
+	pthread_sigmask(SIG_SETMASK, own_mask, NULL);
+}
+
+bool session_callback(struct session *s, void (*call)(void *data), void *data)
+{
+	while (is_python_exiting(s))
+		pause(); /* any result would acknowledge the message, or count as a failed attempt */
+	/* A program that the callback starts inherits the mask, and must not ignore SIGTERM. */
+	sigset_t own_mask __attribute__((cleanup(leave)));
+	pthread_sigmask(SIG_SETMASK, &s->signal_mask, &own_mask);
+	current = s;
+	call(data);
+	if (!current)
+		exit(0); /* a forked child has nothing to return to */
+	return true;
+}
+
+bool session_is_in_callback(const struct session *s)
+{
+	return current == s;
+}
+
+int session_start_thread(pthread_t *thread, void *(*run)(void *data), void *data)
+{
+	sigset_t blocked, previous;
+	sigfillset(&blocked);
+	sigdelset(&blocked, SIGSEGV); /* crash handlers need these */
+	sigdelset(&blocked, SIGBUS);
+	pthread_sigmask(SIG_SETMASK, &blocked, &previous);
+	int rc = pthread_create(thread, NULL, run, data);
+	pthread_sigmask(SIG_SETMASK, &previous, NULL);
+	return rc;
+}

@@ -1,0 +1,98 @@
+#include "tls.h"
+#include "process.h"
+#include <stdio.h>
+
+#ifdef ROCKETMQ_HAS_TLS
+#include <ctype.h>
+#include <errno.h>
+#include <openssl/crypto.h>
+#include <string.h>
+#include <unistd.h>
+
+#define DEFAULT_DIR "/etc/rocketmq/"
+#define DEFAULT_TRUST DEFAULT_DIR "ca.pem"
+#define LINE_BYTES 2048
+
+extern const struct mosaic_plugin mosaic_plugin_transport_tls;
+
+enum { TRUST, CERTIFICATE, KEY, PASSWORD, AUTH_SERVER, N_PROPERTIES };
+
+static const char *const names[N_PROPERTIES] = {
+	"tls.client.trustCertPath", "tls.client.certPath",   "tls.client.keyPath",
+	"tls.client.keyPassword",   "tls.client.authServer",
+};
+
+static char *trim(char *text)
+{
+	for (size_t len = strlen(text); len > 0 && isspace((unsigned char)text[len - 1]);)
+		text[--len] = '\0';
+	return text + strspn(text, " \t");
+}
+
+/* As in Apache's library, a missing file leaves the defaults. */
+static void read_properties(const char *path, char values[N_PROPERTIES][LINE_BYTES])
+{
+	FILE *file = fopen(path, "re");
+	if (!file)
+		return;
+	for (char line[LINE_BYTES]; fgets(line, sizeof(line), file);) {
+		line[strcspn(line, "#")] = '\0';
+		char *value = line;
+		const char *name = trim(strsep(&value, "="));
+		for (int i = 0; value && i < N_PROPERTIES; i++)
+			if (strcmp(name, names[i]) == 0)
+				snprintf(values[i], LINE_BYTES, "%s", trim(value));
+	}
+	fclose(file);
+}
+
+static bool exists(const char *path)
+{
+	return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
+/* OpenSSL frees its state at exit, while clients may still run. Only its first user in the process
+ * can turn that off. */
+static void prepare_for_exit(void)
+{
+	static bool is_prepared;
+	if (!is_prepared)
+		is_prepared = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) &&
+			      OPENSSL_atexit(process_pause_tls);
+}
+
+int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_error *error)
+{
+	char values[N_PROPERTIES][LINE_BYTES] = { [TRUST] = DEFAULT_TRUST,
+						  [CERTIFICATE] = DEFAULT_DIR "client.pem",
+						  [KEY] = DEFAULT_DIR "client.key" };
+	read_properties(path ? path : DEFAULT_DIR "tls.properties", values);
+	struct mosaic_tls_options options = { .struct_size = sizeof(options),
+					      .plugin = &mosaic_plugin_transport_tls };
+	/* Apache's library never checks the server's name, so existing certificates may lack it.
+	 * Without a trust file, the system's authorities apply and the name is essential. */
+	if (strcasecmp(values[AUTH_SERVER], "false") == 0) {
+		options.verify_server = "none";
+	} else if (strcmp(values[TRUST], DEFAULT_TRUST) != 0 || exists(DEFAULT_TRUST)) {
+		options.verify_server = "issuer";
+		options.trust = values[TRUST];
+	}
+	if (exists(values[CERTIFICATE]) && exists(values[KEY])) {
+		options.certificate = values[CERTIFICATE];
+		options.key = values[KEY];
+		options.key_password = values[PASSWORD][0] != '\0' ? values[PASSWORD] : NULL;
+	}
+	prepare_for_exit();
+	return mosaic_client_use_tls(client, &options, error);
+}
+
+#else
+
+int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_error *error)
+{
+	(void)client, (void)path;
+	snprintf(error->text, sizeof(error->text), "TLS needs a librocketmq built with OpenSSL");
+	return MOSAIC_E_UNSUPPORTED;
+}
+
+#endif
