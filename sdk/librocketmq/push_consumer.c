@@ -65,9 +65,9 @@ static int32_t deliver(void *data, const struct mosaic_received *message, uint32
 	};
 	(void)count;
 	(void)consumed;
-	if (!d.callback || c->state == PUSH_STOPPING ||
-	    !session_callback(&c->session, run_callback, &d))
+	if (!d.callback || c->state == PUSH_STOPPING)
 		return MOSAIC_CONSUME_DECLINED;
+	session_callback(&c->session, run_callback, &d);
 	return d.result == E_CONSUME_SUCCESS ? MOSAIC_CONSUMED : MOSAIC_CONSUME_LATER;
 }
 
@@ -273,7 +273,7 @@ static int shut_down_from_callback(CPushConsumer *c, bool destroys)
 
 static int shut_down(CPushConsumer *c, bool destroys)
 {
-	if (c->session.has_lost_thread)
+	if (session_is_abandoned(&c->session))
 		return OK;
 	if (session_is_in_callback(&c->session))
 		return shut_down_from_callback(c, destroys);
