@@ -85,7 +85,8 @@ static void visit_consumers(struct inspector *in, const struct map_entry *e)
 	check_subscriptions(in, &sample);
 	check_passed_over(in, &sample);
 	for (uint32_t i = 0; i < sample.n; i++)
-		visit_topics_without_offsets(in, sample.members[i]);
+		if (sample.members[i]->model != MODEL_BROADCASTING)
+			visit_topics_without_offsets(in, sample.members[i]);
 }
 
 static void visit_progress(struct inspector *in, const struct map_entry *e)

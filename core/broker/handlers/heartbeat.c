@@ -163,7 +163,7 @@ static bool update_subscriptions(struct heartbeat *h, struct client_member *m, c
 {
 	struct consumer_group *g = m->consumer;
 	struct map keep = MAP_INIT;
-	struct wishes wishes = { 0 };
+	struct wishes wishes = { .broadcasts = m->model == MODEL_BROADCASTING };
 	uint64_t subscribed = 0;
 	bool changed = false;
 	size_t i;
@@ -287,7 +287,8 @@ static void take_consumer(struct heartbeat *h, const json_t *data)
 	if (!h->without_sub && update_subscriptions(h, m, set))
 		changed = true;
 	/* After a reconnect the group may be new here while the client thinks it is known. */
-	if (h->without_sub && map_count(&g->subscriptions) == 0)
+	if (h->without_sub && (map_count(&g->subscriptions) == 0 ||
+			       (m->model == MODEL_BROADCASTING && !m->wishes)))
 		h->is_sub_change = true;
 	if (changed)
 		clients_group_changed(c, g);

@@ -14,6 +14,7 @@
 #include <string.h>
 
 #define ALWAYS INT32_MAX
+#define HEARTBEAT_WAIT_NS (40 * SECOND_NS) /* clients send one every 30 seconds */
 
 enum forbidden_type {
 	FORBIDDEN_BROKER = 1,
@@ -138,17 +139,97 @@ static bool pull_check_own_sub(struct pull *p, struct mosaic_slice expression,
 	return true;
 }
 
-/* Returns the filter of the member that pulls, or NULL if it is the group's or is not known. */
-static const char *deviating_filter(const struct pull *p, const struct consumer_group *g,
-				    const char **type)
+static bool is_same_filter(const struct member_filter *f, const char *type, const char *expression)
 {
-	const struct client_member *m =
-		clients_consumer_on(p->pulls->tables.clients, p->req->ticket.peer, p->group);
-	/* A member that has reconnected is unknown until its heartbeat. Clients check tags too. */
-	if (!m && p->sub && !p->sub->reads_messages && !agreement_holds(g))
-		return "*";
-	const char *own = m ? agreement_filter(m, p->topic, type) : NULL;
-	return own && p->sub && strcmp(own, p->sub->expression) == 0 ? NULL : own;
+	return strcmp(f->type, type) == 0 && strcmp(f->expression, expression) == 0;
+}
+
+/* Returns false unless exactly one filter of this type has the pull's version. The group's own
+ * subscription counts too, because it outlives the member that has announced it. */
+static bool find_by_version(const struct pull *p, const struct consumer_group *g,
+			    struct mosaic_slice type, struct member_filter *out)
+{
+	int64_t version = p->args.sub_version;
+	bool is_found = p->sub && p->sub->version == version && slice_is(type, p->sub->type);
+	if (is_found)
+		*out = (struct member_filter){ p->sub->type, p->sub->expression, version };
+	LIST_FOR(it, &g->members) {
+		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
+		struct member_filter f;
+		if (!agreement_broadcast_filter(m, p->topic, &f) || f.version != version ||
+		    !slice_is(type, f.type))
+			continue;
+		if (is_found && !is_same_filter(out, f.type, f.expression))
+			return false;
+		*out = f;
+		is_found = true;
+	}
+	return is_found;
+}
+
+/*
+ * Finds the filter for a broadcasting pull, which must never be another member's. Returns false if
+ * the client has to retry. Without a heartbeat on its connection, only the pull describes it:
+ *   - The Java client sends the type and version. It checks tags itself, so it can get all of them.
+ *   - The Go client sends TAG and version 0 even for SQL, so such a pull waits for the heartbeat.
+ */
+static bool find_broadcast_filter(const struct pull *p, const struct consumer_group *g,
+				  struct member_filter *out)
+{
+	const struct tables *t = &p->pulls->tables;
+	const struct peer *peer = p->req->ticket.peer;
+	const struct client_member *m = clients_consumer_on(t->clients, peer, p->group);
+	struct mosaic_slice type = field_value(&p->req->header, p->args.type);
+	if (m && m->model != MODEL_BROADCASTING && p->sub) { /* the members' models differ */
+		*out = (struct member_filter){ p->sub->type, p->sub->expression, p->sub->version };
+		return true;
+	}
+	if (m && m->wishes)
+		return agreement_broadcast_filter(m, p->topic, out);
+	if (p->args.sub_version == 0 &&
+	    host_now_ns(t->host) - peer->accepted_ns < HEARTBEAT_WAIT_NS)
+		return false;
+	if (type.len > 0 && !slice_is(type, "TAG"))
+		return find_by_version(p, g, type, out);
+	*out = (struct member_filter){ "TAG", "*", p->args.sub_version };
+	return true;
+}
+
+static bool pull_refuse_unsubscribed(const struct pull *p)
+{
+	reply_remark(&p->req->ticket, RES_SUBSCRIPTION_NOT_EXIST,
+		     "the consumer's subscription not exist" FAQ_SUFFIX);
+	return false;
+}
+
+static inline bool pull_check_version(const struct pull *p, int64_t version)
+{
+	if (version >= p->args.sub_version)
+		return true;
+	reply_remark(&p->req->ticket, RES_SUBSCRIPTION_NOT_LATEST,
+		     "the consumer's subscription not latest");
+	return false;
+}
+
+static inline bool pull_check_usable(const struct pull *p)
+{
+	if (subscription_is_usable(p->sub))
+		return true;
+	subscription_refuse(p->sub, &p->req->ticket, RES_FILTER_DATA_NOT_EXIST);
+	return false;
+}
+
+/* Broadcasting members share no offsets, so each can have its own filter. */
+static bool pull_check_broadcast_sub(struct pull *p, const struct consumer_group *g)
+{
+	struct member_filter own = { "", "", 0 };
+	if (!find_broadcast_filter(p, g, &own))
+		return (!p->sub || pull_check_usable(p)) && pull_refuse_unsubscribed(p);
+	if (!pull_check_version(p, own.version))
+		return false;
+	if (p->sub && is_same_filter(&own, p->sub->type, p->sub->expression))
+		return pull_check_usable(p); /* it is already compiled */
+	return pull_check_own_sub(p, slice_str(own.expression), slice_str(own.type));
 }
 
 static bool pull_check_group_sub(struct pull *p)
@@ -170,27 +251,11 @@ static bool pull_check_group_sub(struct pull *p)
 				   "the consumer group[%.*s] is forbidden for topic[%.*s]",
 				   SLICE_ARG(p->group), SLICE_ARG(p->topic));
 	p->sub = consumer_group_subscription(g, p->topic);
-	/* Broadcasting members share no offsets, so each can have its own filter. */
-	const char *type = "", *own = NULL;
-	if (g->model == MODEL_BROADCASTING && (!p->sub || p->sub->version >= p->args.sub_version))
-		own = deviating_filter(p, g, &type);
-	if (own)
-		return pull_check_own_sub(p, slice_str(own), slice_str(type));
-	if (!p->sub) {
-		reply_remark(to, RES_SUBSCRIPTION_NOT_EXIST,
-			     "the consumer's subscription not exist" FAQ_SUFFIX);
-		return false;
-	}
-	if (p->sub->version < p->args.sub_version) {
-		reply_remark(to, RES_SUBSCRIPTION_NOT_LATEST,
-			     "the consumer's subscription not latest");
-		return false;
-	}
-	if (!subscription_is_usable(p->sub)) {
-		subscription_refuse(p->sub, to, RES_FILTER_DATA_NOT_EXIST);
-		return false;
-	}
-	return true;
+	if (g->model == MODEL_BROADCASTING && !slice_has_prefix(p->topic, RETRY_PREFIX))
+		return pull_check_broadcast_sub(p, g);
+	if (!p->sub)
+		return pull_refuse_unsubscribed(p);
+	return pull_check_version(p, p->sub->version) && pull_check_usable(p);
 }
 
 /* The topic of delayed messages lists 18 queues, but a mirror must read those of all levels. */

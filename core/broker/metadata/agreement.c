@@ -8,18 +8,23 @@
 #define TAGS_BYTES_MAX 4096 /* for each member */
 #define DIGESTS_MAX 256     /* for each member */
 
+#define NO_TEXT SIZE_MAX
+
+static void append_filter(struct buf *to, const struct subscription *sub, const char *type)
+{
+	buf_append(to, sub->topic, strlen(sub->topic) + 1);
+	buf_append(to, type, strlen(type) + 1);
+	buf_append(to, sub->expression, strlen(sub->expression) + 1);
+}
+
 static void add_filter(struct wishes *w, const struct subscription *sub)
 {
 	struct buf *tags = sub->all && !sub->reads_messages ? &w->unfiltered : &w->tags;
-	size_t topic_bytes = strlen(sub->topic) + 1, expression_bytes = strlen(sub->expression) + 1;
 	const char *type = sub->reads_messages ? sub->type : "";
-	size_t type_bytes = strlen(type) + 1;
-	if ((sub->n_codes == 0 && !sub->all && !sub->reads_messages) ||
-	    tags->len + topic_bytes + type_bytes + expression_bytes > TAGS_BYTES_MAX)
-		return;
-	buf_append(tags, sub->topic, topic_bytes);
-	buf_append(tags, type, type_bytes);
-	buf_append(tags, sub->expression, expression_bytes);
+	size_t bytes = strlen(sub->topic) + strlen(type) + strlen(sub->expression) + 3;
+	if ((sub->n_codes > 0 || sub->all || sub->reads_messages) &&
+	    tags->len + bytes <= TAGS_BYTES_MAX)
+		append_filter(tags, sub, type);
 }
 
 static const char *next_text(const char *text)
@@ -50,13 +55,36 @@ const char *agreement_tags(const struct client_member *m, struct mosaic_slice to
 	return expression && *type == '\0' && strcmp(expression, "*") != 0 ? expression : NULL;
 }
 
+static int by_topic_hash(const void *a, const void *b)
+{
+	const struct topic_digest *x = a, *y = b;
+	return (x->topic > y->topic) - (x->topic < y->topic);
+}
+
+static const struct topic_digest *find_digest(const struct client_member *m,
+					      struct mosaic_slice topic)
+{
+	const struct topic_digest key = { .topic = hash_bytes(topic.ptr, topic.len) };
+	if (m->n_digests == 0)
+		return NULL;
+	return bsearch(&key, m->digests, m->n_digests, sizeof(key), by_topic_hash);
+}
+
 uint64_t agreement_digest(const struct client_member *m, struct mosaic_slice topic)
 {
-	uint64_t hash = hash_bytes(topic.ptr, topic.len);
-	for (uint32_t i = 0; i < m->n_digests; i++)
-		if (m->digests[i].topic == hash)
-			return m->digests[i].filter | 1;
-	return 0;
+	const struct topic_digest *d = find_digest(m, topic);
+	return d ? d->filter | 1 : 0;
+}
+
+bool agreement_broadcast_filter(const struct client_member *m, struct mosaic_slice topic,
+				struct member_filter *out)
+{
+	const struct topic_digest *d = find_digest(m, topic);
+	if (!d || d->text_at == NO_TEXT || !slice_is(topic, m->tags + d->text_at))
+		return false;
+	const char *type = next_text(m->tags + d->text_at);
+	*out = (struct member_filter){ *type != '\0' ? type : "TAG", next_text(type), d->version };
+	return true;
 }
 
 /* The order of topics and of tags does not count, nor does the retry topic, which some clients
@@ -70,10 +98,15 @@ void wishes_add(struct wishes *w, const struct subscription *sub)
 		parts[1] += hash_bytes(&sub->codes[i], sizeof(sub->codes[i]));
 	if (sub->n_codes == 0 || sub->reads_messages)
 		parts[1] = hash_bytes(sub->expression, strlen(sub->expression));
-	add_filter(w, sub);
-	if (w->digests.len < DIGESTS_MAX * sizeof(struct topic_digest))
-		buf_append(&w->digests, &(struct topic_digest){ parts[0], parts[1] },
-			   sizeof(struct topic_digest));
+	struct topic_digest digest = { parts[0], parts[1], sub->version, NO_TEXT };
+	if (!w->broadcasts) {
+		add_filter(w, sub);
+	} else if (sub->status != MOSAIC_E_LIMIT) { /* such an expression is truncated */
+		digest.text_at = w->tags.len;
+		append_filter(&w->tags, sub, strcmp(sub->type, "TAG") != 0 ? sub->type : "");
+	}
+	if (w->broadcasts || w->digests.len < DIGESTS_MAX * sizeof(digest))
+		buf_append(&w->digests, &digest, sizeof(digest));
 	w->sum += hash_bytes(parts, sizeof(parts));
 	if (w->text.len <= TEXT_BYTES_MAX)
 		buf_printf(&w->text, "%s%s: %s", w->text.len > 0 ? "; " : "", sub->topic,
@@ -122,21 +155,29 @@ static void tell_difference(const struct client_member *m)
 		  host_log_quote(wishes[1], sizeof(wishes[1]), other->wishes));
 }
 
+static void take_filters(struct client_member *m, struct wishes *w)
+{
+	free(m->tags);
+	if (w->unfiltered.len > 0)
+		buf_append_slice(&w->tags, buf_slice(&w->unfiltered));
+	m->tags = w->tags.len > 0 ? slice_dup(buf_slice(&w->tags)) : NULL;
+	free(m->digests);
+	m->digests = NULL;
+	m->n_digests = (uint32_t)(w->digests.len / sizeof(*m->digests));
+	if (m->n_digests == 0)
+		return;
+	m->digests = memcpy(mem_alloc(w->digests.len), w->digests.data, w->digests.len);
+	qsort(m->digests, m->n_digests, sizeof(*m->digests), by_topic_hash);
+}
+
 void agreement_take(struct client_member *m, struct wishes *w)
 {
+	if (w->sum != m->wishes_sum || w->broadcasts) /* the sum does not cover versions */
+		take_filters(m, w);
 	if (w->sum != m->wishes_sum) {
 		free(m->wishes);
 		m->wishes = shortened(&w->text);
 		m->wishes_sum = w->sum;
-		free(m->tags);
-		if (w->unfiltered.len > 0)
-			buf_append_slice(&w->tags, buf_slice(&w->unfiltered));
-		m->tags = w->tags.len > 0 ? slice_dup(buf_slice(&w->tags)) : NULL;
-		free(m->digests);
-		m->n_digests = (uint32_t)(w->digests.len / sizeof(*m->digests));
-		m->digests = m->n_digests > 0 ? memcpy(mem_alloc(w->digests.len), w->digests.data,
-						       w->digests.len)
-					      : NULL;
 		m->wishes_ns = m->heard_ns;
 		m->peer->subscription_version++;
 		if (m->wishes)
@@ -160,21 +201,10 @@ bool agreement_holds(const struct consumer_group *g)
 	return true;
 }
 
-/* Returns true if the member broadcasts, and none of its filters was left out. */
-static bool is_independent(const struct client_member *m)
-{
-	uint32_t n = 0;
-	if (m->model != MODEL_BROADCASTING)
-		return false;
-	for (const char *topic = NULL; (topic = agreement_next_topic(m, topic));)
-		n++;
-	return n == m->n_digests && n < DIGESTS_MAX;
-}
-
 bool agreement_conflicts(const struct client_member *a, const struct client_member *b)
 {
 	if (!a->wishes || !b->wishes || a->wishes_sum == b->wishes_sum ||
-	    (is_independent(a) && is_independent(b)))
+	    (a->model == MODEL_BROADCASTING && b->model == MODEL_BROADCASTING))
 		return false;
 	if (a->consume_type != CONSUME_POP || b->consume_type != CONSUME_POP)
 		return true;

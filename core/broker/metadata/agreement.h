@@ -10,10 +10,18 @@
 
 struct topic_digest {
 	uint64_t topic, filter; /* hashes */
+	int64_t version;
+	size_t text_at; /* of a broadcasting member: the topic's position in client_member.tags */
 };
 
-/* What one heartbeat of a member subscribes to. Begins as zeros. */
+struct member_filter {
+	const char *type, *expression; /* borrowed until the member's next heartbeat */
+	int64_t version;
+};
+
+/* What one heartbeat of a member subscribes to. Begins as zeros, except for `broadcasts`. */
 struct wishes {
+	bool broadcasts; /* its filters select its messages, so the size limits do not apply */
 	uint64_t sum;
 	struct buf text;
 	struct buf tags; /* topic, type (empty for tags) and expression, each with its NUL */
@@ -34,6 +42,9 @@ uint64_t agreement_digest(const struct client_member *m, struct mosaic_slice top
  * not subscribe to the topic, or if the expression was left out. */
 const char *agreement_filter(const struct client_member *m, struct mosaic_slice topic,
 			     const char **type);
+/* Finds the filter of a broadcasting member. Returns false if it has announced none. */
+bool agreement_broadcast_filter(const struct client_member *m, struct mosaic_slice topic,
+				struct member_filter *out);
 /* Returns the topic after `previous` for which agreement_filter() has a result, the first one if
  * `previous` is NULL, or NULL at the end. */
 const char *agreement_next_topic(const struct client_member *m, const char *previous);
