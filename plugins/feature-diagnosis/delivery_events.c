@@ -118,17 +118,13 @@ void delivery_put_head_pop(const struct diagnosis *d, const struct message *m,
 			   struct mosaic_slice group, struct json_writer *w)
 {
 	struct message head = *m;
-	size_t n;
+	struct timeline_event pop;
 	head.queue_offset = num_min(m->queue_offset, offsets_get(d->control->tables.offsets,
 								 m->topic, group, m->queue_id));
-	struct timeline_event *events = timeline_find(&d->timeline, &head, group, &n);
-	while (n > 0 && events[n - 1].kind != DELIVERY_POP)
-		n--;
-	if (n > 0) {
+	if (timeline_last_pop(&d->timeline, &head, group, &pop)) {
 		jw_key(w, "headPop");
-		write_event(d, &events[n - 1], NULL, w);
+		write_event(d, &pop, NULL, w);
 	}
-	free(events);
 }
 
 void delivery_put_transaction(const struct diagnosis *d, const struct message *m,

@@ -7,7 +7,6 @@
 #include "metadata/agreement.h"
 #include "metadata/lock_holder.h"
 #include <stdio.h>
-#include <stdlib.h>
 
 #define LOCK_STALE_NS (45 * SECOND_NS) /* clients renew their locks every 20 seconds */
 #define PATIENCE_SECONDS 300           /* for long jobs and rare commits */
@@ -80,14 +79,11 @@ static const struct known_client *last_popper(struct inspector *in, const struct
 	const struct message m = { .topic = r->topic_name,
 				   .queue_id = o->queue_id,
 				   .queue_offset = o->offset };
-	size_t n;
-	struct timeline_event *events = timeline_find(t, &m, r->group, &n);
-	while (n > 0 && events[n - 1].kind != DELIVERY_POP)
-		n--;
-	uint32_t client = n > 0 ? events[n - 1].client : 0;
-	free(events);
+	struct timeline_event pop;
 	in->cost += TIMELINE_COST;
-	return client_names_find(&t->names, client);
+	if (!timeline_last_pop(t, &m, r->group, &pop))
+		return NULL;
+	return client_names_find(&t->names, pop.client);
 }
 
 /* Names any member if the holder is not known. */

@@ -246,6 +246,19 @@ struct timeline_event *timeline_find(const struct timeline *t, const struct mess
 	return found;
 }
 
+bool timeline_last_pop(const struct timeline *t, const struct message *m, struct mosaic_slice group,
+		       struct timeline_event *out)
+{
+	size_t n;
+	struct timeline_event *events = timeline_find(t, m, group, &n);
+	while (n > 0 && events[n - 1].kind != DELIVERY_POP)
+		n--;
+	if (n > 0)
+		*out = events[n - 1];
+	free(events);
+	return n > 0;
+}
+
 void timeline_start(struct timeline *t, const struct control *control, struct findings *findings)
 {
 	t->findings = findings;

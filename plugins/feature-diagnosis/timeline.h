@@ -56,5 +56,8 @@ void timeline_fini(struct timeline *t);
 /* Returns the events of one message, the oldest first, in an array that the caller frees. */
 struct timeline_event *timeline_find(const struct timeline *t, const struct message *m,
 				     struct mosaic_slice group, size_t *n);
+/* Finds the group's last pop of the message. Returns false if the timeline has none. */
+bool timeline_last_pop(const struct timeline *t, const struct message *m, struct mosaic_slice group,
+		       struct timeline_event *out);
 
 #endif
