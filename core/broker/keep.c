@@ -112,7 +112,7 @@ static void report_queue_losses(const struct tables *tables, const struct queue 
 		bool is_behind = (uint32_t)q->queue_id < t->n && t->offsets[q->queue_id] < first;
 		if ((!is_behind && !t->losses) || !topic_reader_of(tables, &pair, &reader))
 			continue;
-		if (is_behind)
+		if ((uint32_t)q->queue_id < t->n)
 			losses_count(tables->offsets, t, queue_topic(q), q->queue_id,
 				     t->offsets[q->queue_id]);
 		log_losses(tables, &reader, t);

@@ -87,9 +87,9 @@ void progress_apply_workload(struct inspector *in, struct topic_use *r)
 
 /* ---- filters ---- */
 
-/* Returns NULL if the group accepts every message, or if its filter is not known. */
-static const struct subscription *filter_of(const struct inspector *in, const struct topic_use *r,
-					    int32_t id)
+/* Returns NULL if the subscription is not known. */
+static const struct subscription *subscription_of(const struct inspector *in,
+						  const struct topic_use *r, int32_t id)
 {
 	const struct queue_ranges *q = ranges_find(in->ranges, r->topic_name, r->group, id);
 	const struct subscription *sub = q ? &q->ranges[q->n - 1]->filter->sub : NULL;
@@ -98,6 +98,14 @@ static const struct subscription *filter_of(const struct inspector *in, const st
 			consumer_group_subscription(r->consumers, r->topic_name);
 		sub = announced ? announced : sub;
 	}
+	return sub;
+}
+
+/* Returns NULL if the group accepts every message, or if its filter is not known. */
+static const struct subscription *filter_of(const struct inspector *in, const struct topic_use *r,
+					    int32_t id)
+{
+	const struct subscription *sub = subscription_of(in, r, id);
 	return sub && sub->status == 0 && (!sub->all || sub->reads_messages) ? sub : NULL;
 }
 
@@ -138,6 +146,20 @@ static int64_t find_wanted(struct inspector *in, const struct topic_use *r, cons
 	int64_t wanted = s->n_found > 0 ? s->next : num_max(s->next, at->pulled);
 	losses_exempt(r->offsets, q->queue_id, at->search_begin, wanted);
 	return wanted;
+}
+
+static void report_filter(struct inspector *in, const struct topic_use *r,
+			  const struct group_progress *p)
+{
+	bool has_filter = r->keeps_own_offsets, is_examined = true;
+	for (int32_t id = 0; id < p->n_queues; id++) {
+		const struct filter_search *s = p->queues[id].search;
+		has_filter |= filter_of(in, r, id) != NULL;
+		if (!subscription_of(in, r, id) || (s && s->n_found == 0 && s->next < s->end))
+			is_examined = false;
+	}
+	in->cost += 2 * (uint64_t)p->n_queues;
+	losses_note_filter(in->tables->offsets, r->offsets, has_filter, is_examined);
 }
 
 /* ---- pops ---- */
@@ -255,6 +277,8 @@ void check_progress(struct inspector *in, const struct topic_use *r)
 	}
 	if (r->pops)
 		note_acks(in, r, p, &tally);
+	if (losses_awaits_filter(in->tables->offsets, r->offsets))
+		report_filter(in, r, p);
 	p->membership = membership_of(r->consumers);
 	p->inspection = in->findings.inspection;
 	in->cost += 2 * (uint64_t)p->n_queues;

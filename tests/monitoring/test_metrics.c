@@ -4,6 +4,7 @@
 
 #include "loop/log_json.h"
 #include "measure/measure.h"
+#include "metadata/losses.h"
 #include "monitor/exposition.h"
 #include "monitor/plugin_samples.h"
 #include "rpc/meter.h"
@@ -96,6 +97,26 @@ static void lite_topics_have_totals_but_no_series_of_their_own(void **state)
 	assert_has(&text, "mosaic_lite_lagging_topics" LITE_LABELS "2\n");
 	assert_has(&text, "mosaic_lite_largest_lag_messages" LITE_LABELS "3\n");
 	assert_lacks(&text, "alice");
+	buf_free(&text);
+	rig_close(&r);
+}
+
+static void the_retention_ratio_waits_for_the_filter(void **state)
+{
+	struct rig r;
+	struct buf text = BUF_INIT;
+	(void)state;
+	open_with_messages(&r);
+	r.broker->tables.offsets->opened_empty = false; /* as after a restart */
+	log_retention(r.log)->config.interval_ns = 3600 * SECOND_NS;
+	for (int32_t id = 0; id < 2; id++)
+		log_queue_find(r.log, slice_str("T"), id)->wish.keep_ms = 3600000;
+	scrape(&r, &text);
+	assert_has(&text, "rocketmq_consumer_lag_latency_milliseconds" LAG_LABELS "3000\n");
+	assert_lacks(&text, "mosaic_consumer_retention_used_ratio" LAG_LABELS);
+	r.host.now_ns += FILTER_WAIT_NS;
+	scrape(&r, &text);
+	assert_has(&text, "mosaic_consumer_retention_used_ratio" LAG_LABELS "0.0");
 	buf_free(&text);
 	rig_close(&r);
 }
@@ -538,6 +559,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(lite_topics_have_totals_but_no_series_of_their_own),
+		cmocka_unit_test(the_retention_ratio_waits_for_the_filter),
 		cmocka_unit_test(a_group_without_members_has_lag_and_age),
 		cmocka_unit_test(a_deleted_group_has_no_series),
 		cmocka_unit_test(a_scrape_does_not_wait_for_a_cold_store_time),

@@ -53,7 +53,13 @@ static void check_lag(struct doctor *d, const char *group, const json_t *row)
 	if (slice_is(workload, WORKLOAD_ON_DEMAND) ||
 	    (slice_is(workload, WORKLOAD_OWN_OFFSETS) && age_ms < OLD_LAG_MS))
 		return;
-	if (lag > 0 && json_get_i64(row, "members", 0) == 0) {
+	if (age_ms >= OLD_LAG_MS && json_get_bool(row, "filter_unknown", false)) {
+		doctor_report(d, SEVERITY_NOTICE, "group_behind/unknown", group,
+			      "The consumer group's lag is %" PRId64 ". A broker has just started "
+			      "or become master, and does not know yet whether the group's filter "
+			      "accepts these messages. Check again in two minutes.", lag);
+		doctor_fix(d, WORDS("mosaic", "admin", "group", group));
+	} else if (lag > 0 && json_get_i64(row, "members", 0) == 0) {
 		doctor_report(d, age_ms >= OLD_LAG_MS ? SEVERITY_WARNING : SEVERITY_NOTICE,
 			      "group_without_members", group,
 			      "The consumer group has no connected members, and its lag is %" PRId64
@@ -89,6 +95,7 @@ static void check_ack_waits(struct doctor *d, const char *group, const json_t *r
 static void check_retention(struct doctor *d, const char *group, const json_t *row)
 {
 	int64_t n_lost = json_get_i64(row, "lost", 0);
+	int64_t n_unchecked = json_get_i64(row, "unchecked", 0);
 	int64_t percent = json_get_i64(row, "retention_percent", 0);
 	if (n_lost > 0) {
 		doctor_report(d, SEVERITY_WARNING, "messages_lost", group,
@@ -96,9 +103,17 @@ static void check_retention(struct doctor *d, const char *group, const json_t *r
 			      "(%" PRId64 " so far). Add consumers, keep messages longer, or "
 			      "delete the group if it is no longer used.", n_lost);
 		doctor_fix(d, WORDS("mosaic", "admin", "group", group));
+	} else if (n_unchecked > 0) {
+		doctor_report(d, SEVERITY_NOTICE, "messages_lost/unknown", group,
+			      "Retention has deleted messages that the group had not committed "
+			      "(%" PRId64 " so far). After a restart or failover, the broker "
+			      "cannot tell whether the group wanted them.", n_unchecked);
+		doctor_fix(d, WORDS("mosaic", "admin", "group", group));
 	}
 	if (percent >= AT_RISK_PERCENT) {
-		doctor_report(d, SEVERITY_WARNING, "messages_at_risk", group,
+		bool is_suspicion = json_get_bool(row, "filter_unknown", false);
+		doctor_report(d, is_suspicion ? SEVERITY_NOTICE : SEVERITY_WARNING,
+			      "messages_at_risk", group,
 			      "Retention will soon delete messages that the group has not "
 			      "consumed: the oldest is at %" PRId64 "%% of the time, size or disk "
 			      "limit. Add consumers, or raise the limit.", percent);

@@ -278,6 +278,17 @@ static void end_lag_row(struct sliced *s, int64_t now_ms)
 	message_times_free(times);
 }
 
+static void put_losses(struct sliced *s, const struct losses *l)
+{
+	if (!l || l->total + l->unchecked == 0)
+		return;
+	uint64_t ago_ns = host_now_ns(s->control->tables.host) - l->last_ns;
+	jw_put_i64(&s->w, "lost", l->total);
+	jw_put_i64(&s->w, "lostAgoMs", (int64_t)(ago_ns / MS_NS));
+	if (l->unchecked > 0)
+		jw_put_i64(&s->w, "unchecked", l->unchecked);
+}
+
 static void begin_lag_row(struct sliced *s, const struct topic_reader *reader, bool wants_age)
 {
 	const struct tables *t = &s->control->tables;
@@ -296,11 +307,9 @@ static void begin_lag_row(struct sliced *s, const struct topic_reader *reader, b
 	jw_put_str(&s->w, "group", reader->group);
 	jw_put_str(&s->w, "topic", topic);
 	jw_put_i64(&s->w, "lag", lag);
-	if (losses_total(reader->offsets) > 0) {
-		uint64_t ago_ns = host_now_ns(t->host) - reader->offsets->losses->last_ns;
-		jw_put_i64(&s->w, "lost", losses_total(reader->offsets));
-		jw_put_i64(&s->w, "lostAgoMs", (int64_t)(ago_ns / MS_NS));
-	}
+	if (state->times.n > 0 && losses_awaits_filter(t->offsets, reader->offsets))
+		jw_put_bool(&s->w, "filterUnknown", true);
+	put_losses(s, reader->offsets->losses);
 	put_rate(&s->w, "rate",
 		 stats_item_tps(t->stats, stats_group_gets(t->stats, topic, reader->group)));
 }

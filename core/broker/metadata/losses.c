@@ -27,11 +27,42 @@ void losses_exempt(struct offset_table *t, int32_t queue_id, int64_t begin, int6
 	l->queues[queue_id].exempt_end = end;
 }
 
-void losses_count(struct offsets *o, struct offset_table *t, struct mosaic_slice topic,
+bool losses_awaits_filter(const struct offsets *o, const struct offset_table *t)
+{
+	/* Only the feature that watches reads reports filters. */
+	return o->read_watch && !o->opened_empty && !(t->losses && t->losses->is_examined) &&
+	       host_now_ns(o->host) - o->opened_ns < FILTER_WAIT_NS;
+}
+
+static void settle_unchecked(const struct offsets *o, const struct offset_table *t)
+{
+	struct losses *l = t->losses;
+	if (!l || l->unchecked == 0 || l->has_filter || losses_awaits_filter(o, t))
+		return;
+	l->total += l->unchecked;
+	l->unchecked = 0;
+}
+
+void losses_note_filter(const struct offsets *o, struct offset_table *t, bool has_filter,
+			bool is_examined)
+{
+	struct mosaic_slice topic, group;
+	if (!losses_awaits_filter(o, t) || !offset_key_split(offset_table_key(t), &topic, &group))
+		return;
+	for (uint32_t id = 0; id < t->n; id++) /* retention may not have run yet */
+		losses_count(o, t, topic, (int32_t)id, t->offsets[id]);
+	struct losses *l = losses_of(t, 0);
+	l->has_filter = has_filter;
+	l->is_examined = is_examined;
+	settle_unchecked(o, t);
+}
+
+void losses_count(const struct offsets *o, struct offset_table *t, struct mosaic_slice topic,
 		  int32_t queue_id, int64_t offset)
 {
 	const struct queue *q = log_queue_find(o->log, topic, queue_id);
 	int64_t first = q && !q->log->is_copy ? queue_first_offset(q) : 0;
+	settle_unchecked(o, t);
 	if (first == 0 || num_min(offset, t->offsets[queue_id]) >= first)
 		return;
 	struct losses *l = losses_of(t, t->n);
@@ -41,6 +72,9 @@ void losses_count(struct offsets *o, struct offset_table *t, struct mosaic_slice
 	*counted_below = num_max(*counted_below, first);
 	if (n <= 0)
 		return;
-	l->total += n;
+	if (losses_awaits_filter(o, t))
+		l->unchecked += n;
+	else
+		l->total += n;
 	l->last_ns = host_now_ns(o->host);
 }

@@ -1,12 +1,18 @@
 /*
  * Counts the messages that retention has deleted before a group committed them: the distance from
  * the group's offset to the first offset of the queue. A master counts it after each round of
- * retention, and before a commit hides it. The counts are not saved. All [core].
+ * retention, and before a commit hides it. The counts are not saved.
+ *
+ * Filters are not saved either. After a restart or failover, deleted messages are only "unchecked".
+ * They count as lost if the group turns out to have no filter, or does not return. All [core].
  */
 #ifndef METADATA_LOSSES_H
 #define METADATA_LOSSES_H
 
 #include "metadata/offsets.h"
+
+/* A client may need 30 seconds for the new route, and as long again for its heartbeat. */
+#define FILTER_WAIT_NS (90 * SECOND_NS)
 
 struct queue_losses {
 	int64_t counted_below;
@@ -15,7 +21,8 @@ struct queue_losses {
 
 /* Of one group in one topic. */
 struct losses {
-	int64_t total, logged;
+	int64_t total, logged, unchecked;
+	bool has_filter, is_examined; /* see losses_note_filter() */
 	uint64_t last_ns, next_log_ns;
 	uint32_t n_queues;
 	struct queue_losses queues[]; /* by queue id */
@@ -25,6 +32,13 @@ static inline int64_t losses_total(const struct offset_table *t)
 {
 	return t->losses ? t->losses->total : 0;
 }
+
+/* Returns true while a broker that has just opened cannot tell which messages the group wants. */
+bool losses_awaits_filter(const struct offsets *o, const struct offset_table *t);
+/* Reports whether the group may leave unwanted messages uncommitted. `is_examined` means that the
+ * exemptions of all queues are set, which ends the wait. */
+void losses_note_filter(const struct offsets *o, struct offset_table *t, bool has_filter,
+			bool is_examined);
 
 /* Declares that the group does not wait for the offsets from `begin` up to `end`, although it has
  * not committed them. They have no age, and deleting them is no loss. Replaces the queue's previous
@@ -43,7 +57,7 @@ static inline int64_t losses_first_wanted(const struct offset_table *t, int32_t 
 
 /* Counts what the group has lost in one queue, given that it has committed `offset`. A negative
  * offset means that the group starts in this queue, so the messages deleted so far are no loss. */
-void losses_count(struct offsets *o, struct offset_table *t, struct mosaic_slice topic,
+void losses_count(const struct offsets *o, struct offset_table *t, struct mosaic_slice topic,
 		  int32_t queue_id, int64_t offset);
 
 /* Call this after the group's offset has changed from `old`. */

@@ -2,10 +2,13 @@
 #include "pop_rig.h"
 #include "slow_disk.h"
 #include "diagnosis/findings.h"
+#include "diagnosis/inspector.h"
+#include "metadata/losses.h"
 
 #define PUSH "\"consumeType\":\"CONSUME_PASSIVELY\""
 #define PULL "\"consumeType\":\"CONSUME_ACTIVELY\""
 #define POP "\"consumeType\":\"CONSUME_POP\""
+#define BROADCAST PUSH ",\"messageModel\":\"BROADCASTING\""
 #define N_MEMBERS 3
 #define N_QUEUES 2
 
@@ -32,7 +35,7 @@ static struct fake_frame response(struct mosaic_conn *c)
 
 static void beat(const struct member *m)
 {
-	char body[512];
+	char body[8192];
 	snprintf(body, sizeof(body),
 		 "{\"clientID\":\"%s\",\"consumerDataSet\":[{\"groupName\":\"G\",%s,"
 		 "\"subscriptionDataSet\":[{\"topic\":\"%s\",\"subString\":\"%s\","
@@ -433,28 +436,105 @@ static int32_t pull_at(const struct member *m, int queue)
 {
 	fake_conn_request(m->c, REQ_PULL_MESSAGE, NO_BODY, "consumerGroup", "G", "topic", "T",
 			  "queueId", NUMBER(queue), "queueOffset", "0", "maxMsgNums", "32",
-			  "sysFlag", "0", NULL);
+			  "sysFlag", "0", "subVersion", NUMBER(m->version), "expressionType",
+			  strchr(m->tags, '=') ? "SQL92" : "TAG", NULL);
 	return response(m->c).header.code;
+}
+
+static void expect_only_queue(const struct member *m, int queue)
+{
+	assert_int_equal(pull_at(m, queue), RES_SUCCESS);
+	assert_int_equal(pull_at(m, 1 - queue), RES_PULL_RETRY_IMMEDIATELY);
+}
+
+/* Returns the first member. The group's subscription is that of the second. */
+static struct member *broadcast_to(const char *wants_a, const char *wants_b)
+{
+	send_to(0, "TAGS\1a\2");
+	send_to(1, "TAGS\1b\2");
+	join(0, "one", wants_a, BROADCAST);
+	join(1, "two", wants_b, BROADCAST);
+	for (int i = 0; i < 2; i++)
+		expect_only_queue(&members[i], i);
+	expect("");
+	return &members[0];
+}
+
+static void reconnect(struct member *m)
+{
+	fake_conn_close(m->c);
+	fake_host_run(&x.r.host);
+	m->c = rig_dial(&x.r);
+}
+
+static void restart(void)
+{
+	rig_close(&x.r);
+	pop_rig_start(&x);
+	for (int i = 0; i < N_MEMBERS; i++)
+		members[i].c = NULL;
 }
 
 static void broadcasting_members_keep_their_own_filters(void **state)
 {
-	const char *settings = PUSH ",\"messageModel\":\"BROADCASTING\"";
 	(void)state;
-	send_to(0, "TAGS\1a\2");
-	send_to(1, "TAGS\1b\2");
-	join(0, "one", "a", settings);
-	join(1, "two", "b", settings);
-	for (int i = 0; i < 2; i++) {
-		assert_int_equal(pull_at(&members[i], i), RES_SUCCESS);
-		assert_int_not_equal(pull_at(&members[i], 1 - i), RES_SUCCESS);
-	}
-	expect("");
-	const struct member reconnected = { .c = rig_dial(&x.r) };
-	assert_int_equal(pull_at(&reconnected, 0), RES_SUCCESS);
+	struct member *m = broadcast_to("a", "TAGS = 'b'");
+	m->version++; /* still below the group's */
+	assert_int_equal(pull_at(m, 0), RES_SUBSCRIPTION_NOT_LATEST);
+	beat(m);
+	expect_only_queue(m, 0);
+	reconnect(m);
+	assert_int_equal(pull_at(m, 0), RES_SUCCESS);
+	restart();
+	join(1, "two", "b", BROADCAST);
+	m->c = rig_dial(&x.r);
+	assert_int_equal(pull_at(m, 0), RES_SUCCESS);
+	beat(m);
 	members[1].topic = "Other";
 	beat(&members[1]);
-	assert_int_equal(pull_at(&members[0], 0), RES_SUCCESS);
+	expect_only_queue(m, 0);
+}
+
+static void a_version_identifies_a_broadcast_sql_filter(void **state)
+{
+	(void)state;
+	struct member *m = broadcast_to("TAGS = 'a'", "TAGS = 'b'"), elsewhere = *m;
+	elsewhere.c = rig_dial(&x.r);
+	expect_only_queue(&elsewhere, 0);
+	reconnect(m);
+	assert_int_equal(pull_at(m, 0), RES_SUBSCRIPTION_NOT_EXIST);
+	beat(m);
+	expect_only_queue(m, 0);
+	members[1].version = m->version;
+	beat(&members[1]);
+	assert_int_equal(pull_at(&elsewhere, 0), RES_SUBSCRIPTION_NOT_EXIST);
+}
+
+static void an_inherited_broadcast_filter_serves_only_its_member(void **state)
+{
+	struct map saved = MAP_INIT;
+	(void)state;
+	broadcast_to("TAGS = 'a'", "TAGS = 'b'");
+	clients_save_groups(x.r.broker->tables.clients, &saved);
+	restart();
+	clients_inherit_groups(x.r.broker->tables.clients, x.r.broker->tables.filters, &saved);
+	for (int i = 0; i < 2; i++)
+		members[i].c = rig_dial(&x.r);
+	assert_int_equal(pull_at(&members[0], 0), RES_SUBSCRIPTION_NOT_EXIST);
+	expect_only_queue(&members[1], 1);
+}
+
+static void a_broadcast_pull_without_a_version_awaits_one_heartbeat(void **state)
+{
+	static char long_filter[5000];
+	(void)state;
+	snprintf(long_filter, sizeof(long_filter), "a||%04500d", 0);
+	broadcast_to(long_filter, "b");
+	const struct member unknown = { .c = rig_dial(&x.r), .tags = "a" };
+	run(30, NULL);
+	assert_int_equal(pull_at(&unknown, 0), RES_SUBSCRIPTION_NOT_EXIST);
+	run(20, NULL);
+	assert_int_equal(pull_at(&unknown, 0), RES_SUCCESS);
 }
 
 static void lock_one(void)
@@ -595,6 +675,7 @@ static int64_t lag_age_ms(void)
 {
 	fake_conn_request(x.c, REQ_MOSAIC_GET_SUMMARY, NO_BODY, "of", "lag", "topic", "T", NULL);
 	struct fake_frame f = response(x.c);
+	snprintf(rows, sizeof(rows), "%.*s", SLICE_ARG(f.body));
 	json_t *root = rig_json(&f);
 	const json_t *row = json_array_get(json_object_get(root, "rows"), 0);
 	int64_t age_ms = row ? json_get_i64(row, "ageMs", 0) : -1;
@@ -630,6 +711,60 @@ static void rejected_messages_do_not_wait(void **state)
 	}
 }
 
+/* Leaves one deleted and one stored message uncommitted. Returns the group's offsets. */
+static struct offset_table *restart_with_backlog(void)
+{
+	commit(join(0, "one", "rare", PUSH), 0);
+	send_to(0, "TAGS\1a\2");
+	send_to(0, "TAGS\1a\2");
+	run(10, NULL);
+	restart();
+	log_queue_find(x.r.log, slice_str("T"), 0)->min_offset = 1;
+	assert_true(lag_age_ms() > 0);
+	expect_text("\"filterUnknown\":true");
+	return map_get(&x.r.broker->tables.offsets->table, slice_str("T@G"));
+}
+
+/* Counts as a round of retention does. */
+static int64_t count_lost(struct offset_table *t)
+{
+	losses_count(x.r.broker->tables.offsets, t, slice_str("T"), 0, t->offsets[0]);
+	return losses_total(t);
+}
+
+static void a_restart_does_not_turn_rejected_messages_into_losses(void **state)
+{
+	(void)state;
+	struct offset_table *t = restart_with_backlog();
+	join(0, "one", "rare", PUSH);
+	run(100, NULL);
+	assert_int_equal(count_lost(t), 0);
+	assert_int_equal(lag_age_ms(), 0);
+	expect_text("\"unchecked\":1");
+}
+
+static void a_group_that_returns_without_a_filter_has_losses(void **state)
+{
+	(void)state;
+	struct offset_table *t = restart_with_backlog();
+	assert_int_equal(count_lost(t), 0);
+	join(0, "one", "*", PUSH);
+	run(10, NULL);
+	assert_int_equal(losses_total(t), 1);
+}
+
+static void a_group_that_does_not_return_has_losses(void **state)
+{
+	(void)state;
+	struct offset_table *t = restart_with_backlog();
+	run(80, NULL);
+	assert_int_equal(count_lost(t), 0);
+	run(20, NULL);
+	assert_int_equal(count_lost(t), 1);
+	assert_true(lag_age_ms() > 0);
+	assert_null(strstr(rows, "filterUnknown"));
+}
+
 static void only_a_wanted_message_counts_as_skipped(void **state)
 {
 	static const char *const filters[][2] = { { "a", "a || b" },
@@ -653,6 +788,14 @@ static void only_a_wanted_message_counts_as_skipped(void **state)
 	}
 }
 
+/* Does not run the event loop, so disk reads stay pending. */
+static void inspect_once(struct inspector *in)
+{
+	do
+		inspector_step(in);
+	while (in->phase != 0);
+}
+
 static void a_search_waits_for_the_disk_and_may_outlive_its_group(void **state)
 {
 	(void)state;
@@ -666,7 +809,15 @@ static void a_search_waits_for_the_disk_and_may_outlive_its_group(void **state)
 	assert_int_equal(lag_age_ms(), 0);
 	send_to_both();
 	cool_disk(&x.r);
-	fake_conn_request(x.c, REQ_MOSAIC_GET_FINDINGS, NO_BODY, NULL);
+	const struct tables *t = &x.r.broker->tables;
+	struct inspector *in = CONTAINER_OF(t->clients->watch, struct inspector, watch);
+	inspect_once(in);
+	assert_true(slow_disk.n_pended > 0);
+	groups_delete(t->groups, slice_str("G"));
+	inspect_once(in);
+	assert_int_equal(map_count(&in->progress), 0);
+	expect("");
+	assert_int_equal(in->search_bytes, 0);
 }
 
 static void listeners_that_all_hang_are_named(void **state)
@@ -838,6 +989,12 @@ int main(void)
 		CASE(skipped_offsets_are_remembered_until_they_are_read_again),
 		CASE(members_with_different_settings_are_found),
 		CASE(broadcasting_members_keep_their_own_filters),
+		CASE(a_version_identifies_a_broadcast_sql_filter),
+		CASE(an_inherited_broadcast_filter_serves_only_its_member),
+		CASE(a_broadcast_pull_without_a_version_awaits_one_heartbeat),
+		CASE(a_restart_does_not_turn_rejected_messages_into_losses),
+		CASE(a_group_that_returns_without_a_filter_has_losses),
+		CASE(a_group_that_does_not_return_has_losses),
 		CASE(a_concurrent_listener_is_found_where_order_matters),
 		CASE(a_refusal_counts_the_waiting_messages),
 		CASE(odd_tags_matter_only_while_they_match_nothing),

@@ -69,6 +69,9 @@ void measure_lag(struct control *c, struct offset_table *table, const char *topi
 			c->tables.log,
 			existing_queue(c, topic, (int32_t)uncommitted.heads[0].queue_id),
 			table->oldest[OFFSET_COMMITTED].phys_offset, lag_ms);
+	/* The alert on the age waits longer than the broker waits for a filter. */
+	if (risk > 0 && losses_awaits_filter(c->tables.offsets, table))
+		risk = NAN;
 	if (isnan(ready_ms))
 		ready_ms = lag_ms; /* an upper bound, so that the series has no gap */
 	if (is_on_demand(c, group))

@@ -89,6 +89,10 @@ export const problemsZh = {
 		'该消费者组的堆积量为 {0}，其请求正在等待 {1} 的磁盘。请为该 Broker 换用更快的磁盘或增加用于页缓存的内存，或停止其他消费者组的回溯消费。',
 	'group_behind/cold_read':
 		'该消费者组的堆积量为 {0}，{1} 的选项 broker.store.coldRead 限制了它从磁盘读取的速度。如果磁盘仍有余量，请提高该上限。',
+	'group_behind/unknown':
+		'该消费者组的堆积量为 {0}。有 Broker 刚刚启动或成为主节点，尚不知道该组的过滤条件是否接受这些消息。请两分钟后再检查。',
+	'messages_lost/unknown':
+		'保留策略已删除该组尚未提交的消息（目前共 {0} 条）。重启或故障切换后，Broker 无法判断该组是否需要这些消息。',
 	group_behind:
 		'该消费者组的堆积量为 {0}，最早的未消费消息已等待 {1} 分钟。请查找位点不再前进的队列，或增加消费者。如果该组从不提交位点，请将其负载类型设为 own-offsets。',
 	queue_unreadable_by_groups:
