@@ -243,7 +243,7 @@ static void blocks_of_an_lz4_body_do_not_need_each_other(void **state)
 	for (size_t i = 0; i < size; i++)
 		plain[i] = (uint8_t)(i / 7);
 	assert_int_equal(
-		codec_compress(MOSAIC_COMPRESSION_LZ4, slice(plain, size), &packed, &len, &flag),
+		codec_compress(MOSAIC_COMPRESSION_LZ4, 0, slice(plain, size), &packed, &len, &flag),
 		0);
 	assert_int_equal(packed[4] & 0x20, 0x20);
 	free(packed);
@@ -260,7 +260,8 @@ static void a_body_of_several_frames_is_read_to_its_end(void **state)
 	memset(plain, 'x', sizeof(plain));
 	for (uint32_t i = 0; i < ARRAY_LEN(types); i++) {
 		assert_int_equal(
-			codec_compress(types[i], slice(plain, sizeof(plain)), &packed, &len, &flag),
+			codec_compress(types[i], 0,
+				       slice(plain, sizeof(plain)), &packed, &len, &flag),
 			0);
 		assert_in_range(len, 1, sizeof(both) / 2);
 		memcpy(both, packed, len);

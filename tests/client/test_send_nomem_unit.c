@@ -79,7 +79,8 @@ static void a_message_is_not_received_without_memory(void **state)
 	(void)state;
 
 	assert_int_equal(fail_each(receive_one, &m), 1);
-	assert_int_equal(codec_compress(MOSAIC_COMPRESSION_ZLIB, slice(text, sizeof(text)), &packed,
+	assert_int_equal(codec_compress(MOSAIC_COMPRESSION_ZLIB, 0,
+					slice(text, sizeof(text)), &packed,
 					&len, &m.sys_flag), 0);
 	m.body = slice(packed, len);
 	assert_true(fail_each(receive_one, &m) > 1);

@@ -79,7 +79,7 @@ static void compressed_bodies_are_decompressed_within_the_limit(void **state)
 		uint8_t *packed;
 		size_t len;
 		int32_t flag;
-		assert_int_equal(codec_compress(types[i / 2], slice(plain, sizeof(plain) - fits),
+		assert_int_equal(codec_compress(types[i / 2], 0, slice(plain, sizeof(plain) - fits),
 						&packed, &len, &flag), 0);
 		send_raw(s, slice(packed, len), flag, "false");
 		free(packed);

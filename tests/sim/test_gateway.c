@@ -337,7 +337,7 @@ static uint8_t *compress_letters(size_t n_letters, size_t *len)
 {
 	uint8_t *letters = memset(malloc(n_letters), 'x', n_letters), *compressed = NULL;
 	int32_t sys_flag = 0;
-	assert_int_equal(codec_compress(MOSAIC_COMPRESSION_ZLIB, slice(letters, n_letters),
+	assert_int_equal(codec_compress(MOSAIC_COMPRESSION_ZLIB, 0, slice(letters, n_letters),
 					&compressed, len, &sys_flag), 0);
 	free(letters);
 	return compressed;

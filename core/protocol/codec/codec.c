@@ -1,4 +1,4 @@
-/* Levels are those of the Java client (5 of zlib and zstd, LZ4's default). */
+/* Default levels are those of the Java client (5 of zlib and zstd, LZ4's default). */
 #include "codec/codec.h"
 #include <lz4frame.h>
 #include <mosaic/producer.h>
@@ -29,7 +29,8 @@ static size_t bound(uint32_t type, size_t len)
 }
 
 /* Bytes written; 0: it failed. */
-static size_t compress_into(uint32_t type, uint8_t *out, size_t room, struct mosaic_slice body)
+static size_t compress_into(uint32_t type, int level, uint8_t *out, size_t room,
+			    struct mosaic_slice body)
 {
 	uLongf n = room;
 	size_t done;
@@ -38,21 +39,21 @@ static size_t compress_into(uint32_t type, uint8_t *out, size_t room, struct mos
 		done = LZ4F_compressFrame(out, room, body.ptr, body.len, &lz4_frame);
 		return LZ4F_isError(done) ? 0 : done;
 	case MOSAIC_COMPRESSION_ZSTD:
-		done = ZSTD_compress(out, room, body.ptr, body.len, LEVEL);
+		done = ZSTD_compress(out, room, body.ptr, body.len, level);
 		return ZSTD_isError(done) ? 0 : done;
 	default:
-		return compress2(out, &n, body.ptr, body.len, LEVEL) == Z_OK ? n : 0;
+		return compress2(out, &n, body.ptr, body.len, level) == Z_OK ? n : 0;
 	}
 }
 
-int codec_compress(uint32_t type, struct mosaic_slice body, uint8_t **out, size_t *len,
-		   int32_t *sys_flag)
+int codec_compress(uint32_t type, uint32_t level, struct mosaic_slice body, uint8_t **out,
+		   size_t *len, int32_t *sys_flag)
 {
 	size_t room = bound(type, body.len);
 	uint8_t *bytes = malloc(room);
 	if (!bytes)
 		return MOSAIC_E_NOMEM;
-	*len = compress_into(type, bytes, room, body);
+	*len = compress_into(type, level != 0 ? (int)level : LEVEL, bytes, room, body);
 	if (*len == 0 || *len >= body.len) {
 		free(bytes);
 		return *len == 0 ? MOSAIC_E_NOMEM : MOSAIC_E_LIMIT;

@@ -13,7 +13,8 @@
 
 /* type: enum mosaic_compression. 0: *out is to be freed and *sys_flag has the bits for it;
  * MOSAIC_E_LIMIT: it would not become smaller; MOSAIC_E_NOMEM. */
-NODISCARD int codec_compress(uint32_t type, struct mosaic_slice body, uint8_t **out, size_t *len,
+NODISCARD int codec_compress(uint32_t type, uint32_t level /* 0: default */,
+			     struct mosaic_slice body, uint8_t **out, size_t *len,
 			     int32_t *sys_flag);
 /* 0: *out is to be freed; MOSAIC_E_CORRUPT, MOSAIC_E_LIMIT (more than max bytes), MOSAIC_E_NOMEM,
  * MOSAIC_E_UNSUPPORTED. sys_flag must have SYS_COMPRESSED. */

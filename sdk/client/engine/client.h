@@ -119,6 +119,16 @@ void client_await_calls(struct mosaic_client *c, const struct client_part *part)
 /* Returns true if the calling thread is in a call on `part`, or on any part if that is NULL. */
 bool client_is_in_call(struct mosaic_client *c, const struct client_part *part);
 
+struct queue_query {
+	const char *topic;
+	bool for_write;
+	uint32_t default_queues; /* maximum per broker, if the topic does not exist yet */
+	uint64_t timeout_ns;     /* 0: until every NameServer has been tried */
+};
+/* Lists queues as mosaic_client_queues() does. [blocks] */
+int client_list_queues(struct mosaic_client *c, const struct queue_query *query,
+		       struct mosaic_queue *queues, uint32_t *count, struct mosaic_error *error);
+
 #define QUEUE_TOPIC_MAX 255 /* the longest name that a broker stores and mosaic_queue holds */
 /* Returns MOSAIC_E_INVAL if the name is missing or longer than that. [any] */
 NODISCARD int client_check_topic(const char *topic, struct mosaic_error *error);

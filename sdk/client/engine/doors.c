@@ -194,7 +194,8 @@ int client_ask_broker(struct mosaic_client *c, const struct broker_request *requ
 struct queue_list {
 	struct client_task task;
 	struct route_wait wait;
-	const char *topic;
+	struct mosaic_timer deadline;
+	const struct queue_query *query;
 	struct mosaic_queue *queues;
 	uint32_t capacity, count;
 	struct mosaic_error *error;
@@ -203,14 +204,21 @@ struct queue_list {
 static void list_queues(struct route_wait *wait, struct route *route, int status, const char *why)
 {
 	struct queue_list *l = CONTAINER_OF(wait, struct queue_list, wait);
+	const struct mosaic_host *host = l->task.client->engine.host;
+	host->timer_stop(host, &l->deadline);
 	if (status != 0) {
-		client_task_end(&l->task, err_set(l->error, status, "%s: %s", l->topic, why));
+		client_task_end(&l->task,
+				err_set(l->error, status, "%s: %s", l->query->topic, why));
 		return;
 	}
 	const struct route_queue *from = wait->for_write ? route->writes : route->reads;
-	l->count = wait->for_write ? route->n_writes : route->n_reads;
-	for (uint32_t i = 0; i < l->count && i < l->capacity; i++) {
-		struct mosaic_queue *q = &l->queues[i];
+	uint32_t n = wait->for_write ? route->n_writes : route->n_reads;
+	for (uint32_t i = 0; i < n; i++) {
+		if (route->is_default && (uint32_t)from[i].id >= l->query->default_queues)
+			continue;
+		if (++l->count > l->capacity)
+			continue;
+		struct mosaic_queue *q = &l->queues[l->count - 1];
 		*q = (struct mosaic_queue){ .id = from[i].id };
 		snprintf(q->topic, sizeof(q->topic), "%s", route->topic);
 		snprintf(q->broker, sizeof(q->broker), "%s", from[i].broker->name);
@@ -218,24 +226,43 @@ static void list_queues(struct route_wait *wait, struct route *route, int status
 	client_task_end(&l->task, 0);
 }
 
+static void listing_timed_out(struct mosaic_timer *timer)
+{
+	struct queue_list *l = CONTAINER_OF(timer, struct queue_list, deadline);
+	route_wait_cancel(&l->wait);
+	list_queues(&l->wait, NULL, MOSAIC_E_TIMEOUT, "timed out waiting for the topic's route");
+}
+
 static void begin_listing(struct client_task *task)
 {
 	struct queue_list *l = CONTAINER_OF(task, struct queue_list, task);
-	route_get(&task->client->engine, l->topic, &l->wait);
+	struct engine *e = &task->client->engine;
+	if (l->query->timeout_ns > 0)
+		e->host->timer_start(e->host, &l->deadline, l->query->timeout_ns);
+	route_get(e, l->query->topic, &l->wait);
+}
+
+int client_list_queues(struct mosaic_client *c, const struct queue_query *query,
+		       struct mosaic_queue *queues, uint32_t *count, struct mosaic_error *error)
+{
+	struct queue_list l = { .task = { .begin = begin_listing }, .query = query,
+				.wait = { .done = list_queues, .for_write = query->for_write },
+				.deadline = { .fire = listing_timed_out },
+				.queues = queues, .capacity = *count, .error = error };
+	int rc = client_check_topic(query->topic, error);
+	if (rc == 0)
+		rc = client_task_run(c, &l.task);
+	*count = l.count;
+	return rc;
 }
 
 int32_t mosaic_client_queues(struct mosaic_client *c, const char *topic, int32_t for_write,
 			     struct mosaic_queue *queues, uint32_t *count,
 			     struct mosaic_error *error)
 {
-	struct queue_list l = { .task = { .begin = begin_listing }, .topic = topic,
-				.wait = { .done = list_queues, .for_write = for_write != 0 },
-				.queues = queues, .capacity = *count, .error = error };
-	int rc = client_check_topic(topic, error);
-	if (rc == 0)
-		rc = client_task_run(c, &l.task);
-	*count = l.count;
-	return rc;
+	const struct queue_query query = { .topic = topic, .for_write = for_write != 0,
+					   .default_queues = UINT32_MAX };
+	return client_list_queues(c, &query, queues, count, error);
 }
 
 int client_check_topic(const char *topic, struct mosaic_error *error)

@@ -26,7 +26,7 @@ bool name_is_valid(const char *name, size_t max)
 struct pairs {
 	uint8_t *at;
 	size_t len;
-	bool is_bad;
+	bool is_bad, has_reserved;
 };
 
 static bool is_text(const char *text)
@@ -78,7 +78,7 @@ static void put_all(struct pairs *p, const struct mosaic_message *m, const char 
 		const struct mosaic_property *q = &m->properties[i];
 		put_pair(p, q->name, q->value);
 		if (!p->is_bad) {
-			p->is_bad = is_reserved(q->name);
+			p->has_reserved |= is_reserved(q->name);
 			has_wait |= strcmp(q->name, PROP_WAIT) == 0;
 		}
 	}
@@ -98,6 +98,11 @@ static void put_all(struct pairs *p, const struct mosaic_message *m, const char 
 	}
 	for (uint32_t i = 0; i < shape->n_more; i++)
 		put_pair(p, shape->more[i].name, shape->more[i].value);
+}
+
+static bool is_refused(const struct sender *sender, const struct pairs *p)
+{
+	return p->is_bad || (p->has_reserved && !sender->unchecked_names);
 }
 
 /* ---- one message ---- */
@@ -174,7 +179,7 @@ static int send_fill(struct sender *sender, const struct mosaic_message *m, cons
 	struct pairs p = { .at = NULL };
 	const char *broker = m->queue ? m->queue->broker : NULL;
 	put_all(&p, m, id, shape);
-	if (p.is_bad)
+	if (is_refused(sender, &p))
 		return MOSAIC_E_INVAL;
 	if (p.len > PROPS_SENT_MAX)
 		return MOSAIC_E_LIMIT;
@@ -222,7 +227,8 @@ int send_make(struct sender *sender, const struct mosaic_message *m, const char 
 	if (rc != 0)
 		return rc;
 	if (body.len >= sender->compress_above) {
-		rc = codec_compress(sender->compression, m->body, &packed, &body.len, &bits);
+		rc = codec_compress(sender->compression, sender->compress_level, m->body, &packed,
+				    &body.len, &bits);
 		if (rc == 0)
 			body.ptr = packed;
 		else if (rc == MOSAIC_E_LIMIT)
@@ -273,7 +279,7 @@ size_t batch_item_len(const struct sender *sender, const struct mosaic_message *
 	if (check(sender, m, &plain) != 0 || m->delay_level != 0 || m->deliver_ms != 0)
 		return 0;
 	put_all(&p, m, id, &plain);
-	if (p.is_bad || p.len > PROPS_SENT_MAX || property_of(m, PROP_LITE_TOPIC))
+	if (is_refused(sender, &p) || p.len > PROPS_SENT_MAX || property_of(m, PROP_LITE_TOPIC))
 		return 0;
 	return BATCH_ITEM_FIXED + m->body.len + p.len;
 }

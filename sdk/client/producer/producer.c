@@ -8,25 +8,34 @@
 
 #define PRODUCER_GROUP_MAX 255 /* characters */
 #define TURNS "lb-roundrobin"
+#define DEFAULT_TIMEOUT_MS 3000
+#define DEFAULT_COMPRESS_ABOVE 4096
 
 /* ---- life ---- */
 
 static void take_defaults(struct mosaic_producer_options *o)
 {
-	o->timeout_ms = o->timeout_ms ? o->timeout_ms : 3000;
+	o->timeout_ms = o->timeout_ms ? o->timeout_ms : DEFAULT_TIMEOUT_MS;
 	o->group = o->group ? o->group : "DEFAULT_PRODUCER";
 	o->attempts = o->attempts ? o->attempts : 3;
 	o->max_in_flight = o->max_in_flight ? o->max_in_flight : 1024;
 	o->max_in_flight_bytes = o->max_in_flight_bytes ? o->max_in_flight_bytes : 64u << 20;
-	o->compress_above = o->compress_above ? o->compress_above : 4096;
+	o->compress_above = o->compress_above ? o->compress_above : DEFAULT_COMPRESS_ABOVE;
 	o->batch_bytes = o->batch_bytes ? o->batch_bytes : 32u << 10;
 	o->balance = o->balance ? o->balance : TURNS;
 	o->default_queues = o->default_queues ? o->default_queues : 4;
 }
 
+static bool group_is_valid(const struct mosaic_producer_options *o)
+{
+	if (o->unchecked_names != 0)
+		return o->group[0] != '\0' && strlen(o->group) <= PRODUCER_GROUP_MAX;
+	return name_is_valid(o->group, PRODUCER_GROUP_MAX);
+}
+
 static int check_options(const struct mosaic_producer_options *o, struct mosaic_error *error)
 {
-	if (o->group && !name_is_valid(o->group, PRODUCER_GROUP_MAX))
+	if (o->group && !group_is_valid(o))
 		return err_set(error, MOSAIC_E_INVAL,
 			       "\"%s\" is not a valid group name: it is empty, too long, or has "
 			       "characters other than letters, digits and _-%%|", o->group);
@@ -47,6 +56,7 @@ static void fill_sender(struct mosaic_producer *p)
 				     .attempts = o->attempts,
 				     .default_queues = o->default_queues,
 				     .begins_anywhere = strcmp(o->balance, TURNS) == 0,
+				     .unchecked_names = o->unchecked_names != 0,
 				     .timeout_ns = o->timeout_ms * MS_NS,
 				     .max_message = p->client->options.max_message,
 				     .compress_above = o->compress_above,
@@ -172,6 +182,31 @@ int32_t mosaic_producer_create(struct mosaic_client *client,
 	}
 	*out = p;
 	return 0;
+}
+
+void mosaic_producer_set_timeout(struct mosaic_producer *p, uint32_t timeout_ms)
+{
+	p->sender.timeout_ns = (timeout_ms ? timeout_ms : DEFAULT_TIMEOUT_MS) * MS_NS;
+}
+
+int32_t mosaic_producer_set_compression(struct mosaic_producer *p, uint32_t compress_above,
+					uint32_t level)
+{
+	if (level > 9)
+		return MOSAIC_E_INVAL;
+	p->sender.compress_above = compress_above ? compress_above : DEFAULT_COMPRESS_ABOVE;
+	p->sender.compress_level = level;
+	return 0;
+}
+
+int32_t mosaic_producer_queues(struct mosaic_producer *p, const char *topic,
+			       struct mosaic_queue *queues, uint32_t *count,
+			       struct mosaic_error *error)
+{
+	const struct queue_query query = { .topic = topic, .for_write = true,
+					   .default_queues = p->sender.default_queues,
+					   .timeout_ns = p->sender.timeout_ns };
+	return client_list_queues(p->client, &query, queues, count, error);
 }
 
 static void wait_until_idle(struct mosaic_producer *p, uint32_t timeout_ms)

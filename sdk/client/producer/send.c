@@ -502,7 +502,7 @@ static void attempt(struct client_send *s, bool is_anew)
 static bool may_be_relayed(const struct client_send *s)
 {
 	uint64_t left_ns = time_left(s);
-	return s->sender->timeout_ns - left_ns < RELAY_NS && left_ns > SILENCE_NS;
+	return s->timeout_ns - left_ns < RELAY_NS && left_ns > SILENCE_NS;
 }
 
 /* Leaves an attempt, or the pause after one, if the route names another master by now. */
@@ -552,13 +552,14 @@ void send_start(struct client_send *s)
 	list_add_tail(&sender->sends, &s->link);
 	s->attempts_left = s->key || s->broker || s->is_oneway ? 1
 									      : sender->attempts;
-	s->due_ns = host_now_ns(e->host) + sender->timeout_ns;
+	s->timeout_ns = sender->timeout_ns;
+	s->due_ns = host_now_ns(e->host) + s->timeout_ns;
 	s->deadline = (struct mosaic_timer){ .fire = check_progress, .data = s };
 	if (e->is_closing) {
 		send_end(s, MOSAIC_E_CANCELED, "the client is shutting down");
 		return;
 	}
 	e->host->timer_start(e->host, &s->deadline,
-			     sender->timeout_ns < SILENCE_NS ? sender->timeout_ns : SILENCE_NS);
+			     s->timeout_ns < SILENCE_NS ? s->timeout_ns : SILENCE_NS);
 	attempt(s, false);
 }

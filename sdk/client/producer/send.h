@@ -12,7 +12,7 @@
 struct client_send;
 struct tracer;
 
-/* What the sends of one producer share. Does not change while they are on their way. */
+/* What the sends of one producer share. Only the atomic members change after its creation. */
 struct sender {
 	struct engine *engine;
 	const char *group;
@@ -20,8 +20,10 @@ struct sender {
 	struct balancer *by_key;  /* lb-hash */
 	uint32_t attempts, default_queues;
 	bool begins_anywhere; /* the plugin takes queues in turn: not every program at the first */
-	uint64_t timeout_ns;
-	uint32_t max_message, compress_above, compression;
+	bool unchecked_names;
+	_Atomic uint64_t timeout_ns;
+	_Atomic uint32_t compress_above, compress_level;
+	uint32_t max_message, compression;
 	mosaic_send_hook hook;
 	void *hook_data;
 	struct tracer *tracer; /* NULL: no message trace */
@@ -54,7 +56,7 @@ struct client_send {
 	struct known_broker *to; /* of this attempt */
 	bool is_only_broker; /* no other broker has a writable queue of the topic */
 	int failure; /* status of the last failed try, or 0; its text is in `result` */
-	uint64_t due_ns, sent_ns;
+	uint64_t timeout_ns, due_ns, sent_ns;
 	size_t weight; /* what it counts against the bounds */
 	char *view; /* properties with 0 for 1 and 2, when there is a hook; name 0 value 0 ... */
 	void (*done)(struct client_send *send); /* once; owns the send again */

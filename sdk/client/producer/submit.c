@@ -179,3 +179,13 @@ int32_t mosaic_producer_send_oneway(struct mosaic_producer *p, const struct mosa
 	const struct send_shape shape = { .is_oneway = true };
 	return producer_send(p, message, &shape, NULL, NULL);
 }
+
+int32_t mosaic_producer_send_oneway_wait(struct mosaic_producer *p,
+					 const struct mosaic_message *message,
+					 struct mosaic_send_result *result)
+{
+	CLIENT_CALL(p->client, &p->member);
+	const struct send_shape shape = { .is_oneway = true };
+	struct mosaic_send_result local;
+	return producer_send_wait(p, message, &shape, result ? result : &local);
+}

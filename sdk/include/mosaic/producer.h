@@ -91,6 +91,10 @@ struct mosaic_producer_options {
 	void *hook_data;
 	/* Options of the balance plugin, a JSON object as in a broker's file: {"zone": "a"}. */
 	const char *balance_options;
+	/* 1: accepts any characters in the group's name, and reserved names such as DELAY among a
+	 * message's properties. The caller must not set a property that the library also sets. */
+	uint32_t unchecked_names;
+	uint32_t reserved0;
 };
 
 enum mosaic_compression {
@@ -112,6 +116,19 @@ MOSAIC_EXPORT void mosaic_producer_stop(struct mosaic_producer *producer, uint32
  * freed by themselves, before or after. */
 MOSAIC_EXPORT void mosaic_producer_destroy(struct mosaic_producer **producer);
 
+/* Changes options.timeout_ms for later sends. */
+MOSAIC_EXPORT void mosaic_producer_set_timeout(struct mosaic_producer *producer,
+					       uint32_t timeout_ms);
+/* Changes options.compress_above for later sends, and the level of zlib and zstd: 1 to 9, or 0 for
+ * the default, 5. Returns MOSAIC_E_INVAL for any other level. */
+MOSAIC_EXPORT int32_t mosaic_producer_set_compression(struct mosaic_producer *producer,
+						      uint32_t compress_above, uint32_t level);
+/* [blocks] Lists the queues that a message can name, like mosaic_client_queues(), but waits for at
+ * most timeout_ms. If the first send will create the topic, lists the queues that it will have. */
+MOSAIC_EXPORT int32_t mosaic_producer_queues(struct mosaic_producer *producer, const char *topic,
+					     struct mosaic_queue *queues, uint32_t *count,
+					     struct mosaic_error *error);
+
 /*
  * Send: blocking, with a callback, with a future, or without an answer. At once: MOSAIC_E_AGAIN
  * a bound on what is in flight is reached, try again after an answer; MOSAIC_E_INVAL,
@@ -131,6 +148,11 @@ MOSAIC_EXPORT int32_t mosaic_producer_send_async(struct mosaic_producer *produce
 /* 0: accepted; nobody tells whether it arrives. */
 MOSAIC_EXPORT int32_t mosaic_producer_send_oneway(struct mosaic_producer *producer,
 						  const struct mosaic_message *message);
+/* [blocks] Sends without requesting a response, but waits until a connection has accepted the
+ * message, and so reports a missing route or an unreachable broker. result may be NULL. */
+MOSAIC_EXPORT int32_t mosaic_producer_send_oneway_wait(struct mosaic_producer *producer,
+						       const struct mosaic_message *message,
+						       struct mosaic_send_result *result);
 /* Messages of one topic, without queue, sharding key, delay or time of their own, as one request,
  * split into parts where they are more than max_message; parts go one after the other and end with
  * the first that fails. result: of that part, and its text says which messages it had; else of the
