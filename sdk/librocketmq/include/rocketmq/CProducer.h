@@ -54,6 +54,8 @@ ROCKETMQCLIENT_API int SetProducerGroupName(CProducer *producer, const char *gro
 ROCKETMQCLIENT_API int SetProducerInstanceName(CProducer *producer, const char *instance);
 ROCKETMQCLIENT_API int SetProducerSendMsgTimeout(CProducer *producer, int timeout_ms);
 ROCKETMQCLIENT_API int SetProducerCompressLevel(CProducer *producer, int level);
+/* Sets the body size from which messages are compressed. The default is 4096. */
+ROCKETMQCLIENT_API int SetProducerCompressMsgBodyOverHowmuch(CProducer *producer, int bytes);
 ROCKETMQCLIENT_API int SetProducerMaxMessageSize(CProducer *producer, int bytes);
 ROCKETMQCLIENT_API int SetProducerMessageTrace(CProducer *producer, CTraceModel trace);
 

@@ -1,0 +1,70 @@
+/* A producer's state, and the bracket that keeps it running during a send. */
+#ifndef LIBROCKETMQ_PRODUCER_H
+#define LIBROCKETMQ_PRODUCER_H
+
+#include "session.h"
+#include <mosaic/producer.h>
+#include <rocketmq/CProducer.h>
+
+#define CALLBACK_THREADS 4
+#define CACHED_TOPICS 64
+
+enum producer_state { PRODUCER_STOPPED, PRODUCER_RUNNING, PRODUCER_STOPPING };
+
+/* What a running producer has in one process. A forked child starts again from zero. */
+struct producer_run {
+	struct mosaic_producer *sender;
+	uint32_t n_calls;                         /* threads inside a send function */
+	struct queue_list *queues[CACHED_TOPICS]; /* by the hash of the topic */
+	/* Asynchronous sends: */
+	uint32_t n_in_flight, n_finished, n_threads;
+	size_t bytes_in_flight;
+	struct async_send *first_finished, *last_finished; /* wait for a callback thread */
+	pthread_t threads[CALLBACK_THREADS];
+};
+
+/* session.lock guards all members that change. */
+struct CProducer {
+	struct session session;
+	enum producer_state state;
+	struct producer_run run;
+	pthread_cond_t changed;  /* the state has changed, or a counter has decreased */
+	pthread_cond_t has_work; /* for the callback threads */
+	char group[SESSION_NAME_BYTES];
+	int timeout_ms, max_body, compress_above, compress_level;
+	bool is_traced, is_transactional;
+	CLocalTransactionCheckerCallback checker;
+	void *checker_data;
+};
+
+/* A send function in progress. */
+struct send_call {
+	CProducer *producer; /* NULL unless producer_enter() has succeeded */
+	struct mosaic_producer *sender;
+	int failure; /* the function's error code */
+	int max_body;
+	struct queue_list *queues;      /* a counted reference, or NULL */
+	char topic[SESSION_NAME_BYTES]; /* with the namespace */
+	struct send_call *outer;        /* a selector or an executor may send too */
+};
+
+/* The writable queues of a topic. Only n_references changes. */
+struct queue_list {
+	uint32_t n_references, count;
+	int64_t expires_ms;
+	struct mosaic_queue queues[];
+};
+
+/* Declares a call, which ends with its scope, even if a callback throws. */
+#define SEND_CALL(name, code)                                                                      \
+	struct send_call name __attribute__((cleanup(producer_leave))) = { .failure = (code) }
+/* Returns OK if the producer is running. In a forked child, it first reconnects. */
+int producer_enter(CProducer *producer, struct send_call *call);
+void producer_leave(struct send_call *call);
+/* Drops a reference, unless `list` is NULL. The caller holds the producer's lock. */
+void queue_list_release(struct queue_list *list);
+
+/* Converts to enum mosaic_transaction, which has other numbers. */
+int32_t transaction_outcome(CTransactionStatus status);
+
+#endif

@@ -1,0 +1,18 @@
+/* Queue selection, with the same results as in Apache's library. */
+#ifndef LIBROCKETMQ_QUEUES_H
+#define LIBROCKETMQ_QUEUES_H
+
+#include "producer.h"
+
+/* Sets call->queues to the queues of call->topic. Returns OK or call->failure. */
+int queues_find(struct send_call *call);
+/* Like queues_find(), but also calls the selector. The queue is valid during the call. */
+int queues_select(struct send_call *call, CMessage *message, QueueSelectorCallback selector,
+		  void *data, const struct mosaic_queue **queue);
+/* The selector for a sharding key. */
+int queues_select_by_key(int count, CMessage *message, void *key);
+/* Returns the next queue in the list that is on another broker than `failed`, or NULL. */
+const struct mosaic_queue *queues_next_broker(const struct queue_list *list,
+					      const struct mosaic_queue *failed);
+
+#endif

@@ -1,0 +1,214 @@
+/*
+ * Asynchronous sends. libmosaic reports a result on the client thread, which must not block, so the
+ * application's callbacks run on other threads. They are started by the first such send.
+ *
+ * Memory is bounded: a sender waits while too many messages are in flight, which ends with their
+ * timeouts at the latest. It also waits while too many results are queued, but then fails after the
+ * send timeout, because the callbacks may be waiting for it.
+ */
+#include "error.h"
+#include "queues.h"
+#include "send.h"
+#include <rocketmq/CErrorMessage.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#define IN_FLIGHT_MAX 1024
+#define IN_FLIGHT_BYTES_MAX (32u << 20)
+#define FINISHED_MAX 32768
+
+struct async_send {
+	struct async_send *next;
+	CProducer *producer;
+	CMessage *message; /* the application may destroy it as soon as the send function returns */
+	void *data;
+	/* One of these two pairs is set. */
+	CSendSuccessCallback on_success;
+	CSendExceptionCallback on_failure;
+	COnSendSuccessCallback on_success_with_data;
+	COnSendExceptionCallback on_failure_with_data;
+	size_t bytes;
+	int error; /* 0, the broker's response code, or -1 */
+	union {
+		CSendResult result;
+		char reason[256];
+	};
+};
+
+static void report_failure(const struct async_send *send, int error, const char *reason)
+{
+	CMQException exception = { .error = error, .file = "librocketmq", .type = "MQException" };
+	snprintf(exception.msg, sizeof(exception.msg), "%s", reason);
+	if (send->on_failure)
+		send->on_failure(exception);
+	else
+		send->on_failure_with_data(exception, send->message, send->data);
+}
+
+static void call_application(void *data)
+{
+	const struct async_send *send = data;
+	if (send->error != 0)
+		report_failure(send, send->error, send->reason);
+	else if (send->on_success)
+		send->on_success(send->result);
+	else
+		send->on_success_with_data(send->result, send->message, send->data);
+}
+
+static void *run_callbacks(void *producer)
+{
+	CProducer *p = producer;
+	pthread_mutex_lock(&p->session.lock);
+	while (p->state == PRODUCER_RUNNING || p->run.n_in_flight > 0 || p->run.first_finished) {
+		struct async_send *send = p->run.first_finished;
+		if (!send) {
+			pthread_cond_wait(&p->has_work, &p->session.lock);
+			continue;
+		}
+		p->run.first_finished = send->next;
+		if (p->run.n_finished-- == FINISHED_MAX)
+			pthread_cond_broadcast(&p->changed);
+		if (send->next) /* this callback may block */
+			pthread_cond_signal(&p->has_work);
+		pthread_mutex_unlock(&p->session.lock);
+		session_callback(&p->session, call_application, send);
+		free(send);
+		pthread_mutex_lock(&p->session.lock);
+	}
+	pthread_mutex_unlock(&p->session.lock);
+	return NULL;
+}
+
+/* Counts a message as in flight, as soon as the limits allow it. The caller holds the lock. */
+static int reserve(const struct send_call *call, size_t bytes)
+{
+	CProducer *p = call->producer;
+	struct producer_run *run = &p->run;
+	while (run->n_threads < CALLBACK_THREADS &&
+	       session_start_thread(&run->threads[run->n_threads], run_callbacks, p) == 0)
+		run->n_threads++;
+	if (run->n_threads == 0)
+		return error_set(call->failure, "cannot start a thread for the send callbacks");
+	/* Callbacks get a reserve, so that other senders cannot make them wait for each other. */
+	uint32_t limit = session_is_in_callback(&p->session) ? 2 * FINISHED_MAX : FINISHED_MAX;
+	struct timespec due;
+	clock_gettime(CLOCK_MONOTONIC_COARSE, &due);
+	due.tv_sec += (p->timeout_ms - 1) / 1000 + 1;
+	while (p->state == PRODUCER_RUNNING && run->n_finished >= limit)
+		if (pthread_cond_timedwait(&p->changed, &p->session.lock, &due) != 0)
+			return error_set(call->failure, "the send callbacks are too slow: %u "
+					 "results are waiting for them", run->n_finished);
+	while (run->n_in_flight >= IN_FLIGHT_MAX || run->bytes_in_flight >= IN_FLIGHT_BYTES_MAX)
+		pthread_cond_wait(&p->changed, &p->session.lock);
+	if (p->state != PRODUCER_RUNNING)
+		return error_set(call->failure, "the producer has been shut down");
+	run->n_in_flight++;
+	run->bytes_in_flight += bytes;
+	return OK;
+}
+
+/* The caller holds the lock. */
+static void unreserve(CProducer *p, size_t bytes)
+{
+	p->run.n_in_flight--;
+	p->run.bytes_in_flight -= bytes;
+	pthread_cond_broadcast(&p->changed);
+}
+
+/* Runs on the client thread. */
+static void on_sent(void *data, const struct mosaic_send_result *sent)
+{
+	struct async_send *send = data;
+	CProducer *p = send->producer;
+	if (sent->status == 0) {
+		send->result = send_result_convert(sent);
+	} else {
+		send->error = sent->broker_code > 0 ? sent->broker_code : -1;
+		snprintf(send->reason, sizeof(send->reason), "%s", sent->text);
+	}
+	pthread_mutex_lock(&p->session.lock);
+	unreserve(p, send->bytes);
+	bool is_first = p->run.n_finished++ == 0;
+	*(is_first ? &p->run.first_finished : &p->run.last_finished->next) = send;
+	p->run.last_finished = send;
+	pthread_mutex_unlock(&p->session.lock);
+	if (is_first)
+		pthread_cond_signal(&p->has_work);
+}
+
+static int submit(const struct send_call *call, const struct async_send *request,
+		  const struct mosaic_message *view)
+{
+	CProducer *p = call->producer;
+	pthread_mutex_lock(&p->session.lock);
+	int rc = reserve(call, view->body.len);
+	pthread_mutex_unlock(&p->session.lock);
+	if (rc != OK)
+		return rc;
+	int status = MOSAIC_E_NOMEM;
+	struct async_send *send = malloc(sizeof(*send));
+	if (send) {
+		*send = *request;
+		send->bytes = view->body.len;
+		status = mosaic_producer_send_async(call->sender, view, on_sent, send);
+	}
+	if (status == 0)
+		return OK;
+	free(send);
+	pthread_mutex_lock(&p->session.lock);
+	unreserve(p, view->body.len);
+	pthread_mutex_unlock(&p->session.lock);
+	return send_failed(call, status, mosaic_status_text(status));
+}
+
+static int send_to_any_queue(const struct async_send *request)
+{
+	SEND_CALL(call, PRODUCER_SEND_ASYNC_FAILED);
+	struct mosaic_message view;
+	int rc = send_prepare(&call, request->producer, request->message, NULL, NULL, &view);
+	if (rc != OK)
+		return rc;
+	if (queues_find(&call) == OK)
+		return submit(&call, request, &view);
+	/* Apache's library reports a missing route both ways, and callers may rely on either. */
+	report_failure(request, -1, GetLatestErrorMessage());
+	return call.failure;
+}
+
+int SendMessageAsync(CProducer *producer, CMessage *message, CSendSuccessCallback on_success,
+		     CSendExceptionCallback on_failure)
+{
+	if (!producer || !message || !on_success || !on_failure)
+		return ERROR_NULL();
+	const struct async_send request = { .producer = producer, .message = message,
+					    .on_success = on_success, .on_failure = on_failure };
+	return send_to_any_queue(&request);
+}
+
+int SendAsync(CProducer *producer, CMessage *message, COnSendSuccessCallback on_success,
+	      COnSendExceptionCallback on_failure, void *data)
+{
+	if (!producer || !message || !on_success || !on_failure)
+		return ERROR_NULL();
+	const struct async_send request = { .producer = producer, .message = message, .data = data,
+					    .on_success_with_data = on_success,
+					    .on_failure_with_data = on_failure };
+	return send_to_any_queue(&request);
+}
+
+int SendMessageOrderlyAsync(CProducer *producer, CMessage *message, QueueSelectorCallback selector,
+			    void *data, CSendSuccessCallback on_success,
+			    CSendExceptionCallback on_failure)
+{
+	if (!producer || !message || !selector || !on_success || !on_failure)
+		return ERROR_NULL();
+	SEND_CALL(call, PRODUCER_SEND_ORDERLYASYNC_FAILED);
+	const struct async_send request = { .producer = producer, .on_success = on_success,
+					    .on_failure = on_failure };
+	struct mosaic_message view;
+	int rc = send_prepare(&call, producer, message, selector, data, &view);
+	return rc != OK ? rc : submit(&call, &request, &view);
+}
