@@ -205,7 +205,9 @@ static void blocking_send(struct scenario *s)
 	OK(mosaic_producer_send(s->producer, MESSAGE(s, "2", .sharding_key = "k"), NULL));
 	OK(mosaic_producer_send(s->producer, MESSAGE(s, "3", .queue = &s->queue), NULL));
 	OK(mosaic_producer_send_oneway(s->producer, MESSAGE(s, "4", .tag = "tag")));
-	AWAIT(max_offset(s) == 5);
+	OK(mosaic_producer_send_oneway_wait(s->producer, MESSAGE(s, "5", .tag = "tag"), NULL));
+	OK(mosaic_producer_queues(s->producer, s->queue.topic, NULL, &(uint32_t){ 0 }, NULL));
+	AWAIT(max_offset(s) == 6);
 }
 
 static void on_sent(void *scenario, const struct mosaic_send_result *result)
