@@ -300,7 +300,7 @@ int ShutdownProducer(CProducer *p)
 {
 	if (!p)
 		return ERROR_NULL();
-	if (p->session.has_lost_thread)
+	if (session_is_abandoned(&p->session))
 		return OK;
 	bool may_wait = !is_in_callback(p);
 	pthread_mutex_lock(&p->session.lock);
@@ -320,7 +320,7 @@ static void *destroy(void *producer)
 {
 	CProducer *p = producer;
 	ShutdownProducer(p);
-	if (p->session.has_lost_thread)
+	if (session_is_abandoned(&p->session))
 		return NULL;
 	session_free(&p->session);
 	pthread_cond_destroy(&p->changed);
