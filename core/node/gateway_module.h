@@ -63,8 +63,9 @@ struct gateway_module {
 	const char *(*bound)(const struct gateway_set *set, uint32_t index);
 	/* Returns the port of the endpoint, or 0 if none is listening. */
 	uint32_t (*endpoint_port)(const struct gateway_set *set);
-	/* Returns why clients should use another endpoint, or NULL. The set must have one. */
-	const char *(*why_endpoint_fails)(const struct gateway_set *set);
+	/* Returns why clients should use another endpoint, or NULL. The set must have one.
+	 * Sets *awaits_users to whether the reason is that its new group lacks the users. */
+	const char *(*why_endpoint_fails)(const struct gateway_set *set, bool *awaits_users);
 	/* Returns true if a gateway has clients that routes may have directed to this broker. */
 	bool (*has_routed_clients)(const struct gateway_set *set);
 	/* Adds to the broker's runtime information. */

@@ -4,11 +4,6 @@
 
 #include <stdint.h>
 
-/* The one reason for a closed endpoint that the readiness check ignores. */
-#define AWAITS_USERS_REASON                                                                       \
-	"the endpoint's replica group is new and lacks the cluster's users; run 'mosaic admin "   \
-	"add-broker'"
-
 struct access;
 
 /* Returns 0 if only files define users. Otherwise, each user who has rules adds 1 to the count.

@@ -37,8 +37,9 @@ static uint32_t endpoint_port(const struct gateway_set *set)
 	return set->endpoint ? client_endpoint_port(set->endpoint) : 0;
 }
 
-static const char *why_endpoint_fails(const struct gateway_set *set)
+static const char *why_endpoint_fails(const struct gateway_set *set, bool *awaits_users)
 {
+	*awaits_users = client_endpoint_awaits_users(set->endpoint);
 	return client_endpoint_why_not_serving(set->endpoint);
 }
 

@@ -29,6 +29,8 @@ NODISCARD int client_endpoint_open(struct client_endpoint *e, const struct trans
 uint32_t client_endpoint_port(const struct client_endpoint *e);
 /* Returns a constant text if clients should use another endpoint, and otherwise NULL. */
 const char *client_endpoint_why_not_serving(const struct client_endpoint *e);
+/* Returns true if the reason is that its replica group is new and lacks the cluster's users. */
+bool client_endpoint_awaits_users(const struct client_endpoint *e);
 /* Makes the transports read their certificates again. */
 void client_endpoint_reload(struct client_endpoint *e);
 void client_endpoint_measure(const struct client_endpoint *e, struct samples *out);

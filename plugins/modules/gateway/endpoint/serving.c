@@ -6,7 +6,6 @@
  * the whole cluster therefore closes none, and the best endpoint always stays open. An endpoint
  * that cannot ask the others closes if it is on the smaller side.
  */
-#include "access/known_users.h"
 #include "endpoint/state.h"
 #include "metadata/names.h"
 #include "metadata/topics.h"
@@ -21,7 +20,8 @@ static const char *const reasons[] = {
 	[EP_NOT_ADMITTED] = "other servers reject the endpoint's broker; check the secret of its "
 			    "node user, and its certificate",
 	[EP_ISOLATED] = "the endpoint is cut off from the other servers",
-	[EP_LACKS_USERS] = AWAITS_USERS_REASON,
+	[EP_LACKS_USERS] = "the endpoint's replica group is new and lacks the cluster's users; run "
+			   "'mosaic admin add-broker'",
 	[EP_LACKS_MASTERS] = "the endpoint does not reach a master that another endpoint reaches",
 	[EP_LACKS_NAMESRV] = "the endpoint reaches no NameServer, but another endpoint does",
 };
@@ -162,4 +162,9 @@ const char *client_endpoint_why_not_serving(const struct client_endpoint *e)
 	if (!e->is_listening)
 		return "the endpoint is not listening";
 	return e->serving.is_closed || !e->serving.has_started ? reasons[e->serving.fault] : NULL;
+}
+
+bool client_endpoint_awaits_users(const struct client_endpoint *e)
+{
+	return !e->closing && e->is_listening && e->serving.fault == EP_LACKS_USERS;
 }

@@ -1,7 +1,6 @@
 /* The checks under /health. docs/monitoring.md defines them. */
 #include "monitor/monitor.h"
 #include "access/key_check.h"
-#include "access/known_users.h"
 #include "node/broker_service.h"
 #include "wire/json.h"
 #include <stdio.h>
@@ -80,7 +79,9 @@ void health_examine(const struct monitored *service, struct service_health *out)
 		 not_writable ? not_writable : "");
 	const struct broker_service_config *c =
 		service->has_endpoint ? &service->broker->config : NULL;
-	out->endpoint_fault = c ? c->modules.gateway->why_endpoint_fails(c->gateways) : NULL;
+	out->awaits_users = false;
+	out->endpoint_fault =
+		c ? c->modules.gateway->why_endpoint_fails(c->gateways, &out->awaits_users) : NULL;
 }
 
 void health_update(void *service)
@@ -96,9 +97,9 @@ void health_update(void *service)
 /* ---- on a thread of the HTTP listener ---- */
 
 /* An operator gives a new group its users only after the group is ready. */
-static bool fault_fails_check(const char *fault, enum health_check check)
+static bool fault_fails_check(const struct service_health *health, enum health_check check)
 {
-	return fault && (check == CHECK_ENDPOINT || strcmp(fault, AWAITS_USERS_REASON) != 0);
+	return health->endpoint_fault && (check == CHECK_ENDPOINT || !health->awaits_users);
 }
 
 /* Writes the reason why the service fails the check, or an empty string. */
@@ -123,8 +124,7 @@ static void run_check(struct monitored *s, enum health_check check, bool with_en
 		const char *why = check == CHECK_READY      ? s->health.not_ready
 				  : check == CHECK_WRITABLE ? s->health.not_writable
 							    : "";
-		if (why[0] == '\0' && with_endpoint &&
-		    fault_fails_check(s->health.endpoint_fault, check))
+		if (why[0] == '\0' && with_endpoint && fault_fails_check(&s->health, check))
 			why = s->health.endpoint_fault;
 		snprintf(reason, HEALTH_REASON_BYTES, "%s", why);
 		pthread_mutex_unlock(&s->monitor->lock);

@@ -19,6 +19,7 @@
 struct service_health {
 	char not_ready[HEALTH_REASON_BYTES], not_writable[HEALTH_REASON_BYTES];
 	const char *endpoint_fault; /* a constant, or NULL */
+	bool awaits_users;          /* that fault ends when a new group gets its users */
 };
 
 /* One broker, or the NameServer. */
