@@ -57,6 +57,7 @@ struct admin {
 	struct mosaic_error refusal; /* the first NO_PERMISSION response; code 0: there was none */
 	struct change_batch *batch;  /* change_batch.h; usually NULL */
 	struct prefetch *prefetch;   /* prefetch.h; NULL outside a listing */
+	struct hung_servers *hung;   /* hung_servers.h; NULL outside the console */
 	bool is_collecting;          /* the listing collects its queries, and must not print */
 };
 

@@ -1,11 +1,13 @@
 /* Requests of mosaic admin, and whom they go to: all NameServers, all brokers. */
 #include "admin/admin.h"
+#include "admin/hung_servers.h"
 #include "base/mem.h"
 #include "common/output.h"
 #include "common/response_text.h"
 #include "engine/request.h"
 #include "wire/endpoint_fields.h"
 #include <stdlib.h>
+#include <strings.h>
 
 struct asking {
 	struct admin *admin;
@@ -74,7 +76,8 @@ int admin_ask(struct admin *a, const char *address, int32_t code, const char *co
 			       "%s is not the address of a registered broker, or that broker does "
 			       "not respond; list the brokers with \"mosaic admin cluster\"",
 			       address);
-	int rc = mosaic_tool_request(a->client, address, &request, &a->err);
+	int rc = a->hung ? hung_servers_request(a->hung, a->client, address, &request, &a->err)
+			 : mosaic_tool_request(a->client, address, &request, &a->err);
 	if (a->code == RES_REQUEST_CODE_NOT_SUPPORTED && every_namesrv_serves(code))
 		return err_set(&a->err, rc, "%s is not a NameServer, but probably a broker or an "
 			       "endpoint; give --namesrv the address of a NameServer (default "
@@ -272,7 +275,7 @@ static void add_broker(struct admin *a, json_t *info, const char *id, const char
 	b.has_hidden_slaves = json_get_bool(info, RELAYED_HAS_SLAVES, false);
 	if (!address || a->n_brokers == ADMIN_BROKERS_MAX)
 		return;
-	if (a->broker && !slice_is(name, a->broker) && strcmp(address, a->broker) != 0)
+	if (a->broker && !slice_is(name, a->broker) && strcasecmp(address, a->broker) != 0)
 		return;
 	snprintf(b.cluster, sizeof(b.cluster), "%.*s", SLICE_ARG(cluster));
 	snprintf(b.name, sizeof(b.name), "%.*s", SLICE_ARG(name));

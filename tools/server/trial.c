@@ -227,6 +227,8 @@ static void try_all(const struct mosaic_host *host, const struct config *config,
 		trial_files(config, problems, notes);
 		try_input_file(config->http.certificate, "http.certificate", problems);
 		try_input_file(config->http.key, "http.key", problems);
+		try_input_file(config->http.client_certificate, "http.clientCertificate", problems);
+		try_input_file(config->http.client_key, "http.clientKey", problems);
 	}
 	if (config->has_namesrv && notes) {
 		trial_port(config->namesrv.listen, "namesrv.listen", problems, notes);

@@ -136,6 +136,7 @@ struct config_http {
 	const char *listen;
 	const char *certificate, *key; /* both NULL for plain HTTP */
 	const char *priorities;
+	const char *client_certificate, *client_key; /* of the console; may be NULL */
 	struct value_list hosts, proxies;
 	uint8_t changes, guests;
 	int64_t series_limit;

@@ -34,6 +34,8 @@ void load_http(struct load *l, const json_t *object)
 	if (!http->certificate != !http->key)
 		problems_add(l->problems, http->key ? "http.key" : "http.certificate",
 			     "HTTPS needs both \"certificate\" and \"key\": set both or neither");
+	if (http->client_key && !http->client_certificate)
+		problems_add(l->problems, "http.clientKey", "set \"clientCertificate\" too");
 	if (plugins_find_module(l->plugins, "http", &http->module_file, &err) != 0)
 		problems_add(l->problems, "http", "%s", err.text);
 }

@@ -61,6 +61,13 @@ static const struct mosaic_option http[] = {
 	  "NORMAL:-VERS-ALL:+VERS-TLS1.3:+VERS-TLS1.2", NULL, NULL, NULL,
 	  "TLS versions and cipher suites of HTTPS, as a GnuTLS priority string. Append `:-SHA1` "
 	  "to exclude CBC with SHA-1" },
+	{ "clientCertificate", MOSAIC_T_STRING, MOSAIC_O_PATH, HTTP(client_certificate), NULL, NULL,
+	  NULL, NULL,
+	  "PEM file with the certificate that the web console presents to servers. If its common "
+	  "name is a user, local browsers have that user's rights without a login" },
+	{ "clientKey", MOSAIC_T_STRING, MOSAIC_O_PATH, HTTP(client_key), NULL, NULL, NULL, NULL,
+	  "PEM file with the private key of clientCertificate. If unset, the key is read from the "
+	  "certificate file" },
 	{ "changes", MOSAIC_T_BOOL, 0, HTTP(changes), "false", NULL, NULL, NULL,
 	  "Allows the web console to change the cluster when access control is not configured" },
 	{ "guests", MOSAIC_T_BOOL, 0, HTTP(guests), "false", NULL, NULL, NULL,

@@ -95,6 +95,7 @@ static bool connect_as(const struct console *console, struct api_call *c,
 	if (!namesrvs)
 		return refuse(c, API_UNAVAILABLE, "the server is still starting; try again soon");
 	a->namesrv = (const char *)namesrvs->addresses.data;
+	a->hung = console->hung;
 	const struct mosaic_client_options options = { .struct_size = sizeof(options),
 						       .namesrv = a->namesrv,
 						       .max_message = 15u << 20 };
@@ -106,6 +107,8 @@ static bool connect_as(const struct console *console, struct api_call *c,
 	const struct mosaic_tls_options tls = {
 		.struct_size = sizeof(tls),
 		.trust = unless_empty(&console->tls_trust),
+		.certificate = unless_empty(&console->tls_certificate),
+		.key = unless_empty(&console->tls_key),
 		.server_name = unless_empty(&console->tls_server_name),
 	};
 	int rc = mosaic_client_create(&options, &a->client, &a->err);

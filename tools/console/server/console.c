@@ -1,4 +1,5 @@
 #include "console/server/console.h"
+#include "admin/hung_servers.h"
 #include "base/mem.h"
 #include "console/server/assets.h"
 #include "console/server/endpoints.h"
@@ -27,6 +28,12 @@ static void copy_tls_settings(struct console *console, const struct plugin_insta
 	(void)buf_cstr(&console->tls_server_name);
 }
 
+static void copy_path(struct buf *out, const char *path)
+{
+	buf_append_str(out, path ? path : "");
+	(void)buf_cstr(out);
+}
+
 struct console *console_create(const struct config *config, struct logger *logger)
 {
 	struct console *console = mem_alloc(sizeof(*console));
@@ -35,6 +42,9 @@ struct console *console_create(const struct config *config, struct logger *logge
 	console->admits_guests = config->http.guests && !console->has_access;
 	console->logger = logger;
 	console->sessions = sessions_create();
+	console->hung = hung_servers_create();
+	copy_path(&console->tls_certificate, config->http.client_certificate);
+	copy_path(&console->tls_key, config->http.client_key);
 	copy_tls_settings(console, config->n_brokers > 0 ? &config->brokers[0].transport
 							 : &config->namesrv.transport);
 	return console;
@@ -55,6 +65,9 @@ void console_destroy(struct console *console)
 	if (!console)
 		return;
 	sessions_destroy(console->sessions);
+	hung_servers_destroy(console->hung);
+	buf_free(&console->tls_certificate);
+	buf_free(&console->tls_key);
 	buf_free(&console->tls_trust);
 	buf_free(&console->tls_server_name);
 	free_namesrvs(console->namesrvs);

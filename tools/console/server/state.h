@@ -1,5 +1,5 @@
-/* The state of the console, shared by the listener's threads. Only `sessions` and `namesrvs`
- * change after console_create(). */
+/* The state of the console, shared by the listener's threads. Only `sessions`, `hung` and
+ * `namesrvs` change after console_create(). */
 #ifndef TOOLS_CONSOLE_STATE_H
 #define TOOLS_CONSOLE_STATE_H
 
@@ -18,9 +18,10 @@ struct console {
 	bool allows_changes; /* "http.changes" */
 	bool admits_guests;  /* "http.guests", unless `has_access` */
 	bool dials_tls;
-	struct buf tls_trust, tls_server_name;
+	struct buf tls_trust, tls_server_name, tls_certificate, tls_key;
 	struct console_namesrvs *_Atomic namesrvs; /* NULL until console_start() */
 	struct sessions *sessions;
+	struct hung_servers *hung;
 	struct logger *logger;
 };
 
