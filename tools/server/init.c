@@ -227,6 +227,9 @@ static const struct option_row options[] = {
 	{ "segment SIZE", NULL, AT(init.segment), take_segment,
 	  "size of a commit log file (default: 1GiB). 16MiB is "
 	  "enough for a trial. A store cannot change it later" },
+	{ "portable", NULL, AT(init.is_portable), option_flag,
+	  "write paths relative to the configuration file, so that DIR can be moved or mounted "
+	  "in a container" },
 	{ .help = "For both:" },
 	{ "store DIR", NULL, AT(init.store), take_store,
 	  "directory for the data (default: mosaic-data in the server's working directory)" },

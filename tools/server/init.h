@@ -48,6 +48,7 @@ struct init {
 	struct buf group_ports; /* a line of the summary for each */
 	bool has_remote_endpoint; /* its host is not a loopback address */
 	bool has_tls;
+	bool is_portable; /* the configuration does not contain `dir` */
 	const char *hosts[INIT_HOSTS_MAX]; /* further names and addresses for the certificate */
 	uint32_t n_hosts;
 	char subdirectory[300]; /* of `dir`, where files are created now; empty, or ends with "/" */

@@ -4,7 +4,7 @@
 
 static json_t *path_of(const struct init *init, const char *name)
 {
-	return json_sprintf("%s/%s", init->dir, name);
+	return json_sprintf("%s/%s", init->is_portable ? "@config" : init->dir, name);
 }
 
 static json_t *listen_at(const struct init *init, unsigned port)
