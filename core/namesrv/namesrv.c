@@ -54,6 +54,7 @@ struct namesrv *namesrv_create(const struct namesrv_config *config, struct mosai
 	n->routes.min_id_changed = namesrv_min_id_changed;
 	n->routes.ctx = n;
 	n->coordinator = config->coordinator;
+	n->info = config->info;
 	n->networks = config->networks;
 	n->watched.routes = &n->routes;
 	list_init(&n->jobs);

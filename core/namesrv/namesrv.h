@@ -44,6 +44,12 @@ struct coordinator_module {
 /* Defined by the module. Only programs that link it statically refer to this name. */
 extern MOSAIC_EXPORT const struct coordinator_module mosaic_module_coordinator;
 
+/* Adds values of the process to the response to MOSAIC_GET_FINDINGS. `report` may be NULL. */
+struct namesrv_info {
+	void (*report)(void *ctx, void (*put)(void *to, const char *name, int64_t value), void *to);
+	void *ctx;
+};
+
 struct namesrv_config {
 	const struct mosaic_host *host;
 	struct namesrv_docs docs;
@@ -56,6 +62,7 @@ struct namesrv_config {
 	bool has_ordered_routes;
 	uint32_t listen_port;      /* told by GET_NAMESRV_CONFIG; 0: not told */
 	struct value_list networks; /* its further listeners (base/networks.h); borrowed */
+	struct namesrv_info info;
 };
 
 /* Those of its members that an operator sets. */

@@ -293,6 +293,11 @@ void on_get_route(void *service, struct request *req)
 		route_waits_add(&n->route_waits, req, respond_with_route, n);
 }
 
+static void put_info(void *w, const char *key, int64_t value)
+{
+	jw_put_i64(w, key, value);
+}
+
 static void put_limit(void *w, const char *key, const char *value)
 {
 	jw_put_cstr(w, key, value);
@@ -320,6 +325,8 @@ void on_get_findings(void *service, struct request *req)
 	limit_measure(n->host, LIMIT_ROUTED_TOPICS, map_count(&r->topics), r->max_topics);
 	limit_measure(n->host, LIMIT_BROKERS, map_count(&r->live), r->max_brokers);
 	limits_report(n->host, true, put_limit, &w);
+	if (n->info.report)
+		n->info.report(n->info.ctx, put_info, &w);
 	jw_object_end(&w);
 	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&n->out));
 }

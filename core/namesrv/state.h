@@ -37,6 +37,7 @@ struct namesrv {
 	struct namesrv_options options, defaults; /* as they are, and without any 318 */
 	struct routes routes;
 	struct kv *kv;
+	struct namesrv_info info;
 	struct buf out; /* the body being written; its memory is kept between requests */
 	struct buf saved_groups; /* the text that saved_groups.c has last passed to `kv` */
 	uint64_t saved_groups_ns; /* when it did so */

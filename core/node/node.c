@@ -310,6 +310,8 @@ static int start_web(struct node *n, struct mosaic_error *err)
 	if (rc != 0)
 		return rc;
 	struct http_routes own;
+	for (uint32_t i = 0; i < n->n_threads; i++)
+		n->threads[i].web = &n->web;
 	n->monitor = n->monitoring->create(&n->roles, n->threads, &n->web, &own);
 	return web_start(&n->web, &n->config->http, own, n->hooks ? n->hooks->routes : none,
 			 &n->names.api, &n->threads[0].core_host.api, err);

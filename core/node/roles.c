@@ -6,6 +6,7 @@
 #include "node/memory_limit.h"
 #include "node/namesrv_list.h"
 #include "node/options.h"
+#include "node/web.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -41,6 +42,18 @@ static int64_t certificate_expiry_s(const struct core_thread *t)
 	return sink.earliest_s;
 }
 
+static void certificates_info(void *ctx, void (*put)(void *to, const char *name, int64_t value),
+			      void *to)
+{
+	const struct core_thread *t = ctx;
+	int64_t expiry_s = certificate_expiry_s(t);
+	int64_t http_expiry_s = t->web ? web_certificate_expiry(t->web) : 0;
+	if (expiry_s != 0)
+		put(to, "mosaicCertificateExpirySeconds", expiry_s);
+	if (http_expiry_s != 0)
+		put(to, "mosaicHttpCertificateExpirySeconds", http_expiry_s);
+}
+
 static int64_t times_logged(const struct logger *logger, const char *event)
 {
 	for (uint32_t i = 0; i < EVENT_COUNTS_MAX; i++) {
@@ -64,9 +77,7 @@ static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int6
 	put(to, "mosaicLoopMaxMicros", (int64_t)(s.max_ns / 1000));
 	put(to, "mosaicLoopBusyMillis", (int64_t)(s.busy_ns / MS_NS));
 	put(to, "mosaicTailsSaved", times_logged(t->loop.logger, "tail_kept"));
-	int64_t expiry_s = certificate_expiry_s(t);
-	if (expiry_s != 0)
-		put(to, "mosaicCertificateExpirySeconds", expiry_s);
+	certificates_info(t, put, to);
 }
 
 static void set_log_level(void *ctx, uint32_t level)
@@ -97,6 +108,8 @@ int roles_add_namesrv(struct roles *r, struct core_thread *t, struct mosaic_erro
 	nc.endpoint.hooks = c->hooks.items;
 	nc.endpoint.n_hooks = c->hooks.count;
 	nc.settings.listen_port = port;
+	if (r->config->n_brokers == 0) /* otherwise, the broker on this thread reports them */
+		nc.settings.info = (struct namesrv_info){ certificates_info, t };
 	nc.settings.networks = nc.endpoint.networks = c->networks;
 	nc.endpoint.access = r->config->access;
 	struct namesrv_service *service = mem_alloc(sizeof(*service));

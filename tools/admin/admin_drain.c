@@ -186,7 +186,8 @@ struct drain_options {
 #define AT(member) OPTION_AT(struct drain_options, member)
 static const struct option_row drain_rows[] = {
 	{ "timeout DURATION", NULL, AT(timeout_s), option_seconds,
-	  "maximum time to wait (default: none)", "1 or more", .min = 1 },
+	  "maximum time to wait (default: none). Allow 60s for clients to refresh their routes",
+	  "1 or more", .min = 1 },
 	{ "leave-routes", NULL, AT(leaves_routes), option_flag,
 	  "finally hide the broker from consumers, so that its stop does not pause them" },
 	{ "cancel", NULL, AT(cancels), option_flag, "resume sends" },

@@ -3,10 +3,6 @@
 #include "admin/down_groups.h"
 #include "common/shell.h"
 #include "wire/codes.h"
-#include <inttypes.h>
-#include <time.h>
-
-#define CERTIFICATE_NOTICE_HOURS INT64_C(168)
 
 /* ---- NameServers ---- */
 
@@ -144,24 +140,6 @@ static bool check_namesrvs(struct doctor *d)
 
 /* ---- brokers ---- */
 
-static void check_certificate(struct doctor *d, const char *name, const struct surveyed_replica *r)
-{
-	int64_t expiry_s = survey_metric(r, "mosaicCertificateExpirySeconds"), now_s = time(NULL);
-	if (expiry_s <= 0 || expiry_s - now_s > CERTIFICATE_NOTICE_HOURS * 3600)
-		return;
-	if (expiry_s <= now_s)
-		doctor_report(d, SEVERITY_CRITICAL, "certificate_expires/past", name,
-			      "The TLS certificate of %s has expired, so clients that verify the "
-			      "certificate cannot connect. Replace the certificate and key files, "
-			      "then reload.", r->address);
-	else
-		doctor_report(d, SEVERITY_WARNING, "certificate_expires", name,
-			      "The TLS certificate of %s expires in less than %" PRId64 " h. "
-			      "Replace the certificate and key files, then reload.",
-			      r->address, (expiry_s - now_s) / 3600 + 1);
-	doctor_fix_on(d, r->address, WORDS("systemctl", "reload", "mosaic"));
-}
-
 /* A replica that the console skips is running, so the doctor must not advise replacing it. */
 static bool check_skipped(struct doctor *d, const char *name)
 {
@@ -197,7 +175,7 @@ static void check_broker_name(struct doctor *d, const char *name)
 	doctor_check_replicas(d, s);
 	doctor_check_users(d, s);
 	SURVEY_EACH(s, r) {
-		check_certificate(d, name, r);
+		doctor_check_certificates(d, name, r->address, r->metrics);
 		doctor_check_limits(d, name, r->address, r->metrics);
 		doctor_check_endpoint(d, s, r);
 	}
@@ -209,7 +187,7 @@ static void check_broker_name(struct doctor *d, const char *name)
 	survey_destroy(s);
 }
 
-json_t *doctor_findings(struct admin *a)
+json_t *doctor_findings(struct admin *a, const char *proxies)
 {
 	struct doctor d = { .admin = a,
 			    .findings = { json_array(), json_array(), json_array() },
@@ -234,6 +212,8 @@ json_t *doctor_findings(struct admin *a)
 	} else if (a->brokers && a->n_brokers == 0) {
 		doctor_check_clients(&d); /* a NameServer's limit may keep all brokers out */
 	}
+	for (char address[ADMIN_ADDRESS_BYTES]; admin_next_namesrv(&proxies, address);)
+		doctor_check_proxy(&d, address);
 	json_decref(a->warnings);
 	a->warnings = warnings;
 	json_decref(d.reported);

@@ -16,7 +16,9 @@
  *
  * For translation, the member `message` names the template of `text`, and the array `values` holds
  * the strings that were inserted. A tenant gets only the findings for its consumer groups.
+ *
+ * `proxies` lists endpoints that no NameServer knows, separated by ';'. It may be empty.
  */
-json_t *doctor_findings(struct admin *a);
+json_t *doctor_findings(struct admin *a, const char *proxies);
 
 #endif

@@ -84,12 +84,21 @@ static void check_writable(struct doctor *d, const struct survey *s,
 	}
 }
 
+/* ASYNC_MASTER is RocketMQ's default role, so it does not show that a slave was intended. */
+static bool is_standalone(const struct survey *s, const struct surveyed_replica *master)
+{
+	return s->n == 1 && survey_metric(master, "mosaicReplicaBytesSent") == 0 &&
+	       survey_metric(master, "mosaicFailover") != 1 &&
+	       strcmp(text_in(master->settings, "brokerRole"), "ASYNC_MASTER") == 0;
+}
+
 static void check_replication(struct doctor *d, const struct survey *s,
 			      const struct surveyed_replica *r)
 {
 	int64_t lag = survey_metric(r, "mosaicReplicaLagBytes");
 	if (r->is_master && survey_metric(r, "mosaicAcksWithoutCopy") == 1) {
-		doctor_report(d, SEVERITY_WARNING, "no_copy", s->name,
+		enum severity severity = is_standalone(s, r) ? SEVERITY_NOTICE : SEVERITY_WARNING;
+		doctor_report(d, severity, "no_copy", s->name,
 			      "The master %s acknowledges messages that no slave has copied. "
 			      "Losing its disk would lose those messages. Start a slave.",
 			      r->address);

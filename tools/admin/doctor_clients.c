@@ -508,6 +508,7 @@ static void check_server(struct doctor *d, struct admin_broker *b, json_t *seen)
 	for (size_t i = 0; i < json_array_size(rows); i++)
 		report_row(d, b, json_array_get(rows, i), seen);
 	doctor_check_limits(d, b->address, b->address, root);
+	doctor_check_certificates(d, b->address, b->address, root);
 	json_decref(root);
 }
 

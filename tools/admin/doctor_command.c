@@ -4,9 +4,17 @@
 #include "common/output.h"
 #include <stdlib.h>
 
-#define AT(member) OPTION_AT(struct admin, member)
+struct doctor_input {
+	const char *namesrv, *proxies;
+	bool as_json;
+};
+
+#define AT(member) OPTION_AT(struct doctor_input, member)
 static const struct option_row doctor_options[] = {
 	NAMESRV_OPTION(AT(namesrv)),
+	{ "proxy LIST", NULL, AT(proxies), option_namesrv,
+	  "also inspect separate mqproxy processes: HOST:PORT of each remoting port, separated "
+	  "by ;", "HOST:PORT" },
 	{ "json", "j", AT(as_json), option_flag, "print the problems as a JSON array" },
 	{ 0 },
 };
@@ -39,10 +47,10 @@ static void print_findings(const struct admin *a, const json_t *findings)
 }
 
 /* Returns the exit status, or a negative number if the command should run. */
-static int parse(int argc, char **argv, struct admin *a)
+static int parse(int argc, char **argv, struct doctor_input *in)
 {
 	struct operands operands;
-	int status = options_parse(&doctor_syntax, argc, argv, a, &operands);
+	int status = options_parse(&doctor_syntax, argc, argv, in, &operands);
 	if (status >= 0)
 		return status;
 	if (operands.n > 0)
@@ -77,8 +85,9 @@ static int connect_with_notes(struct admin *a, char *command)
 
 int cmd_doctor(int argc, char **argv)
 {
-	struct admin a = { .err = ERR_INIT };
-	int rc = parse(argc, argv, &a);
+	struct doctor_input in = { .proxies = "" };
+	int rc = parse(argc, argv, &in);
+	struct admin a = { .namesrv = in.namesrv, .as_json = in.as_json, .err = ERR_INIT };
 	if (rc < 0)
 		rc = namesrv_complete(argv[0], &a.namesrv);
 	if (rc >= 0)
@@ -88,7 +97,7 @@ int cmd_doctor(int argc, char **argv)
 		mosaic_client_destroy(&a.client);
 		return 1;
 	}
-	json_t *findings = doctor_findings(&a);
+	json_t *findings = doctor_findings(&a, in.proxies);
 	const char *worst = member(json_array_get(findings, 0), "severity");
 	rc = worst && strcmp(worst, "notice") != 0;
 	for (size_t i = 0; i < json_array_size(findings); i++) { /* only the console uses them */

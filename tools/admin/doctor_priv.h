@@ -51,11 +51,16 @@ void doctor_check_archive(struct doctor *d, const struct survey *s,
 /* Checks a replica's endpoint (doctor_endpoint.c). */
 void doctor_check_endpoint(struct doctor *d, const struct survey *s,
 			   const struct surveyed_replica *r);
+/* Checks the endpoint of a separate mqproxy (doctor_endpoint.c). */
+void doctor_check_proxy(struct doctor *d, const char *address);
 /* Checks that each replica can decrypt its users' secrets (doctor_users.c). */
 void doctor_check_users(struct doctor *d, const struct survey *s);
 /* Checks the limits among a server's reported values, which may be NULL (doctor_limits.c). */
 void doctor_check_limits(struct doctor *d, const char *subject, const char *address,
 			 json_t *values);
+/* Checks the certificates among such values (doctor_certificates.c). */
+void doctor_check_certificates(struct doctor *d, const char *subject, const char *address,
+			       const json_t *values);
 /* Checks the topics of one broker (doctor_topics.c). */
 void doctor_check_topics(struct doctor *d, const struct admin_broker *b);
 /* Check a replica's deduplication windows, collect each broker's topics, and then check the

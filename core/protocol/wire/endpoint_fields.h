@@ -8,5 +8,6 @@
 /* Replaces brokerAddrTable in an endpoint's response. Its elements have no brokerAddrs. */
 #define CLUSTER_RELAYED "mosaicRelayed"
 #define RELAYED_HAS_SLAVES "hasSlaves"
+#define RELAYED_IS_FOREIGN "isForeign" /* its master runs Apache RocketMQ; omitted if false */
 
 #endif

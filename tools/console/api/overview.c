@@ -8,7 +8,7 @@
 
 json_t *api_problems(struct api_call *c)
 {
-	json_t *all = doctor_findings(&c->admin), *rows = json_array(), *problem;
+	json_t *all = doctor_findings(&c->admin, ""), *rows = json_array(), *problem;
 	const char *group = api_text(c, "group");
 	json_int_t total = 0;
 	size_t i;

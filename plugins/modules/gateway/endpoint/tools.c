@@ -82,6 +82,9 @@ static void write_groups(struct json_writer *w, const struct client_endpoint *e,
 		jw_put_str(w, "cluster", json_get_str(group, "cluster"));
 		jw_put_bool(w, RELAYED_HAS_SLAVES,
 			    json_object_size(json_object_get(group, "brokerAddrs")) > 1);
+		const struct ep_group *g = map_get(&e->groups, slice_str(name));
+		if (g && g->is_foreign)
+			jw_put_bool(w, RELAYED_IS_FOREIGN, true);
 		jw_object_end(w);
 	}
 	jw_object_end(w);

@@ -21,6 +21,7 @@ export const problemsZh = {
 	certificate_expires: '{0} 的 TLS 证书将在 {1} 小时内过期。请替换证书和密钥文件，然后重新加载。',
 	'not_inspected/skipped':
 		'控制台跳过了 Broker {0}，因为它未强制执行访问控制，或不接受当前登录。请在命令行中运行检查。',
+	'not_inspected/proxy': '无法检查该 Proxy（{0}）。请查看它的日志，并确认这是它的 Remoting 端口（默认 8080）。',
 	not_inspected: '无法检查该 Broker（{0}）。请重新运行检查。',
 	disk_full:
 		'{0} 的磁盘使用率为 {1}%，Broker 不再存储新消息。请扩容磁盘，或将保留时间减半；后者会删除较早的消息，无论是否已被消费。',
