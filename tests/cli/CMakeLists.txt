@@ -112,6 +112,7 @@ mosaic_label(fault mosaic_program)
 mosaic_run(cli_security_new system COMMAND tests/cli/security_new $<TARGET_FILE:mosaic> docs/security.md)
 mosaic_run(cli_minimal_broker unit COMMAND tests/cli/minimal_broker $<TARGET_FILE:mosaic>)
 mosaic_run(cli_init_without_plugins unit COMMAND tests/cli/init_without_plugins $<TARGET_FILE:mosaic>)
+mosaic_run(cli_migration_hosts unit COMMAND tests/cli/migration_hosts docs/migration-cluster.md)
 mosaic_run(cli_page_runner unit COMMAND tests/cli/page_runner)
 mosaic_run(cli_namespace_runner unit COMMAND tests/cli/namespace_runner)
 # tests/cli/manual leaves the cluster examples of docs/concepts.md to these tests.
