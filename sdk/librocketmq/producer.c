@@ -245,7 +245,7 @@ void queue_list_release(struct queue_list *list)
 void producer_leave(struct send_call *call)
 {
 	CProducer *p = call->producer;
-	if (!p)
+	if (innermost_call != call) /* it was never entered, or only before a fork */
 		return;
 	innermost_call = call->outer;
 	pthread_mutex_lock(&p->session.lock);

@@ -23,7 +23,7 @@
 #define BROKER(name)                                                                               \
 	"{ \"name\": \"" name "\", \"flush\": { \"plugin\": \"flush-async\" },"                    \
 	"\"transport\": { \"plugin\": \"transport-tcp\", \"listen\": \"127.0.0.1:0\" },"           \
-	"\"store\": { \"plugin\": \"store-mmap\", \"dir\": \"" name "\", \"segment\": \"8MiB\" },"  \
+	"\"store\": { \"plugin\": \"store-mmap\", \"dir\": \"" name "\", \"segment\": \"8MiB\" }," \
 	"\"transactions\": { \"firstCheck\": \"500ms\", \"checkInterval\": \"200ms\" } }"
 
 enum { B, A }; /* the order in which the brokers register is not that of their names */
