@@ -36,7 +36,8 @@ int namesrv_parse(const char *text, char list[NAMESRV_LIST_BYTES])
 			return error_set(-1, "the list of NameServer addresses is too long");
 	}
 	if (used == 0)
-		return error_set(-1, "the NameServer address \"%s\" is not a valid host:port", text);
+		return error_set(-1, "the NameServer address \"%s\" is not a valid host:port",
+				 text);
 	return 0;
 }
 
@@ -85,7 +86,8 @@ static const char *http_get(const char *url, char *response)
 	if (strncmp(path, "//", 2) == 0 ||
 	    sscanf(authority, "%255[^:/]:%5[0-9]", host, port) < 1 ||
 	    snprintf(request, sizeof(request), "GET %s HTTP/1.0\r\nHost: %.*s\r\n\r\n",
-		     *path ? path : "/", (int)(path - authority), authority) >= (int)sizeof(request))
+		     *path ? path : "/", (int)(path - authority),
+		     authority) >= (int)sizeof(request))
 		return "the URL must have the form http://host:port/path";
 	struct addrinfo hints = { .ai_socktype = SOCK_STREAM }, *servers;
 	int rc = getaddrinfo(host, port, &hints, &servers);

@@ -6,7 +6,7 @@
 
 #define NAMESRV_LIST_BYTES 4096
 
-/* These functions write a list for libmosaic. They return 0, or set the error text and return -1. */
+/* These write a list for libmosaic and return 0, or set the error text and return -1. */
 int namesrv_parse(const char *text, char list[NAMESRV_LIST_BYTES]);
 int namesrv_fetch(const char *url, char list[NAMESRV_LIST_BYTES]);
 
