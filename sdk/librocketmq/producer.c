@@ -236,7 +236,7 @@ int producer_enter(CProducer *p, struct send_call *call)
 	return rc;
 }
 
-void queue_list_release(struct queue_list *list)
+void topic_queues_release(struct topic_queues *list)
 {
 	if (list && --list->n_references == 0)
 		free(list);
@@ -249,7 +249,7 @@ void producer_leave(struct send_call *call)
 		return;
 	innermost_call = call->outer;
 	pthread_mutex_lock(&p->session.lock);
-	queue_list_release(call->queues);
+	topic_queues_release(call->queues);
 	if (--p->run.n_calls == 0)
 		pthread_cond_broadcast(&p->changed);
 	pthread_mutex_unlock(&p->session.lock);
@@ -279,7 +279,7 @@ static void *finish_shutdown(void *producer)
 	session_close(&p->session);
 	pthread_mutex_lock(&p->session.lock);
 	for (uint32_t i = 0; i < CACHED_TOPICS; i++)
-		queue_list_release(p->run.queues[i]);
+		topic_queues_release(p->run.queues[i]);
 	p->run = (struct producer_run){ .sender = NULL };
 	p->state = PRODUCER_STOPPED;
 	pthread_cond_broadcast(&p->changed);

@@ -14,8 +14,8 @@ enum producer_state { PRODUCER_STOPPED, PRODUCER_RUNNING, PRODUCER_STOPPING };
 /* What a running producer has in one process. A forked child starts again from zero. */
 struct producer_run {
 	struct mosaic_producer *sender;
-	uint32_t n_calls;                         /* threads inside a send function */
-	struct queue_list *queues[CACHED_TOPICS]; /* by the hash of the topic */
+	uint32_t n_calls; /* threads inside a send function */
+	struct topic_queues *queues[CACHED_TOPICS]; /* by the hash of the topic */
 	/* Asynchronous sends: */
 	uint32_t n_in_flight, n_finished, n_threads;
 	size_t bytes_in_flight;
@@ -43,13 +43,13 @@ struct send_call {
 	struct mosaic_producer *sender;
 	int failure; /* the function's error code */
 	int max_body;
-	struct queue_list *queues;      /* a counted reference, or NULL */
+	struct topic_queues *queues;    /* a counted reference, or NULL */
 	char topic[SESSION_NAME_BYTES]; /* with the namespace */
 	struct send_call *outer;        /* a selector or an executor may send too */
 };
 
 /* The writable queues of a topic. Only n_references changes. */
-struct queue_list {
+struct topic_queues {
 	uint32_t n_references, count;
 	int64_t expires_ms;
 	struct mosaic_queue queues[];
@@ -62,7 +62,7 @@ struct queue_list {
 int producer_enter(CProducer *producer, struct send_call *call);
 void producer_leave(struct send_call *call);
 /* Drops a reference, unless `list` is NULL. The caller holds the producer's lock. */
-void queue_list_release(struct queue_list *list);
+void topic_queues_release(struct topic_queues *list);
 
 /* Converts to enum mosaic_transaction, which has other numbers. */
 int32_t transaction_outcome(CTransactionStatus status);

@@ -32,12 +32,12 @@ static uint64_t string_hash(const char *text)
 	return hash ^ (hash >> 47);
 }
 
-static struct queue_list *fetch(const struct send_call *call)
+static struct topic_queues *fetch(const struct send_call *call)
 {
 	struct mosaic_error error = { .struct_size = sizeof(error) };
 	for (uint32_t count = 16;;) {
 		uint32_t capacity = count;
-		struct queue_list *list = malloc(sizeof(*list) + count * sizeof(list->queues[0]));
+		struct topic_queues *list = malloc(sizeof(*list) + count * sizeof(list->queues[0]));
 		if (!list) {
 			ERROR_NO_MEMORY();
 			return NULL;
@@ -58,12 +58,12 @@ static struct queue_list *fetch(const struct send_call *call)
 int queues_find(struct send_call *call)
 {
 	CProducer *p = call->producer;
-	struct queue_list **slot = &p->run.queues[string_hash(call->topic) % CACHED_TOPICS];
+	struct topic_queues **slot = &p->run.queues[string_hash(call->topic) % CACHED_TOPICS];
 	struct timespec now;
 	clock_gettime(CLOCK_MONOTONIC_COARSE, &now);
 	int64_t now_ms = now.tv_sec * 1000 + now.tv_nsec / 1000000;
 	pthread_mutex_lock(&p->session.lock);
-	struct queue_list *list = *slot;
+	struct topic_queues *list = *slot;
 	if (!list || list->expires_ms < now_ms || strcmp(list->queues[0].topic, call->topic) != 0) {
 		pthread_mutex_unlock(&p->session.lock);
 		list = fetch(call);
@@ -72,7 +72,7 @@ int queues_find(struct send_call *call)
 		list->n_references = 1;
 		list->expires_ms = now_ms + CACHE_MS;
 		pthread_mutex_lock(&p->session.lock);
-		queue_list_release(*slot);
+		topic_queues_release(*slot);
 		*slot = list;
 	}
 	list->n_references++;
@@ -102,7 +102,7 @@ int queues_select_by_key(int count, CMessage *message, void *key)
 	return (int)(string_hash(key) % (uint64_t)count);
 }
 
-const struct mosaic_queue *queues_next_broker(const struct queue_list *list,
+const struct mosaic_queue *queues_next_broker(const struct topic_queues *list,
 					      const struct mosaic_queue *failed)
 {
 	size_t from = (size_t)(failed - list->queues);

@@ -12,7 +12,7 @@ int queues_select(struct send_call *call, CMessage *message, QueueSelectorCallba
 /* The selector for a sharding key. */
 int queues_select_by_key(int count, CMessage *message, void *key);
 /* Returns the next queue in the list that is on another broker than `failed`, or NULL. */
-const struct mosaic_queue *queues_next_broker(const struct queue_list *list,
+const struct mosaic_queue *queues_next_broker(const struct topic_queues *list,
 					      const struct mosaic_queue *failed);
 
 #endif

@@ -245,7 +245,7 @@ static void sharding_keys_follow_std_hash(void **state)
 	const size_t seed = 0xc70f6907;
 	assert_non_null(library);
 	*(void **)&hash = dlsym(library, "_ZSt11_Hash_bytesPKvmm");
-	assert_true(hash("order-4711", 10, seed) == 0x13729749cf982a45); /* std::hash<std::string> */
+	assert_true(hash("order-4711", 10, seed) == 0x13729749cf982a45); /* from std::hash */
 	create_topic(B, "Keys", "7", "6");
 	begin("Keys", "12");
 	char key[41] = "";
