@@ -127,6 +127,7 @@ if(NOT MOSAIC_SANITIZE) # its program is compiled as users do it, which a saniti
 	list(APPEND pages README.md)
 endif()
 mosaic_run(cli_manual_statistics unit COMMAND tests/cli/manual $<TARGET_FILE:mosaic> core/STATISTICS.md)
+mosaic_run(cli_manual_tour unit COMMAND tests/cli/manual $<TARGET_FILE:mosaic> core/TOUR.md)
 foreach(page examples/README.md ${pages})
 	string(REGEX REPLACE ".*docs/|/README|[.]md$" "" name ${page})
 	string(TOLOWER ${name} name)
