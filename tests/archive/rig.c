@@ -369,7 +369,8 @@ static void on_queue_end(void *data, const struct mosaic_archive_queue *queue, i
 int32_t rig_command(struct rig *r, uint32_t action)
 {
 	bool is_done = false;
-	struct mosaic_archive *archive = create(r, bucket_connect(&r->bucket));
+	struct connection *connection = bucket_connect(&r->bucket);
+	struct mosaic_archive *archive = create(r, connection);
 	r->report.len = r->command_state.len = 0;
 	r->command = (struct mosaic_archive_command){ .req = { .done = set_flag, .data = &is_done },
 						      .struct_size = sizeof(r->command),
@@ -383,6 +384,13 @@ int32_t rig_command(struct rig *r, uint32_t action)
 	if (action >= MOSAIC_ARCHIVE_ROLLBACK)
 		memcpy(r->command.restore_point, r->restore_point, sizeof(r->restore_point));
 	assert_int_equal(mosaic_engine_command(archive, &r->command), MOSAIC_PENDING);
+	if (r->slow_name) {
+		connection->paused_name = r->slow_name;
+		connection->paused_op = MOSAIC_OBJECT_GET;
+		rig_wait(r, r->slow_ms);
+		assert_false(is_done);
+		connection->paused_name = NULL;
+	}
 	await_flag(r, &is_done);
 	r->command.req.data = NULL;
 	close_archive(r, archive);

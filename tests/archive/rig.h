@@ -43,6 +43,8 @@ struct rig {
 	uint64_t n_sent;
 	size_t blank_bytes; /* at the start of each body; the rest cannot be compressed */
 	char restore_point[64]; /* for a rollback */
+	const char *slow_name;  /* a command's first download of such an object takes slow_ms */
+	uint64_t slow_ms;
 	/* Of the last command. */
 	struct mosaic_archive_command command;
 	struct buf report, command_state;

@@ -219,6 +219,32 @@ static void each_topic_expires_at_its_own_time(void **state)
 	rig_assert_queue(b, 0, 0, 2);
 }
 
+static void verify_tells_expired_objects_from_lost_ones(void **state)
+{
+	struct rig *r = *state;
+	struct rig_broker *b = r->brokers;
+	char index[MOSAIC_OBJECT_NAME_BYTES];
+	b->n_topics = 2;
+	b->topics[0].retention_ms = 50000;
+	rig_open(b);
+	r->slow_ms = 100000;
+	for (int i = 0; i < 2; i++) {
+		rig_fill(b, 0, 1, 3);
+		memcpy(index, bucket_find(&r->bucket, "/index/", count(r, "/index/") - 2)->name,
+		       sizeof(index));
+		r->slow_name = i == 0 ? index : "/data/";
+		assert_int_equal(rig_command(r, MOSAIC_ARCHIVE_VERIFY), 0);
+		assert_int_equal(count(r, "/data/"), 0);
+	}
+	rig_fill(b, 1, 1, 1);
+	struct object *lost = bucket_find(&r->bucket, "/data/", 0);
+	rig_fill(b, 0, 1, 3);
+	bucket_remove(&r->bucket, lost);
+	object_free(lost);
+	assert_int_equal(rig_command(r, MOSAIC_ARCHIVE_VERIFY), MOSAIC_E_CORRUPT);
+	assert_non_null(strstr(r->command.error.text, "damaged objects: 1"));
+}
+
 static void many_retention_times_share_eight_groups(void **state)
 {
 	struct rig *r = *state;
@@ -726,6 +752,7 @@ int main(void)
 		RIG_TEST(any_failed_allocation_is_survived),
 		RIG_TEST(a_gap_is_recorded_and_the_archive_is_kept),
 		RIG_TEST(each_topic_expires_at_its_own_time),
+		RIG_TEST(verify_tells_expired_objects_from_lost_ones),
 		RIG_TEST(many_retention_times_share_eight_groups),
 		RIG_TEST(a_shorter_time_applies_after_the_grace_period),
 		RIG_TEST(a_recreated_topic_shows_no_old_messages),

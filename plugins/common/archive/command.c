@@ -36,6 +36,8 @@ struct command_job {
 	struct root root;
 	struct bytes runs;
 	struct mosaic_work work;
+	struct chain_survey latest; /* repeated when an object is missing */
+	uint64_t retained_seq;      /* earlier batches have expired during the verification */
 };
 
 static void finish(struct command_job *j, int32_t status)
@@ -55,6 +57,7 @@ static void finish(struct command_job *j, int32_t status)
 		archive_error(&command->error, status, "%s: %s", a->calls.backend->location, why);
 	task_unpin(&a->cache, &j->task);
 	survey_free(&j->survey);
+	survey_free(&j->latest);
 	catalog_free(&j->catalog);
 	call_free(&j->call);
 	bytes_free(&j->runs);
@@ -102,6 +105,8 @@ static void verify_next(struct command_job *j)
 		call_get(&j->a->calls, &j->call, &j->id, 0, WHOLE_OBJECT);
 		return;
 	}
+	if (j->seq < j->retained_seq)
+		j->seq = MIN_OF(j->retained_seq - 1, j->head.seq);
 	while (++j->seq <= j->head.seq && !chain_at(chain, j->seq))
 		report(j, &(struct object_id){ .kind = OBJECT_INDEX, .seq = j->seq },
 		       MOSAIC_E_LOST);
@@ -149,6 +154,41 @@ static void object_checked(struct mosaic_req *req)
 	calls_leave(calls);
 }
 
+/* A running master deletes expired objects, so only the latest catalog shows that one is lost. */
+static void judge_missing(struct task *task)
+{
+	struct command_job *j = OWNER_OF(task, struct command_job, task);
+	uint64_t head_seq = chain_newest(&j->latest.chain).seq;
+	struct catalog catalog;
+	int32_t rc = MOSAIC_E_LOST;
+	catalog_init(&catalog, j->a->host);
+	if (head_seq > j->head.seq)
+		rc = cache_get_catalog(&j->a->cache, task, &j->latest.chain, head_seq, &catalog,
+				       NULL);
+	if (rc == 0) {
+		catalog_move(&j->catalog, &catalog);
+		j->retained_seq = catalog_oldest_seq(&j->catalog, head_seq);
+	}
+	catalog_free(&catalog);
+	if (rc == MOSAIC_PENDING)
+		return;
+	if (j->id.kind == OBJECT_INDEX ? j->seq < j->retained_seq
+				       : !catalog_needs(&j->catalog, j->seq, j->id.group))
+		verify_next(j);
+	else
+		continue_after(j, rc == 0 || is_damage(rc) ? MOSAIC_E_LOST : rc);
+}
+
+static void surveyed_again(struct chain_survey *survey, int32_t status)
+{
+	struct command_job *j = OWNER_OF(survey, struct command_job, latest);
+	j->task.run = judge_missing;
+	if (status != 0)
+		finish(j, status);
+	else
+		judge_missing(&j->task);
+}
+
 static void object_fetched(struct archive_call *call)
 {
 	struct command_job *j = OWNER_OF(call, struct command_job, call);
@@ -156,8 +196,10 @@ static void object_fetched(struct archive_call *call)
 	j->work = (struct mosaic_work){ { .done = object_checked, .data = j }, check_object };
 	if (status == 0)
 		calls_work(call->calls, &j->work);
+	else if (status == MOSAIC_E_NOTFOUND)
+		survey_start(&j->latest, call->calls, &j->survey.chain);
 	else
-		continue_after(j, status == MOSAIC_E_NOTFOUND ? MOSAIC_E_LOST : status);
+		continue_after(j, status);
 }
 
 static int32_t verify(struct command_job *j)
@@ -173,6 +215,7 @@ static int32_t verify(struct command_job *j)
 	j->seq = j->oldest_seq - 1;
 	j->group = ARCHIVE_GROUPS;
 	j->call.done = object_fetched;
+	j->latest.done = surveyed_again;
 	verify_next(j);
 	return MOSAIC_PENDING;
 }
