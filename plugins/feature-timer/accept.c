@@ -19,17 +19,32 @@ static const struct {
 	{ &prop_key_timer_deliver_ms, 1, false },
 };
 
+static bool parse_time(size_t way, struct mosaic_slice text, int64_t now_ms, int64_t *at_ms)
+{
+	return num_parse_i64(text, at_ms) == 0 &&
+	       !__builtin_mul_overflow(*at_ms, ways[way].unit_ms, at_ms) &&
+	       !__builtin_add_overflow(*at_ms, ways[way].is_relative ? now_ms : 0, at_ms) &&
+	       (*at_ms <= now_ms || timer_is_time(*at_ms));
+}
+
+int64_t timers_requested_ms(struct mosaic_slice props, int64_t sent_ms)
+{
+	int64_t at_ms = 0;
+	for (size_t i = 0; i < ARRAY_LEN(ways); i++) {
+		struct mosaic_slice text = props_find(props, ways[i].key->text);
+		if (text.ptr)
+			return parse_time(i, text, sent_ms, &at_ms) ? at_ms : 0;
+	}
+	return 0;
+}
+
 /* False: it is no number, or not one of this world. */
 static bool read_time(const struct props_edit *props, int64_t now_ms, int64_t *at_ms)
 {
 	for (size_t i = 0; i < ARRAY_LEN(ways); i++) {
 		struct mosaic_slice text = props_edit_get(props, ways[i].key);
-		if (!text.ptr)
-			continue;
-		return num_parse_i64(text, at_ms) == 0 &&
-		       !__builtin_mul_overflow(*at_ms, ways[i].unit_ms, at_ms) &&
-		       !__builtin_add_overflow(*at_ms, ways[i].is_relative ? now_ms : 0, at_ms) &&
-		       (*at_ms <= now_ms || timer_is_time(*at_ms));
+		if (text.ptr)
+			return parse_time(i, text, now_ms, at_ms);
 	}
 	return false;
 }

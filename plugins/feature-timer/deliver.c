@@ -6,10 +6,12 @@
  * So a recall is open for as long as its message is, and counts again after any restart.
  */
 #include "timer/timers_priv.h"
+#include "wire/pending_fields.h"
 #include <inttypes.h>
 
 #define PROP_ROLLS "TIMER_ROLL_TIMES"
 #define AT_ONCE 0 /* as a due time: it is to be carried before anything is delivered */
+#define STORE_LAG_MS 2 /* a record's store time is read after its slot was chosen */
 #define NO_FENCE ((struct slot_fence){ 0, INT64_MAX })
 
 /* A record of the queue, with what its properties say. */
@@ -100,6 +102,20 @@ static bool is_fenced(struct timers *t, int64_t slot_ms)
 		t->fences[1] = NO_FENCE;
 	}
 	return slot_ms >= t->fences[0].slot_ms || slot_ms >= t->fences[1].slot_ms;
+}
+
+/* A slot that was assigned with a coarser precision ends later than timers_due() assumes. Later
+ * timers wait too, for at most a second, because recalls and forwarding rely on the order. */
+static bool is_early(struct timers *t, const struct timer *x)
+{
+	int64_t end_ms = x->slot_ms + t->precision_ms, latest_ms = pending_slot_end_ms(x->slot_ms);
+	if (end_ms >= latest_ms)
+		return false;
+	/* A carried record has a new store time. */
+	int64_t sent_ms = num_max(x->rolls.ptr ? x->m->born_ms : x->m->store_ms, 0);
+	int64_t at_ms = timers_requested_ms(x->m->props, sent_ms - STORE_LAG_MS);
+	return at_ms > end_ms && at_ms <= latest_ms &&
+	       window_now_ms(t->window) < at_ms + STORE_LAG_MS;
 }
 
 /* ---- outcomes ---- */
@@ -322,6 +338,8 @@ static int serve(struct timers *t, const struct timer *x, struct window_turn *tu
 		return window_drop(t->window, x->id);
 	if (x->held.ptr)
 		return serve_held(t, x, turn);
+	if (is_early(t, x))
+		return MOSAIC_E_AGAIN;
 	bool may_have_twins = t->apache.id > 0 && (x->id < t->apache.id || x->rolls.ptr);
 	return may_have_twins ? deliver_once(t, x) : deliver(t, x);
 }

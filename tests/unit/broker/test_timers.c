@@ -141,6 +141,25 @@ static void messages_come_when_their_slot_ends(void **state)
 	assert_int_equal(pending(), 0);
 }
 
+static void a_finer_precision_delivers_no_pending_message_early(void **state)
+{
+	char props[64];
+	int64_t sent_ms = now();
+	(void)state;
+	send_in(5500, "relative");
+	send_in(5600, "recalled");
+	assert_int_equal(recall("T", w.handle), RES_SUCCESS);
+	snprintf(props, sizeof(props), "TIMER_DELIVER_MS\1%lld\2", (long long)sent_ms + 6000);
+	send_with(props, "absolute");
+	w.options.timers.precision_ms = 100;
+	restart();
+	send_in(sent_ms + 7100 - now(), "new");
+	after((uint64_t)(sent_ms + 5499 - now()), "");
+	after(500, "relative");
+	after(1100, "absolute");
+	after(1, "new");
+}
+
 static void refusals_have_apaches_codes(void **state)
 {
 	static const char *const illegal[] = {
@@ -684,6 +703,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		CASE(messages_come_when_their_slot_ends),
+		CASE(a_finer_precision_delivers_no_pending_message_early),
 		CASE(refusals_have_apaches_codes),
 		CASE(a_recall_takes_back_its_message_and_no_other),
 		CASE(recalled_messages_do_not_count_and_a_repeat_writes_nothing),
