@@ -411,6 +411,37 @@ static void an_interrupted_repair_loses_nothing(void **state)
 	world_destroy(w);
 }
 
+/* The damage lies in a middle segment, which recovery does not read. */
+static void known_damage_is_rechecked_after_a_restart(void **state)
+{
+	enum { STOPPED, CRASHED, REPAIRED_OFFLINE };
+	(void)state;
+	for (int how = STOPPED; how <= REPAIRED_OFFLINE; how++) {
+		struct world *w = with_scrub();
+		pass_ms(w, 12000);
+		stop(w, A);
+		bytes_at(w, B, SEGMENT)[RECORD_AT_BODY] ^= 1;
+		pass_ms(w, 22000);
+		assert_int_equal(damage_count(log_of(w, B)), 1);
+		if (how == REPAIRED_OFFLINE)
+			bytes_at(w, B, SEGMENT)[RECORD_AT_BODY] ^= 1;
+		if (how == CRASHED)
+			crash(w, B, MOSAIC_CRASH_POWER);
+		else
+			stop(w, B);
+		w->cluster.config.scrub_interval_ns = 0;
+		start(w, B);
+		pass_ms(w, 2000);
+		assert_int_equal(damage_count(log_of(w, B)), how != REPAIRED_OFFLINE);
+		start(w, A);
+		pass_ms(w, 20000);
+		if (how != REPAIRED_OFFLINE)
+			assert_healed(w, B);
+		assert_int_equal(service_of(w, B)->replication->roster.damaged.n, 0);
+		world_destroy(w);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -427,6 +458,7 @@ int main(void)
 		cmocka_unit_test(the_scrub_heals_wiped_ranges_on_both_replicas),
 		cmocka_unit_test(more_damage_than_the_list_holds_is_healed),
 		cmocka_unit_test(unreadable_pages_are_rewritten_whole),
+		cmocka_unit_test(known_damage_is_rechecked_after_a_restart),
 		cmocka_unit_test(an_interrupted_repair_loses_nothing),
 		cmocka_unit_test(damage_that_readers_could_not_list_starts_a_scrub),
 	};

@@ -214,6 +214,26 @@ static void write_electable(const struct roster *r, struct json_writer *w)
 	jw_object_end(w);
 }
 
+static void write_damaged(const struct damaged_segments *damaged, struct json_writer *w)
+{
+	if (damaged->n == 0)
+		return;
+	jw_key(w, "damagedSegments");
+	jw_array(w);
+	for (uint32_t i = 0; i < damaged->n; i++)
+		jw_i64(w, (int64_t)damaged->starts[i]);
+	jw_array_end(w);
+}
+
+static void read_damaged(struct damaged_segments *damaged, const json_t *root)
+{
+	const json_t *list = json_object_get(root, "damagedSegments");
+	size_t n = json_array_size(list);
+	damaged->n = n < DAMAGE_SITES_MAX ? (uint32_t)n : DAMAGE_SITES_MAX;
+	for (uint32_t i = 0; i < damaged->n; i++)
+		damaged->starts[i] = (uint64_t)json_integer_value(json_array_get(list, i));
+}
+
 /* Automatic failover has been turned off. A master keeps the in-sync set of its saved record. */
 static void drop_failover(struct roster *r, const json_t *failover)
 {
@@ -236,6 +256,7 @@ static void roster_save(void *table, struct buf *out)
 	struct json_writer w;
 	jw_init_pretty(&w, out);
 	jw_object(&w);
+	write_damaged(&r->damaged, &w);
 	write_electable(r, &w);
 	jw_put_i64(&w, "epoch", r->epoch);
 	jw_put_i64(&w, "epochBefore", r->epoch_before);
@@ -283,6 +304,7 @@ static int roster_load(void *table, struct mosaic_slice text, struct mosaic_erro
 	r->is_restoring = json_get_bool(root, "restoring", false);
 	r->timers = forwarded_read(root);
 	r->handover = handover_read(root);
+	read_damaged(&r->damaged, root);
 	if (saved_locks_load(&r->locks, root))
 		document_changed(r->document);
 	json_object_foreach (json_object_get(root, "members"), address, id)

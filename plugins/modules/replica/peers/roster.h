@@ -25,6 +25,12 @@ struct roster_member {
 	bool is_electable; /* automatic failover may still promote it (manual rule 10) */
 };
 
+/* The start offsets of the commit log segments with unrepaired damage, in ascending order. */
+struct damaged_segments {
+	uint64_t starts[DAMAGE_SITES_MAX];
+	uint32_t n;
+};
+
 struct roster {
 	const struct mosaic_host *host;
 	struct document *document;
@@ -42,6 +48,7 @@ struct roster {
 	struct forwarded timers; /* what a slave has delivered for its master */
 	struct handover handover;
 	struct saved_locks locks;
+	struct damaged_segments damaged; /* maintained by repair/scrub.c */
 	/* For automatic failover (election/memory.h); both may be NULL. Without them, the next save
 	 * drops the keys that automatic failover has added to the file. */
 	void (*load_more)(void *ctx, const json_t *roster);

@@ -242,6 +242,7 @@ static void on_next(struct mosaic_timer *timer)
 	struct damage_site *first = NULL;
 	uint64_t now_ns = host_now_ns(r->host);
 	damage_prune(r->log);
+	scrub_save_damage(&r->scrub);
 	for (struct damage_site *site = sites->list; site < sites->list + sites->n; site++)
 		if (!first || site->next_try_ns < first->next_try_ns)
 			first = site;
@@ -287,7 +288,7 @@ struct repairer *repair_create(const struct repair_config *config)
 			   .dialer = &r->dialer, .done = on_fetched },
 		.rewrite = { .window.log = log, .done = on_rewritten },
 		.scrub = { .window.log = log, .replica = config->replica,
-			   .options = config->options },
+			   .roster = config->roster, .options = config->options },
 		.next = { .fire = on_next, .data = r },
 		.expiry = { .fire = on_expiry, .data = r },
 	};

@@ -12,7 +12,7 @@ struct repair_config {
 	const struct repair_options *options;
 	const char *broker_name;
 	const struct replica *replica; /* open; provides the log and the transport */
-	const struct roster *roster;
+	struct roster *roster;
 	struct holds *holds;
 };
 

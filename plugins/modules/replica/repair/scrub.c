@@ -2,6 +2,10 @@
  * A pass goes from the start of the log to the end that the log had when the pass began. Each step
  * reads one window, verifies its records, and then pauses to keep the configured rate.
  *
+ * Known damage outlives a restart as a list of segments, which a short pass rechecks at once. Saved
+ * sites could be wrong after a truncation or an offline repair. Until that pass ends, the log
+ * counts as having unlisted damage.
+ *
  * Failure modes:
  *   - an invalid record: the scrub searches for the next record, and reports the range in between;
  *   - unreadable pages: the window reports them, and the search continues after them;
@@ -130,6 +134,58 @@ static void end_pass(struct scrub *s)
 		run_after(s, interval_ns - offset_min(took_ns, interval_ns));
 }
 
+static void schedule_first_pass(struct scrub *s)
+{
+	const struct mosaic_host *host = s->window.log->host;
+	if (s->options->scrub_interval_ns > 0)
+		run_after(s, host->random(host) % s->options->scrub_interval_ns);
+}
+
+static void add_segment(struct damaged_segments *d, uint64_t start)
+{
+	uint32_t i = 0;
+	while (i < d->n && d->starts[i] < start)
+		i++;
+	if (d->n == DAMAGE_SITES_MAX || (i < d->n && d->starts[i] == start))
+		return;
+	memmove(d->starts + i + 1, d->starts + i, (d->n - i) * sizeof(start));
+	d->starts[i] = start;
+	d->n++;
+}
+
+void scrub_save_damage(struct scrub *s)
+{
+	const struct commit_log *log = s->window.log;
+	const struct damage_sites *sites = &log->damage.sites;
+	struct damaged_segments *saved = &s->roster->damaged, now = *saved;
+	if (!s->is_recheck)
+		now.n = 0;
+	for (const struct damage_site *site = sites->list; site < sites->list + sites->n; site++)
+		add_segment(&now, site->from - site->from % log->segment_bytes);
+	if (now.n != saved->n || memcmp(now.starts, saved->starts, sizeof(now.starts)) != 0)
+		document_changed(s->roster->document);
+	*saved = now;
+}
+
+/* Returns the first offset from `s->at` on that lies in a saved segment, or the pass's end. */
+static uint64_t next_to_recheck(const struct scrub *s)
+{
+	const struct damaged_segments *saved = &s->roster->damaged;
+	for (uint32_t i = 0; i < saved->n; i++)
+		if (segment_end(s->window.log, saved->starts[i]) > s->at)
+			return saved->starts[i] > s->at ? saved->starts[i] : s->at;
+	return s->end;
+}
+
+static void end_recheck(struct scrub *s)
+{
+	s->is_running = s->is_recheck = false;
+	s->window.log->damage.sites.n_unlisted--;
+	buf_free(&s->window.bytes);
+	scrub_save_damage(s);
+	schedule_first_pass(s);
+}
+
 static bool must_wait_for_repairs(const struct commit_log *log)
 {
 	const struct damage_sites *sites = &log->damage.sites;
@@ -162,8 +218,13 @@ static void step(struct mosaic_timer *timer)
 		s->need = 0;
 		end_search(s);
 	}
+	if (s->is_recheck)
+		s->at = next_to_recheck(s);
 	if (s->at >= s->end) {
-		end_pass(s);
+		if (s->is_recheck)
+			end_recheck(s);
+		else
+			end_pass(s);
 		return;
 	}
 	uint64_t want = offset_min(s->need > WINDOW_BYTES ? s->need : WINDOW_BYTES,
@@ -183,12 +244,16 @@ static void step(struct mosaic_timer *timer)
 
 void scrub_start(struct scrub *s)
 {
-	const struct mosaic_host *host = s->window.log->host;
 	s->window.done = on_window;
 	s->window.data = s;
 	s->timer = (struct mosaic_timer){ .fire = step, .data = s };
-	if (s->options->scrub_interval_ns > 0)
-		run_after(s, host->random(host) % s->options->scrub_interval_ns);
+	s->is_recheck = s->roster->damaged.n > 0;
+	if (s->is_recheck) {
+		s->window.log->damage.sites.n_unlisted++;
+		run_after(s, 0);
+	} else {
+		schedule_first_pass(s);
+	}
 }
 
 void scrub_hurry(struct scrub *s)
@@ -201,5 +266,6 @@ void scrub_stop(struct scrub *s)
 {
 	const struct mosaic_host *host = s->window.log->host;
 	s->is_stopped = true;
+	scrub_save_damage(s);
 	host->timer_stop(host, &s->timer);
 }
