@@ -3,9 +3,11 @@
 #include "node/broker_service.h"
 #include "plugin/compose.h"
 #include "wire/codes.h"
+#include <inttypes.h>
 
 #define MODULE(n) ((n)->config.modules.archive)
-#define FIRST_LOOK_POLL_NS (10 * MS_NS)
+#define POLL_NS (10 * MS_NS)
+#define LAST_UPLOAD_MS 5000  /* Docker kills a stopping process after 10 seconds */
 #define FIRST_LOOK_POLLS 500 /* an archive that does not respond delays a start by 5 seconds */
 
 static int refuse_store(void *unused, struct mosaic_slice text, struct mosaic_error *err)
@@ -14,7 +16,7 @@ static int refuse_store(void *unused, struct mosaic_slice text, struct mosaic_er
 	return err_set(err, MOSAIC_E_DENIED,
 		       "this store keeps its older messages in an archive, but the configuration "
 		       "has no \"archive\" section, so consumers would skip them. Add the section. "
-		       "To give up the archived messages instead, delete this file and its .bak");
+		       "To give up the archived messages instead, run mosaic archive detach");
 }
 
 static const int64_t *log_term(const struct broker_service *n)
@@ -50,24 +52,61 @@ int archive_slot_open(struct broker_service *n, struct mosaic_error *err)
 	if (!n->archive.host || !n->broker->is_open)
 		return 0;
 	int rc = MODULE(n)->open(n->archive.host, err);
-	n->archive.may_wait = rc == 0 && MODULE(n)->may_need_restore(n->archive.host);
+	n->archive.may_refuse = rc == 0 && MODULE(n)->may_need_restore(n->archive.host);
 	return rc;
+}
+
+static void poll_later(struct broker_service *n, void (*fire)(struct mosaic_timer *timer))
+{
+	const struct mosaic_host *core = n->config.endpoint.hosts->core;
+	n->archive.poll = (struct mosaic_timer){ .fire = fire, .data = n };
+	core->timer_start(core, &n->archive.poll, POLL_NS);
 }
 
 bool archive_slot_delays_start(struct broker_service *n, void (*fire)(struct mosaic_timer *timer))
 {
-	const struct mosaic_host *core = n->config.endpoint.hosts->core;
 	struct tier *tier = log_bytes(n->log)->tier;
 	struct mosaic_archive_status status;
 	uint64_t lag_bytes;
-	if (!n->archive.may_wait || n->archive.n_polls++ == FIRST_LOOK_POLLS)
+	if (!n->archive.may_refuse || n->archive.n_polls++ == FIRST_LOOK_POLLS)
 		return false;
 	tier->status(tier, &status, &lag_bytes);
 	if (status.state != MOSAIC_ARCHIVE_LOADING || status.detail[0] != '\0')
 		return false;
-	n->archive.first_look = (struct mosaic_timer){ .fire = fire, .data = n };
-	core->timer_start(core, &n->archive.first_look, FIRST_LOOK_POLL_NS);
+	poll_later(n, fire);
 	return true;
+}
+
+bool archive_slot_delays_stop(struct broker_service *n, void (*fire)(struct mosaic_timer *timer))
+{
+	const struct mosaic_host *core = n->config.endpoint.hosts->core;
+	struct archive_slot *slot = &n->archive;
+	struct mosaic_archive_status status;
+	uint64_t lag_bytes;
+	if (!slot->host || !n->is_final_stop || !n->is_open || n->broker->role != ROLE_MASTER)
+		return false;
+	struct tier *tier = log_bytes(n->log)->tier;
+	tier->status(tier, &status, &lag_bytes);
+	/* An idle master adds no batch, because a restart can replace only the newest indexes. */
+	if (status.state != MOSAIC_ARCHIVE_READY || (lag_bytes == 0 && !slot->is_stopping))
+		return false;
+	if (!slot->is_stopping)
+		slot->stop_began_ns = host_now_ns(core);
+	slot->is_stopping = slot->may_refuse = true;
+	bool can_upload = !(status.flags & MOSAIC_ARCHIVE_FAILING) && !log_is_broken(n->log);
+	int64_t flush_age_ms = can_upload ? tier->flush(tier) : -1;
+	int64_t waited_ms = (int64_t)((host_now_ns(core) - slot->stop_began_ns) / MS_NS);
+	if (flush_age_ms >= 0 && flush_age_ms <= waited_ms)
+		return false;
+	if (can_upload && waited_ms < LAST_UPLOAD_MS) {
+		poll_later(n, fire);
+		return true;
+	}
+	if (lag_bytes > 0)
+		LOG_WARN(core, "archive_behind_at_stop",
+			 "bytes=%" PRIu64 " text=\"this master stops before it has archived the "
+			 "end of its commit log; keep its disk\"", lag_bytes);
+	return false;
 }
 
 bool archive_slot_refuses(struct broker_service *n, const struct request *req)
@@ -75,7 +114,10 @@ bool archive_slot_refuses(struct broker_service *n, const struct request *req)
 	const struct request_row *row = dispatch_row(&n->dispatch, req->header.code);
 	struct tier *tier = log_bytes(n->log)->tier;
 	const char *why = tier->why_waiting(tier);
-	n->archive.may_wait = MODULE(n)->may_need_restore(n->archive.host);
+	n->archive.may_refuse =
+		n->archive.is_stopping || MODULE(n)->may_need_restore(n->archive.host);
+	if (n->archive.is_stopping && row && row->kind == REQUEST_PUBLISHES)
+		why = "the broker is stopping";
 	if (!why || !row || (row->kind != REQUEST_PUBLISHES && row->kind != REQUEST_SUBSCRIBES))
 		return false;
 	reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, "service not available now: %s", why);

@@ -11,8 +11,10 @@ struct request;
 struct archive_slot {
 	const struct mosaic_host *plugin_host;
 	struct archive_host *host; /* NULL: there is no archive */
-	bool may_wait;             /* the store opened without messages, and may need a restore */
-	struct mosaic_timer first_look;
+	bool may_refuse;           /* the store may need a restore, or is_stopping is set */
+	bool is_stopping;          /* the last upload has begun */
+	uint64_t stop_began_ns;
+	struct mosaic_timer poll;
 	uint32_t n_polls;
 };
 
@@ -23,7 +25,9 @@ int archive_slot_open(struct broker_service *n, struct mosaic_error *err);
 /* Returns true if the start must wait until the plugin has looked at the archive. It then calls
  * `fire` with `n` as the timer's data, and `fire` repeats this call. */
 bool archive_slot_delays_start(struct broker_service *n, void (*fire)(struct mosaic_timer *timer));
-/* Returns true after it has refused a request, because the broker waits for a restore. */
+/* Likewise, returns true while a stopping master uploads its last messages and metadata. */
+bool archive_slot_delays_stop(struct broker_service *n, void (*fire)(struct mosaic_timer *timer));
+/* Returns true after it has refused a request, because the broker awaits a restore or stops. */
 bool archive_slot_refuses(struct broker_service *n, const struct request *req);
 /* Calls req->done() when the plugin has closed, perhaps inside the call. */
 void archive_slot_close(struct broker_service *n, struct mosaic_req *req);

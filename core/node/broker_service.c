@@ -63,7 +63,7 @@ static void take_request(void *ctx, struct request *req, uint32_t place)
 	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
 	if (UNLIKELY(!n->is_open || !broker_takes(n->broker, req->header.code)))
 		hold_or_refuse(n, req);
-	else if (UNLIKELY(n->archive.may_wait) && archive_slot_refuses(n, req))
+	else if (UNLIKELY(n->archive.may_refuse) && archive_slot_refuses(n, req))
 		return;
 	else if (!n->replication || !REPLICA(n)->takes_request(n, req, place))
 		dispatch_request(&n->dispatch, req, place | n->broker->place);
@@ -544,10 +544,11 @@ static void stop_archive(struct mosaic_req *step)
 	archive_slot_close(step->data, step);
 }
 
-static void broker_service_stop(void *service, struct mosaic_req *req)
+static void stop_serving(struct mosaic_timer *timer)
 {
-	struct broker_service *n = OBJECT_OF(service, broker_service, BROKER_SERVICE_MAGIC);
-	n->waiter = req;
+	struct broker_service *n = timer->data;
+	if (archive_slot_delays_stop(n, stop_serving))
+		return;
 	n->step = (struct mosaic_req){ .done = stop_archive, .data = n };
 	advertised_stop(&n->advertised);
 	endpoint_unlisten(&n->endpoint);
@@ -560,6 +561,13 @@ static void broker_service_stop(void *service, struct mosaic_req *req)
 		REPLICA(n)->stop(n, &n->step);
 	else
 		stop_archive(&n->step);
+}
+
+static void broker_service_stop(void *service, struct mosaic_req *req)
+{
+	struct broker_service *n = OBJECT_OF(service, broker_service, BROKER_SERVICE_MAGIC);
+	n->waiter = req;
+	stop_serving(&(struct mosaic_timer){ .data = n });
 }
 
 const struct service_kind broker_service_kind = {

@@ -18,7 +18,7 @@ def runtime_info(process):
 class ArchiveCase(Case):
     def start_broker(self, archive, **more):
         return self.start(namesrv=NAMESRV, broker=broker(archive={'interval': '200ms', **archive},
-                                                         flush={'plugin': 'flush-sync'}, **more))
+                                                         **{'flush': {'plugin': 'flush-sync'}, **more}))
 
     def client(self, process, *words, **options):
         result = mosaic(*words, '--namesrv', process.namesrv, **options)

@@ -10,6 +10,7 @@
 #include "server/defaults.h"
 #include "server/trial_store.h"
 #include "server/working_directory.h"
+#include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,6 +27,7 @@ struct archive_tool {
 	struct progress progress;
 	struct restored restored;
 	struct problems *problems; /* of mosaic check; NULL: problems are printed */
+	bool is_detach;            /* the only verb that needs no archive plugin */
 	bool is_store_open;        /* see plugin_store_close() */
 };
 
@@ -43,7 +45,7 @@ static const struct option_row options[] = {
 };
 
 const struct syntax archive_syntax = {
-	"usage: mosaic archive verify|restore|adopt|discard [FILE] [options]\n"
+	"usage: mosaic archive verify|restore|adopt|discard|detach [FILE] [options]\n"
 	"Works on the archive that the configuration FILE sets for a broker.\n"
 	"  verify    download every object and check it; changes nothing, and the broker may run\n"
 	"  restore   after the loss of all replicas, rebuild a stopped broker's store, which must\n"
@@ -52,11 +54,13 @@ const struct syntax archive_syntax = {
 	"  adopt     keep a stopped broker's commit log, and give up the archived messages that\n"
 	"            contradict it. The broker DELETES them after the archive's option \"grace\"\n"
 	"  discard   give up archived messages that the master's log lacks, as mosaic doctor\n"
-	"            reports them. The broker may run, and DELETES them\n",
+	"            reports them. The broker may run, and DELETES them\n"
+	"  detach    let a stopped broker start after you have removed its section \"archive\".\n"
+	"            Consumers then SKIP the archived messages. The archive is not changed\n",
 	.options = options,
 	ENVIRONMENT_USAGE
 	"Exit status: 0 done; 1 failed, or the archive is damaged; 2 invalid command line.\n",
-	.operands = "verify|restore|adopt|discard FILE",
+	.operands = "verify|restore|adopt|discard|detach FILE",
 };
 
 static int parse_action(struct archive_tool *j, int argc, char **argv)
@@ -68,8 +72,9 @@ static int parse_action(struct archive_tool *j, int argc, char **argv)
 	for (uint32_t i = 1; i < ARRAY_LEN(names) && argc > 0; i++)
 		if (names[i] && strcmp(argv[0], names[i]) == 0)
 			j->command.action = i;
-	if (j->command.action == 0)
-		return usage_error(j->title, "expected verify, restore, adopt or discard");
+	j->is_detach = argc > 0 && strcmp(argv[0], "detach") == 0;
+	if (j->command.action == 0 && !j->is_detach)
+		return usage_error(j->title, "expected verify, restore, adopt, discard or detach");
 	if (!j->kept && j->command.action == MOSAIC_ARCHIVE_DISCARD)
 		return usage_error(j->title, "discard requires --kept POINT; see mosaic doctor");
 	if (j->kept && j->command.action != MOSAIC_ARCHIVE_DISCARD)
@@ -258,15 +263,22 @@ static int change_through_plugin(struct archive_tool *j, const struct config_bro
 	return rc;
 }
 
+/* Returns NULL if only the store plugin knows the store's files. */
+static const char *store_directory(const struct config_broker *b)
+{
+	const char *path = NULL;
+	plugin_instance_read(&b->store, "dir", MOSAIC_T_STRING, &path, sizeof(path));
+	return trial_segment_bytes(&b->store) > 0 && trial_can_read_files(&b->store) ? path : NULL;
+}
+
 static int change_store(struct archive_tool *j, const struct config_broker *b,
 			struct mosaic_error *err)
 {
 	bool is_restore = j->command.action != MOSAIC_ARCHIVE_ADOPT;
 	const struct store_owners owner = { b, 1 };
-	const char *path = NULL;
+	const char *path = store_directory(b);
 	struct store_dir d;
-	plugin_instance_read(&b->store, "dir", MOSAIC_T_STRING, &path, sizeof(path));
-	if (!path || trial_segment_bytes(&b->store) == 0 || !trial_can_read_files(&b->store))
+	if (!path)
 		return change_through_plugin(j, b, is_restore, err);
 	const char *log_folders = trial_log_folders(&b->store);
 	int rc = is_restore ? restored_store_create(&d, path, b, err)
@@ -320,6 +332,63 @@ static int run_action(struct archive_tool *j, const struct config_broker *b,
 	return rc;
 }
 
+/* A store plugin cannot delete a document, but an empty one counts as missing. */
+static int detach_store(struct archive_tool *j, const struct config_broker *b,
+			struct mosaic_error *err)
+{
+	static const char *const files[] = { MOSAIC_ARCHIVE_STATE_FILE ".bak",
+					     MOSAIC_ARCHIVE_STATE_FILE };
+	const char *path = store_directory(b);
+	struct plugin_store *s;
+	struct store_dir d;
+	int rc;
+	if (!path) {
+		rc = plugin_store_open(&b->store, false, &s, err);
+		for (size_t i = 0; i < ARRAY_LEN(files) && rc == 0; i++)
+			rc = plugin_store_save(s, files[i], slice_str(""), err);
+		j->is_store_open |= !plugin_store_close(s);
+		return rc;
+	}
+	rc = store_dir_lock(&d, path, trial_log_folders(&b->store), true, err);
+	for (size_t i = 0; i < ARRAY_LEN(files) && rc == 0; i++)
+		if (unlinkat(d.fd, files[i], 0) != 0 && errno != ENOENT)
+			rc = err_set(err, MOSAIC_E_IO, "cannot delete %s/%s: %s", path, files[i],
+				     strerror(errno));
+	store_dir_close(&d);
+	return rc;
+}
+
+static int detach(struct archive_tool *j, const struct config *config, struct mosaic_error *err)
+{
+	uint32_t n_detached = 0;
+	if (config->n_brokers > 1 && !j->broker_name)
+		return err_set(err, MOSAIC_E_INVAL,
+			       "%s has several brokers; choose one with --broker", config->file);
+	for (uint32_t i = 0; i < config->n_brokers; i++) {
+		const struct config_broker *b = &config->brokers[i];
+		if (b->archive.plugin || (j->broker_name && strcmp(b->name, j->broker_name) != 0))
+			continue;
+		if (detach_store(j, b, err) != 0)
+			return -1;
+		printf("The broker %s now starts without an archive.\n", b->name);
+		n_detached++;
+	}
+	if (n_detached > 0)
+		return 0;
+	return err_set(err, MOSAIC_E_INVAL,
+		       "%s has no broker%s%s without a section \"archive\"; remove that first",
+		       config->file, j->broker_name ? " " : "",
+		       j->broker_name ? j->broker_name : "");
+}
+
+static int run_verb(struct archive_tool *j, const struct config *config, struct mosaic_error *err)
+{
+	if (j->is_detach)
+		return detach(j, config, err);
+	const struct config_broker *b = choose_broker(j, config, err);
+	return b ? run_action(j, b, err) : err->code;
+}
+
 static int run(struct archive_tool *j)
 {
 	struct problems problems = PROBLEMS_INIT;
@@ -329,8 +398,7 @@ static int run(struct archive_tool *j)
 	if (rc != 0) {
 		output_lines(stderr, problems_text(&problems));
 	} else {
-		const struct config_broker *b = choose_broker(j, config, &err);
-		rc = b ? run_action(j, b, &err) : err.code;
+		rc = run_verb(j, config, &err);
 		if (rc != 0)
 			output_error(j->title, err.text);
 	}
