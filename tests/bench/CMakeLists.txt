@@ -31,6 +31,8 @@ mosaic_run(bench_compare unit COMMAND tests/bench/check-compare $<TARGET_FILE:mo
 	$<TARGET_FILE:bench_load> $<TARGET_FILE:bench_floor> $<TARGET_FILE:bench_relay>
 	$<TARGET_FILE:bench_e2e>)
 mosaic_label(unit bench_pop bench_load bench_floor bench_relay bench_lite_load bench_e2e bench_drain)
+add_executable(bench_librocketmq EXCLUDE_FROM_ALL librocketmq.c) # for the linters; its script compiles it
+target_link_libraries(bench_librocketmq PRIVATE rocketmq)
 add_executable(bench_client_send bench_client_send.c)
 target_compile_options(bench_client_send PRIVATE -Wno-conversion)
 target_link_libraries(bench_client_send PRIVATE mosaic_client)
