@@ -14,3 +14,10 @@ target_link_options(rocketmq PRIVATE -Wl,--wrap=getaddrinfo) # see process.c
 # nodelete: the library's threads may still run when the application unloads it.
 target_link_options(rocketmq PRIVATE -Wl,--as-needed -Wl,-z,nodelete
 	-Wl,--version-script=${CMAKE_CURRENT_SOURCE_DIR}/exports.map)
+
+# The component `librocketmq` is one directory that no linker or compiler searches. Its script
+# `install` activates it. A plain `cmake --install` omits the component.
+set(component COMPONENT librocketmq EXCLUDE_FROM_ALL)
+install(TARGETS rocketmq LIBRARY DESTINATION librocketmq ${component})
+install(DIRECTORY include DESTINATION librocketmq ${component})
+install(PROGRAMS install DESTINATION librocketmq ${component})

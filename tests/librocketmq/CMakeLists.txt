@@ -7,3 +7,11 @@ foreach(source ${sources})
 	target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/robust)
 	add_dependencies(${name} mosaic_program)
 endforeach()
+
+# tests/interop runs the cases in python/.
+if(NOT MOSAIC_SANITIZE)
+	mosaic_run(librocketmq_install client COMMAND tests/librocketmq/install $<TARGET_FILE:rocketmq>)
+	# For the linters. The tests compile it against an installation.
+	add_executable(librocketmq_installed EXCLUDE_FROM_ALL installed.c)
+	target_link_libraries(librocketmq_installed PRIVATE rocketmq)
+endif()
