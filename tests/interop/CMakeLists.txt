@@ -4,7 +4,7 @@ if(MOSAIC_SANITIZE OR NOT TARGET mosaic)
 	return()
 endif()
 
-mosaic_label(interop mosaic_program tests_client)
+mosaic_label(interop mosaic_program tests_client rocketmq)
 mosaic_run(interop_build interop COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/run build)
 set_tests_properties(interop_build PROPERTIES FIXTURES_SETUP interop)
 
@@ -24,6 +24,7 @@ interop_test(mosaic mosaic java)
 interop_test(mosaic mosaic grpc)
 interop_test(mosaic mosaic proxy)
 interop_test(mosaic mosaic spring)
+interop_test(mosaic mosaic python)
 interop_test(mosaic apache java "sync|async|tag|restart")
 interop_test(apache mosaic java "sync|async|tag|restart")
 # libmosaic: a part of its programs each, so that a slow machine has time for each.
