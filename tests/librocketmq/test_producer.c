@@ -235,6 +235,24 @@ static void a_batch_holds_copies(void **state)
 	end();
 }
 
+static void topics_get_the_namespace_once(void **state)
+{
+	char address[64];
+	(void)state;
+	create_topic(A, "MQ_INST_1%Own", "1", "6");
+	configure(CreateProducer("group"), "Own", server.namesrv);
+	/* An entry without a port is never dialed. */
+	snprintf(address, sizeof(address), "MQ_INST_1.invalid;127.0.0.1:%u", server.namesrv);
+	SUCCEEDS(SetProducerNameServerAddress(producer, address));
+	SUCCEEDS(StartProducer(producer));
+	SUCCEEDS(send_to(0, 0));
+	SUCCEEDS(SetMessageTopic(message, "MQ_INST_1%Own"));
+	expect_in(A, 0);
+	SUCCEEDS(SendMessageOneway(producer, message));
+	end();
+	AWAIT(stored(A, "MQ_INST_1%Own", 0, 1).body.len > 0);
+}
+
 /* ---- queues ---- */
 
 static void sharding_keys_follow_std_hash(void **state)
@@ -496,6 +514,35 @@ static void failures_have_a_code_and_a_text(void **state)
 	end();
 }
 
+#define REPLICATED                                                                                 \
+	", \"name\": \"pair\", \"replication\": { \"plugin\": \"repl-sync\","                      \
+	"\"timeout\": \"500ms\", \"silence\": \"1m\" }"
+
+static void a_message_that_is_not_replicated_is_a_failure(void **state)
+{
+	struct child master, slave;
+	char more[256];
+	(void)state;
+	child_init(&master);
+	child_config(&master, "", "flush-async", "", REPLICATED);
+	child_start(&master);
+	snprintf(more, sizeof(more), REPLICATED ", \"role\": \"slave\", \"id\": 1,"
+		 "\"namesrv\": [\"127.0.0.1:%u\"]", master.namesrv);
+	child_init(&slave);
+	child_config(&slave, "", "flush-async", "", more);
+	child_start(&slave);
+	configure(CreateProducer("group"), "Replicated", master.namesrv);
+	SUCCEEDS(StartProducer(producer));
+	AWAIT(send_sync() == OK);
+	kill(slave.pid, SIGSTOP);
+	waitpid(slave.pid, NULL, WUNTRACED);
+	expect(send_sync(), PRODUCER_SEND_SYNC_FAILED, "no slave");
+	assert_int_equal(result.sendStatus, E_SEND_FLUSH_SLAVE_TIMEOUT);
+	end();
+	child_fini(&slave);
+	child_fini(&master);
+}
+
 static int start_server(void **state)
 {
 	(void)state;
@@ -529,6 +576,7 @@ int main(void)
 		cmocka_unit_test(properties_and_binary_bodies_arrive),
 		cmocka_unit_test(size_and_compression_settings_apply_at_once),
 		cmocka_unit_test(a_batch_holds_copies),
+		cmocka_unit_test(topics_get_the_namespace_once),
 		cmocka_unit_test(sharding_keys_follow_std_hash),
 		cmocka_unit_test(selectors_see_the_writable_queues),
 		cmocka_unit_test(an_order_configuration_fixes_the_list),
@@ -538,6 +586,7 @@ int main(void)
 		cmocka_unit_test(a_callback_may_shut_down_and_destroy_the_producer),
 		cmocka_unit_test(transactions_are_decided_checked_and_traced),
 		cmocka_unit_test(failures_have_a_code_and_a_text),
+		cmocka_unit_test(a_message_that_is_not_replicated_is_a_failure),
 	};
 	return cmocka_run_group_tests(tests, start_server, stop_server);
 }
