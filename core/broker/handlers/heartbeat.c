@@ -162,6 +162,8 @@ static void remember_topics(const struct tables *t, const struct client_member *
 static bool update_subscriptions(struct heartbeat *h, struct client_member *m, const json_t *set)
 {
 	struct consumer_group *g = m->consumer;
+	struct clients *c = h->control->tables.clients;
+	struct mosaic_slice name = slice(g->name, g->name_len);
 	struct map keep = MAP_INIT;
 	struct wishes wishes = { .broadcasts = m->model == MODEL_BROADCASTING };
 	uint64_t subscribed = 0;
@@ -176,19 +178,24 @@ static bool update_subscriptions(struct heartbeat *h, struct client_member *m, c
 		map_put(&keep, slice_str(sub->topic), g);
 		subscribed += hash_bytes(sub->topic, strlen(sub->topic)) ^ (uint64_t)sub->version;
 		wishes_add(&wishes, sub);
+		if (wishes.broadcasts && strcmp(sub->type, "TAG") != 0)
+			agreement_note_sql(c, name);
 		if (consumer_group_subscribe(g, sub))
 			changed = true;
 	}
 	if (consumer_group_keep(g, &keep))
 		changed = true;
 	map_free(&keep);
-	struct client_watch *watch = h->control->tables.clients->watch;
+	struct client_watch *watch = c->watch;
 	if (watch && m->wishes && wishes.sum != m->wishes_sum)
 		watch->changing(watch, g);
-	agreement_take(m, &wishes);
+	if (!agreement_take(c, m, &wishes))
+		refuse_part(h, name, slice_str(""),
+			    "the filters of all broadcasting members have reached the limit "
+			    "of " TEXT_OF(BROADCAST_FILTERS_MIB) " MiB: use fewer or shorter ones");
 	remember_topics(&h->control->tables, m);
 	if (subscribed != m->subscribed)
-		holds_resubscribed(h->control->holds, m->peer, slice(g->name, g->name_len));
+		holds_resubscribed(h->control->holds, m->peer, name);
 	m->subscribed = subscribed;
 	return changed;
 }
@@ -288,7 +295,7 @@ static void take_consumer(struct heartbeat *h, const json_t *data)
 		changed = true;
 	/* After a reconnect the group may be new here while the client thinks it is known. */
 	if (h->without_sub && (map_count(&g->subscriptions) == 0 ||
-			       (m->model == MODEL_BROADCASTING && !m->wishes)))
+			       (m->model == MODEL_BROADCASTING && m->n_digests == 0)))
 		h->is_sub_change = true;
 	if (changed)
 		clients_group_changed(c, g);

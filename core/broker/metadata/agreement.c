@@ -1,5 +1,7 @@
 #include "metadata/agreement.h"
+#include "base/limit_watch.h"
 #include "base/mem.h"
+#include "metadata/clients_priv.h"
 #include "metadata/names.h"
 #include <stdlib.h>
 
@@ -87,6 +89,24 @@ bool agreement_broadcast_filter(const struct client_member *m, struct mosaic_sli
 	return true;
 }
 
+struct broadcast_filters *clients_broadcast_filters(struct clients *c)
+{
+	return &CONTAINER_OF(c, struct clients_storage, clients)->broadcast;
+}
+
+void agreement_note_sql(struct clients *c, struct mosaic_slice group)
+{
+	uint64_t slot = hash_bytes(group.ptr, group.len) % SQL_GROUP_SLOTS;
+	clients_broadcast_filters(c)->sql_groups[slot / 8] |= (uint8_t)(1u << slot % 8);
+}
+
+bool agreement_has_had_sql(const struct clients *c, struct mosaic_slice group)
+{
+	uint64_t slot = hash_bytes(group.ptr, group.len) % SQL_GROUP_SLOTS;
+	const struct clients_storage *s = (const struct clients_storage *)c;
+	return (s->broadcast.sql_groups[slot / 8] & (1u << slot % 8)) != 0;
+}
+
 /* The order of topics and of tags does not count, nor does the retry topic, which some clients
  * name and others do not. */
 void wishes_add(struct wishes *w, const struct subscription *sub)
@@ -155,14 +175,35 @@ static void tell_difference(const struct client_member *m)
 		  host_log_quote(wishes[1], sizeof(wishes[1]), other->wishes));
 }
 
-static void take_filters(struct client_member *m, struct wishes *w)
+/* Small filters are exempt, so that a client with huge ones cannot keep other members out. */
+static size_t charged_bytes(const struct client_member *m)
 {
+	size_t bytes = 0;
+	for (uint32_t i = 0; m->tags && i < m->n_digests; i++) {
+		if (m->digests[i].text_at == NO_TEXT)
+			continue;
+		const char *topic = m->tags + m->digests[i].text_at;
+		const char *end = next_text(next_text(next_text(topic)));
+		bytes += sizeof(*m->digests) + (size_t)(end - topic);
+	}
+	return bytes > TAGS_BYTES_MAX ? bytes : 0;
+}
+
+void agreement_free_filters(struct clients *c, struct client_member *m)
+{
+	clients_broadcast_filters(c)->bytes -= charged_bytes(m);
 	free(m->tags);
+	free(m->digests);
+	m->tags = NULL;
+	m->digests = NULL;
+	m->n_digests = 0;
+}
+
+static void copy_filters(struct client_member *m, struct wishes *w)
+{
 	if (w->unfiltered.len > 0)
 		buf_append_slice(&w->tags, buf_slice(&w->unfiltered));
 	m->tags = w->tags.len > 0 ? slice_dup(buf_slice(&w->tags)) : NULL;
-	free(m->digests);
-	m->digests = NULL;
 	m->n_digests = (uint32_t)(w->digests.len / sizeof(*m->digests));
 	if (m->n_digests == 0)
 		return;
@@ -170,10 +211,25 @@ static void take_filters(struct client_member *m, struct wishes *w)
 	qsort(m->digests, m->n_digests, sizeof(*m->digests), by_topic_hash);
 }
 
-void agreement_take(struct client_member *m, struct wishes *w)
+static bool take_filters(struct clients *c, struct client_member *m, struct wishes *w)
 {
+	struct broadcast_filters *all = clients_broadcast_filters(c);
+	size_t before = all->bytes;
+	agreement_free_filters(c, m);
+	copy_filters(m, w);
+	all->bytes += charged_bytes(m);
+	if (all->bytes <= before ||
+	    !limit_refuses(c->host, LIMIT_FILTERS, all->bytes, BROADCAST_FILTERS_MIB << 20))
+		return true;
+	agreement_free_filters(c, m);
+	return false;
+}
+
+bool agreement_take(struct clients *c, struct client_member *m, struct wishes *w)
+{
+	bool fits = true;
 	if (w->sum != m->wishes_sum || w->broadcasts) /* the sum does not cover versions */
-		take_filters(m, w);
+		fits = take_filters(c, m, w);
 	if (w->sum != m->wishes_sum) {
 		free(m->wishes);
 		m->wishes = shortened(&w->text);
@@ -187,6 +243,7 @@ void agreement_take(struct client_member *m, struct wishes *w)
 	buf_free(&w->tags);
 	buf_free(&w->unfiltered);
 	buf_free(&w->digests);
+	return fits;
 }
 
 bool agreement_holds(const struct consumer_group *g)

@@ -19,9 +19,25 @@ struct member_filter {
 	int64_t version;
 };
 
+#define BROADCAST_FILTERS_MIB 256
+#define SQL_GROUP_SLOTS 65536
+
+/* The broker-wide state of broadcasting members' filters. */
+struct broadcast_filters {
+	size_t bytes; /* of all members whose filters exceed 4 KiB */
+	/* One bit for each hash of a group name. It outlives the group's connections, and a
+	 * collision only makes a pull wait for a heartbeat. */
+	uint8_t sql_groups[SQL_GROUP_SLOTS / 8];
+};
+
+struct broadcast_filters *clients_broadcast_filters(struct clients *c);
+/* Records that a broadcasting member of the group has a filter that clients cannot check. */
+void agreement_note_sql(struct clients *c, struct mosaic_slice group);
+bool agreement_has_had_sql(const struct clients *c, struct mosaic_slice group);
+
 /* What one heartbeat of a member subscribes to. Begins as zeros, except for `broadcasts`. */
 struct wishes {
-	bool broadcasts; /* its filters select its messages, so the size limits do not apply */
+	bool broadcasts; /* its filters select its messages, so none may be left out */
 	uint64_t sum;
 	struct buf text;
 	struct buf tags; /* topic, type (empty for tags) and expression, each with its NUL */
@@ -30,8 +46,10 @@ struct wishes {
 };
 
 void wishes_add(struct wishes *w, const struct subscription *sub);
-/* They are the member's now, and *w is freed. The log says so if that makes it differ. */
-void agreement_take(struct client_member *m, struct wishes *w);
+/* They are the member's now, and *w is freed. The log says so if that makes it differ. Returns
+ * false if BROADCAST_FILTERS_MIB is reached; the member then has no filters. */
+bool agreement_take(struct clients *c, struct client_member *m, struct wishes *w);
+void agreement_free_filters(struct clients *c, struct client_member *m);
 /* Returns the member's own tag expression for this topic. Returns NULL if it accepts every tag, or
  * if its expressions exceed 4 KiB together and this one was left out. */
 const char *agreement_tags(const struct client_member *m, struct mosaic_slice topic);

@@ -13,6 +13,7 @@
 #include "base/limit_watch.h"
 #include "base/mem.h"
 #include "rpc/caller.h"
+#include "metadata/agreement.h"
 #include "metadata/clients_priv.h"
 #include "wire/reply_address.h"
 #include <stdlib.h>
@@ -29,7 +30,8 @@ struct client_peer {
 
 struct clients *clients_create(const struct mosaic_host *host)
 {
-	struct clients *c = mem_alloc(sizeof(*c));
+	struct clients_storage *storage = mem_alloc(sizeof(*storage));
+	struct clients *c = &storage->clients;
 	c->host = host;
 	c->max_members = CLIENT_MEMBERS_MAX;
 	c->scan.fire = clients_expire;
@@ -91,8 +93,7 @@ static void member_remove(struct clients *c, struct client_member *m)
 	on->n_members--;
 	c->n_members--;
 	free(m->wishes);
-	free(m->tags);
-	free(m->digests);
+	agreement_free_filters(c, m);
 	free(m->name_space);
 	free(m->address);
 	free(m->client_id);

@@ -3,7 +3,13 @@
  * and until then a pull that carries no subscription would be refused.
  */
 #include "base/mem.h"
+#include "metadata/agreement.h"
 #include "metadata/clients_priv.h"
+
+struct saved_group {
+	struct consumer_group group; /* first, so that consumer_group_free() frees the whole */
+	bool has_had_sql;
+};
 
 /* The selector belongs to a filter plugin's instance, so only the texts are copied. */
 static struct subscription *copy_subscription(const struct subscription *sub)
@@ -16,10 +22,12 @@ static struct subscription *copy_subscription(const struct subscription *sub)
 	return copy;
 }
 
-static struct consumer_group *copy_group(const struct consumer_group *g)
+static struct consumer_group *copy_group(const struct clients *c, const struct consumer_group *g)
 {
-	struct consumer_group *copy = mem_alloc(sizeof(*copy));
+	struct saved_group *saved = mem_alloc(sizeof(*saved));
+	struct consumer_group *copy = &saved->group;
 	struct map_entry *e;
+	saved->has_had_sql = agreement_has_had_sql(c, slice(g->name, g->name_len));
 	copy->name = slice_dup(slice(g->name, g->name_len));
 	copy->name_len = g->name_len;
 	copy->consume_type = g->consume_type;
@@ -32,18 +40,18 @@ static struct consumer_group *copy_group(const struct consumer_group *g)
 	return copy;
 }
 
-static void save_missing(const struct map *groups, struct map *saved)
+static void save_missing(const struct clients *c, const struct map *groups, struct map *saved)
 {
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(groups, &pos));)
 		if (!map_get(saved, e->key))
-			map_put(saved, e->key, copy_group(e->value));
+			map_put(saved, e->key, copy_group(c, e->value));
 }
 
 void clients_save_groups(const struct clients *c, struct map *saved)
 {
-	save_missing(&c->consumers, saved);
-	save_missing(&c->inherited, saved); /* a replica may reopen twice within a second */
+	save_missing(c, &c->consumers, saved);
+	save_missing(c, &c->inherited, saved); /* a replica may reopen twice within a second */
 }
 
 static void compile_subscriptions(struct consumer_group *g, struct filters *filters)
@@ -62,8 +70,12 @@ void clients_inherit_groups(struct clients *c, struct filters *filters, struct m
 {
 	struct map_entry *e;
 	ASSERT(map_count(&c->inherited) == 0);
-	for (uint32_t pos = 0; (e = map_next(saved, &pos));)
-		compile_subscriptions(e->value, filters);
+	for (uint32_t pos = 0; (e = map_next(saved, &pos));) {
+		struct saved_group *s = e->value;
+		compile_subscriptions(&s->group, filters);
+		if (s->has_had_sql)
+			agreement_note_sql(c, e->key);
+	}
 	c->inherited = *saved;
 	c->inherited_ns = host_now_ns(c->host);
 	*saved = (struct map)MAP_INIT;

@@ -3,6 +3,7 @@
 #include "slow_disk.h"
 #include "diagnosis/findings.h"
 #include "diagnosis/inspector.h"
+#include "metadata/agreement.h"
 #include "metadata/losses.h"
 
 #define PUSH "\"consumeType\":\"CONSUME_PASSIVELY\""
@@ -33,7 +34,7 @@ static struct fake_frame response(struct mosaic_conn *c)
 	return f;
 }
 
-static void beat(const struct member *m)
+static int32_t try_beat(const struct member *m)
 {
 	char body[8192];
 	snprintf(body, sizeof(body),
@@ -44,7 +45,12 @@ static void beat(const struct member *m)
 		 m->id, m->settings, m->topic, m->tags, strchr(m->tags, '=') ? "SQL92" : "TAG",
 		 (long long)m->version);
 	fake_conn_request(m->c, REQ_HEART_BEAT, slice_str(body), NULL);
-	assert_int_equal(response(m->c).header.code, RES_SUCCESS);
+	return response(m->c).header.code;
+}
+
+static void beat(const struct member *m)
+{
+	assert_int_equal(try_beat(m), RES_SUCCESS);
 }
 
 static struct member *join_topic(int i, const char *id, const char *topic, const char *tags,
@@ -475,6 +481,15 @@ static void restart(void)
 		members[i].c = NULL;
 }
 
+/* Restarts as a replica does when its role changes. */
+static void reopen(void)
+{
+	struct map saved = MAP_INIT;
+	clients_save_groups(x.r.broker->tables.clients, &saved);
+	restart();
+	clients_inherit_groups(x.r.broker->tables.clients, x.r.broker->tables.filters, &saved);
+}
+
 static void broadcasting_members_keep_their_own_filters(void **state)
 {
 	(void)state;
@@ -512,12 +527,9 @@ static void a_version_identifies_a_broadcast_sql_filter(void **state)
 
 static void an_inherited_broadcast_filter_serves_only_its_member(void **state)
 {
-	struct map saved = MAP_INIT;
 	(void)state;
 	broadcast_to("TAGS = 'a'", "TAGS = 'b'");
-	clients_save_groups(x.r.broker->tables.clients, &saved);
-	restart();
-	clients_inherit_groups(x.r.broker->tables.clients, x.r.broker->tables.filters, &saved);
+	reopen();
 	for (int i = 0; i < 2; i++)
 		members[i].c = rig_dial(&x.r);
 	assert_int_equal(pull_at(&members[0], 0), RES_SUBSCRIPTION_NOT_EXIST);
@@ -526,15 +538,69 @@ static void an_inherited_broadcast_filter_serves_only_its_member(void **state)
 
 static void a_broadcast_pull_without_a_version_awaits_one_heartbeat(void **state)
 {
-	static char long_filter[5000];
 	(void)state;
-	snprintf(long_filter, sizeof(long_filter), "a||%04500d", 0);
-	broadcast_to(long_filter, "b");
+	leave(broadcast_to("TAGS = 'a'", "b"));
+	leave(&members[1]);
+	join(1, "two", "b", BROADCAST);
+	reopen();
 	const struct member unknown = { .c = rig_dial(&x.r), .tags = "a" };
 	run(30, NULL);
 	assert_int_equal(pull_at(&unknown, 0), RES_SUBSCRIPTION_NOT_EXIST);
 	run(20, NULL);
 	assert_int_equal(pull_at(&unknown, 0), RES_SUCCESS);
+}
+
+static int32_t pull_without_heartbeat(void)
+{
+	return pull_at(&(struct member){ .c = rig_dial(&x.r), .tags = "a" }, 0);
+}
+
+static void a_broadcast_group_with_only_tags_needs_no_heartbeat(void **state)
+{
+	(void)state;
+	broadcast_to("a", "b");
+	assert_int_equal(pull_without_heartbeat(), RES_SUCCESS);
+	reopen();
+	assert_int_equal(pull_without_heartbeat(), RES_SUCCESS);
+	restart();
+	join(1, "two", "b", BROADCAST);
+	assert_int_equal(pull_without_heartbeat(), RES_SUBSCRIPTION_NOT_EXIST);
+	run(50, NULL);
+	assert_int_equal(pull_without_heartbeat(), RES_SUCCESS);
+}
+
+static void heartbeat_v2_requests_a_broadcasting_members_filters(void **state)
+{
+	const char *body = "{\"clientID\":\"one\",\"heartbeatFingerprint\":7,\"withoutSub\":true,"
+			   "\"consumerDataSet\":[{\"groupName\":\"G\"," BROADCAST "}]}";
+	(void)state;
+	struct member *m = broadcast_to("a", "b");
+	for (int is_new = 0; is_new < 2; is_new++) {
+		fake_conn_request(m->c, REQ_HEART_BEAT, slice_str(body), NULL);
+		struct fake_frame f = response(m->c);
+		assert_int_equal(slice_is(header_str(&f.header, "IS_SUB_CHANGE"), "true"), is_new);
+		assert_int_equal(pull_at(m, 0), RES_SUCCESS);
+		reconnect(m);
+	}
+}
+
+static void large_broadcast_filters_share_a_limit(void **state)
+{
+	static char long_filter[5000];
+	const size_t others = (BROADCAST_FILTERS_MIB << 20) - sizeof(long_filter);
+	struct broadcast_filters *all = clients_broadcast_filters(x.r.broker->tables.clients);
+	(void)state;
+	snprintf(long_filter, sizeof(long_filter), "a||%04500d", 0);
+	all->bytes = others;
+	struct member *first = broadcast_to(long_filter, "b"), *second = &members[1];
+	second->tags = long_filter;
+	assert_int_equal(try_beat(second), RES_SYSTEM_ERROR);
+	assert_int_equal(pull_at(second, 0), RES_SUBSCRIPTION_NOT_EXIST);
+	beat(first);
+	leave(first);
+	assert_int_equal(all->bytes, others);
+	beat(second);
+	expect_only_queue(second, 0);
 }
 
 static void lock_one(void)
@@ -992,6 +1058,9 @@ int main(void)
 		CASE(a_version_identifies_a_broadcast_sql_filter),
 		CASE(an_inherited_broadcast_filter_serves_only_its_member),
 		CASE(a_broadcast_pull_without_a_version_awaits_one_heartbeat),
+		CASE(a_broadcast_group_with_only_tags_needs_no_heartbeat),
+		CASE(heartbeat_v2_requests_a_broadcasting_members_filters),
+		CASE(large_broadcast_filters_share_a_limit),
 		CASE(a_restart_does_not_turn_rejected_messages_into_losses),
 		CASE(a_group_that_returns_without_a_filter_has_losses),
 		CASE(a_group_that_does_not_return_has_losses),
