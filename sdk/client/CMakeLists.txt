@@ -23,8 +23,9 @@ endfunction()
 client_folder(engine)
 client_folder(producer USES engine)
 client_folder(consumer USES producer engine)
-# CLIENT_CALL must be cleaned up if the application's local transaction throws a C++ exception.
-set_source_files_properties(producer/transaction.c PROPERTIES COMPILE_OPTIONS -fexceptions)
+# Their cleanups must run if the application throws a C++ exception or ends the thread.
+set_source_files_properties(producer/transaction.c consumer/listeners.c
+	PROPERTIES COMPILE_OPTIONS -fexceptions)
 
 add_library(client_objects STATIC ${objects})
 target_include_directories(client_objects PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})

@@ -7,9 +7,9 @@ int python_is_finalizing(void) __asm__("Py_IsFinalizing") __attribute__((weak));
 int old_python_is_finalizing(void) __asm__("_Py_IsFinalizing") __attribute__((weak));
 void *python_thread_state(void) __asm__("PyGILState_GetThisThreadState") __attribute__((weak));
 
-static _Thread_local struct session *current; /* the session whose callback this thread runs */
+static _Thread_local struct rmq_session *current; /* the session whose callback this thread runs */
 
-void callback_prepare(struct session *s)
+void callback_prepare(struct rmq_session *s)
 {
 	pthread_sigmask(SIG_SETMASK, NULL, &s->signal_mask);
 	s->is_from_python = python_thread_state && python_thread_state();
@@ -21,15 +21,15 @@ void callback_after_fork(void)
 }
 
 /* An exiting interpreter frees its callbacks, and ends or suspends the threads that are in them. */
-static bool is_python_exiting(const struct session *s)
+static bool is_python_exiting(const struct rmq_session *s)
 {
 	return s->is_from_python && ((python_is_finalizing && python_is_finalizing()) ||
 				     (old_python_is_finalizing && old_python_is_finalizing()));
 }
 
-bool session_is_abandoned(const struct session *s)
+bool session_is_abandoned(const struct rmq_session *s)
 {
-	return s->has_lost_thread || is_python_exiting(s);
+	return s->is_paused_for_exit || is_python_exiting(s);
 }
 
 static void leave(const sigset_t *own_mask)
@@ -38,10 +38,10 @@ static void leave(const sigset_t *own_mask)
 	pthread_sigmask(SIG_SETMASK, own_mask, NULL);
 }
 
-bool session_callback(struct session *s, void (*call)(void *data), void *data)
+void session_callback(struct rmq_session *s, void (*call)(void *data), void *data)
 {
 	while (is_python_exiting(s))
-		pause(); /* any result would acknowledge the message, or count as a failed attempt */
+		pause(); /* any result would acknowledge the message, or count as a failure */
 	/* A program that the callback starts inherits the mask, and must not ignore SIGTERM. */
 	sigset_t own_mask __attribute__((cleanup(leave)));
 	pthread_sigmask(SIG_SETMASK, &s->signal_mask, &own_mask);
@@ -49,10 +49,9 @@ bool session_callback(struct session *s, void (*call)(void *data), void *data)
 	call(data);
 	if (!current)
 		exit(0); /* a forked child has nothing to return to */
-	return true;
 }
 
-bool session_is_in_callback(const struct session *s)
+bool session_is_in_callback(const struct rmq_session *s)
 {
 	return current == s;
 }

@@ -5,7 +5,7 @@
 #include "session.h"
 
 /* Records what the session's callbacks inherit from the calling thread. */
-void callback_prepare(struct session *session);
+void callback_prepare(struct rmq_session *session);
 /* Notes in a forked child that the calling thread no longer belongs to a session. */
 void callback_after_fork(void);
 

@@ -16,7 +16,7 @@ void consumer_group_set(char group[SESSION_NAME_BYTES], const char *name)
 	group[len] = '\0';
 }
 
-int consumer_group_open(struct session *session, char group[SESSION_NAME_BYTES], int failure)
+int consumer_group_open(struct rmq_session *session, char group[SESSION_NAME_BYTES], int failure)
 {
 	char buffer[SESSION_NAME_BYTES];
 	if (group[0] == '\0' || strlen(group) > GROUP_MAX || strcmp(group, "DEFAULT_CONSUMER") == 0)
@@ -44,7 +44,7 @@ static void find_host_address(char address[NI_MAXHOST])
 	freeaddrinfo(list);
 }
 
-char *consumer_group_offset_file(const struct session *session, const char *group)
+char *consumer_group_offset_file(const struct rmq_session *session, const char *group)
 {
 	char address[NI_MAXHOST], strings[4096], *path;
 	struct passwd entry, *user = NULL;

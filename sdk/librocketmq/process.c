@@ -24,7 +24,7 @@ struct inherited {
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards what follows */
-static struct session *sessions;
+static struct rmq_session *sessions;
 static struct inherited *volatile inherited;
 static bool has_handlers, holds_lookups;
 static pthread_rwlock_t lookups = PTHREAD_RWLOCK_INITIALIZER; /* read-locked by each lookup */
@@ -66,7 +66,7 @@ int guarded_lookup(const char *host, const char *port, const struct addrinfo *hi
 	return rc;
 }
 
-static bool is_active(const struct session *s)
+static bool is_active(const struct rmq_session *s)
 {
 	return s->client && !s->is_paused_for_exit;
 }
@@ -74,7 +74,7 @@ static bool is_active(const struct session *s)
 static void before_fork(void)
 {
 	process_lock();
-	for (struct session *s = sessions; s; s = s->next)
+	for (struct rmq_session *s = sessions; s; s = s->next)
 		if (is_active(s))
 			mosaic_client_before_fork(s->client);
 	/* A lookup that takes longer is waiting for a DNS server, and holds no lock meanwhile. */
@@ -88,13 +88,13 @@ static void after_fork_in_parent(void)
 	log_unlock();
 	if (holds_lookups)
 		pthread_rwlock_unlock(&lookups);
-	for (struct session *s = sessions; s; s = s->next)
+	for (struct rmq_session *s = sessions; s; s = s->next)
 		if (is_active(s))
 			mosaic_client_after_fork(s->client, false);
 	process_unlock();
 }
 
-static void forget_client(struct session *s)
+static void forget_client(struct rmq_session *s)
 {
 	mosaic_client_after_fork(s->client, true);
 	struct inherited *kept = malloc(sizeof(*kept));
@@ -112,11 +112,10 @@ static void after_fork_in_child(void)
 	pthread_rwlock_init(&lookups, NULL);
 	has_handlers = true;
 	callback_after_fork();
-	for (struct session *s = sessions; s; s = s->next) {
+	for (struct rmq_session *s = sessions; s; s = s->next) {
 		if (is_active(s))
 			forget_client(s);
 		pthread_mutex_init(&s->lock, NULL);
-		s->has_lost_thread = s->is_paused_for_exit;
 		if (s->after_fork)
 			s->after_fork(s);
 	}
@@ -135,7 +134,7 @@ static void install_handlers(void)
 	pthread_atfork(before_fork, after_fork_in_parent, after_fork_in_child);
 }
 
-void process_add(struct session *session)
+void process_add(struct rmq_session *session)
 {
 	static pthread_once_t once = PTHREAD_ONCE_INIT;
 	pthread_once(&once, install_handlers);
@@ -145,10 +144,10 @@ void process_add(struct session *session)
 	process_unlock();
 }
 
-void process_remove(struct session *session)
+void process_remove(struct rmq_session *session)
 {
 	process_lock();
-	struct session **link = &sessions;
+	struct rmq_session **link = &sessions;
 	while (*link != session)
 		link = &(*link)->next;
 	*link = session->next;
@@ -157,7 +156,7 @@ void process_remove(struct session *session)
 
 bool process_has_instance(const char *instance)
 {
-	for (const struct session *s = sessions; s; s = s->next) {
+	for (const struct rmq_session *s = sessions; s; s = s->next) {
 		const char *at = s->client ? strchr(mosaic_client_id(s->client), '@') : NULL;
 		if (at && strcmp(at + 1, instance) == 0)
 			return true;
@@ -168,10 +167,9 @@ bool process_has_instance(const char *instance)
 static void *pause_tls_clients(void *unused)
 {
 	process_lock();
-	for (struct session *s = sessions; s; s = s->next) {
+	for (struct rmq_session *s = sessions; s; s = s->next) {
 		if (!is_active(s) || !s->uses_tls)
 			continue;
-		s->has_lost_thread = true;
 		s->is_paused_for_exit = true;
 		mosaic_client_before_fork(s->client);
 	}

@@ -4,8 +4,8 @@
 
 #include "session.h"
 
-void process_add(struct session *session);
-void process_remove(struct session *session);
+void process_add(struct rmq_session *session);
+void process_remove(struct rmq_session *session);
 
 /* Delays fork() in other threads, and guards each session's `client`. The holder must wait neither
  * for a session's lock nor for the application. */

@@ -24,7 +24,7 @@ static void reset_run(CProducer *p)
 	p->run = (struct producer_run){ .sender = NULL };
 }
 
-static void after_fork(struct session *session)
+static void after_fork(struct rmq_session *session)
 {
 	CProducer *p = (CProducer *)session;
 	reset_run(p);
@@ -218,7 +218,9 @@ int StartProducer(CProducer *p)
 
 int producer_enter(CProducer *p, struct send_call *call)
 {
-	int rc = OK;
+	int rc = session_check_usable(&p->session, call->failure);
+	if (rc != OK)
+		return rc;
 	pthread_mutex_lock(&p->session.lock);
 	if (p->state != PRODUCER_RUNNING)
 		rc = error_set(call->failure, "the producer is not started, or has been shut down");

@@ -25,7 +25,7 @@ struct producer_run {
 
 /* session.lock guards all members that change. */
 struct CProducer {
-	struct session session;
+	struct rmq_session session;
 	enum producer_state state;
 	struct producer_run run;
 	pthread_cond_t changed;  /* the state has changed, or a counter has decreased */

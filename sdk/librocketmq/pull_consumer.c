@@ -7,7 +7,7 @@
 #include <string.h>
 
 struct CPullConsumer {
-	struct session session;
+	struct rmq_session session;
 	char group[SESSION_NAME_BYTES];
 	bool was_started, is_running;
 	unsigned n_requests; /* calls that use the client without holding the lock */
@@ -22,7 +22,7 @@ struct pulled_messages {
 
 /* ---- lifecycle ---- */
 
-static void after_fork(struct session *session)
+static void after_fork(struct rmq_session *session)
 {
 	CPullConsumer *c = (CPullConsumer *)session;
 	c->is_running = false;
@@ -46,7 +46,7 @@ CPullConsumer *CreatePullConsumer(const char *group)
 static int check_running(const CPullConsumer *c, int failure)
 {
 	if (c->is_running)
-		return OK;
+		return session_check_usable(&c->session, failure);
 	return error_set(failure, "the consumer of group %s %s", c->group,
 			 c->was_started ? "was shut down, or started before fork(); create another"
 					: "is not started; call StartPullConsumer() first");
@@ -70,6 +70,8 @@ int ShutdownPullConsumer(CPullConsumer *c)
 {
 	if (!c)
 		return ERROR_NULL();
+	if (session_is_abandoned(&c->session))
+		return OK;
 	pthread_mutex_lock(&c->session.lock);
 	if (c->is_running)
 		mosaic_client_stop(c->session.client); /* cancels the requests */
@@ -85,6 +87,8 @@ int DestroyPullConsumer(CPullConsumer *c)
 {
 	if (!c)
 		return ERROR_NULL();
+	if (session_is_abandoned(&c->session))
+		return OK;
 	(void)ShutdownPullConsumer(c);
 	session_free(&c->session);
 	pthread_cond_destroy(&c->idle);

@@ -26,7 +26,7 @@ struct early_subscription {
 };
 
 struct CPushConsumer {
-	struct session session;
+	struct rmq_session session;
 	char group[SESSION_NAME_BYTES];
 	struct mosaic_consumer_options options;
 	struct early_subscription *subscriptions; /* from before the start, oldest first */
@@ -73,7 +73,7 @@ static int32_t deliver(void *data, const struct mosaic_received *message, uint32
 
 /* ---- creating and starting ---- */
 
-static void after_fork(struct session *session)
+static void after_fork(struct rmq_session *session)
 {
 	CPushConsumer *c = (CPushConsumer *)session;
 	pthread_cond_init(&c->stopped, NULL);

@@ -26,7 +26,7 @@ static void reserve_standard_streams(void)
 			return;
 }
 
-void session_init(struct session *s, void (*after_fork)(struct session *session))
+void session_init(struct rmq_session *s, void (*after_fork)(struct rmq_session *session))
 {
 	const char *addresses = getenv("NAMESRV_ADDR");
 	pthread_mutex_init(&s->lock, NULL);
@@ -37,7 +37,7 @@ void session_init(struct session *s, void (*after_fork)(struct session *session)
 	process_add(s);
 }
 
-void session_free(struct session *s)
+void session_free(struct rmq_session *s)
 {
 	session_close(s);
 	process_remove(s);
@@ -50,7 +50,7 @@ void session_free(struct session *s)
 	pthread_mutex_destroy(&s->lock);
 }
 
-static int find_addresses(const struct session *s, char list[NAMESRV_LIST_BYTES])
+static int find_addresses(const struct rmq_session *s, char list[NAMESRV_LIST_BYTES])
 {
 	if (is_set(s->addresses))
 		return namesrv_parse(s->addresses, list);
@@ -61,7 +61,7 @@ static int find_addresses(const struct session *s, char list[NAMESRV_LIST_BYTES]
 }
 
 /* The namespace is part of the first host name, as in "MQ_INST_1_abc.example.com:80". */
-static void find_namespace(struct session *s)
+static void find_namespace(struct rmq_session *s)
 {
 	const char *start = s->addresses ? strstr(s->addresses, "MQ_INST_") : NULL;
 	const char *dot = start ? strchr(s->addresses, '.') : NULL;
@@ -73,7 +73,7 @@ static void find_namespace(struct session *s)
 
 /* In Apache's library, objects with one instance name share their connections. Here each has its
  * own, so the second one gets the id IP@PID#INSTANCE#2. */
-static void choose_instance(const struct session *s, char *out, size_t size)
+static void choose_instance(const struct rmq_session *s, char *out, size_t size)
 {
 	int len = snprintf(out, size, "%d#%.900s", (int)getpid(),
 			   s->instance ? s->instance : "DEFAULT");
@@ -81,7 +81,7 @@ static void choose_instance(const struct session *s, char *out, size_t size)
 		snprintf(out + len, size - len, "#%d", n);
 }
 
-static int start_client(struct session *s, const char *addresses, struct mosaic_error *error)
+static int start_client(struct rmq_session *s, const char *addresses, struct mosaic_error *error)
 {
 	char instance[1000];
 	choose_instance(s, instance, sizeof(instance));
@@ -110,7 +110,7 @@ static int start_client(struct session *s, const char *addresses, struct mosaic_
 	return rc;
 }
 
-int session_open(struct session *s, int failure)
+int session_open(struct rmq_session *s, int failure)
 {
 	char addresses[NAMESRV_LIST_BYTES];
 	struct mosaic_error error = { .struct_size = sizeof(error) };
@@ -129,7 +129,14 @@ int session_open(struct session *s, int failure)
 	return OK;
 }
 
-void session_close(struct session *s)
+int session_check_usable(const struct rmq_session *s, int failure)
+{
+	if (s->is_paused_for_exit)
+		return error_set(failure, "the process is exiting, and OpenSSL has shut down");
+	return OK;
+}
+
+void session_close(struct rmq_session *s)
 {
 	struct mosaic_client *client = s->client;
 	struct namesrv_watch *watch = s->watch;
@@ -145,7 +152,7 @@ void session_close(struct session *s)
 	mosaic_client_destroy(&client);
 }
 
-const char *session_add_namespace(const struct session *s, const char *name,
+const char *session_add_namespace(const struct rmq_session *s, const char *name,
 				  char buffer[SESSION_NAME_BYTES])
 {
 	if (s->name_space[0] == '\0' || !is_set(name) || strstr(name, s->name_space))
@@ -154,7 +161,7 @@ const char *session_add_namespace(const struct session *s, const char *name,
 	return buffer;
 }
 
-const char *session_strip_namespace(const struct session *s, const char *name)
+const char *session_strip_namespace(const struct rmq_session *s, const char *name)
 {
 	const char *start = strstr(name, s->name_space);
 	return start ? start + strlen(s->name_space) : name;

@@ -13,7 +13,7 @@
 
 #define SESSION_NAME_BYTES 512 /* holds a topic or group with its namespace */
 
-struct session {
+struct rmq_session {
 	/* Guards the settings and the owner's state. It is unlocked in a forked child. Never hold
 	 * it while a callback runs, or while waiting for one. */
 	pthread_mutex_t lock;
@@ -25,12 +25,9 @@ struct session {
 	struct namesrv_watch *watch; /* NULL unless the addresses come from `domain` */
 	sigset_t signal_mask;        /* of the thread that opened the session; callbacks get it */
 	bool is_from_python;
-	bool is_paused_for_exit;
-	/* True if a thread has ended inside a callback. The owner must then neither stop nor free
-	 * anything that the library's threads use, because it would wait for that thread. */
-	_Atomic bool has_lost_thread;
-	void (*after_fork)(struct session *session);
-	struct session *next; /* in the list of all sessions */
+	_Atomic bool is_paused_for_exit; /* see process_pause_tls() */
+	void (*after_fork)(struct rmq_session *session);
+	struct rmq_session *next; /* in the list of all sessions */
 };
 
 /*
@@ -39,34 +36,36 @@ struct session {
  * without calling or freeing them, and initialize the owner's own locks and counters again. Other
  * threads of the parent may have been anywhere, even holding `lock`.
  */
-void session_init(struct session *session, void (*after_fork)(struct session *session));
+void session_init(struct rmq_session *session, void (*after_fork)(struct rmq_session *session));
 /* Closes the session and frees its settings. */
-void session_free(struct session *session);
+void session_free(struct rmq_session *session);
 
 /* Creates and starts `client`. The caller holds `lock`. Returns OK, or sets the error text and
  * returns `failure`. */
-int session_open(struct session *session, int failure);
+int session_open(struct rmq_session *session, int failure);
+/* Returns OK, or sets the error text and returns `failure` if a request would never end. */
+int session_check_usable(const struct rmq_session *session, int failure);
 /* Destroys `client`, if there is one, with its producers and consumers. Waits for their callbacks,
  * so it must not be called from one. Does not acquire `lock`. */
-void session_close(struct session *session);
+void session_close(struct rmq_session *session);
 
 /* Returns a topic or group with the session's namespace: either `name` or `buffer`. */
-const char *session_add_namespace(const struct session *session, const char *name,
+const char *session_add_namespace(const struct rmq_session *session, const char *name,
 				  char buffer[SESSION_NAME_BYTES]);
 /* Returns the part of `name` after the session's namespace. */
-const char *session_strip_namespace(const struct session *session, const char *name);
+const char *session_strip_namespace(const struct rmq_session *session, const char *name);
 
 /*
- * Runs call(data), which calls the application, on a thread of the library. Returns false without
- * calling it if the process is exiting. If the application forks in the callback, this function
- * does not return in the child: the thread ends there. The session must outlive the call.
+ * Runs call(data), which calls the application, on a thread of the library. Never returns if
+ * Python is exiting. If the application forks in the callback, the child exits when the callback
+ * returns. The session must outlive the call.
  */
-bool session_callback(struct session *session, void (*call)(void *data), void *data);
+void session_callback(struct rmq_session *session, void (*call)(void *data), void *data);
 /* Returns true if the calling thread is inside session_callback() for this session. */
-bool session_is_in_callback(const struct session *session);
+bool session_is_in_callback(const struct rmq_session *session);
 /* Returns true if the session's threads may never finish, as happens when the process exits. The
  * owner must then neither wait for them nor free anything that they use. */
-bool session_is_abandoned(const struct session *session);
+bool session_is_abandoned(const struct rmq_session *session);
 /* Like pthread_create(), but the thread receives none of the application's signals. */
 int session_start_thread(pthread_t *thread, void *(*run)(void *data), void *data);
 

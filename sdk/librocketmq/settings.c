@@ -12,12 +12,12 @@
 /* Begins like the text of the Apache release whose API this library implements. */
 #define VERSION "CPP CORE VERSION: 2.2.0, Mosaic " MOSAIC_VERSION
 
-#define SESSION(object) ((struct session *)(object))
+#define SESSION(object) ((struct rmq_session *)(object))
 #define SET_TEXT(object, member, text)                                                             \
 	((object) && (text) ? set_text(SESSION(object), &SESSION(object)->member, text)            \
 			    : ERROR_NULL())
 
-static int set_text(struct session *session, char **setting, const char *text)
+static int set_text(struct rmq_session *session, char **setting, const char *text)
 {
 	char *copy = strdup(text);
 	if (!copy)
@@ -30,7 +30,7 @@ static int set_text(struct session *session, char **setting, const char *text)
 	return OK;
 }
 
-static int set_tls(struct session *session, bool uses_tls)
+static int set_tls(struct rmq_session *session, bool uses_tls)
 {
 	pthread_mutex_lock(&session->lock);
 	session->uses_tls = uses_tls;

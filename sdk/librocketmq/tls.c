@@ -52,13 +52,14 @@ static bool exists(const char *path)
 }
 
 /* OpenSSL frees its state at exit, while clients may still run. Only its first user in the process
- * can turn that off. */
-static void prepare_for_exit(void)
+ * can turn that off. Returns false if it has already happened. */
+static bool start_openssl(void)
 {
-	static bool is_prepared;
-	if (!is_prepared)
-		is_prepared = OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL) &&
-			      OPENSSL_atexit(process_pause_tls);
+	static bool has_handler;
+	if (!OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL))
+		return false;
+	has_handler = has_handler || OPENSSL_atexit(process_pause_tls);
+	return true;
 }
 
 int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_error *error)
@@ -82,8 +83,10 @@ int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_
 		options.key = values[KEY];
 		options.key_password = values[PASSWORD][0] != '\0' ? values[PASSWORD] : NULL;
 	}
-	prepare_for_exit();
-	return mosaic_client_use_tls(client, &options, error);
+	if (start_openssl())
+		return mosaic_client_use_tls(client, &options, error);
+	snprintf(error->text, sizeof(error->text), "OpenSSL cannot start, or has shut down");
+	return MOSAIC_E_CLOSED;
 }
 
 #else

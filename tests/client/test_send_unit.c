@@ -805,6 +805,25 @@ static void a_mute_nameserver_is_left_for_all_topics(void **state)
 	rig_close(&r);
 }
 
+static void nameservers_are_replaced_during_a_request(void **state)
+{
+	struct rig r;
+	struct outcome o;
+	(void)state;
+
+	rig_open(&r, NS_A);
+	r.sender.timeout_ns = 10 * SECOND_NS;
+	rig_send(&r, "T", &o);
+	rig_accept(&r, NS_A);
+	assert_int_equal(engine_set_namesrv(&r.engine, NS_B, NULL), 0);
+	assert_int_equal(engine_set_namesrv(&r.engine, ";", NULL), MOSAIC_E_INVAL);
+	fake_host_advance_ms(&r.host, 3001);
+	assert_non_null(strstr(o.result.text, NS_A));
+	rig_send(&r, "U", &o);
+	rig_accept(&r, NS_B);
+	rig_close(&r);
+}
+
 static void a_group_is_told_on_each_new_connection_and_every_period(void **state)
 {
 	struct rig r;
@@ -1121,6 +1140,7 @@ int main(void)
 		cmocka_unit_test(a_slow_nameserver_is_waited_for_when_it_is_the_only_one_left),
 		cmocka_unit_test(a_topic_may_have_as_many_queues_as_a_broker_gives_it),
 		cmocka_unit_test(a_mute_nameserver_is_left_for_all_topics),
+		cmocka_unit_test(nameservers_are_replaced_during_a_request),
 		cmocka_unit_test(a_group_is_told_on_each_new_connection_and_every_period),
 		cmocka_unit_test(a_send_on_a_new_connection_comes_behind_a_heartbeat),
 		cmocka_unit_test(heartbeats_go_on_while_no_nameserver_answers),

@@ -6,6 +6,7 @@ foreach(source ${sources})
 	mosaic_test(${name} ${source} client LIBS robust_support rocketmq module_wire)
 	target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/robust)
 	add_dependencies(${name} mosaic_program)
+	set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT HOME=${CMAKE_CURRENT_BINARY_DIR})
 endforeach()
 
 # tests/interop runs the cases in python/.
@@ -15,3 +16,4 @@ if(NOT MOSAIC_SANITIZE)
 	add_executable(librocketmq_installed EXCLUDE_FROM_ALL installed.c)
 	target_link_libraries(librocketmq_installed PRIVATE rocketmq)
 endif()
+target_link_libraries(librocketmq_fork PRIVATE lib::crypto)

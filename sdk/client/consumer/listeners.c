@@ -78,10 +78,27 @@ static void call_program(void *data)
 		c->hook(c->hook_data, set->messages, set->count, x->result);
 }
 
+struct taken_call {
+	struct listeners *listeners;
+	struct listener_call *call;
+};
+
+static void return_call(const struct taken_call *taken)
+{
+	struct listeners *l = taken->listeners;
+	if (client_post(l->client, &taken->call->req) == 0)
+		return;
+	pthread_mutex_lock(&l->lock);
+	list_add_tail(&l->left, &taken->call->link);
+	pthread_mutex_unlock(&l->lock);
+}
+
+/* The cleanups also run if the listener ends its thread, so a stop does not wait for that call. */
 static void run_call(struct listeners *l, struct listener_call *call)
 {
 	const struct mosaic_host *host = &l->client->host.api;
-	struct received_set set = RECEIVED_SET_INIT;
+	struct taken_call taken __attribute__((cleanup(return_call), unused)) = { l, call };
+	struct received_set set __attribute__((cleanup(received_set_free))) = RECEIVED_SET_INIT;
 	call->result = MOSAIC_CONSUME_LATER;
 	call->consumed = 0;
 	call->is_short = make_set(&set, call) != 0;
@@ -109,7 +126,6 @@ static void run_call(struct listeners *l, struct listener_call *call)
 		else
 			call->consumed = x.result == MOSAIC_CONSUMED ? call->n_items : 0;
 	}
-	received_set_free(&set);
 }
 
 /* The next call, or NULL: the end. Under the lock. */
@@ -137,10 +153,7 @@ static void *run(void *listeners)
 	while ((call = next_call(l))) {
 		pthread_mutex_unlock(&l->lock);
 		run_call(l, call);
-		int rc = client_post(l->client, &call->req);
 		pthread_mutex_lock(&l->lock);
-		if (rc != 0)
-			list_add_tail(&l->left, &call->link);
 	}
 	pthread_mutex_unlock(&l->lock);
 	return NULL;

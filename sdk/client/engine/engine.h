@@ -149,6 +149,7 @@ struct route {
 	uint64_t next, first; /* turns of the balance plugin; where the default one begins */
 	struct list waits;
 	struct ask *ask;
+	char namesrv[ENGINE_ADDRESS_MAX]; /* of `ask`; a copy, because the list can be replaced */
 };
 
 /* status 0: the route has queues of the kind that is wanted; lent during done(), which runs once

@@ -451,7 +451,8 @@ static void ask(struct route *r)
 	r->ask = a;
 	number_add(&e->numbers.route_asks, 1);
 	r->at %= e->n_namesrv; /* the list may have been replaced */
-	engine_ask(e, a, e->namesrv[r->at], is_in_haste(r) ? NAMESRV_HASTY_NS : NAMESRV_TIMEOUT_NS);
+	snprintf(r->namesrv, sizeof(r->namesrv), "%s", e->namesrv[r->at]);
+	engine_ask(e, a, r->namesrv, is_in_haste(r) ? NAMESRV_HASTY_NS : NAMESRV_TIMEOUT_NS);
 }
 
 static void refresh(struct route *r)

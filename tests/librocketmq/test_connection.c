@@ -1,0 +1,173 @@
+/* The settings that all objects share: addresses, client ids, credentials, TLS and the log. */
+#include "connection_rig.h"
+#include <netinet/in.h>
+#include <rocketmq/CPullConsumer.h>
+#include <rocketmq/CPushConsumer.h>
+
+#define LOG_FILE "rocketmq_client.log"
+
+static void expect_failure(int rc, int code, const char *text)
+{
+	assert_int_equal(rc, code);
+	if (!strstr(GetLatestErrorMessage(), text))
+		fail_msg("\"%s\" lacks \"%s\"", GetLatestErrorMessage(), text);
+}
+
+static int use_address(const char *addresses, const char *domain)
+{
+	CProducer *producer = create_producer(false);
+	SetProducerNameServerAddress(producer, addresses);
+	SetProducerNameServerDomain(producer, domain);
+	return use_once(producer);
+}
+
+static void addresses_may_be_lists_and_urls(void **state)
+{
+	(void)state;
+	char list[128];
+	snprintf(list, sizeof(list), "127.0.0.1:%u;; no-port ; http://%s/ ", reserve_port(),
+		 address);
+	assert_int_equal(use_address(list, ""), OK);
+	expect_failure(use_address("no-port", ""), PRODUCER_START_FAILED, "host:port");
+	expect_failure(use_address("", ""), PRODUCER_START_FAILED, "NAMESRV_ADDR");
+}
+
+static void *serve_two_requests(void *listener)
+{
+	for (int i = 0; i < 2; i++) {
+		char request[256] = "";
+		int fd = accept(*(int *)listener, NULL, NULL);
+		if (read(fd, request, sizeof(request) - 1) > 0)
+			dprintf(fd, "HTTP/1.1 %s\r\n\r\n%s\n",
+				strstr(request, "GET /list ") ? "200 OK" : "404 Not Found",
+				address);
+		close(fd);
+	}
+	return NULL;
+}
+
+static void a_domain_lists_the_addresses(void **state)
+{
+	(void)state;
+	struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
+	socklen_t size = sizeof(at);
+	int listener = socket(AF_INET, SOCK_STREAM, 0);
+	assert_int_equal(bind(listener, (struct sockaddr *)&at, size), 0);
+	assert_int_equal(getsockname(listener, (struct sockaddr *)&at, &size), 0);
+	char url[64];
+	snprintf(url, sizeof(url), "http://127.0.0.1:%u/list", ntohs(at.sin_port));
+	expect_failure(use_address("", url), PRODUCER_START_FAILED, "refused");
+	assert_int_equal(use_address(address, url), OK);
+	pthread_t thread;
+	assert_int_equal(listen(listener, 1), 0);
+	assert_int_equal(pthread_create(&thread, NULL, serve_two_requests, &listener), 0);
+	assert_int_equal(use_address("", url), OK);
+	url[strlen(url) - 1] = '\0';
+	expect_failure(use_address("", url), PRODUCER_START_FAILED, "status");
+	expect_failure(use_address("", "https://localhost/"), PRODUCER_START_FAILED, "the form");
+	pthread_join(thread, NULL);
+	close(listener);
+}
+
+static void equal_instance_names_give_different_client_ids(void **state)
+{
+	(void)state;
+	CProducer *first = create_producer(false), *second = create_producer(false);
+	SetProducerInstanceName(first, "shop");
+	SetProducerInstanceName(second, "shop");
+	assert_int_equal(StartProducer(first), OK);
+	assert_int_equal(use_once(second), OK);
+	DestroyProducer(first);
+	assert_true(shell_run("grep -q '@%d#shop\"' logs/rocketmq-client/" LOG_FILE, getpid()));
+	assert_true(shell_run("grep -q '@%d#shop#2\"' logs/rocketmq-client/" LOG_FILE, getpid()));
+}
+
+static int use_credentials(const char *user, const char *secret)
+{
+	CProducer *producer = create_producer(false);
+	assert_int_equal(SetProducerSessionCredentials(producer, user, secret, "ALIYUN"), OK);
+	return use_once(producer);
+}
+
+static void requests_are_signed(void **state)
+{
+	(void)state;
+	assert_int_equal(use_credentials("admin", "the-admin-secret"), OK);
+	assert_int_equal(use_credentials("admin", "wrong"), PRODUCER_SEND_SYNC_FAILED);
+	assert_int_equal(use_credentials("", ""), OK);
+}
+
+static int use_tls(const char *properties)
+{
+	write_text("tls.properties", properties);
+	return use_once(create_producer(true));
+}
+
+#define IDENTITY(name, password)                                                                   \
+	"tls.client.authServer=False\ntls.client.keyPassword=" password "\n"                       \
+	"tls.client.certPath=" name ".pem\ntls.client.keyPath=" name ".key"
+
+static void tls_follows_the_property_file(void **state)
+{
+	(void)state;
+	assert_int_equal(use_once(create_producer(true)), OK);
+	assert_int_equal(use_tls(IDENTITY("node", "phrase")), OK);
+	assert_int_equal(use_tls(IDENTITY("other", "phrase")), PRODUCER_SEND_SYNC_FAILED);
+	expect_failure(use_tls(IDENTITY("node", "wrong")), PRODUCER_START_FAILED, "node.key");
+	expect_failure(use_tls("tls.client.trustCertPath=gone"), PRODUCER_START_FAILED, "gone");
+	expect_failure(use_tls(""), PRODUCER_SEND_SYNC_FAILED, "certificate rejected");
+	write_text("other.properties", "tls.client.trustCertPath=other.pem");
+	setenv("ROCKETMQ_TLS_PROPERTIES", "other.properties", 1);
+	int rc = use_once(create_producer(false));
+	unsetenv("ROCKETMQ_TLS_PROPERTIES");
+	expect_failure(rc, PRODUCER_SEND_SYNC_FAILED, "certificate rejected");
+}
+
+static void null_pointers_are_reported(void **state)
+{
+	(void)state;
+	CPullConsumer *c = CreatePullConsumer("readers");
+	expect_failure(SetPushConsumerSsl(NULL, 1), NULL_POINTER, "SetPushConsumerSsl");
+	assert_int_equal(SetProducerInstanceName(NULL, "a"), NULL_POINTER);
+	assert_int_equal(SetPullConsumerNameServerAddress(c, NULL), NULL_POINTER);
+	assert_int_equal(SetPullConsumerSessionCredentials(c, "a", NULL, ""), NULL_POINTER);
+	assert_int_equal(SetPullConsumerLogPath(c, NULL), NULL_POINTER);
+	assert_string_equal(ShowProducerVersion(NULL), DEFAULT_SDK_VERSION);
+	assert_non_null(strstr(ShowPullConsumerVersion(c), "Mosaic " MOSAIC_VERSION));
+	DestroyPullConsumer(c);
+}
+
+static void the_log_is_filtered_and_rotated(void **state)
+{
+	(void)state;
+	CProducer *producer = create_producer(false);
+	SetProducerLogPath(producer, "a/b");
+	SetProducerLogLevel(producer, E_LOG_LEVEL_FATAL);
+	StartProducer(NULL); /* logs an error */
+	assert_int_equal(access("a", F_OK), -1);
+	SetProducerLogLevel(producer, E_LOG_LEVEL_INFO);
+	SetProducerLogFileNumAndSize(producer, 3, 1);
+	for (int i = 0; i < 4; i++) {
+		StartProducer(NULL);
+		assert_int_equal(truncate("a/b/" LOG_FILE, 1 << 20), 0);
+		StartProducer(NULL);
+	}
+	assert_int_equal(access("a/b/" LOG_FILE ".2", F_OK), 0);
+	assert_int_equal(access("a/b/" LOG_FILE ".3", F_OK), -1);
+	SetProducerLogPath(producer, "node.pem/impossible");
+	assert_int_equal(use_once(producer), OK);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(addresses_may_be_lists_and_urls),
+		cmocka_unit_test(a_domain_lists_the_addresses),
+		cmocka_unit_test(equal_instance_names_give_different_client_ids),
+		cmocka_unit_test(requests_are_signed),
+		cmocka_unit_test(tls_follows_the_property_file),
+		cmocka_unit_test(null_pointers_are_reported),
+		cmocka_unit_test(the_log_is_filtered_and_rotated),
+	};
+	return cmocka_run_group_tests(tests, start_server, stop_server);
+}
