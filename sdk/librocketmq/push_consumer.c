@@ -15,6 +15,7 @@
 #define THREADS_MAX 1024 /* libmosaic's limit */
 #define CACHED_MAX 65534 /* Apache's library ignores larger values */
 #define CACHED_MIB_MAX 4095
+#define QUEUED_CALLS 256 /* so that a thread does not sleep after every other message */
 #define START_WAIT_MS 3000
 
 enum push_state { PUSH_NEW, PUSH_RUNNING, PUSH_STOPPING, PUSH_STOPPED };
@@ -93,6 +94,7 @@ CPushConsumer *CreatePushConsumer(const char *group)
 	c->options = (struct mosaic_consumer_options){
 		.struct_size = sizeof(c->options), .group = c->group, .listener = deliver,
 		.listener_data = c, .consume_timeout_ms = UINT32_MAX, .max_span = UINT32_MAX,
+		.max_calls = QUEUED_CALLS,
 	};
 	pthread_cond_init(&c->stopped, NULL);
 	session_init(&c->session, after_fork);

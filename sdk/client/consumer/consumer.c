@@ -139,6 +139,7 @@ int32_t mosaic_consumer_create(struct mosaic_client *client,
 	struct listeners_config listeners = {
 		.threads = o->threads, .listener = o->listener, .hook = o->hook,
 		.listener_data = o->listener_data, .hook_data = o->hook_data,
+		.max_calls = o->max_calls,
 	};
 	c->listeners = listeners_create(client, &listeners);
 	c->place = (struct client_part){ .stop = stop_member, .destroy = destroy_member,

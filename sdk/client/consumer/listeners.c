@@ -164,6 +164,8 @@ static void *run(void *listeners)
 uint32_t listeners_room(const struct listeners *l)
 {
 	uint32_t most = l->config.threads * CALLS_PER_THREAD;
+	if (most < l->config.max_calls)
+		most = l->config.max_calls;
 	return l->n_busy < most ? most - l->n_busy : 0;
 }
 

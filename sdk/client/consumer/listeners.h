@@ -31,7 +31,7 @@ struct listener_call {
 };
 
 struct listeners_config {
-	uint32_t threads;
+	uint32_t threads, max_calls;
 	mosaic_listener listener;
 	void *listener_data;
 	mosaic_consume_hook hook;

@@ -125,6 +125,10 @@ struct mosaic_consumer_options {
 	/* Broadcasting: the path of an offset file in the format of rocketmq-client-cpp, which is
 	 * used instead of offset_dir. Missing directories are created. */
 	const char *cpp_offset_file;
+	/* Listener calls that are queued or running: at least twice `threads`. With few threads and
+	 * a fast listener, a larger number saves thread switches. */
+	uint32_t max_calls;
+	uint32_t reserved0;
 };
 
 /* *out: to be destroyed, before the client or by its destroy. MOSAIC_E_NOTFOUND: no such balance
