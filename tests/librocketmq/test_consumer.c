@@ -149,6 +149,23 @@ static void a_shutdown_in_a_callback_leaves_the_other_messages_untouched(void **
 	assert_ok(DestroyPushConsumer(c));
 }
 
+static int unregister_and_record(CPushConsumer *consumer, CMessageExt *message)
+{
+	(void)UnregisterMessageCallback(consumer);
+	return record(consumer, message);
+}
+
+static void messages_wait_while_there_is_no_callback(void **state)
+{
+	(void)state;
+	send_each("Wait", "ab");
+	CPushConsumer *c = start(create("Wait", unregister_and_record), CLUSTERING);
+	expect("a");
+	assert_ok(RegisterMessageCallback(c, record));
+	expect("b");
+	assert_ok(DestroyPushConsumer(c));
+}
+
 static void replace_offset_file(const char *text)
 {
 	char pattern[256];
@@ -167,8 +184,10 @@ static void broadcasting_starts_at_the_end_and_continues_from_its_file(void **st
 {
 	(void)state;
 	send_each("All", "xy");
-	CPushConsumer *c = start(create("All", record), BROADCASTING);
+	/* The start offsets are known when the start returns, so this saves them. */
+	assert_ok(DestroyPushConsumer(start(create("All", record), BROADCASTING)));
 	send_each("All", "a");
+	CPushConsumer *c = start(create("All", record), BROADCASTING);
 	expect("a");
 	assert_ok(DestroyPushConsumer(c));
 	send_each("All", "b");
@@ -322,6 +341,7 @@ int main(void)
 		cmocka_unit_test(an_orderly_failure_holds_the_queue),
 		cmocka_unit_test(a_subscription_can_follow_the_start),
 		cmocka_unit_test(a_shutdown_in_a_callback_leaves_the_other_messages_untouched),
+		cmocka_unit_test(messages_wait_while_there_is_no_callback),
 		cmocka_unit_test(broadcasting_starts_at_the_end_and_continues_from_its_file),
 		cmocka_unit_test(misuse_of_a_push_consumer_is_reported),
 		cmocka_unit_test(misuse_of_a_pull_consumer_is_reported),
