@@ -8,7 +8,14 @@ import unittest
 from http.client import HTTPConnection
 from pathlib import Path
 
-from rocketmq.client import ConsumeStatus, Producer, PushConsumer, SendStatus, TransactionMQProducer, TransactionStatus
+from rocketmq.client import (
+    ConsumeStatus,
+    Producer,
+    PushConsumer,
+    SendStatus,
+    TransactionMQProducer,
+    TransactionStatus,
+)
 from rocketmq.exceptions import ProducerSendSyncFailed
 from rocketmq.ffi import MessageModel
 
