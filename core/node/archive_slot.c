@@ -52,7 +52,7 @@ int archive_slot_open(struct broker_service *n, struct mosaic_error *err)
 	if (!n->archive.host || !n->broker->is_open)
 		return 0;
 	int rc = MODULE(n)->open(n->archive.host, err);
-	n->archive.may_refuse = rc == 0 && MODULE(n)->may_need_restore(n->archive.host);
+	n->archive.may_wait = rc == 0 && MODULE(n)->may_need_restore(n->archive.host);
 	return rc;
 }
 
@@ -68,7 +68,7 @@ bool archive_slot_delays_start(struct broker_service *n, void (*fire)(struct mos
 	struct tier *tier = log_bytes(n->log)->tier;
 	struct mosaic_archive_status status;
 	uint64_t lag_bytes;
-	if (!n->archive.may_refuse || n->archive.n_polls++ == FIRST_LOOK_POLLS)
+	if (!n->archive.may_wait || n->archive.n_polls++ == FIRST_LOOK_POLLS)
 		return false;
 	tier->status(tier, &status, &lag_bytes);
 	if (status.state != MOSAIC_ARCHIVE_LOADING || status.detail[0] != '\0')
@@ -77,6 +77,8 @@ bool archive_slot_delays_start(struct broker_service *n, void (*fire)(struct mos
 	return true;
 }
 
+/* The broker accepts sends meanwhile, because the Go client does not retry a refused send, and
+ * one-way sends would be lost. Those messages may remain for the next start to upload. */
 bool archive_slot_delays_stop(struct broker_service *n, void (*fire)(struct mosaic_timer *timer))
 {
 	const struct mosaic_host *core = n->config.endpoint.hosts->core;
@@ -92,13 +94,12 @@ bool archive_slot_delays_stop(struct broker_service *n, void (*fire)(struct mosa
 		return false;
 	if (!slot->is_stopping)
 		slot->stop_began_ns = host_now_ns(core);
-	slot->is_stopping = slot->may_refuse = true;
+	slot->is_stopping = true;
 	bool can_upload = !(status.flags & MOSAIC_ARCHIVE_FAILING) && !log_is_broken(n->log);
 	int64_t flush_age_ms = can_upload ? tier->flush(tier) : -1;
 	int64_t waited_ms = (int64_t)((host_now_ns(core) - slot->stop_began_ns) / MS_NS);
-	if (flush_age_ms >= 0 && flush_age_ms <= waited_ms)
-		return false;
-	if (can_upload && waited_ms < LAST_UPLOAD_MS) {
+	bool is_uploaded = flush_age_ms >= 0 && flush_age_ms <= waited_ms;
+	if (can_upload && !is_uploaded && waited_ms < LAST_UPLOAD_MS) {
 		poll_later(n, fire);
 		return true;
 	}
@@ -114,10 +115,7 @@ bool archive_slot_refuses(struct broker_service *n, const struct request *req)
 	const struct request_row *row = dispatch_row(&n->dispatch, req->header.code);
 	struct tier *tier = log_bytes(n->log)->tier;
 	const char *why = tier->why_waiting(tier);
-	n->archive.may_refuse =
-		n->archive.is_stopping || MODULE(n)->may_need_restore(n->archive.host);
-	if (n->archive.is_stopping && row && row->kind == REQUEST_PUBLISHES)
-		why = "the broker is stopping";
+	n->archive.may_wait = MODULE(n)->may_need_restore(n->archive.host);
 	if (!why || !row || (row->kind != REQUEST_PUBLISHES && row->kind != REQUEST_SUBSCRIBES))
 		return false;
 	reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, "service not available now: %s", why);

@@ -11,7 +11,7 @@ struct request;
 struct archive_slot {
 	const struct mosaic_host *plugin_host;
 	struct archive_host *host; /* NULL: there is no archive */
-	bool may_refuse;           /* the store may need a restore, or is_stopping is set */
+	bool may_wait;             /* the store opened without messages, and may need a restore */
 	bool is_stopping;          /* the last upload has begun */
 	uint64_t stop_began_ns;
 	struct mosaic_timer poll;
@@ -27,7 +27,7 @@ int archive_slot_open(struct broker_service *n, struct mosaic_error *err);
 bool archive_slot_delays_start(struct broker_service *n, void (*fire)(struct mosaic_timer *timer));
 /* Likewise, returns true while a stopping master uploads its last messages and metadata. */
 bool archive_slot_delays_stop(struct broker_service *n, void (*fire)(struct mosaic_timer *timer));
-/* Returns true after it has refused a request, because the broker awaits a restore or stops. */
+/* Returns true after it has refused a request, because the broker waits for a restore. */
 bool archive_slot_refuses(struct broker_service *n, const struct request *req);
 /* Calls req->done() when the plugin has closed, perhaps inside the call. */
 void archive_slot_close(struct broker_service *n, struct mosaic_req *req);

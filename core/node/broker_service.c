@@ -63,7 +63,7 @@ static void take_request(void *ctx, struct request *req, uint32_t place)
 	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
 	if (UNLIKELY(!n->is_open || !broker_takes(n->broker, req->header.code)))
 		hold_or_refuse(n, req);
-	else if (UNLIKELY(n->archive.may_refuse) && archive_slot_refuses(n, req))
+	else if (UNLIKELY(n->archive.may_wait) && archive_slot_refuses(n, req))
 		return;
 	else if (!n->replication || !REPLICA(n)->takes_request(n, req, place))
 		dispatch_request(&n->dispatch, req, place | n->broker->place);

@@ -725,22 +725,26 @@ static void an_archived_message_is_sent_back(void **state)
 	archive_world_destroy(w);
 }
 
-static void a_stopping_master_refuses_sends_and_uploads_for_a_limited_time(void **state)
+static void a_stopping_master_accepts_sends_and_uploads_for_a_limited_time(void **state)
 {
+	enum { IDLE, BUSY, SLOW };
 	(void)state;
-	for (int is_slow = 0; is_slow < 2; is_slow++) {
+	for (int how = IDLE; how <= SLOW; how++) {
+		bool is_slow = how == SLOW;
 		struct world *w = create_alone();
 		setup.options.common.interval_ns = 3600 * SECOND_NS;
 		start_with_topic(w);
 		pass_ms(w, 5000);
 		send_range(w, 0, 3);
 		uint32_t n_objects = setup.bucket.n_objects;
-		setup.bucket.latency_ns = is_slow ? 3600 * SECOND_NS : 50 * MS_NS;
+		setup.bucket.latency_ns = is_slow ? 3600 * SECOND_NS : 500 * MS_NS;
 		member_stop(w->members[A]);
-		assert_int_equal(send_numbered(w, A, TOPIC, 0, 3), RES_SERVICE_NOT_AVAILABLE);
-		pass_ms(w, is_slow ? 6000 : 2000);
+		pass_ms(w, 600);
+		if (how == BUSY)
+			assert_int_equal(send_numbered(w, A, TOPIC, 0, 3), RES_SUCCESS);
+		pass_ms(w, is_slow ? 6000 : 4000);
 		assert_int_equal(w->members[A]->state, MEMBER_DOWN);
-		assert_int_equal(was_logged(w, "archive_behind_at_stop"), is_slow);
+		assert_int_equal(was_logged(w, "archive_behind_at_stop"), how != IDLE);
 		assert_int_equal(setup.bucket.n_objects == n_objects, is_slow);
 		archive_world_destroy(w);
 	}
@@ -775,7 +779,7 @@ int main(void)
 		cmocka_unit_test(a_timer_outlasts_the_local_log),
 		cmocka_unit_test(searches_match_a_broker_that_kept_everything),
 		cmocka_unit_test(an_archived_message_is_sent_back),
-		cmocka_unit_test(a_stopping_master_refuses_sends_and_uploads_for_a_limited_time),
+		cmocka_unit_test(a_stopping_master_accepts_sends_and_uploads_for_a_limited_time),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
