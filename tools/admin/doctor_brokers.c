@@ -84,10 +84,14 @@ static void check_writable(struct doctor *d, const struct survey *s,
 	}
 }
 
-/* ASYNC_MASTER is RocketMQ's default role, so it does not show that a slave was intended. */
+/* ASYNC_MASTER is RocketMQ's default role, so it does not show that a slave was intended. A
+ * master forgets a dead slave after a day, but keeps its term and the group id, which it has drawn
+ * when a slave first copied a message. */
 static bool is_standalone(const struct survey *s, const struct surveyed_replica *master)
 {
 	return s->n == 1 && survey_metric(master, "mosaicReplicaBytesSent") == 0 &&
+	       json_get_i64(master->status, "groupId", 0) == 0 &&
+	       survey_metric(master, "mosaicTerm") <= 0 &&
 	       survey_metric(master, "mosaicFailover") != 1 &&
 	       strcmp(text_in(master->settings, "brokerRole"), "ASYNC_MASTER") == 0;
 }
