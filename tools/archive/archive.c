@@ -350,6 +350,8 @@ static int detach_store(struct archive_tool *j, const struct config_broker *b,
 		return rc;
 	}
 	rc = store_dir_lock(&d, path, trial_log_folders(&b->store), true, err);
+	if (rc == 0 && faccessat(d.fd, MOSAIC_ARCHIVE_STATE_FILE, F_OK, 0) != 0)
+		rc = store_dir_load(&d, err); /* fails if the directory is not a store */
 	for (size_t i = 0; i < ARRAY_LEN(files) && rc == 0; i++)
 		if (unlinkat(d.fd, files[i], 0) != 0 && errno != ENOENT)
 			rc = err_set(err, MOSAIC_E_IO, "cannot delete %s/%s: %s", path, files[i],
