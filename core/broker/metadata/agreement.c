@@ -1,7 +1,6 @@
 #include "metadata/agreement.h"
 #include "base/limit_watch.h"
 #include "base/mem.h"
-#include "metadata/clients_priv.h"
 #include "metadata/names.h"
 #include <stdlib.h>
 
@@ -89,22 +88,16 @@ bool agreement_broadcast_filter(const struct client_member *m, struct mosaic_sli
 	return true;
 }
 
-struct broadcast_filters *clients_broadcast_filters(struct clients *c)
-{
-	return &CONTAINER_OF(c, struct clients_storage, clients)->broadcast;
-}
-
 void agreement_note_sql(struct clients *c, struct mosaic_slice group)
 {
 	uint64_t slot = hash_bytes(group.ptr, group.len) % SQL_GROUP_SLOTS;
-	clients_broadcast_filters(c)->sql_groups[slot / 8] |= (uint8_t)(1u << slot % 8);
+	c->broadcast.sql_groups[slot / 8] |= (uint8_t)(1u << slot % 8);
 }
 
 bool agreement_has_had_sql(const struct clients *c, struct mosaic_slice group)
 {
 	uint64_t slot = hash_bytes(group.ptr, group.len) % SQL_GROUP_SLOTS;
-	const struct clients_storage *s = (const struct clients_storage *)c;
-	return (s->broadcast.sql_groups[slot / 8] & (1u << slot % 8)) != 0;
+	return (c->broadcast.sql_groups[slot / 8] & (1u << slot % 8)) != 0;
 }
 
 /* The order of topics and of tags does not count, nor does the retry topic, which some clients
@@ -191,7 +184,7 @@ static size_t charged_bytes(const struct client_member *m)
 
 void agreement_free_filters(struct clients *c, struct client_member *m)
 {
-	clients_broadcast_filters(c)->bytes -= charged_bytes(m);
+	c->broadcast.bytes -= charged_bytes(m);
 	free(m->tags);
 	free(m->digests);
 	m->tags = NULL;
@@ -213,7 +206,7 @@ static void copy_filters(struct client_member *m, struct wishes *w)
 
 static bool take_filters(struct clients *c, struct client_member *m, struct wishes *w)
 {
-	struct broadcast_filters *all = clients_broadcast_filters(c);
+	struct broadcast_filters *all = &c->broadcast;
 	size_t before = all->bytes;
 	agreement_free_filters(c, m);
 	copy_filters(m, w);

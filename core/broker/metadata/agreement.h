@@ -20,17 +20,7 @@ struct member_filter {
 };
 
 #define BROADCAST_FILTERS_MIB 256
-#define SQL_GROUP_SLOTS 65536
 
-/* The broker-wide state of broadcasting members' filters. */
-struct broadcast_filters {
-	size_t bytes; /* of all members whose filters exceed 4 KiB */
-	/* One bit for each hash of a group name. It outlives the group's connections, and a
-	 * collision only makes a pull wait for a heartbeat. */
-	uint8_t sql_groups[SQL_GROUP_SLOTS / 8];
-};
-
-struct broadcast_filters *clients_broadcast_filters(struct clients *c);
 /* Records that a broadcasting member of the group has a filter that clients cannot check. */
 void agreement_note_sql(struct clients *c, struct mosaic_slice group);
 bool agreement_has_had_sql(const struct clients *c, struct mosaic_slice group);

@@ -30,8 +30,7 @@ struct client_peer {
 
 struct clients *clients_create(const struct mosaic_host *host)
 {
-	struct clients_storage *storage = mem_alloc(sizeof(*storage));
-	struct clients *c = &storage->clients;
+	struct clients *c = mem_alloc(sizeof(*c));
 	c->host = host;
 	c->max_members = CLIENT_MEMBERS_MAX;
 	c->scan.fire = clients_expire;

@@ -73,6 +73,7 @@ struct consumer_group {
 	int32_t from_where;       /* ordinal of ConsumeFromWhere */
 	int32_t fingerprint;      /* of the last heartbeat (heartbeat V2), 0: none */
 	bool notify_enabled;      /* notifyConsumerIdsChangedEnable of the group */
+	bool has_had_sql;         /* only in a saved group: carries its bit of `sql_groups` */
 	struct list notify_link;  /* clients.notify_list: its members are told in this turn */
 	int64_t changed_ms;
 };
@@ -82,6 +83,16 @@ struct producer_group {
 	uint32_t name_len;
 	struct list members;
 	uint32_t n_members;
+};
+
+#define SQL_GROUP_SLOTS 65536
+
+/* The broker-wide state of broadcasting members' filters. */
+struct broadcast_filters {
+	size_t bytes; /* of all members whose filters exceed 4 KiB */
+	/* One bit for each hash of a group name. It outlives the group's connections, and a
+	 * collision only makes a pull wait for a heartbeat. */
+	uint8_t sql_groups[SQL_GROUP_SLOTS / 8];
 };
 
 struct clients {
@@ -97,6 +108,7 @@ struct clients {
 	struct mosaic_timer notify; /* 0: the members are told when this turn of the loop is over */
 	uint32_t n_members, max_members;
 	struct client_watch *watch; /* may be NULL */
+	struct broadcast_filters broadcast;
 };
 
 /* What a client says of itself in a heartbeat. Borrowed. */

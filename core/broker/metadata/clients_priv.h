@@ -2,13 +2,7 @@
 #ifndef METADATA_CLIENTS_PRIV_H
 #define METADATA_CLIENTS_PRIV_H
 
-#include "metadata/agreement.h"
 #include "metadata/clients.h"
-
-struct clients_storage {
-	struct clients clients; /* first, so that both have the same address */
-	struct broadcast_filters broadcast;
-};
 
 void consumer_group_free(struct consumer_group *g);
 /* clients.notify: members of groups that have changed are told. */

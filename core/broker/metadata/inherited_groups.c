@@ -4,12 +4,8 @@
  */
 #include "base/mem.h"
 #include "metadata/agreement.h"
+#include "metadata/agreement.h"
 #include "metadata/clients_priv.h"
-
-struct saved_group {
-	struct consumer_group group; /* first, so that consumer_group_free() frees the whole */
-	bool has_had_sql;
-};
 
 /* The selector belongs to a filter plugin's instance, so only the texts are copied. */
 static struct subscription *copy_subscription(const struct subscription *sub)
@@ -24,10 +20,9 @@ static struct subscription *copy_subscription(const struct subscription *sub)
 
 static struct consumer_group *copy_group(const struct clients *c, const struct consumer_group *g)
 {
-	struct saved_group *saved = mem_alloc(sizeof(*saved));
-	struct consumer_group *copy = &saved->group;
+	struct consumer_group *copy = mem_alloc(sizeof(*copy));
 	struct map_entry *e;
-	saved->has_had_sql = agreement_has_had_sql(c, slice(g->name, g->name_len));
+	copy->has_had_sql = agreement_has_had_sql(c, slice(g->name, g->name_len));
 	copy->name = slice_dup(slice(g->name, g->name_len));
 	copy->name_len = g->name_len;
 	copy->consume_type = g->consume_type;
@@ -71,9 +66,9 @@ void clients_inherit_groups(struct clients *c, struct filters *filters, struct m
 	struct map_entry *e;
 	ASSERT(map_count(&c->inherited) == 0);
 	for (uint32_t pos = 0; (e = map_next(saved, &pos));) {
-		struct saved_group *s = e->value;
-		compile_subscriptions(&s->group, filters);
-		if (s->has_had_sql)
+		struct consumer_group *g = e->value;
+		compile_subscriptions(g, filters);
+		if (g->has_had_sql)
 			agreement_note_sql(c, e->key);
 	}
 	c->inherited = *saved;

@@ -588,7 +588,7 @@ static void large_broadcast_filters_share_a_limit(void **state)
 {
 	static char long_filter[5000];
 	const size_t others = (BROADCAST_FILTERS_MIB << 20) - sizeof(long_filter);
-	struct broadcast_filters *all = clients_broadcast_filters(x.r.broker->tables.clients);
+	struct broadcast_filters *all = &x.r.broker->tables.clients->broadcast;
 	(void)state;
 	snprintf(long_filter, sizeof(long_filter), "a||%04500d", 0);
 	all->bytes = others;
