@@ -33,6 +33,7 @@ struct archive_flush {
 	enum { FLUSH_IDLE, FLUSH_SAVING, FLUSH_UPLOADING } step;
 	uint64_t id, end; /* view.flush_id, and the end of the log */
 	uint64_t began_ns, complete_ns; /* the starts of this flush and of the last complete one */
+	uint64_t synced_end; /* DURABLE lags behind this until the flush policy's next sync */
 	bool has_completed;
 	struct mosaic_req saved;
 	uint32_t n_saved; /* metadata files */

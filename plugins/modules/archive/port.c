@@ -102,6 +102,16 @@ static void save_next_file(struct mosaic_req *req)
 		document_saved(metadata_file(h->config.tables, h->flush.n_saved - 1), req);
 }
 
+/* The offsets are saved only after the log was synced, unless the log is broken. */
+static void offsets_saved(struct mosaic_req *req)
+{
+	struct archive_host *h = req->data;
+	if (h->is_open && req->status == 0 && !log_is_broken(h->config.tables->log))
+		h->flush.synced_end = h->flush.end;
+	req->done = save_next_file;
+	save_next_file(req);
+}
+
 /* A plugin without MOSAIC_ARCHIVE_FLUSHES reports only how far it has archived the log. */
 static bool is_flush_complete(const struct archive_host *h)
 {
@@ -127,9 +137,9 @@ int64_t archive_port_flush(struct tier *tier)
 		f->began_ns = now_ns;
 		f->end = log_end(t->log);
 		f->n_saved = 0;
-		f->saved = (struct mosaic_req){ .done = save_next_file, .data = h };
-		document_save_now(t->offsets->document); /* this also syncs the log */
-		save_next_file(&f->saved);
+		f->saved = (struct mosaic_req){ .done = offsets_saved, .data = h };
+		document_save_now(t->offsets->document);
+		document_saved(t->offsets->document, &f->saved);
 	}
 	return f->has_completed ? (int64_t)((now_ns - f->complete_ns) / MS_NS) : -1;
 }
@@ -157,6 +167,9 @@ static uint64_t find_safe_end(struct archive_host *h)
 		h->safe_end = durable >= visible ? visible : h->next_safe_end;
 		h->next_safe_end = visible;
 	}
+	uint64_t synced = h->flush.synced_end < visible ? h->flush.synced_end : visible;
+	if (h->safe_end < synced)
+		h->safe_end = synced;
 	return h->safe_end > log_begin(log) ? h->safe_end : log_begin(log);
 }
 

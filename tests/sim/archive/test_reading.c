@@ -727,11 +727,12 @@ static void an_archived_message_is_sent_back(void **state)
 
 static void a_stopping_master_accepts_sends_and_uploads_for_a_limited_time(void **state)
 {
-	enum { IDLE, BUSY, SLOW };
+	enum { IDLE, UNFLUSHED, BUSY, SLOW };
 	(void)state;
 	for (int how = IDLE; how <= SLOW; how++) {
 		bool is_slow = how == SLOW;
-		struct world *w = create_alone();
+		struct world *w = archive_world((struct cluster_config){
+			.flush_sync = how != UNFLUSHED, .delay_ns = 2 * MS_NS });
 		setup.options.common.interval_ns = 3600 * SECOND_NS;
 		start_with_topic(w);
 		pass_ms(w, 5000);
@@ -744,7 +745,7 @@ static void a_stopping_master_accepts_sends_and_uploads_for_a_limited_time(void 
 			assert_int_equal(send_numbered(w, A, TOPIC, 0, 3), RES_SUCCESS);
 		pass_ms(w, is_slow ? 6000 : 4000);
 		assert_int_equal(w->members[A]->state, MEMBER_DOWN);
-		assert_int_equal(was_logged(w, "archive_behind_at_stop"), how != IDLE);
+		assert_int_equal(was_logged(w, "archive_behind_at_stop"), how >= BUSY);
 		assert_int_equal(setup.bucket.n_objects == n_objects, is_slow);
 		archive_world_destroy(w);
 	}
