@@ -1,6 +1,7 @@
 add_executable(reference_application application.c)
 target_include_directories(reference_application PRIVATE ${CMAKE_SOURCE_DIR}/sdk/include)
 target_link_libraries(reference_application PRIVATE mosaic_client)
+add_dependencies(reference_application rocketmq) # for c_api_application.py
 
 function(reference_wrapper name source)
 	add_library(reference_${name} MODULE ${CMAKE_SOURCE_DIR}/${source})

@@ -22,6 +22,7 @@ TOPICS = {
     'shop_skewed': ONLY_LAST,  # only one of its queues grows
     'shop_jobs': ONLY_LAST,
     'bank_ledger': (*ONLY_FIRST, '--type', 'fifo', '--dedup', '20s'),
+    'bank_transfers': ONLY_FIRST,
     'bank_batches': EVERYWHERE,
     'other_news': ('--cluster', 'Other'),
 }

@@ -1,6 +1,7 @@
 """The healthy applications, which run during all steps, and the account of their messages."""
 import itertools
 import shutil
+import sys
 import time
 from pathlib import Path
 
@@ -9,12 +10,14 @@ from cluster import EVERYWHERE, TOPICS
 from simple_consumer import SimpleConsumer
 from sites import ROOT, eventually, in_parallel, require
 
-# The settings are those of application.c.
+# The settings are those of application.c. `c_api` selects librocketmq. Its topics stay on one broker, because
+# adding and draining a broker would wait for its route refresh, which cannot be shortened.
 PRODUCERS = {
     'shop_orders': {},
     'shop_events': {},
     'shop_jobs': {'sharding_key': 'report', 'interval_ms': 100_000},
     'shop_skewed': {'sharding_key': 'customer'},
+    'bank_transfers': {'c_api': 1},
     'bank_ledger': {'sharding_key': 'account'},
     'bank_batches': {'batch': 3, 'interval_ms': 600, 'namesrv': 'mq2:8080;z1:8080'},
 }
@@ -26,6 +29,8 @@ CONSUMERS = [
     ('bank_orderly', 'push', 'bank_ledger', {'orderly': 1}),
     ('bank_simple', 'grpc', 'bank_batches', {'address': ('mq3', 8081)}),
     ('bank_simple', 'grpc', 'bank_ledger', {'address': ('z1', 8080)}),
+    ('bank_c_api', 'push', 'bank_transfers', {'c_api': 1}),
+    ('shop_c_api', 'push', 'shop_events', {'c_api': 1}),
     ('shop_rare_push', 'push', 'shop_skewed', {'tags': 'refunded'}),
     ('shop_rare_pull', 'pull', 'shop_skewed', {'tags': 'refunded', 'commits_each': 1}),
     ('shop_checkpoints', 'pull', 'shop_skewed', {'assigned': 1, 'commit_ms': 180_000}),
@@ -88,6 +93,9 @@ class Workload:
         words = [f'{name}={value}' for name, value in settings.items()]
         is_stock = cluster.is_large and role == 'pull'
         command = jvm('java', *(f'-D{word}' for word in words), 'Puller') if is_stock else [cluster.application, role, *words]
+        if 'c_api' in settings:
+            library = cluster.application.parents[3] / 'sdk/librocketmq/librocketmq.so'
+            command = [sys.executable, ROOT / 'tests/production/reference/c_api_application.py', role, f'library={library}', *words]
         return Client(f'applications/{group}.{next(self.numbers)}', command, {})
 
     def join(self, group, role, topic, **settings):

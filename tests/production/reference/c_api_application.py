@@ -1,0 +1,64 @@
+"""c_api_application.py produce|push [NAME=VALUE...]: like application.c, but a client of librocketmq."""
+import ctypes
+import itertools
+import os
+import select
+import sys
+from pathlib import Path
+
+settings = {name: value.encode() for name, _, value in (word.partition('=') for word in sys.argv[2:])}
+api = ctypes.CDLL(settings['library'].decode())
+api.GetMessageBody.restype = api.GetLatestErrorMessage.restype = ctypes.c_char_p
+SEND_RESULT_WORDS = 34
+
+
+def call(function, *arguments):
+    assert api[function](*arguments) == 0, api.GetLatestErrorMessage()
+
+
+def create(kind, name):
+    function = api[f'Create{kind}']
+    function.restype = ctypes.c_void_p
+    return ctypes.c_void_p(function(name))
+
+
+def create_client(kind):
+    client, properties = create(kind, settings['group']), Path(f'applications/tls.{os.getpid()}.properties')
+    properties.write_bytes(b'tls.client.trustCertPath=' + settings['trust'])
+    call(f'Set{kind}LogPath', client, b'applications')
+    call(f'Set{kind}NameServerAddress', client, settings['namesrv'])
+    call(f'Set{kind}SessionCredentials', client, settings['user'], settings['secret'], b'')
+    call(f'Set{kind}Ssl', client, 1)
+    call(f'Set{kind}SslPropertyFile', client, bytes(properties))
+    return client
+
+
+def produce():
+    producer, message = create_client('Producer'), create('Message', settings['topic'])
+    call('StartProducer', producer)
+    for number in itertools.count():
+        body = b'paid-%d' % number
+        call('SetMessageBody', message, body)
+        has_failed = api.SendMessageSync(producer, message, (ctypes.c_int64 * SEND_RESULT_WORDS)())
+        os.write(1, b'failed %s %s\n' % (body, api.GetLatestErrorMessage()) if has_failed else b'acked %s\n' % body)
+        if select.select([sys.stdin], [], [], 0.5)[0]:
+            break
+    call('DestroyProducer', producer)
+
+
+@ctypes.CFUNCTYPE(ctypes.c_int, ctypes.c_void_p, ctypes.c_void_p)
+def on_message(_, message):
+    os.write(1, b'received %s\n' % api.GetMessageBody(ctypes.c_void_p(message)))
+    return 0
+
+
+def push():
+    consumer = create_client('PushConsumer')
+    call('Subscribe', consumer, settings['topic'], b'*')
+    call('RegisterMessageCallback', consumer, on_message)
+    call('StartPushConsumer', consumer)
+    sys.stdin.read()
+    call('DestroyPushConsumer', consumer)
+
+
+{'produce': produce, 'push': push}[sys.argv[1]]()
