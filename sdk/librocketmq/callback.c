@@ -1,5 +1,6 @@
 #include "callback.h"
 #include <stdlib.h>
+#include <string.h>
 #include <unistd.h>
 
 /* These exist only in a Python process. The second is the first one's name before Python 3.13. */
@@ -32,6 +33,13 @@ bool session_is_abandoned(const struct rmq_session *s)
 	return s->is_paused_for_exit || is_python_exiting(s);
 }
 
+__attribute__((noinline)) void callback_preset_result(void)
+{
+	char frames[512];
+	memset(frames, 0xff, sizeof(frames));
+	__asm__ volatile("" : : "r"(frames) : "memory"); /* keeps the compiler from omitting it */
+}
+
 static void leave(const sigset_t *own_mask)
 {
 	current = NULL;
@@ -46,6 +54,7 @@ void session_callback(struct rmq_session *s, void (*call)(void *data), void *dat
 	sigset_t own_mask __attribute__((cleanup(leave)));
 	pthread_sigmask(SIG_SETMASK, &s->signal_mask, &own_mask);
 	current = s;
+	callback_preset_result();
 	call(data);
 	if (!current)
 		exit(0); /* a forked child has nothing to return to */

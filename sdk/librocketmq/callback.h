@@ -8,5 +8,11 @@
 void callback_prepare(struct rmq_session *session);
 /* Notes in a forked child that the calling thread no longer belongs to a session. */
 void callback_after_fork(void);
+/*
+ * Makes the next callback return -1 if it raises a Python exception. ctypes then leaves the result
+ * uninitialized, in a stack slot that often still holds the previous result. A stale 0 would
+ * acknowledge the message or commit the transaction. Call no other function before the callback.
+ */
+void callback_preset_result(void);
 
 #endif

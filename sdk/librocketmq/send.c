@@ -1,5 +1,6 @@
 /* The send functions that block their caller. */
 #include "send.h"
+#include "callback.h"
 #include "error.h"
 #include "message.h"
 #include "queues.h"
@@ -215,6 +216,7 @@ static int32_t call_executor(void *data, const struct mosaic_message *view,
 	SetMessageProperty(message, "UNIQ_KEY", message->id);
 	SetMessageProperty(message, "__transactionId__", id);
 	SetMessageProperty(message, "TRAN_MSG", "true");
+	callback_preset_result();
 	return transaction_outcome(call->executor(call->producer, message, call->data));
 }
 

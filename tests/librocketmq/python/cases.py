@@ -105,6 +105,21 @@ class Messages(Case):
         take = self.subscribe(lambda m: (m.topic, m.reconsume_times), accept=lambda m: m.reconsume_times > 0)
         self.assertEqual(take(2), [(self.name, 0), (self.name, 1)])
 
+    def test_exception_in_callback(self):
+        producer, failures = self.producer(orderly=True), {b'1', b'3'}
+        for i in range(5):
+            producer.send_orderly_with_sharding_key(message(self.name, str(i)), 'customer')
+
+        def accept(received):
+            if received.body in failures:
+                failures.remove(received.body)
+                raise RuntimeError('an intended failure')
+            return True
+
+        take = self.subscribe(lambda m: int(m.body), accept=accept, orderly=True)
+        for expected in 0, 1, 1, 2, 3, 3, 4:
+            self.assertEqual(take(1), [expected])
+
     def test_broadcast(self):
         producer, seen = self.producer(), []
         self.subscribe(lambda m: seen.append(m.body), message_model=MessageModel.BROADCASTING)
