@@ -1,4 +1,5 @@
 #include "tls.h"
+#include "error.h"
 #include "process.h"
 #include <stdio.h>
 
@@ -11,6 +12,8 @@
 
 #define DEFAULT_DIR "/etc/rocketmq/"
 #define DEFAULT_TRUST DEFAULT_DIR "ca.pem"
+#define DEFAULT_CERTIFICATE DEFAULT_DIR "client.pem"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
 #define LINE_BYTES 2048
 
 extern const struct mosaic_plugin mosaic_plugin_transport_tls;
@@ -29,21 +32,23 @@ static char *trim(char *text)
 	return text + strspn(text, " \t");
 }
 
-/* As in Apache's library, a missing file leaves the defaults. */
-static void read_properties(const char *path, char values[N_PROPERTIES][LINE_BYTES])
+/* Returns 0 or an errno value. */
+static int read_properties(const char *path, char values[N_PROPERTIES][LINE_BYTES])
 {
 	FILE *file = fopen(path, "re");
 	if (!file)
-		return;
+		return errno;
 	for (char line[LINE_BYTES]; fgets(line, sizeof(line), file);) {
 		line[strcspn(line, "#")] = '\0';
-		char *value = line;
+		char *value = line + strspn(line, BYTE_ORDER_MARK);
 		const char *name = trim(strsep(&value, "="));
 		for (int i = 0; value && i < N_PROPERTIES; i++)
 			if (strcmp(name, names[i]) == 0)
 				snprintf(values[i], LINE_BYTES, "%s", trim(value));
 	}
+	int os = ferror(file) ? errno : 0;
 	fclose(file);
+	return os;
 }
 
 static bool exists(const char *path)
@@ -65,9 +70,17 @@ static bool start_openssl(void)
 int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_error *error)
 {
 	char values[N_PROPERTIES][LINE_BYTES] = { [TRUST] = DEFAULT_TRUST,
-						  [CERTIFICATE] = DEFAULT_DIR "client.pem",
+						  [CERTIFICATE] = DEFAULT_CERTIFICATE,
 						  [KEY] = DEFAULT_DIR "client.key" };
-	read_properties(path ? path : DEFAULT_DIR "tls.properties", values);
+	const char *file = path ? path : DEFAULT_DIR "tls.properties";
+	int os = read_properties(file, values);
+	if (os != 0 && (path || os != ENOENT)) {
+		snprintf(error->text, sizeof(error->text),
+			 "cannot read the TLS property file %s: %s", file, strerror(os));
+		if (!exists(DEFAULT_TRUST)) /* otherwise Apache's library works with the defaults */
+			return MOSAIC_E_IO;
+		error_set(OK, "%s; using the defaults", error->text);
+	}
 	struct mosaic_tls_options options = { .struct_size = sizeof(options),
 					      .plugin = &mosaic_plugin_transport_tls };
 	/* Apache's library never checks the server's name, so existing certificates may lack it.
@@ -82,6 +95,9 @@ int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_
 		options.certificate = values[CERTIFICATE];
 		options.key = values[KEY];
 		options.key_password = values[PASSWORD][0] != '\0' ? values[PASSWORD] : NULL;
+	} else if (strcmp(values[CERTIFICATE], DEFAULT_CERTIFICATE) != 0) {
+		error_set(OK, "%s or %s is missing; connecting without a client certificate",
+			  values[CERTIFICATE], values[KEY]);
 	}
 	if (start_openssl())
 		return mosaic_client_use_tls(client, &options, error);

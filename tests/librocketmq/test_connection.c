@@ -116,11 +116,45 @@ static void tls_follows_the_property_file(void **state)
 	expect_failure(use_tls(IDENTITY("node", "wrong")), PRODUCER_START_FAILED, "node.key");
 	expect_failure(use_tls("tls.client.trustCertPath=gone"), PRODUCER_START_FAILED, "gone");
 	expect_failure(use_tls(""), PRODUCER_SEND_SYNC_FAILED, "certificate rejected");
+	assert_int_equal(use_tls("\xef\xbb\xbftls.client.trustCertPath=node.pem\r\n"), OK);
+	assert_int_equal(use_tls(IDENTITY("absent", "phrase")), OK);
+	assert_true(shell_run("grep -q absent.pem logs/rocketmq-client/" LOG_FILE));
+	assert_int_equal(unlink("tls.properties"), 0);
+	expect_failure(use_once(create_producer(true)), PRODUCER_START_FAILED, "tls.properties");
 	write_text("other.properties", "tls.client.trustCertPath=other.pem");
 	setenv("ROCKETMQ_TLS_PROPERTIES", "other.properties", 1);
 	int rc = use_once(create_producer(false));
 	unsetenv("ROCKETMQ_TLS_PROPERTIES");
 	expect_failure(rc, PRODUCER_SEND_SYNC_FAILED, "certificate rejected");
+}
+
+static int accept_message(CPushConsumer *consumer, CMessageExt *message)
+{
+	(void)consumer, (void)message;
+	return E_CONSUME_SUCCESS;
+}
+
+static void expect_consumer_log(const char *addresses, const char *secret, const char *pattern)
+{
+	CPushConsumer *c = CreatePushConsumer("readers");
+	SetPushConsumerNameServerAddress(c, addresses);
+	SetPushConsumerSessionCredentials(c, "admin", secret, "");
+	Subscribe(c, secret[0] != '\0' ? "Orders" : "Misspelled", "*");
+	RegisterMessageCallback(c, accept_message);
+	assert_int_equal(StartPushConsumer(c), OK);
+	for (int tries = 0; !shell_run("grep -q '%s' logs/*/" LOG_FILE, pattern); usleep(200000))
+		assert_true(++tries < WAIT_MS / 200);
+	DestroyPushConsumer(c);
+}
+
+static void a_consumer_logs_why_it_receives_nothing(void **state)
+{
+	(void)state;
+	char closed[32];
+	snprintf(closed, sizeof(closed), "127.0.0.1:%u", reserve_port());
+	expect_consumer_log(closed, "", "no_route.*refused");
+	expect_consumer_log(address, "", "no_route.*Misspelled.*create the topic");
+	expect_consumer_log(address, "wrong", "request_denied");
 }
 
 static void null_pointers_are_reported(void **state)
@@ -164,6 +198,7 @@ int main(void)
 		cmocka_unit_test(addresses_may_be_lists_and_urls),
 		cmocka_unit_test(a_domain_lists_the_addresses),
 		cmocka_unit_test(equal_instance_names_give_different_client_ids),
+		cmocka_unit_test(a_consumer_logs_why_it_receives_nothing),
 		cmocka_unit_test(requests_are_signed),
 		cmocka_unit_test(tls_follows_the_property_file),
 		cmocka_unit_test(null_pointers_are_reported),

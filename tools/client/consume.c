@@ -98,7 +98,7 @@ static void on_log(void *data, int32_t level, const char *line)
 		fprintf(stderr, "mosaic consume: %s\n", line);
 		atomic_store(&c->is_denied, true);
 	} else if (!atomic_load(&c->is_denied) && !strstr(line, "event=offset_moved") &&
-		   !atomic_exchange(&c->is_told, true)) {
+		   !strstr(line, "event=no_route") && !atomic_exchange(&c->is_told, true)) {
 		fprintf(stderr, "mosaic consume: %s; retrying\n", line);
 	}
 }

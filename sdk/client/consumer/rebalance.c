@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 #define PERIOD_NS (20 * SECOND_NS)
+#define ROUTE_LOG_ROUNDS 8 /* failed rounds for each warning */
 #define MISSED_MAX 3
 #define MEMBERS_MAX 100000
 
@@ -237,14 +238,25 @@ static void apply_assigned(struct member_topic *t, const struct route *r)
 	free(ours);
 }
 
+/* A retry topic does not exist until a message has failed, and a denial is already logged. */
+static void log_missing_route(const struct member_topic *t, int status, const char *why)
+{
+	char text[512];
+	if (t->n_failed % ROUTE_LOG_ROUNDS != 0 || status == MOSAIC_E_CANCELED ||
+	    status == MOSAIC_E_DENIED || slice_has_prefix(slice_str(t->name), "%RETRY%"))
+		return;
+	LOG_WARN(t->member->engine->host, "no_route", "group=%s topic=%s why=%s",
+		 t->member->config.group, t->name, host_log_quote(text, sizeof(text), why));
+}
+
 static void routed(struct route_wait *wait, struct route *r, int status, const char *why)
 {
 	struct member_topic *t = wait->data;
 	struct member *m = t->member;
-	(void)why;
 	if (!m->is_running)
 		return;
 	if (status != 0) {
+		log_missing_route(t, status, why);
 		rebalance_end(t, false);
 		return;
 	}
