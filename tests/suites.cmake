@@ -20,7 +20,7 @@ set(mosaic_not_default
 # `platform`: what CI repeats on Debian 13, because it depends on the compiler, the libraries or
 # a container's restrictions.
 set(mosaic_platform_of_default kit_.* plugins_.* cli_.* bad_.* client_package archive_s3 monitoring_listener
-	monitoring_plugin)
+	monitoring_plugin librocketmq_fork)
 set(mosaic_platform released_28e1283d released_28e1283d_abi)
 
 # `plain`: not run with AddressSanitizer. These start hundreds of processes, which it makes slow.

@@ -219,7 +219,7 @@ static void each_topic_expires_at_its_own_time(void **state)
 	rig_assert_queue(b, 0, 0, 2);
 }
 
-static void verify_tells_expired_objects_from_lost_ones(void **state)
+static void verify_distinguishes_expired_objects_from_lost_ones(void **state)
 {
 	struct rig *r = *state;
 	struct rig_broker *b = r->brokers;
@@ -752,7 +752,7 @@ int main(void)
 		RIG_TEST(any_failed_allocation_is_survived),
 		RIG_TEST(a_gap_is_recorded_and_the_archive_is_kept),
 		RIG_TEST(each_topic_expires_at_its_own_time),
-		RIG_TEST(verify_tells_expired_objects_from_lost_ones),
+		RIG_TEST(verify_distinguishes_expired_objects_from_lost_ones),
 		RIG_TEST(many_retention_times_share_eight_groups),
 		RIG_TEST(a_shorter_time_applies_after_the_grace_period),
 		RIG_TEST(a_recreated_topic_shows_no_old_messages),

@@ -1,9 +1,21 @@
+# ./dev does not run the label `client` with ThreadSanitizer or on arm64.
+set(label_of_build client)
+if(MOSAIC_SANITIZE STREQUAL thread)
+	set(label_of_build thread)
+elseif(CMAKE_CROSSCOMPILING)
+	set(label_of_build unit)
+endif()
+
 # Each test_*.c uses librocketmq.so against the real program.
 file(GLOB sources CONFIGURE_DEPENDS test_*.c)
 foreach(source ${sources})
 	get_filename_component(name ${source} NAME_WE)
 	string(REPLACE test_ librocketmq_ name ${name})
-	mosaic_test(${name} ${source} client LIBS robust_support rocketmq module_wire)
+	set(label client)
+	if(NOT name MATCHES fork) # neither ThreadSanitizer nor QEMU supports new threads after such a fork
+		set(label ${label_of_build})
+	endif()
+	mosaic_test(${name} ${source} ${label} LIBS robust_support rocketmq module_wire)
 	target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests/robust)
 	add_dependencies(${name} mosaic_program)
 	set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT HOME=${CMAKE_CURRENT_BINARY_DIR})

@@ -379,6 +379,7 @@ static void blocked_callbacks_are_bounded_and_run_before_the_shutdown_ends(void 
 	expect(rc, PRODUCER_SEND_ASYNC_FAILED, "callbacks are too slow");
 	SUCCEEDS(ShutdownProducer(producer));
 	assert_int_equal(n_succeeded + n_failed, accepted);
+	assert_true(n_succeeded > n_failed); /* the short timeout may fail the last ones */
 	end();
 }
 

@@ -4,7 +4,6 @@
  */
 #include "base/mem.h"
 #include "metadata/agreement.h"
-#include "metadata/agreement.h"
 #include "metadata/clients_priv.h"
 
 /* The selector belongs to a filter plugin's instance, so only the texts are copied. */
