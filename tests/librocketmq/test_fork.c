@@ -145,10 +145,13 @@ static void fork_while_threads_work(void)
 }
 
 static void (*first_action)(void);
+static CSendResult awaited;
+static _Atomic bool has_awaited;
 
 static int on_message(CPushConsumer *from, CMessageExt *message)
 {
-	(void)from, (void)message;
+	(void)from;
+	has_awaited |= strcmp(GetMessageId(message), awaited.msgId) == 0;
 	void (*action)(void) = first_action;
 	first_action = NULL;
 	sem_post(&called);
@@ -198,8 +201,10 @@ static void fork_while_a_callback_blocks(void)
 {
 	start_callback(block);
 	in_child(find_consumer_stopped);
+	REQUIRE(send_to(producer, topic, &awaited) == OK);
 	sem_post(&released);
-	send_until_called();
+	while (!has_awaited)
+		sem_wait(&called);
 	destroy_both();
 }
 
