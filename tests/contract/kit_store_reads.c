@@ -530,6 +530,25 @@ static void read_ahead_is_complete_on_a_disk_with_small_requests(void **state)
 	}
 }
 
+static uint64_t (*real_now_ns)(const struct mosaic_host *host);
+
+static uint64_t a_second_later(const struct mosaic_host *host)
+{
+	return real_now_ns(host) + 1000000000;
+}
+
+static void an_existing_log_does_not_count_as_new_writes(void **state)
+{
+	struct store_kit k;
+	start_cold(&k, state);
+	real_now_ns = k.h.host.now_ns;
+	k.h.host.now_ns = a_second_later;
+	disk.advice_limit = SEGMENT;
+	read_and_unpin(&k, 0);
+	assert_true(disk.is_advised[SEGMENT / PAGE - 1]); /* a writer would shorten read-ahead */
+	stop(&k);
+}
+
 static uintptr_t address_of(struct store_kit *k, uint64_t offset)
 {
 	struct mosaic_read read = { 0 };
@@ -639,6 +658,7 @@ static const struct CMUnitTest rules[] = {
 static const struct CMUnitTest mmap_rules[] = {
 	KIT_RULE(a_bad_sector_costs_its_whole_memory_page),
 	KIT_RULE(read_ahead_is_complete_on_a_disk_with_small_requests),
+	KIT_RULE(an_existing_log_does_not_count_as_new_writes),
 	KIT_RULE(a_finished_segment_is_mapped_again_unless_it_is_pinned),
 	KIT_RULE(a_reader_that_skips_far_probes_only_its_own_pages),
 };

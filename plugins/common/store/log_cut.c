@@ -215,6 +215,7 @@ int32_t clog_truncate(struct log_stream *log, uint64_t to, struct mosaic_req *re
 	cut_segments(log, cut);
 	limit_clearing(log, cut);
 	log->end = log->zeros_from = to;
+	pace_end_moved(&log->pace);
 	log->begin = log->begin < to ? log->begin : to;
 	log->reserved = 0;
 	log->is_end_known = true;

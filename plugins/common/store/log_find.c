@@ -75,6 +75,7 @@ static int found_all(struct log_stream *log)
 	if (log->n > 0) {
 		log->begin = log->segments[0]->start;
 		log->end = log->zeros_from = clog_next_start(log);
+		pace_end_moved(&log->pace);
 		/* After a crash of the process bytes may be there that are not on disk yet. */
 		log->synced = store->was_clean ? log->end : log->begin;
 	}

@@ -157,6 +157,7 @@ int32_t clog_start_at(struct log_stream *log, uint64_t offset)
 	while (log->n > 0)
 		clog_segment_retire(log->segments[--log->n], true);
 	log->begin = log->end = log->synced = log->zeros_from = offset;
+	pace_end_moved(&log->pace);
 	log->is_end_known = true;
 	clog_forget_allocation(log);
 	engine->end_moved(log);

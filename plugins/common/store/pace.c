@@ -25,6 +25,11 @@ static void pace_look(struct pace *pace, uint64_t now)
 	pace->unloaded_ns -= pace->unloaded_ns / 64;
 }
 
+void pace_end_moved(struct pace *pace)
+{
+	pace->seen_end = *pace->log_end;
+}
+
 bool pace_is_on(const struct pace *pace)
 {
 	return pace->written >= WRITER_LEAST && !pace->is_closing;

@@ -55,6 +55,8 @@ void pace_done(struct pace *pace, const struct pace_turn *turn, uint64_t n_fetch
 uint64_t pace_read_ahead(const struct pace *pace);
 /* Somebody writes: small pieces, so that what they hold up is short. */
 bool pace_is_on(const struct pace *pace);
+/* Reports that the end of the log has moved without a write, as in an open or a truncation. */
+void pace_end_moved(struct pace *pace);
 /* Lifts the limits, at close. */
 void pace_hurry(struct pace *pace);
 
