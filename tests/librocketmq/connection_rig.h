@@ -2,7 +2,7 @@
 #ifndef LIBROCKETMQ_CONNECTION_RIG_H
 #define LIBROCKETMQ_CONNECTION_RIG_H
 
-#include "robust.h"
+#include "robust/robust.h"
 #include "support/shell.h"
 #include <pthread.h>
 #include <rocketmq/CErrorMessage.h>
