@@ -10,9 +10,7 @@ ubuntu22_packages+=(linux-libc-dev libdeflate{0,-dev} libmicrohttpd{12,-dev} lib
 setup_old_cmake() {
 	local venv=build/old-cmake
 	[ ! -e "$venv/programs/cmake" ] || return 0
-	echo "==> installing CMake 3.22 into $venv"
-	python3 -m venv --clear "$venv"
-	"$venv/bin/pip" install --quiet --disable-pip-version-check --only-binary :all: cmake==3.22.1
+	setup_pip old-cmake cmake==3.22.1 --only-binary :all:
 	ln -sr "$venv"/lib/python*/site-packages/cmake/data/bin "$venv/programs" # those in bin start Python
 }
 
