@@ -146,6 +146,27 @@ class Messages(Case):
             self.producer(max_message_size=2048).send_sync(message(self.name, 'x' * 3000))
 
 
+class TransactionChecks(Case):
+    """Not for Apache RocketMQ, which can also check a committed transaction again."""
+
+    def test_exception_in_transaction(self):
+        checked = []
+
+        def check(half):
+            checked.append(half.body)
+            if half.body == b'invalid' and checked.count(half.body) == 1:
+                raise RuntimeError('an intended failure')
+            return TransactionStatus.COMMIT
+
+        producer = TransactionMQProducer(self.name, check)
+        producer.set_timeout(SECONDS * 1000)
+        self.start(producer)
+        # 'invalid' raises in both callbacks. The other two messages leave a stale COMMIT on each callback's stack.
+        for outcome in 'UNKNOWN', 'COMMIT', 'invalid':
+            producer.send_message_in_transaction(message(self.name, outcome), lambda m, _: TransactionStatus[str(m)])
+        until('a second check', lambda: checked.count(b'invalid') >= 2)
+
+
 class Processes(Case):
     def run_program(self, name, status=0):
         result = subprocess.run([sys.executable, '-B', HERE / 'programs.py', name, self.name],
