@@ -12,7 +12,8 @@ foreach(source ${sources})
 	get_filename_component(name ${source} NAME_WE)
 	string(REPLACE test_ librocketmq_ name ${name})
 	set(label client)
-	if(NOT name MATCHES fork) # neither ThreadSanitizer nor QEMU supports new threads after such a fork
+	# With ThreadSanitizer or QEMU, the child of a multithreaded process cannot start threads.
+	if(NOT name MATCHES fork)
 		set(label ${label_of_build})
 	endif()
 	mosaic_test(${name} ${source} ${label} LIBS robust_support rocketmq module_wire)
