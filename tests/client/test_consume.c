@@ -149,6 +149,7 @@ static void broadcasting_goes_on_after_a_restart(void **state)
 	}
 	for (int i = 0; i < 2; i++) {
 		assert_int_equal(sink_wait(&sinks[i], 10), 10);
+		mosaic_consumer_stop(c[i], LONG_MS); /* the last listener call may still run */
 		mosaic_consumer_destroy(&c[i]);
 	}
 	rig_send(&r, topic, 10, 15, NULL, NULL);

@@ -76,10 +76,12 @@ static void members_share_popped_queues(void **state)
 	AWAIT(sinks_distinct(sinks, 2) == 400);
 	/* One of them goes: what it did not acknowledge, or was on its way to it, comes to the
 	 * other when its time is over. */
+	mosaic_consumer_stop(c[1], LONG_MS);
 	mosaic_consumer_destroy(&c[1]);
 	rig_send(&r, topic, 400, 440, NULL, NULL);
 	AWAIT(sinks_distinct(sinks, 2) == 440);
 	assert_true(sink_count(&sinks[0]) > 0);
+	mosaic_consumer_stop(c[0], LONG_MS);
 	mosaic_consumer_destroy(&c[0]); /* what it said was answered */
 	struct mosaic_client_metrics n = { .struct_size = sizeof(n) };
 	mosaic_client_metrics(r.client, &n);
