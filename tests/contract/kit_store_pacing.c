@@ -19,6 +19,7 @@
 #define ENTRY_BYTES 20
 #define LARGE_BYTES 3000
 #define CLOCK_STEP_NS 1000000
+#define SECOND_NS UINT64_C(1000000000)
 
 extern const struct mosaic_plugin mosaic_plugin_store_mmap, mosaic_plugin_store_uring;
 
@@ -26,6 +27,7 @@ static atomic_uint n_write_pauses, n_sync_pauses;
 static atomic_int writer_nice, writer_policy;
 static _Thread_local uint64_t clock_ns;
 static _Thread_local bool is_core_thread;
+static struct mosaic_host real_host;
 
 /* Each thread has its own clock. On a worker, every piece of work takes long enough for a pause. */
 static uint64_t now_ns(const struct mosaic_host *host)
@@ -33,6 +35,15 @@ static uint64_t now_ns(const struct mosaic_host *host)
 	(void)host;
 	clock_ns += is_core_thread ? 1 : CLOCK_STEP_NS;
 	return clock_ns;
+}
+
+/* The core thread's clock advances by less than a second. In real time, the store's periodic check
+ * of its files could queue a job, and a worker with another job does not pause. */
+static void timer_start(const struct mosaic_host *host, struct mosaic_timer *timer,
+			uint64_t delay_ns)
+{
+	if (delay_ns < SECOND_NS)
+		real_host.timer_start(host, timer, delay_ns);
 }
 
 int __wrap_nanosleep(const struct timespec *time, struct timespec *left);
@@ -58,7 +69,9 @@ static void start(struct store_kit *k, void **state)
 	scratch_make(k->dir, "store"); /* the store does not use syncfs on tmpfs */
 	kit_option(k, "dir", k->dir);
 	is_core_thread = true;
+	real_host = k->h.host;
 	k->h.host.now_ns = now_ns;
+	k->h.host.timer_start = timer_start;
 	kit_open_at(k, 0);
 	kit_append(k, k->log, 100);
 }
