@@ -74,8 +74,8 @@ static void members_share_popped_queues(void **state)
 		pause_ms(5);
 	}
 	AWAIT(sinks_distinct(sinks, 2) == 400);
-	/* One of them goes: what it did not acknowledge, or was on its way to it, comes to the
-	 * other when its time is over. */
+	/* One member stops. Messages that are still on their way to it reach the other after the
+	 * invisible time. */
 	mosaic_consumer_stop(c[1], LONG_MS);
 	mosaic_consumer_destroy(&c[1]);
 	rig_send(&r, topic, 400, 440, NULL, NULL);

@@ -37,8 +37,8 @@ static uint64_t now_ns(const struct mosaic_host *host)
 	return clock_ns;
 }
 
-/* The core thread's clock advances by less than a second. In real time, the store's periodic check
- * of its files could queue a job, and a worker with another job does not pause. */
+/* Ignores timers of a second or more, because they run in real time. The store's periodic check of
+ * its files would queue a job, and a worker with another job does not pause. */
 static void timer_start(const struct mosaic_host *host, struct mosaic_timer *timer,
 			uint64_t delay_ns)
 {
