@@ -101,7 +101,7 @@ int SetPullConsumerGroupID(CPullConsumer *c, const char *group)
 	if (!c || !group)
 		return ERROR_NULL();
 	pthread_mutex_lock(&c->session.lock);
-	if (!c->is_running) /* as in Apache's library; pulls can then read it without the lock */
+	if (!c->is_running) /* pulls read the group without the lock */
 		consumer_group_set(c->group, group);
 	pthread_mutex_unlock(&c->session.lock);
 	return OK;

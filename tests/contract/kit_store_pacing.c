@@ -19,7 +19,6 @@
 #define ENTRY_BYTES 20
 #define LARGE_BYTES 3000
 #define CLOCK_STEP_NS 1000000
-#define SECOND_NS UINT64_C(1000000000)
 
 extern const struct mosaic_plugin mosaic_plugin_store_mmap, mosaic_plugin_store_uring;
 
@@ -37,7 +36,7 @@ static uint64_t now_ns(const struct mosaic_host *host)
 	return clock_ns;
 }
 
-/* Ignores timers of a second or more, because they run in real time. The store's periodic check of
+/* Ignores timers of a second or more. Otherwise, in a slow run, the store's periodic check of
  * its files would queue a job, and a worker with another job does not pause. */
 static void timer_start(const struct mosaic_host *host, struct mosaic_timer *timer,
 			uint64_t delay_ns)

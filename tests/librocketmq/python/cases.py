@@ -53,6 +53,11 @@ class Case(unittest.TestCase):
     def producer(self, **options):
         return self.start(Producer(self.name, timeout=SECONDS * 1000, **options))
 
+    def transaction_producer(self, check):
+        producer = TransactionMQProducer(self.name, check)
+        producer.set_timeout(SECONDS * 1000)
+        return self.start(producer)
+
     def subscribe(self, read=lambda m: m.body, expression='*', accept=lambda _: True, **options):
         """Returns a function that waits for the next n results of read()."""
         results = queue.Queue()
@@ -131,9 +136,7 @@ class Messages(Case):
         def check(half):
             return TransactionStatus.ROLLBACK if half.body == b'ROLLBACK' else TransactionStatus.COMMIT
 
-        producer = TransactionMQProducer(self.name, check)
-        producer.set_timeout(SECONDS * 1000)
-        self.start(producer)
+        producer = self.transaction_producer(check)
         for outcome in 'ROLLBACK', 'COMMIT', 'UNKNOWN':
             producer.send_message_in_transaction(message(self.name, outcome), lambda m, _: TransactionStatus[str(m)])
         take, seen = self.subscribe(), set()
@@ -158,9 +161,7 @@ class TransactionChecks(Case):
                 raise RuntimeError('an intended failure')
             return TransactionStatus.COMMIT
 
-        producer = TransactionMQProducer(self.name, check)
-        producer.set_timeout(SECONDS * 1000)
-        self.start(producer)
+        producer = self.transaction_producer(check)
         # 'invalid' raises in both callbacks. The other two messages leave a stale COMMIT on each callback's stack.
         for outcome in 'UNKNOWN', 'COMMIT', 'invalid':
             producer.send_message_in_transaction(message(self.name, outcome), lambda m, _: TransactionStatus[str(m)])
