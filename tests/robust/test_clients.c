@@ -57,6 +57,18 @@ static void close_many(int *fds, uint32_t n)
 		close(fds[i]);
 }
 
+/* Returns when the broker has closed its end of each connection, which frees the descriptors. */
+static void close_many_and_wait(int *fds, uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++) {
+		struct client c = { .fd = fds[i] };
+		struct answer none;
+		assert_int_equal(shutdown(c.fd, SHUT_WR), 0);
+		assert_int_equal(client_next(&c, &none, WAIT_MS), 0);
+		client_close(&c);
+	}
+}
+
 static void an_idle_connection_takes_at_most_8_kib(void **state)
 {
 	(void)state;
@@ -135,7 +147,7 @@ static void connections_beyond_the_limit_are_turned_away(void **state)
 	child_log_wait(&c, "descriptors_out", ""); /* says what is missing */
 	assert_int_equal(client_send_wait(&early, "Early", 0, "x", 1, &offset), 0);
 	assert_int_equal(offset, 1);
-	close_many(fds, N);
+	close_many_and_wait(fds, N);
 	client_close(&early);
 	check_serves(c.broker[0]); /* there is room again */
 	end(&c);
