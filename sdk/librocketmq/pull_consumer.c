@@ -9,6 +9,7 @@
 struct CPullConsumer {
 	struct rmq_session session;
 	char group[SESSION_NAME_BYTES];
+	char pull_group[SESSION_NAME_BYTES]; /* set once at the start; read without the lock */
 	bool was_started, is_running;
 	unsigned n_requests; /* calls that use the client without holding the lock */
 	pthread_cond_t idle;
@@ -60,8 +61,10 @@ int StartPullConsumer(CPullConsumer *c)
 	int rc = c->was_started
 			 ? check_running(c, PULLCONSUMER_START_FAILED)
 			 : consumer_group_open(&c->session, c->group, PULLCONSUMER_START_FAILED);
-	if (rc == OK)
+	if (rc == OK && !c->was_started) {
+		consumer_group_set(c->pull_group, c->group);
 		c->was_started = c->is_running = true;
+	}
 	pthread_mutex_unlock(&c->session.lock);
 	return rc;
 }
@@ -101,8 +104,7 @@ int SetPullConsumerGroupID(CPullConsumer *c, const char *group)
 	if (!c || !group)
 		return ERROR_NULL();
 	pthread_mutex_lock(&c->session.lock);
-	if (!c->is_running) /* pulls read the group without the lock */
-		consumer_group_set(c->group, group);
+	consumer_group_set(c->group, group);
 	pthread_mutex_unlock(&c->session.lock);
 	return OK;
 }
@@ -268,8 +270,8 @@ CPullResult Pull(CPullConsumer *c, const CMessageQueue *queue, const char *expre
 			  "cannot pull: the number of messages must be above 0");
 	} else if (begin_request(c, PULLCONSUMER_FETCH_MESSAGE_FAILED) == OK) {
 		struct mosaic_pull_request request = {
-			.struct_size = sizeof(request), .batch = (uint32_t)count, .group = c->group,
-			.offset = offset, .tags = expression,
+			.struct_size = sizeof(request), .batch = (uint32_t)count,
+			.group = c->pull_group, .offset = offset, .tags = expression,
 		};
 		pull(c, queue, request, &out);
 		end_request(c);

@@ -267,6 +267,22 @@ static void an_empty_pull_reports_its_reason(void **state)
 	assert_int_equal(count_queues("Missing"), 0);
 }
 
+static void pulls_keep_the_group_of_the_start(void **state)
+{
+	CMessageQueue queue = { "Renamed", "broker-a", 1 };
+	CPullConsumer *c = CreatePullConsumer("Renamed");
+	const char *invalid = "the broker rejects this name!";
+	(void)state;
+	send_each("Renamed", "a");
+	assert_ok(SetPullConsumerNameServerAddress(c, address));
+	assert_ok(StartPullConsumer(c));
+	assert_ok(SetPullConsumerGroupID(c, invalid));
+	assert_string_equal(GetPullConsumerGroupID(c), invalid);
+	assert_ok(StartPullConsumer(c));
+	AWAIT(Pull(c, &queue, "*", 1, 1).pullStatus == E_NO_NEW_MSG);
+	assert_ok(DestroyPullConsumer(c));
+}
+
 static void misuse_of_a_push_consumer_is_reported(void **state)
 {
 	CPushConsumer *c = create("", record);
@@ -337,6 +353,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_pull_result_outlives_its_consumer),
 		cmocka_unit_test(an_empty_pull_reports_its_reason),
+		cmocka_unit_test(pulls_keep_the_group_of_the_start),
 		cmocka_unit_test(only_the_failed_message_is_retried_in_a_namespace),
 		cmocka_unit_test(an_orderly_failure_holds_the_queue),
 		cmocka_unit_test(a_subscription_can_follow_the_start),

@@ -37,6 +37,7 @@ ROCKETMQCLIENT_API int SetPullConsumerLogFileNumAndSize(CPullConsumer *consumer,
 							long size_mib);
 ROCKETMQCLIENT_API int SetPullConsumerLogLevel(CPullConsumer *consumer, CLogLevel level);
 
+/* Pulls use the group that was set when the consumer started. */
 ROCKETMQCLIENT_API int SetPullConsumerGroupID(CPullConsumer *consumer, const char *group);
 ROCKETMQCLIENT_API const char *GetPullConsumerGroupID(CPullConsumer *consumer);
 
