@@ -92,6 +92,12 @@ static uint64_t log_end(const struct child *c)
 	return log_number(c, "commitLogMaxOffset");
 }
 
+/* Lags behind log_end() while the broker adds replicated messages to its consume queues. */
+static uint64_t visible_end(const struct child *c)
+{
+	return log_number(c, "mosaicVisibleOffset");
+}
+
 /* The offset of the group in queue 1, as this broker knows it; -1: none. */
 static int64_t group_offset(const struct child *c)
 {
@@ -110,10 +116,12 @@ static void await_level(const struct pair *p)
 {
 	uint64_t end, until = now_ns() + 3 * WAIT_MS * UINT64_C(1000000);
 	/* The master's log can still grow by its own records, such as metadata changes. */
-	while (end = log_end(&p->master), log_end(&p->slave) != end) {
+	while (end = log_end(&p->master),
+	       log_end(&p->slave) != end || visible_end(&p->slave) != end) {
 		if (now_ns() > until)
-			fail_msg("the slave has %llu of %llu bytes",
-				 (unsigned long long)log_end(&p->slave), (unsigned long long)end);
+			fail_msg("the slave has %llu of %llu bytes, and serves %llu",
+				 (unsigned long long)log_end(&p->slave), (unsigned long long)end,
+				 (unsigned long long)visible_end(&p->slave));
 		usleep(20000);
 	}
 }
