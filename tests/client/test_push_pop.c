@@ -151,7 +151,7 @@ static void a_message_without_retries_left_becomes_a_dead_letter(void **state)
 	set_mode(&r, group, topic, "POP");
 	struct mosaic_consumer *c = open_consumer(r.client, group, topic, &sink, 0);
 	struct mosaic_client_metrics n = { .struct_size = sizeof(n) };
-	AWAIT((mosaic_client_metrics(r.client, &n), n.acknowledged == 2));
+	AWAIT((mosaic_client_metrics(r.client, &n), n.acknowledged == 2 && n.sent_back >= 2));
 	assert_int_equal(n.sent_back, 2);
 	mosaic_consumer_destroy(&c);
 	sink_fini(&sink);

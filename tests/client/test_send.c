@@ -689,10 +689,15 @@ static void balance_plugins_are_found_by_name(void **state)
 	end(&f);
 }
 
+/* Holding it blocks the client's thread in the first callback, so later sends stay in flight. */
+static pthread_mutex_t callback_gate = PTHREAD_MUTEX_INITIALIZER;
+
 static void count_sent(void *data, const struct mosaic_send_result *result)
 {
 	atomic_int *counts = data;
+	pthread_mutex_lock(&callback_gate);
 	atomic_fetch_add(&counts[result->status == 0 ? 0 : 1], 1);
+	pthread_mutex_unlock(&callback_gate);
 }
 
 static void a_bound_on_what_is_in_flight_says_try_again(void **state)
@@ -703,14 +708,16 @@ static void a_bound_on_what_is_in_flight_says_try_again(void **state)
 	(void)state;
 	const struct mosaic_producer_options o = { .struct_size = sizeof(o), .max_in_flight = 2 };
 	begin(&f, &o);
+	pthread_mutex_lock(&callback_gate);
 	for (int i = 0; i < 200; i++) {
 		struct mosaic_message m = message(topic("Bound"), "x");
 		int32_t rc = mosaic_producer_send_async(f.producer, &m, count_sent, counts);
-		assert_true(rc == 0 || rc == MOSAIC_E_AGAIN);
 		accepted += rc == 0;
 		refused += rc == MOSAIC_E_AGAIN;
 	}
-	assert_true(refused > 0);
+	pthread_mutex_unlock(&callback_gate);
+	assert_in_range(accepted, 2, 3); /* the send whose callback runs is no longer in flight */
+	assert_int_equal(refused, 200 - accepted);
 	end(&f); /* each that was accepted ends once: answered or canceled */
 	assert_int_equal(atomic_load(&counts[0]) + atomic_load(&counts[1]), accepted);
 }
