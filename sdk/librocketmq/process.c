@@ -168,7 +168,7 @@ static void *pause_tls_clients(void *unused)
 {
 	process_lock();
 	for (struct rmq_session *s = sessions; s; s = s->next) {
-		if (!is_active(s) || !s->uses_tls)
+		if (!is_active(s) || !s->client_uses_tls)
 			continue;
 		s->is_paused_for_exit = true;
 		mosaic_client_before_fork(s->client);

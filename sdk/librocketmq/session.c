@@ -96,6 +96,7 @@ static int start_client(struct rmq_session *s, const char *addresses, struct mos
 	int rc = mosaic_client_create(&options, &s->client, error);
 	if (rc == 0 && is_set(s->access_key) && is_set(s->secret_key))
 		rc = mosaic_client_use_credentials(s->client, &credentials, error);
+	s->client_uses_tls = s->uses_tls;
 	if (rc == 0 && s->uses_tls)
 		rc = tls_configure(s->client, s->tls_file ? s->tls_file : getenv(TLS_VARIABLE),
 				   error);

@@ -296,6 +296,12 @@ static void calls_after_openssl_has_cleaned_up(void)
 	start_producer();
 }
 
+static void tls_is_disabled_after_the_start(void)
+{
+	calls_after_openssl_has_cleaned_up();
+	REQUIRE(SetProducerSsl(producer, 0) == OK);
+}
+
 static void send_and_destroy(void)
 {
 	REQUIRE(send_to(producer, topic, NULL) == OK);
@@ -322,6 +328,7 @@ static struct scenario {
 	SCENARIO(exit_in_a_callback),
 	SCENARIO(shutdown_after_a_callback_ended_its_thread),
 	SCENARIO(calls_after_openssl_has_cleaned_up),
+	SCENARIO(tls_is_disabled_after_the_start),
 	SCENARIO(send_in_an_exit_handler),
 };
 #define N_SCENARIOS (sizeof(scenarios) / sizeof(scenarios[0]))
