@@ -689,7 +689,7 @@ static void balance_plugins_are_found_by_name(void **state)
 	end(&f);
 }
 
-/* Holding it blocks the client's thread in the first callback, so later sends stay in flight. */
+/* While a test holds this mutex, the first callback blocks and later sends stay in flight. */
 static pthread_mutex_t callback_gate = PTHREAD_MUTEX_INITIALIZER;
 
 static void count_sent(void *data, const struct mosaic_send_result *result)

@@ -267,7 +267,7 @@ static void an_empty_pull_reports_its_reason(void **state)
 	assert_int_equal(count_queues("Missing"), 0);
 }
 
-static void pulls_keep_the_group_of_the_start(void **state)
+static void pulls_use_the_group_set_before_the_start(void **state)
 {
 	CMessageQueue queue = { "Renamed", "broker-a", 1 };
 	CPullConsumer *c = CreatePullConsumer("Renamed");
@@ -353,7 +353,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_pull_result_outlives_its_consumer),
 		cmocka_unit_test(an_empty_pull_reports_its_reason),
-		cmocka_unit_test(pulls_keep_the_group_of_the_start),
+		cmocka_unit_test(pulls_use_the_group_set_before_the_start),
 		cmocka_unit_test(only_the_failed_message_is_retried_in_a_namespace),
 		cmocka_unit_test(an_orderly_failure_holds_the_queue),
 		cmocka_unit_test(a_subscription_can_follow_the_start),

@@ -92,7 +92,7 @@ static uint64_t log_end(const struct child *c)
 	return log_number(c, "commitLogMaxOffset");
 }
 
-/* Lags behind log_end() while the broker adds replicated messages to its consume queues. */
+/* Returns the offset up to which consumers can read. On a slave, it lags behind log_end(). */
 static uint64_t visible_end(const struct child *c)
 {
 	return log_number(c, "mosaicVisibleOffset");
