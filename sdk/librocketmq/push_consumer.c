@@ -208,7 +208,9 @@ static int subscribe(CPushConsumer *c, const char *topic, const char *tags)
 {
 	if (c->state != PUSH_RUNNING)
 		return c->state == PUSH_NEW ? subscribe_later(c, topic, tags) : fail_stopped(c);
-	int rc = subscribe_now(c, topic, tags);
+	int rc = session_check_usable(&c->session, PUSHCONSUMER_START_FAILED);
+	if (rc == OK)
+		rc = subscribe_now(c, topic, tags);
 	return rc == OK ? join_group(c) : rc;
 }
 

@@ -302,6 +302,23 @@ static void tls_is_disabled_after_the_start(void)
 	REQUIRE(SetProducerSsl(producer, 0) == OK);
 }
 
+static void fail_to_subscribe(void)
+{
+	REQUIRE(Subscribe(consumer, topic, "*") == PUSHCONSUMER_START_FAILED);
+	REQUIRE(strstr(GetLatestErrorMessage(), "exiting") != NULL);
+}
+
+static void subscribe_after_openssl_has_cleaned_up(void)
+{
+	REQUIRE(atexit(fail_to_subscribe) == 0);
+	REQUIRE(OPENSSL_init_crypto(OPENSSL_INIT_LOAD_CONFIG, NULL) == 1);
+	consumer = CreatePushConsumer(topic);
+	SetPushConsumerSsl(consumer, 1);
+	SetPushConsumerSslPropertyFile(consumer, "tls.properties");
+	RegisterMessageCallback(consumer, on_message);
+	REQUIRE(StartPushConsumer(consumer) == OK);
+}
+
 static void send_and_destroy(void)
 {
 	REQUIRE(send_to(producer, topic, NULL) == OK);
@@ -329,6 +346,7 @@ static struct scenario {
 	SCENARIO(shutdown_after_a_callback_ended_its_thread),
 	SCENARIO(calls_after_openssl_has_cleaned_up),
 	SCENARIO(tls_is_disabled_after_the_start),
+	SCENARIO(subscribe_after_openssl_has_cleaned_up),
 	SCENARIO(send_in_an_exit_handler),
 };
 #define N_SCENARIOS (sizeof(scenarios) / sizeof(scenarios[0]))
