@@ -22,7 +22,7 @@ struct rmq_session {
 	char name_space[128];         /* "MQ_INST_...%" or ""; set by session_open() */
 	char *addresses, *domain, *instance, *access_key, *secret_key, *tls_file;
 	bool uses_tls;
-	bool client_uses_tls;        /* `uses_tls` when `client` started; under process_lock() */
+	bool client_uses_tls;        /* `client` was started with TLS; guarded by process_lock() */
 	struct namesrv_watch *watch; /* NULL unless the addresses come from `domain` */
 	sigset_t signal_mask;        /* of the thread that opened the session; callbacks get it */
 	bool is_from_python;

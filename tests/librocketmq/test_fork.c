@@ -296,7 +296,7 @@ static void calls_after_openssl_has_cleaned_up(void)
 	start_producer();
 }
 
-static void tls_is_disabled_after_the_start(void)
+static void exit_pauses_tls_after_the_setting_changes(void)
 {
 	calls_after_openssl_has_cleaned_up();
 	REQUIRE(SetProducerSsl(producer, 0) == OK);
@@ -345,7 +345,7 @@ static struct scenario {
 	SCENARIO(exit_in_a_callback),
 	SCENARIO(shutdown_after_a_callback_ended_its_thread),
 	SCENARIO(calls_after_openssl_has_cleaned_up),
-	SCENARIO(tls_is_disabled_after_the_start),
+	SCENARIO(exit_pauses_tls_after_the_setting_changes),
 	SCENARIO(subscribe_after_openssl_has_cleaned_up),
 	SCENARIO(send_in_an_exit_handler),
 };
