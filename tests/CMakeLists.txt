@@ -12,6 +12,15 @@ elseif(mosaic_compiler_fortifies)
 	add_compile_options(-U_FORTIFY_SOURCE)
 endif()
 
+# Applies to mosaic, the contract kit, and every test program.
+if(MOSAIC_SANITIZE STREQUAL "thread")
+	add_library(tsan_close OBJECT support/tsan_close.c)
+	target_link_libraries(tsan_close PUBLIC ${CMAKE_DL_LIBS})
+	target_link_libraries(mosaic PRIVATE tsan_close)
+	target_link_libraries(mosaic-plugin-kit PRIVATE tsan_close)
+	link_libraries($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:tsan_close>)
+endif()
+
 # The program as a user has it: with all its plugins.
 get_property(plugins GLOBAL PROPERTY MOSAIC_PLUGINS)
 add_custom_target(mosaic_program)

@@ -53,6 +53,6 @@ mosaic_label(matrix mosaic_program)
 # Only where races are seen: elsewhere it shows nothing that the programs above do not.
 if(MOSAIC_SANITIZE STREQUAL "thread")
 	mosaic_test(robust_threads test_threads.c thread LIBS robust_support)
-	set_property(TEST robust_threads APPEND PROPERTY ENVIRONMENT "TSAN_OPTIONS=exitcode=0")
 	add_dependencies(robust_threads mosaic_program)
+	mosaic_test(robust_tsan_close test_tsan_close.c thread LIBS lib::uv)
 endif()

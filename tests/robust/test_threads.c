@@ -1,11 +1,10 @@
 /*
  * The whole program under ThreadSanitizer: a NameServer and two brokers, each with its core thread,
  * and the threads of their stores, flush plugins and workers, while several connections send, pull,
- * wait, and change what the threads share. CMakeLists.txt sets what ThreadSanitizer is told.
+ * wait, and change what the threads share. After a race, the program exits with a failure status.
  */
 #include "load.h"
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #define BROKERS 2
@@ -90,37 +89,6 @@ static void round_of_load(struct sender *senders, struct client *operators, int 
 		load_check(&senders[i].load, senders[i].port);
 }
 
-/*
- * The report at `at`, cut off behind its end. Of descriptors ThreadSanitizer knows too little:
- * libuv closes them by a bare system call, and the store opens the next one of the same number by
- * openat(), both of which it does not see.
- */
-static bool is_race(char *at, char **next)
-{
-	char *end = strstr(at, "SUMMARY: ThreadSanitizer");
-	*next = end ? end + 1 : at + strlen(at);
-	if (end)
-		*end = 0;
-	return !strstr(at, "Location is file descriptor");
-}
-
-static void check_log(const struct child *c)
-{
-	char *log = child_log(c);
-	bool found = false;
-	for (char *at = log; (at = strstr(at, "WARNING: ThreadSanitizer"));) {
-		char *report = at;
-		if (!is_race(report, &at))
-			continue;
-		found = true;
-		print_message("%.900s\n", report); /* cmocka prints no more at a time */
-		if (strlen(report) > 900)
-			print_message("%.900s\n", report + 900);
-	}
-	assert_false(found);
-	free(log);
-}
-
 static void no_data_race_under_load(void **state)
 {
 	struct child c;
@@ -140,7 +108,6 @@ static void no_data_race_under_load(void **state)
 	for (int round = 0; round < 3; round++)
 		round_of_load(senders, operators, round);
 	child_stop(&c);
-	check_log(&c);
 	for (int i = 0; i < BROKERS * SENDERS; i++) {
 		client_close(&senders[i].client);
 		load_free(&senders[i].load);

@@ -47,18 +47,6 @@ static void write_configs(const struct server *servers)
 	}
 }
 
-/* For servers of a build with the sanitizer of threads. */
-static void write_suppressions(const struct soak *soak)
-{
-	char path[96], options[128];
-	snprintf(path, sizeof(path), "%s/not-races", soak->dir);
-	snprintf(options, sizeof(options), "suppressions=%s", path);
-	FILE *f = fopen(path, "w");
-	if (!f || fputs(NOT_RACES, f) < 0 || fclose(f) != 0)
-		abort();
-	setenv("TSAN_OPTIONS", options, 0);
-}
-
 void servers_init(struct server *servers, struct soak *soak)
 {
 	for (int i = 0; i < NAMESRVS + BROKERS; i++) {
@@ -73,7 +61,6 @@ void servers_init(struct server *servers, struct soak *soak)
 	soak->servers = servers;
 	soak->relay = relay_start(servers);
 	write_configs(servers);
-	write_suppressions(soak);
 	for (int i = 0; i < NAMESRVS + BROKERS; i++)
 		server_start(&servers[i]);
 }

@@ -18,15 +18,6 @@
 /* Of the sanitizers' runtimes, whose heap mallinfo2 does not see. */
 size_t __sanitizer_get_current_allocated_bytes(void) __attribute__((weak));
 
-#ifdef __SANITIZE_THREAD__
-__attribute__((visibility("default"))) const char *__tsan_default_suppressions(void);
-
-const char *__tsan_default_suppressions(void)
-{
-	return NOT_RACES;
-}
-#endif
-
 #define WARM_UP 3 /* calms until what is kept for good is there */
 #define HEAP_SLACK ((int64_t)2 << 20)
 

@@ -23,13 +23,6 @@
 #define BODY_MAX 16384
 #define PATIENCE_MS 180000 /* for what must come: the machine may be slow */
 
-/* libuv closes files by the system call itself: of the next file with the number the sanitizer of
- * threads thinks that two threads opened it. */
-#define NOT_RACES                                                                                 \
-	"race_top:socket\nrace_top:pipe2\nrace_top:epoll_create1\nrace_top:eventfd\n"             \
-	"race_top:open\nrace_top:open64\nrace_top:openat\nrace_top:openat64\nrace_top:fopen\n"   \
-	"race_top:accept4\nrace_top:close\n"
-
 enum stream { /* of messages; each is numbered */
 	STREAM_SYNC,
 	STREAM_ASYNC,

@@ -343,7 +343,7 @@ static bool await_exit(struct child *c, int timeout_ms)
 	if (fd < 0)
 		return true;
 	bool has_exited = child_await_readable(c, fd, timeout_ms);
-	syscall(SYS_close, fd); /* ThreadSanitizer did not see it opened, and would report a race */
+	close(fd);
 	return has_exited;
 }
 

@@ -34,8 +34,8 @@ static int check_spelling(struct offset_file *f, struct mosaic_error *error)
 		return 0;
 	const char *name = strrchr(f->path, '/') + 1;
 	char *folder = slice_dup(slice(f->path, (size_t)(name - f->path)));
-	/* ThreadSanitizer sees neither opendir() nor libuv's close, and would report a race with
-	 * the socket that had the same descriptor before. */
+	/* In an application, ThreadSanitizer sees neither opendir() nor libuv's close, and would
+	 * report a race with the socket that had the same descriptor before. */
 	int fd = open(folder, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
 	DIR *dir = fd >= 0 ? fdopendir(fd) : NULL;
 	bool has_other = false;

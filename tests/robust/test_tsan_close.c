@@ -1,0 +1,102 @@
+/* With support/tsan_close.c, ThreadSanitizer sees the descriptors that libuv closes. */
+#include "support/cases.h"
+#include <fcntl.h>
+#include <pthread.h>
+#include <sched.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <uv.h>
+
+#define RACE_REPORTED 66 /* ThreadSanitizer's default exit status */
+
+static int fd;
+static void (*first_step)(void);
+static atomic_bool is_first_done;
+
+/* Aborts, because a failed cmocka assertion would run the remaining cases in the child process. */
+static void require(bool condition)
+{
+	if (!condition)
+		abort();
+}
+
+static void *run_first_step(void *unused)
+{
+	first_step();
+	atomic_store_explicit(&is_first_done, true, memory_order_relaxed);
+	return unused;
+}
+
+static void run_steps(void (*first)(void), void (*second)(void))
+{
+	pthread_t thread;
+	fd = open("/dev/null", O_WRONLY);
+	first_step = first;
+	require(pthread_create(&thread, NULL, run_first_step, NULL) == 0);
+	while (!atomic_load_explicit(&is_first_done, memory_order_relaxed))
+		sched_yield(); /* a mutex or a join would synchronize the threads */
+	second();
+	pthread_join(thread, NULL);
+}
+
+/* Runs the steps in order, on two unsynchronized threads of a child. Returns its exit status. */
+static int status_of(void (*first)(void), void (*second)(void))
+{
+	int status = 0;
+	pid_t pid = fork();
+	assert_true(pid >= 0);
+	if (pid == 0) {
+		run_steps(first, second);
+		_exit(0);
+	}
+	assert_int_equal(waitpid(pid, &status, 0), pid);
+	assert_true(WIFEXITED(status));
+	return WEXITSTATUS(status);
+}
+
+static void write_byte(void)
+{
+	require(write(fd, "x", 1) == 1);
+}
+
+static void close_with_libuv(void)
+{
+	uv_fs_t request;
+	require(uv_fs_close(NULL, &request, fd, NULL) == 0);
+}
+
+static void write_and_close(void)
+{
+	write_byte();
+	close_with_libuv();
+}
+
+static void reuse_the_number(void)
+{
+	require(openat(AT_FDCWD, "/dev/null", O_WRONLY) == fd);
+	require(close(fd) == 0);
+}
+
+static void reusing_a_closed_descriptor_is_not_a_race(void **state)
+{
+	(void)state;
+	assert_int_equal(status_of(write_and_close, reuse_the_number), 0);
+}
+
+static void closing_a_descriptor_of_another_thread_is_a_race(void **state)
+{
+	(void)state;
+	assert_int_equal(status_of(write_byte, close_with_libuv), RACE_REPORTED);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(reusing_a_closed_descriptor_is_not_a_race),
+		cmocka_unit_test(closing_a_descriptor_of_another_thread_is_a_race),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
