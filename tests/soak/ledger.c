@@ -18,7 +18,7 @@ struct ledger {
 	struct soak *soak;
 	size_t size;
 	uint32_t room, place_room;
-	uint32_t next[STREAMS];
+	_Atomic uint32_t next[STREAMS];
 	_Atomic uint64_t accepted, acked, failed, ended, seen[GROUPS], repeated[GROUPS];
 	_Atomic uint64_t passed[BROKERS][QUEUES]; /* all below was consumed */
 	_Atomic uint8_t *flags[STREAMS];
