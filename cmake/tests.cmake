@@ -53,6 +53,9 @@ function(mosaic_run name label)
 		# GCC 12's LeakSanitizer crashes at exit if a plugin's thread-local block happens to begin
 		# 16 bytes into a page (google/sanitizers issue 1322). The blocks are scanned either way.
 		list(APPEND R_ENV LSAN_OPTIONS=intercept_tls_get_addr=0)
+	elseif(MOSAIC_SANITIZE STREQUAL "thread")
+		# By default, a race only changes the exit status, which is lost when a test kills its broker.
+		list(APPEND R_ENV TSAN_OPTIONS=halt_on_error=1)
 	endif()
 	if(MOSAIC_COVERAGE) # separate counters let tests/coverage name the tests of a file
 		string(REGEX MATCHALL "/" parents "${CMAKE_BINARY_DIR}")

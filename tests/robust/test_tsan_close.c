@@ -3,6 +3,7 @@
 #include <fcntl.h>
 #include <pthread.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdlib.h>
@@ -74,6 +75,12 @@ static void write_and_close(void)
 	close_with_libuv();
 }
 
+static void close_and_get_killed(void)
+{
+	close_with_libuv();
+	raise(SIGKILL);
+}
+
 static void reuse_the_number(void)
 {
 	require(openat(AT_FDCWD, "/dev/null", O_WRONLY) == fd);
@@ -92,11 +99,19 @@ static void closing_a_descriptor_of_another_thread_is_a_race(void **state)
 	assert_int_equal(status_of(write_byte, close_with_libuv), RACE_REPORTED);
 }
 
+/* Needs the TSAN_OPTIONS that ctest sets. */
+static void a_race_ends_the_process_before_it_is_killed(void **state)
+{
+	(void)state;
+	assert_int_equal(status_of(write_byte, close_and_get_killed), RACE_REPORTED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(reusing_a_closed_descriptor_is_not_a_race),
 		cmocka_unit_test(closing_a_descriptor_of_another_thread_is_a_race),
+		cmocka_unit_test(a_race_ends_the_process_before_it_is_killed),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
