@@ -16,7 +16,7 @@ from pathlib import Path
 from ports import free_port
 from waiting import Failure, until
 
-__all__ = ['Server', 'await_log', 'fail', 'free_port', 'launch']
+__all__ = ['Server', 'await_log', 'fail', 'free_port', 'launch', 'require_status', 'stop_together']
 
 TIMEOUT_SECONDS = 300  # the benchmarks recover large stores
 LOG_CHARACTERS = 16000  # enough for a sanitizer's report
@@ -73,6 +73,15 @@ class Server:
     def end(self, process, how):
         """Sends the signal and returns the exit status."""
         process.send_signal(how)
+        return self._wait(process)
+
+    def await_exit(self, status):
+        """Waits until the process exits by itself, and requires that status. -N means signal N."""
+        process, self.process = self.process, None
+        if self._wait(process) != status:
+            raise Failure(_with_log(f'{self.name} exited with status {process.returncode}, not {status}', self.log))
+
+    def _wait(self, process):
         try:
             return process.wait(self.stop_seconds)
         except subprocess.TimeoutExpired:
@@ -80,6 +89,9 @@ class Server:
 
     def kill(self):
         self.stop(signal.SIGKILL)
+
+    def await_log(self, text, count=1):
+        await_log(self.log, text, count)
 
     def pause(self):
         self.process.send_signal(signal.SIGSTOP)
@@ -116,6 +128,24 @@ def launch(command, log, wait=True, cwd=None, env=None):
         if wait and not _becomes_ready(process, notify):
             fail(f'{" ".join(map(str, command))} did not become ready', log)
     return process
+
+
+def stop_together(servers):
+    """Like stop() for each server, but signals all of them first. A master then has no successor to wait for."""
+    running = [server for server in servers if server.process]
+    for server in running:
+        server.check_alive()
+    for server in running:
+        server.process.terminate()
+        server.resume()
+    for server in running:
+        server.await_exit(0)
+
+
+def require_status(command, actual, expected, output):
+    """Fails unless a command's exit status is `expected`: a number, a tuple of numbers, or None for any but a signal."""
+    if not (actual >= 0 if expected is None else actual in (expected if isinstance(expected, tuple) else [expected])):
+        raise Failure(f'{command}: status {actual}, expected {"no signal" if expected is None else expected}\n{output}')
 
 
 def await_log(log, text, count=1):

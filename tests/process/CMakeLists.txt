@@ -1,0 +1,18 @@
+# Each test_NAME.py is the test process_test_NAME. It has the label `unit`, which makes it a default test.
+# A file in a subdirectory has that directory's name as its label instead.
+if(NOT TARGET mosaic OR CMAKE_CROSSCOMPILING)
+	return()
+endif()
+file(GLOB_RECURSE files CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.py)
+foreach(file ${files})
+	get_filename_component(name ${file} NAME_WE)
+	get_filename_component(label ${file} DIRECTORY)
+	if(NOT label)
+		set(label unit)
+	endif()
+	mosaic_label(${label} mosaic_program)
+	mosaic_run(process_${name} ${label} COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/process/${file})
+	if(label STREQUAL interop)
+		set_tests_properties(process_${name} PROPERTIES FIXTURES_REQUIRED interop)
+	endif()
+endforeach()
