@@ -167,21 +167,12 @@ static bool find_by_version(const struct pull *p, const struct consumer_group *g
 	return is_found;
 }
 
-/* Returns true if a member of the group has had an SQL filter, or if the broker has restarted too
- * recently to know. */
-static bool may_use_sql(const struct tables *t, struct mosaic_slice group)
-{
-	return agreement_has_had_sql(t->clients, group) ||
-	       (!t->offsets->opened_empty && !map_get(&t->clients->inherited, group) &&
-		host_now_ns(t->host) - t->offsets->opened_ns < HEARTBEAT_WAIT_NS);
-}
-
 /*
  * Finds the filter for a broadcasting pull, which must never be another member's. Returns false if
  * the client has to retry. Without a heartbeat on its connection, only the pull describes it:
  *   - The Java client sends the type and version. It checks tags itself, so it can get all of them.
- *   - The Go client sends TAG and version 0 even for SQL. Such a pull waits for the heartbeat,
- *     unless the group uses only tags.
+ *   - The Go client sends TAG and version 0 even for SQL, and checks only tags itself. It also gets
+ *     all messages, unless the group is known to use SQL: then the pull waits for the heartbeat.
  */
 static bool find_broadcast_filter(const struct pull *p, const struct consumer_group *g,
 				  struct member_filter *out)
@@ -196,7 +187,7 @@ static bool find_broadcast_filter(const struct pull *p, const struct consumer_gr
 	}
 	if (m && m->wishes)
 		return agreement_broadcast_filter(m, p->topic, out);
-	if (p->args.sub_version == 0 && may_use_sql(t, p->group) &&
+	if (p->args.sub_version == 0 && agreement_has_had_sql(t->clients, p->group) &&
 	    host_now_ns(t->host) - peer->accepted_ns < HEARTBEAT_WAIT_NS)
 		return false;
 	if (type.len > 0 && !slice_is(type, "TAG"))

@@ -563,10 +563,12 @@ static void a_broadcast_group_with_only_tags_needs_no_heartbeat(void **state)
 	reopen();
 	assert_int_equal(pull_without_heartbeat(), RES_SUCCESS);
 	restart();
+	reopen(); /* a new master that has never seen the group */
 	join(1, "two", "b", BROADCAST);
-	assert_int_equal(pull_without_heartbeat(), RES_SUBSCRIPTION_NOT_EXIST);
-	run(50, NULL);
 	assert_int_equal(pull_without_heartbeat(), RES_SUCCESS);
+	restart();
+	join(1, "two", "b", BROADCAST);
+	assert_int_equal(pull_without_heartbeat(), RES_SUCCESS); /* the tag "a" */
 }
 
 static void heartbeat_v2_requests_a_broadcasting_members_filters(void **state)
