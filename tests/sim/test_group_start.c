@@ -1,5 +1,5 @@
 /* A group receives everything that was stored after its first start, on every broker. No queue is
- * young here. Each case runs for each kind of consumer. */
+ * young here. Most cases run for each kind of consumer. */
 #include "sim/consumer_scene.h"
 #include "sim/failover_scene.h"
 #include "wire/message.h"
@@ -276,6 +276,50 @@ static void a_start_at_the_end_survives_an_immediate_failover(void **state)
 	world_destroy(w);
 }
 
+static int32_t pull_from(struct world *w, enum who at, const char *offset)
+{
+	return ask(w, at, REQ_PULL_MESSAGE,
+		   FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0", "queueOffset",
+			  offset, "maxMsgNums", "32", "sysFlag", "4", "subscription", "*"), "");
+}
+
+static void a_group_can_pull_at_its_start_after_a_restart_or_failover(void **state)
+{
+	(void)state;
+	variant = (struct variant){ PUSH, true };
+	for (int fails_over = 0; fails_over < 2; fails_over++) {
+		enum who at = fails_over ? B : OTHER;
+		struct world *w = cluster_with_topic_at(fails_over ? A : OTHER);
+		if (fails_over) {
+			fail_over(w);
+			start(w, A);
+			await_set(w, 2);
+		} else {
+			crash(w, OTHER, MOSAIC_CRASH_PROCESS);
+			start(w, OTHER);
+		}
+		pass_ms(w, 3000);
+		send_many(w, at, 4);
+		expect_end(w, at, 7);
+		assert_int_equal(pull_from(w, at, "7"), RES_PULL_NOT_FOUND);
+		world_destroy(w);
+	}
+}
+
+static void a_reader_without_commits_replays_nothing_after_a_failover(void **state)
+{
+	(void)state;
+	variant = (struct variant){ LITE_PULL, false };
+	struct world *w = with_group_at(OTHER);
+	join_topic(w, A, 5);
+	assert_int_equal(start_at(w, A), 0);
+	assert_int_equal(pull_from(w, A, "0"), RES_SUCCESS);
+	send_many(w, A, 1);
+	fail_over(w);
+	expect_end(w, B, 6);
+	world_destroy(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -295,7 +339,11 @@ int main(void)
 		cmocka_unit_test(a_start_at_the_end_survives_an_immediate_crash),
 		cmocka_unit_test(a_start_at_the_end_survives_an_immediate_failover),
 	};
-	int n_failed = 0;
+	const struct CMUnitTest with_own_variant[] = {
+		cmocka_unit_test(a_group_can_pull_at_its_start_after_a_restart_or_failover),
+		cmocka_unit_test(a_reader_without_commits_replays_nothing_after_a_failover),
+	};
+	int n_failed = cmocka_run_group_tests(with_own_variant, NULL, NULL);
 	for (int i = 0; i < 6; i++) {
 		variant = (struct variant){ (enum consumer)(i / 2), i % 2 == 1 };
 		print_message("consumer %d, setting %d\n", i / 2, i % 2);

@@ -11,16 +11,6 @@
 
 /* ---- 14 QUERY_CONSUMER_OFFSET ---- */
 
-/* The group's own: its consumer begins there. */
-static void tell_offset(struct control *c, const struct ticket *to, struct mosaic_slice topic,
-			int32_t queue_id, int64_t offset)
-{
-	struct queue *q = log_queue_find(c->tables.log, topic, queue_id);
-	if (q)
-		earlier_life_tell(&c->tables, q, offset, &to->peer->address);
-	reply_offset(to, "offset", offset);
-}
-
 /* A new slave copies the master's offsets only after it has published the messages that they refer
  * to. Until then, "not found" would make a consumer start at the beginning or the end. A slave that
  * has never reached its master has neither messages nor the topic. */
@@ -79,7 +69,7 @@ void offset_on_query(void *control, struct request *req)
 			     "another replica may have this consumer offset, but has not joined "
 			     "the replica group yet: retry");
 	else if (offset >= 0)
-		tell_offset(c, &req->ticket, topic, queue_id, offset);
+		offset_start_reply(c, &req->ticket, topic, queue_id, offset);
 	else if (!header_bool(&req->header, "setZeroIfNotFound", true))
 		reply_remark(&req->ticket, RES_QUERY_NOT_FOUND,
 			     "Not found, do not set to zero, maybe this group boot first");

@@ -4,6 +4,7 @@
 #include "handlers/queue_fields.h"
 #include "handlers/start_search.h"
 #include "messages/read_waiters.h"
+#include "metadata/earlier_life.h"
 #include "metadata/first_starts.h"
 #include "metadata/group_start.h"
 #include "metadata/names.h"
@@ -49,6 +50,20 @@ static struct offset_start start_of(const struct offset_query *query)
 	return s;
 }
 
+void offset_start_reply(struct control *c, const struct ticket *to, struct mosaic_slice topic,
+			int32_t queue_id, int64_t offset)
+{
+	const struct queue *q = log_queue_find(c->tables.log, topic, queue_id);
+	if (q)
+		earlier_life_tell(&c->tables, q, offset, &to->peer->address);
+	reply_offset(to, "offset", offset);
+}
+
+static void start_at(const struct offset_start *s, int64_t offset)
+{
+	offset_start_reply(s->query.control, s->to, s->topic_name, s->query.queue_id, offset);
+}
+
 static void reply_no_offset(const struct ticket *to)
 {
 	reply_remark(to, RES_QUERY_NOT_FOUND,
@@ -80,7 +95,7 @@ static bool find_start(const struct offset_start *s, bool commits, int64_t *offs
 	return rc == 0;
 }
 
-/* Lets the client choose, unless it could skip messages that are newer than its group. */
+/* Applies rows 5 and 6. */
 static void leave_to_client(const struct offset_start *s)
 {
 	const struct queue *q = s->queue;
@@ -94,16 +109,18 @@ static void leave_to_client(const struct offset_start *s)
 		return;
 	/* A client that may choose the beginning must not be moved forward. */
 	if (offset == queue_first_offset(q) || (offset < q->visible && listens_from_last(s)))
-		reply_offset(s->to, "offset", offset);
+		start_at(s, offset);
 	else
 		reply_no_offset(s->to);
 }
 
-static bool is_newer_than_group(const struct offset_start *s)
+static bool is_new_and_unread(const struct offset_start *s)
 {
+	const struct offsets *o = s->tables->offsets;
+	int32_t id = s->query.queue_id;
 	return first_starts_cover(s->topic) &&
-	       first_start_precedes(first_start_get(s->tables->offsets, s->topic_name, s->group),
-				    s->query.queue_id);
+	       first_start_precedes(first_start_get(o, s->topic_name, s->group), id) &&
+	       !first_start_has_read(o, s->topic_name, s->group, id);
 }
 
 /* ---- Apache RocketMQ's rule ---- */
@@ -120,7 +137,7 @@ static void start_young_queue(const struct offset_start *s)
 	if (s->queue && g && g->from_where != FROM_FIRST_OFFSET && g->from_where != FROM_MIN_OFFSET)
 		group_start_explain(s->tables, s->queue, s->group,
 				    consume_from_wheres[g->from_where]);
-	reply_offset(s->to, "offset", 0);
+	start_at(s, 0);
 }
 
 static void first_entry_read(struct mosaic_req *req)
@@ -162,12 +179,13 @@ static void read_first_entry(const struct offset_start *s)
 	first_entry_read(&first->read.req);
 }
 
+/* Applies row 4, or else the later rows. */
 static void apply_default_rule(const struct offset_start *s)
 {
 	bool is_empty = !s->queue || s->queue->visible == 0;
 	/* After "not found", the client would query the end, and miss a message sent in between. */
 	if (is_empty && listens_from_last(s))
-		reply_offset(s->to, "offset", 0);
+		start_at(s, 0);
 	else if (is_empty || s->queue->min_offset > 0)
 		leave_to_client(s);
 	else
@@ -183,16 +201,16 @@ void offset_start_respond(const struct offset_query *query)
 	bool wants_end =
 		group && (rule == START_LAST || (rule == START_BY_CLIENT && listens_from_last(&s)));
 	int64_t offset;
-	if (wants_end && group_start_is_new(t, s.topic, group)) {
+	if (wants_end && group_start_is_new(t, s.topic, group)) { /* row 1 */
 		if (find_start(&s, true, &offset))
-			reply_offset(s.to, "offset", offset);
+			start_at(&s, offset);
 		return;
 	}
 	if (s.members) /* a lite pull consumer commits nothing until it receives a message */
 		(void)first_start_record(t->offsets, s.topic_name, s.group,
 					 (int64_t)host_wall_ms(t->host));
-	if (rule == START_FIRST || is_newer_than_group(&s))
-		reply_offset(s.to, "offset", s.queue ? queue_first_offset(s.queue) : 0);
+	if (rule == START_FIRST || is_new_and_unread(&s)) /* rows 2 and 3 */
+		start_at(&s, s.queue ? queue_first_offset(s.queue) : 0);
 	else if (rule == START_BY_CLIENT && !wants_end)
 		leave_to_client(&s);
 	else

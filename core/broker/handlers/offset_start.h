@@ -11,7 +11,10 @@ struct offset_query {
 	void (*handler)(void *control, struct request *req); /* runs again after a wait */
 };
 
-/* Applies the rules of metadata/group_start.h. */
+/* Responds with the offset at which a consumer begins, and trusts the consumer's pull there. */
+void offset_start_reply(struct control *c, const struct ticket *to, struct mosaic_slice topic,
+			int32_t queue_id, int64_t offset);
+/* Applies the table of metadata/group_start.h. */
 void offset_start_respond(const struct offset_query *query);
 
 #endif

@@ -282,8 +282,13 @@ static bool is_outdated(const struct start_search *s, const struct start_query *
 
 static int64_t result_of(const struct start_search *s, int32_t queue_id)
 {
-	const struct queue *q = log_queue_find(s->all->tables->log, slice_str(s->topic), queue_id);
-	return q ? num_max(s->offsets[queue_id], queue_first_offset(q)) : 0;
+	const struct tables *t = s->all->tables;
+	const struct queue *q = log_queue_find(t->log, slice_str(s->topic), queue_id);
+	if (!q)
+		return 0;
+	if (first_start_has_read(t->offsets, slice_str(s->topic), slice_str(s->group), queue_id))
+		return q->visible;
+	return num_max(s->offsets[queue_id], queue_first_offset(q));
 }
 
 static void commit_result(const struct start_search *s)

@@ -1,5 +1,5 @@
 /*
- * Finds where the queues of a topic ended when a group first started to read it, on any broker.
+ * Finds a group's start position (metadata/group_start.h) in the queues of a topic.
  *
  * A search notes the present ends, queries the other brokers, and searches the queues by time if
  * the group started earlier. Its result is kept for a few seconds, because a consumer requests the

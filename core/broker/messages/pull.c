@@ -18,6 +18,7 @@
 #include "messages/read_waiters.h"
 #include "metadata/delivery_watch.h"
 #include "metadata/earlier_life.h"
+#include "metadata/first_starts.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 
@@ -133,6 +134,25 @@ static void pull_commit(const struct pull *p)
 	    !earlier_life_commit(t, &c))
 		offsets_commit(t->offsets, p->topic, p->group, p->queue_id,
 			       p->args.commit_offset);
+}
+
+/* A push consumer always commits, and a tool does not read for the group. */
+static bool is_of_pull_consumer(const struct pull *p)
+{
+	const struct consumer_group *g = clients_consumers(p->pulls->tables.clients, p->group);
+	return p->req->header.code == REQ_LITE_PULL_MESSAGE || (p->args.sys_flag & PULL_LITE) ||
+	       (g && g->consume_type == CONSUME_ACTIVELY);
+}
+
+/* Only the pull that passes the queue's first message looks up the group's first start. */
+static void note_progress(const struct pull *p, int64_t next)
+{
+	struct offsets *offsets = p->pulls->tables.offsets;
+	int64_t first = queue_first_offset(p->queue);
+	int64_t previous = offsets_pulled(offsets, p->topic, p->group, p->queue_id, next,
+					  &p->topic_config->pulled_hint);
+	if (UNLIKELY(previous <= first) && next > first && is_of_pull_consumer(p))
+		first_start_note_read(offsets, p->topic, p->group, p->queue_id);
 }
 
 /* Whether the client knows an offset that the queue has lost. It is told where to begin again. */
@@ -274,8 +294,7 @@ static void pull_run(const struct pull *p)
 		return;
 	}
 	if (w->gather.next <= p->queue->max_offset) /* else the offset is still to be checked */
-		offsets_pulled(p->pulls->tables.offsets, p->topic, p->group, p->queue_id,
-			       w->gather.next, &p->topic_config->pulled_hint);
+		note_progress(p, w->gather.next);
 	if (!pull_wants_hold(p, w->gather.code)) {
 		pull_report_read(p, &w->gather);
 		pull_answer(p, w);

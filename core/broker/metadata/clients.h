@@ -31,6 +31,7 @@ extern const char *const consume_types[N_CONSUME_TYPES];
 extern const char *const consume_models[N_CONSUME_MODELS];
 extern const char *const consume_from_wheres[N_CONSUME_FROM_WHERES];
 
+#define CONSUME_ACTIVELY 0  /* consume_type of clients that pull for the application */
 #define CONSUME_PASSIVELY 1 /* consume_type of clients that listen */
 #define CONSUME_POP 2
 enum message_model { MODEL_BROADCASTING = 0, MODEL_CLUSTERING = 1 };

@@ -1,11 +1,14 @@
 #include "metadata/first_starts.h"
+#include "base/num.h"
 #include "metadata/names.h"
 #include "metadata/offsets_priv.h"
 #include "wire/light.h"
 
-/* An entry has the form of an offset table, so that it is saved and deleted by the same code. */
-enum slot { SLOT_QUEUES, SLOT_MS };
+/* An entry has the form of an offset table, so that it is saved and deleted by the same code. The
+ * slots from SLOT_READ on have one bit for each queue that was read. Release 0.7 ignores them. */
+enum slot { SLOT_QUEUES, SLOT_MS, SLOT_READ };
 
+#define QUEUES_PER_SLOT 32
 #define UNKNOWN_GROUPS slice_str("")
 
 bool first_starts_cover(const struct topic *topic)
@@ -14,6 +17,15 @@ bool first_starts_cover(const struct topic *topic)
 		return false;
 	struct mosaic_slice name = slice(topic->name, topic->name_len);
 	return !slice_has_prefix(name, RETRY_PREFIX) && !is_light_queue(name);
+}
+
+static bool has_offsets(const struct offsets *o, struct mosaic_slice key)
+{
+	const struct offset_table *t = map_get(&o->table, key);
+	for (uint32_t i = 0; t && i < t->n; i++)
+		if (t->offsets[i] >= 0)
+			return true;
+	return false;
 }
 
 struct first_start first_start_get(const struct offsets *o, struct mosaic_slice topic,
@@ -25,11 +37,7 @@ struct first_start first_start_get(const struct offsets *o, struct mosaic_slice 
 	if (offset_table_get(t, SLOT_MS) >= 0)
 		return (struct first_start){ offset_table_get(t, SLOT_MS),
 					     offset_table_get(t, SLOT_QUEUES) };
-	t = map_get(&o->table, key.text);
-	for (uint32_t i = 0; t && i < t->n; i++)
-		if (t->offsets[i] >= 0)
-			return (struct first_start){ 0, 0 };
-	return (struct first_start){ NOT_STARTED, 0 };
+	return (struct first_start){ has_offsets(o, key.text) ? 0 : NOT_STARTED, 0 };
 }
 
 /* Returns the entry, or NULL if the names are too long or the table is full. */
@@ -37,10 +45,13 @@ static const struct offset_table *set_entry(struct offsets *o, struct mosaic_sli
 					    struct first_start start)
 {
 	uint32_t n_entries = map_count(&o->first_starts);
+	int64_t old_ms = offset_table_get(map_get(&o->first_starts, key), SLOT_MS);
 	struct offset_table *t = offset_tables_set(&o->first_starts, key, SLOT_MS, start.ms);
 	if (!t)
 		return NULL;
 	t->offsets[SLOT_QUEUES] = start.n_queues;
+	if (old_ms != start.ms) /* the queues were read after another start */
+		t->n = SLOT_READ;
 	if (map_count(&o->first_starts) > n_entries)
 		offset_index_add(&o->start_index, t);
 	return t;
@@ -68,6 +79,8 @@ bool first_start_record(struct offsets *o, struct mosaic_slice topic, struct mos
  * empty checkpoint. */
 static void write_checkpoint(struct changes *changes, const struct offset_table *entry)
 {
+	if (!changes->has_failover || !changes->is_recording || !changes_can_append(changes))
+		return;
 	struct buf body = BUF_INIT;
 	struct json_writer w;
 	jw_init(&w, &body);
@@ -88,14 +101,62 @@ static void write_checkpoint(struct changes *changes, const struct offset_table 
 void first_start_inherit(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 			 int64_t ms)
 {
-	struct changes *changes = o->topics->changes;
 	const struct offset_table *entry = store(o, topic, group, (struct first_start){ ms, 0 });
 	if (!entry)
 		return;
 	document_save_now(o->document);
-	if (changes->has_failover && changes->is_recording && changes_can_append(changes))
-		write_checkpoint(changes, entry);
+	write_checkpoint(o->topics->changes, entry);
 }
+
+/* ---- queues that were read without offsets ---- */
+
+static int32_t slot_of(int32_t queue_id)
+{
+	return SLOT_READ + queue_id / QUEUES_PER_SLOT;
+}
+
+static int64_t bit_of(int32_t queue_id)
+{
+	return INT64_C(1) << queue_id % QUEUES_PER_SLOT;
+}
+
+static int64_t read_bits(const struct offset_table *entry, int32_t slot)
+{
+	return num_max(offset_table_get(entry, slot), 0);
+}
+
+static void add_read_bits(struct offsets *o, const struct offset_table *entry, int32_t slot,
+			  int64_t bits)
+{
+	(void)offset_tables_set(&o->first_starts, offset_table_key(entry), slot,
+				read_bits(entry, slot) | bits);
+}
+
+void first_start_note_read(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+			   int32_t queue_id)
+{
+	struct offset_key key;
+	offset_key_join(&key, topic, group);
+	const struct offset_table *entry = map_get(&o->first_starts, key.text);
+	if (!entry || group.len == 0 || has_offsets(o, key.text) ||
+	    first_start_has_read(o, topic, group, queue_id))
+		return;
+	add_read_bits(o, entry, slot_of(queue_id), bit_of(queue_id));
+	document_changed(o->document);
+	if (o->topics->changes->is_master)
+		write_checkpoint(o->topics->changes, entry);
+}
+
+bool first_start_has_read(const struct offsets *o, struct mosaic_slice topic,
+			  struct mosaic_slice group, int32_t queue_id)
+{
+	struct offset_key key;
+	offset_key_join(&key, topic, group);
+	const struct offset_table *entry = map_get(&o->first_starts, key.text);
+	return (read_bits(entry, slot_of(queue_id)) & bit_of(queue_id)) != 0;
+}
+
+/* ---- all entries ---- */
 
 void first_starts_mark_incomplete(struct offsets *o, struct mosaic_slice topic)
 {
@@ -113,18 +174,31 @@ bool first_starts_are_incomplete(const struct offsets *o, struct mosaic_slice to
 	return first_start_precedes(first_start_get(o, topic, UNKNOWN_GROUPS), 0);
 }
 
+/* The bits are added, because a slave also notes the reads of its own consumers. */
+static void load_entry(struct offsets *o, struct mosaic_slice key, json_t *slots)
+{
+	const struct first_start start = { .n_queues = json_get_i64(slots, "0", 0),
+					   .ms = json_get_i64(slots, "1", 0) };
+	const struct offset_table *entry = set_entry(o, key, start);
+	const char *name;
+	json_t *bits;
+	int32_t slot;
+	json_object_foreach(slots, name, bits)
+		if (entry && num_parse_i32(slice_str(name), &slot) == 0 && slot >= SLOT_READ &&
+		    slot <= slot_of(TOPIC_QUEUES_MAX) && json_integer_value(bits) > 0)
+			add_read_bits(o, entry, slot, json_integer_value(bits));
+}
+
 void first_starts_read(struct offsets *o, const json_t *root, uint64_t known)
 {
 	const char *key;
 	json_t *slots;
 	json_object_foreach(json_object_get(root, FIRST_STARTS), key, slots) {
-		const struct first_start start = { .n_queues = json_get_i64(slots, "0", 0),
-						   .ms = json_get_i64(slots, "1", 0) };
 		struct mosaic_slice topic, group;
 		if (strlen(key) <= OFFSET_KEY_MAX &&
 		    offset_key_split(slice_str(key), &topic, &group) &&
 		    !deletions_hit_offsets(&o->deleted->list, topic, group, known))
-			(void)set_entry(o, slice_str(key), start);
+			load_entry(o, slice_str(key), slots);
 	}
 }
 

@@ -1,7 +1,9 @@
 /*
  * The time at which each group first started to read each topic. A group must receive everything
- * that was stored since then, also in a queue for which it has no offset. The entries are saved,
- * polled by slaves and deleted together with the consumer offsets. All [core].
+ * that was stored since then, also in a queue for which it has no offset. A committed offset ends
+ * that guarantee. A pull consumer need not commit, so an entry also lists the queues that the group
+ * has read without offsets. The entries are saved, polled by slaves and deleted together with the
+ * consumer offsets. All [core].
  */
 #ifndef METADATA_FIRST_STARTS_H
 #define METADATA_FIRST_STARTS_H
@@ -32,6 +34,13 @@ bool first_start_record(struct offsets *o, struct mosaic_slice topic, struct mos
 /* Records a start on another broker, from before this one had the topic. */
 void first_start_inherit(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 			 int64_t ms);
+/* Records that a pull consumer has read the queue, if its group has started and has no offset in
+ * the topic. */
+void first_start_note_read(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+			   int32_t queue_id);
+/* Returns true after first_start_note_read(). The first start then no longer affects the queue. */
+bool first_start_has_read(const struct offsets *o, struct mosaic_slice topic,
+			  struct mosaic_slice group, int32_t queue_id);
 /* Records that unknown groups may have started before this broker had the topic. */
 void first_starts_mark_incomplete(struct offsets *o, struct mosaic_slice topic);
 void first_starts_mark_complete(struct offsets *o, struct mosaic_slice topic);

@@ -1,13 +1,30 @@
 /*
- * Where a group starts in a queue for which it has no offset. The first rule that applies decides:
+ * Where a group starts in a queue for which it has no offset.
  *
- *   1. The group's attribute "start.position", which is "first" or "last".
- *   2. With the option "honourConsumeFrom", the client's choice.
- *   3. Apache RocketMQ's rule: a young queue is read from offset 0, whatever the client has chosen.
+ * The group's *start position* separates the messages that it must receive from the others. It is
+ * where the queue ended at the group's first start in the topic, on any broker (first_starts.h).
+ * In a newer queue, that is the first message. Once a pull consumer has read the queue without
+ * committing, the start position is the queue's present end.
  *
- * Under every rule, "the end" is where the queue ended at the group's first start in the topic, on
- * any broker (first_starts.h). A start at the end by rule 1 or 2 commits all queues together.
- * Retry topics and light queues always follow rule 3. All [core].
+ * The first row that applies decides the response to an offset query (handlers/offset_start.c):
+ *
+ *   row  condition                                             response
+ *   ---  ----------------------------------------------------  ----------------------------------
+ *    1   The group wants the end, and has no offset in the     The start position. It is
+ *        topic.                                                committed for all queues.
+ *    2   The attribute "start.position" is "first".            The first message
+ *    3   The queue is newer than the group, and is unread.     The first message
+ *    4   The queue is young, and the client's choice is not    0, as in Apache RocketMQ
+ *        honoured.
+ *    5   The start position is the first message, or a push    The start position
+ *        consumer that has chosen the end would skip it.
+ *    6   Otherwise.                                            "Not found": the client chooses
+ *
+ * A group wants the end if "start.position" is "last", or if its push consumers have chosen the end
+ * and the option "honourConsumeFrom" is set. A queue that never had a message is young only for
+ * push consumers that have chosen the end. Only rows 4 and 6 apply to retry topics, lite topics and
+ * light queues. The broker trusts a pull at any offset that it has returned (earlier_life.h).
+ * All [core].
  */
 #ifndef METADATA_GROUP_START_H
 #define METADATA_GROUP_START_H
@@ -22,7 +39,7 @@ enum group_start group_start_rule(const struct tables *t, const struct topic *to
 /* Returns true if the group has no offset in any queue of the topic. */
 bool group_start_is_new(const struct tables *t, const struct topic *topic,
 			const struct group *group);
-/* Logs that rule 3 has overridden the choice of a new group's client. */
+/* Logs that row 4 has overridden the choice of a new group's client. */
 void group_start_explain(const struct tables *t, const struct queue *q, struct mosaic_slice group,
 			 const char *choice);
 

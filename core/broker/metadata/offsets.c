@@ -132,14 +132,16 @@ static void add_pulled(struct offsets *o, struct mosaic_slice topic, struct mosa
 		offset_index_add(&o->pull_index, t);
 }
 
-void offsets_pulled(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
-		    int32_t queue_id, int64_t next, uint32_t *hint)
+int64_t offsets_pulled(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+		       int32_t queue_id, int64_t next, uint32_t *hint)
 {
 	struct offset_table *t = map_get_pair(&o->pull_table, topic, group, hint);
+	int64_t previous = offset_table_get(t, queue_id);
 	if (LIKELY(t && (uint32_t)queue_id < t->n))
 		t->offsets[queue_id] = next;
 	else
 		add_pulled(o, topic, group, queue_id, next);
+	return previous;
 }
 
 int64_t offsets_get_pulled(const struct offsets *o, struct mosaic_slice topic,

@@ -1,6 +1,7 @@
 /* Where a group without offsets starts, and how pop consumers without heartbeats are listed. */
 #include "control_rig.h"
 #include "handlers/start_search.h"
+#include "metadata/first_starts.h"
 #include "pop/poppers.h"
 #include "pop_steps.h"
 
@@ -115,6 +116,167 @@ static void a_group_that_waits_for_its_topic_receives_the_first_messages(void **
 	pass_ms(x, 1000);
 	assert_int_equal(start_in(x, "T", "0"), 0);
 }
+
+/* ---- the table of metadata/group_start.h ---- */
+
+#define NOT_FOUND (-1)
+
+static void age_queues(struct pop_rig *x)
+{
+	x->r.broker->config.messages.memory_bytes = 100;
+}
+
+static void restart(struct pop_rig *x)
+{
+	rig_close(&x->r);
+	pop_rig_start(x);
+}
+
+static int32_t pull_from(struct pop_rig *x, const char *queue, int64_t offset)
+{
+	fake_conn_request(x->c, REQ_PULL_MESSAGE, NO_BODY, "consumerGroup", "G", "topic", "T",
+			  "queueId", queue, "queueOffset", NUMBER(offset), "maxMsgNums", "32",
+			  "sysFlag", "4", "subscription", "*", NULL);
+	return code_of(x);
+}
+
+enum history {
+	IS_NEW,         /* the group has not started */
+	STARTED_BEFORE, /* the queue's first message */
+	STARTED_WITHIN, /* after its first two messages */
+	QUEUE_ADDED,    /* after the group's start */
+};
+
+struct start_row {
+	int row;
+	const char *setting, *type; /* the attribute, or NULL; the consume type */
+	enum history history;
+	bool is_young, honours;
+	int64_t start, start_after_read; /* in a queue of 5 messages; the read commits nothing */
+};
+
+/* Returns the id of a queue with 5 messages. */
+static const char *prepare_queue(struct pop_rig *x, const struct start_row *r)
+{
+	int queue = r->history == QUEUE_ADDED ? 2 : 0;
+	age_queues(x);
+	send_to(x, 1, "z");
+	if (r->history == STARTED_WITHIN)
+		send_to(x, queue, "ab");
+	pass_ms(x, 10);
+	join(x, r->type, "LAST_OFFSET");
+	if (r->history != IS_NEW)
+		assert_int_equal(start_in(x, "T", "1"), NOT_FOUND);
+	assert_int_equal(rig_set_topic(&x->r, x->c, "T", "3", "").header.code, 0);
+	pass_ms(x, 10);
+	send_to(x, queue, r->history == STARTED_WITHIN ? "cde" : "abcde");
+	pass_ms(x, 10);
+	return queue == 2 ? "2" : "0";
+}
+
+static void check_row(const struct start_row *r)
+{
+	void *state;
+	begin(&state);
+	struct pop_rig *x = state;
+	const char *queue = prepare_queue(x, r);
+	if (r->setting)
+		assert_int_equal(set_start(x, r->setting), 0);
+	restart(x);
+	for (int has_read = 0; has_read < 3; has_read++) {
+		if (!r->is_young)
+			age_queues(x);
+		if (r->honours)
+			honour_clients(x);
+		join(x, r->type, "LAST_OFFSET");
+		int64_t start = start_in(x, "T", queue);
+		assert_int_equal(start, has_read ? r->start_after_read : r->start);
+		if (start != NOT_FOUND)
+			assert_int_equal(pull_from(x, queue, start),
+					 start < 5 ? RES_SUCCESS : RES_PULL_NOT_FOUND);
+		if (has_read)
+			restart(x);
+	}
+	end(&state);
+}
+
+static void each_row_holds_before_and_after_a_read_and_a_restart(void **state)
+{
+	static const struct start_row rows[] = {
+		{ 1, "last", "PASSIVELY", IS_NEW, true, false, 5, 5 },
+		{ 1, "last", "ACTIVELY", STARTED_WITHIN, true, false, 2, 2 },
+		{ 1, NULL, "PASSIVELY", IS_NEW, true, true, 5, 5 },
+		{ 2, "first", "ACTIVELY", IS_NEW, false, true, 0, 0 },
+		{ 3, NULL, "PASSIVELY", QUEUE_ADDED, false, false, 0, 0 },
+		{ 3, NULL, "ACTIVELY", QUEUE_ADDED, false, false, 0, NOT_FOUND },
+		{ 3, NULL, "ACTIVELY", QUEUE_ADDED, true, true, 0, NOT_FOUND },
+		{ 4, NULL, "PASSIVELY", IS_NEW, true, false, 0, 0 },
+		{ 4, NULL, "ACTIVELY", STARTED_WITHIN, true, false, 0, 0 },
+		{ 5, NULL, "PASSIVELY", STARTED_BEFORE, false, false, 0, 0 },
+		{ 5, NULL, "PASSIVELY", STARTED_WITHIN, false, false, 2, 2 },
+		{ 5, NULL, "ACTIVELY", STARTED_BEFORE, false, false, 0, NOT_FOUND },
+		{ 6, NULL, "PASSIVELY", IS_NEW, false, false, NOT_FOUND, NOT_FOUND },
+		{ 6, NULL, "ACTIVELY", STARTED_WITHIN, false, false, NOT_FOUND, NOT_FOUND },
+		{ 6, NULL, "ACTIVELY", IS_NEW, true, true, NOT_FOUND, NOT_FOUND },
+	};
+	(void)state;
+	for (size_t i = 0; i < ARRAY_LEN(rows); i++) {
+		print_message("case %zu, row %d\n", i, rows[i].row);
+		check_row(&rows[i]);
+	}
+}
+
+static void a_reader_without_commits_still_gets_a_new_queue(void **state)
+{
+	struct pop_rig *x = *state;
+	age_queues(x);
+	join(x, "ACTIVELY", "LAST_OFFSET");
+	assert_int_equal(start_in(x, "T", "0"), NOT_FOUND);
+	send_to(x, 0, "abc");
+	assert_int_equal(pull_from(x, "0", 0), RES_SUCCESS);
+	assert_int_equal(rig_set_topic(&x->r, x->c, "T", "40", "").header.code, 0);
+	assert_int_equal(pull_from(x, "39", 0), RES_PULL_NOT_FOUND);
+	send_to(x, 32, "de");
+	send_to(x, 39, "fg");
+	assert_int_equal(start_in(x, "T", "0"), NOT_FOUND);
+	assert_int_equal(start_in(x, "T", "39"), 0);
+	assert_int_equal(pull_from(x, "39", 0), RES_SUCCESS);
+	assert_int_equal(start_in(x, "T", "39"), NOT_FOUND);
+	assert_int_equal(start_in(x, "T", "32"), 0);
+	assert_int_equal(set_start(x, "last"), 0);
+	assert_int_equal(start_in(x, "T", "0"), 3);
+	assert_int_equal(start_in(x, "T", "32"), 0);
+}
+
+static void only_a_pull_consumer_without_offsets_gives_up_its_start(void **state)
+{
+	struct pop_rig *x = *state;
+	struct offsets *offsets = x->r.broker->tables.offsets;
+	age_queues(x);
+	assert_true(first_start_record(offsets, slice_str("T"), slice_str("G"), 0));
+	send_to(x, 0, "abc");
+	send_to(x, 1, "de");
+	assert_int_equal(pull_from(x, "0", 0), RES_SUCCESS); /* a tool */
+	join(x, "ACTIVELY", "LAST_OFFSET");
+	assert_int_equal(start_in(x, "T", "0"), 0);
+	offsets_commit(offsets, slice_str("T"), slice_str("G"), 0, 3);
+	assert_int_equal(pull_from(x, "1", 0), RES_SUCCESS);
+	assert_int_equal(start_in(x, "T", "1"), 0);
+}
+
+static void a_start_at_the_end_is_trusted_after_a_restart(void **state)
+{
+	struct pop_rig *x = *state;
+	send_to(x, 0, "a");
+	assert_int_equal(set_start(x, "last"), 0);
+	restart(x);
+	send_to(x, 0, "bcd");
+	join(x, "PASSIVELY", "LAST_OFFSET");
+	assert_int_equal(start_in(x, "T", "0"), 4);
+	assert_int_equal(pull_from(x, "0", 4), RES_PULL_NOT_FOUND);
+}
+
+/* ---- other rules ---- */
 
 static void the_number_of_searches_is_limited(void **state)
 {
@@ -255,6 +417,10 @@ int main(void)
 		CASE(a_start_at_the_end_misses_nothing_that_comes_later),
 		CASE(an_added_queue_is_read_from_its_beginning_at_any_age),
 		CASE(a_group_that_waits_for_its_topic_receives_the_first_messages),
+		cmocka_unit_test(each_row_holds_before_and_after_a_read_and_a_restart),
+		CASE(a_reader_without_commits_still_gets_a_new_queue),
+		CASE(only_a_pull_consumer_without_offsets_gives_up_its_start),
+		CASE(a_start_at_the_end_is_trusted_after_a_restart),
 		CASE(the_number_of_searches_is_limited),
 		CASE(a_group_can_start_at_the_first_message_of_an_old_queue),
 		CASE(the_option_leaves_the_choice_to_a_pulling_client),
