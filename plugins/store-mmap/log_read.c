@@ -12,6 +12,7 @@
 #include "io.h"
 #include "lost.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <sys/mman.h>
@@ -270,6 +271,8 @@ static void cold_done(struct job *job)
 	if (status == MOSAIC_E_LOST) {
 		read->offset = cold->lost.offset;
 		read->len = cold->lost.len;
+	} else if (status == MOSAIC_E_IO && job->os_errno == ENOENT && cold->segment->is_removed) {
+		status = clog_lose_segment(cold->segment, read);
 	}
 	if (status == 0) {
 		if (!cold->is_there)

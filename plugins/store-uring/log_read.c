@@ -8,6 +8,7 @@
  */
 #include "uring_log.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -144,10 +145,13 @@ static void judge_done(struct mosaic_req *req)
 
 /* A load has failed. MOSAIC_PENDING: once more, of this read's bytes alone; MOSAIC_E_AGAIN: that
  * has failed too and is being judged; or an error. */
-static int32_t cold_failed(struct uring_cold *cold)
+static int32_t cold_failed(struct uring_cold *cold, int32_t os_errno)
 {
 	const struct uring_log *log = cold->log;
 	const struct mosaic_host *host = log->base.stream.store->host;
+	const struct log_segment *segment = clog_segment_at(&log->base, cold->offset);
+	if (os_errno == ENOENT && segment && segment->is_removed)
+		return clog_lose_segment(segment, cold->read);
 	bool was_own = cold->tries > TRIES_WIDE;
 	cold->tries = TRIES_WIDE;
 	if (!was_own)
@@ -171,7 +175,7 @@ void ulog_read_on(struct uring_cold *cold, struct block *loaded, int32_t os_errn
 	cold->next = NULL;
 	if (cold->offset >= log->base.begin && cold->offset + cold->len <= log->base.end)
 		rc = os_errno != 0
-			     ? cold_failed(cold)
+			     ? cold_failed(cold, os_errno)
 			     : read_now(log, cold->offset, cold->len, loaded, cold->is_scattered,
 					cold->read, &missing);
 	if (rc == MOSAIC_E_AGAIN)

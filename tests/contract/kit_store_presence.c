@@ -90,7 +90,7 @@ static void expect_failure(struct store_kit *k)
 	assert_int_equal(kit_close(k), MOSAIC_E_FATAL);
 }
 
-static void a_lost_file_fails_the_store(void **state)
+static void the_loss_of_a_file_in_use_fails_the_store(void **state)
 {
 	static const char *const commands[] = {
 		"mv s t",
@@ -98,9 +98,7 @@ static void a_lost_file_fails_the_store(void **state)
 		"mv s/commitlog t && mkdir u && cp t/0* u && ln -sfn ../u s/commitlog",
 		"cp " WRITTEN " t && mv t " WRITTEN,
 		"rm " WRITTEN,
-		"rm s/commitlog/" FIRST,
 		"rm -r s/consumequeue/T",
-		"rm s/consumequeue/T/0/" FIRST,
 		"mv s/consumequeue t && cp -r t s/consumequeue",
 		"rm -r s/config && mkdir s/config",
 		"rm s/lock",
@@ -114,6 +112,73 @@ static void a_lost_file_fails_the_store(void **state)
 		expect_failure(&k);
 		kit_fini(&k);
 	}
+}
+
+static void add_index_file(struct store_kit *k)
+{
+	const struct mosaic_stream_name name = { .kind = MOSAIC_INDEX, .topic = "1" };
+	struct mosaic_stream *index = NULL;
+	assert_int_equal(k->ops->stream_open(k->store, &name, &index), 0);
+	assert_int_equal(kit_truncate(k, index, 4096), 0);
+	assert_int_equal(kit_sync(k, index, 4096), 0);
+}
+
+static void measure(struct store_kit *k, struct mosaic_space *space)
+{
+	uint32_t n_done;
+	kit_expect(&space->req, &n_done);
+	assert_int_equal(k->ops->space(k->store, space), MOSAIC_PENDING);
+	kit_wait(k, &n_done);
+}
+
+static void the_loss_of_an_old_file_is_only_a_warning(void **state)
+{
+	static const struct {
+		const char *command;
+		bool removes_oldest;
+	} cases[] = {
+		{ "rm s/commitlog/" FIRST, true },
+		{ "rm s/commitlog/00000000000000065536", false },
+		{ "ln -sf /absent/disk s/commitlog/" FIRST, false },
+		{ "rm s/consumequeue/T/0/" FIRST, false },
+		{ "rm s/index/1", false },
+		{ "rm -r s/index", false },
+	};
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct store_kit k;
+		struct mosaic_space space = { 0 };
+		prepare(&k, state);
+		fill(&k);
+		add_index_file(&k);
+		print_message("%s\n", cases[i].command);
+		assert_true(shell_run("cd '%s' && %s", k.dir, cases[i].command));
+		await_checks(&k);
+		assert_true(loop_host_logged(&k.h, "store_file_removed"));
+		measure(&k, &space);
+		assert_int_equal(volumes.is_oldest_removed, cases[i].removes_oldest);
+		kit_append(&k, k.log, SEGMENT);
+		assert_int_equal(kit_sync(&k, k.log, END + SEGMENT), 0);
+		assert_int_equal(kit_trim(&k, k.log, END), 0);
+		assert_int_equal(kit_close(&k), 0);
+		kit_open_at(&k, END + SEGMENT);
+		kit_check(&k, k.log, 2 * SEGMENT, END + SEGMENT);
+		assert_int_equal(kit_close(&k), 0);
+		kit_fini(&k);
+	}
+}
+
+static void a_full_segment_is_old_even_before_its_sync(void **state)
+{
+	struct store_kit k;
+	prepare(&k, state);
+	fill(&k);
+	kit_append(&k, k.log, SEGMENT);
+	assert_int_equal(remove(path_of(&k, WRITTEN)), 0);
+	await_checks(&k);
+	assert_true(loop_host_logged(&k.h, "store_file_removed"));
+	assert_int_equal(kit_sync(&k, k.log, END + SEGMENT), 0);
+	assert_int_equal(kit_close(&k), 0);
+	kit_fini(&k);
 }
 
 static void a_stop_right_after_the_loss_is_not_clean(void **state)
@@ -161,6 +226,7 @@ static void harmless_moves_and_own_deletions_fail_nothing(void **state)
 		assert_int_equal(kit_truncate(&k, s, info.end + info.segment_bytes), 0);
 		assert_int_equal(kit_trim(&k, s, info.end), 0);
 	}
+	assert_false(loop_host_logged(&k.h, "store_file_removed"));
 	assert_int_equal(kit_close(&k), 0);
 	kit_fini(&k);
 }
@@ -180,15 +246,12 @@ static void the_disk_of_the_log_is_reported_and_must_stay(void **state)
 	for (int covers = 0; covers < 2; covers++) {
 		struct store_kit k;
 		struct mosaic_space space = { 0 };
-		uint32_t n_done;
 		prepare(&k, state);
 		mount_disk(&k, "s", "size=64k");
 		mount_disk(&k, "log", "size=64m");
 		kit_option(&k, "commitLog", path_of(&k, "log"));
 		fill(&k);
-		kit_expect(&space.req, &n_done);
-		assert_int_equal(k.ops->space(k.store, &space), MOSAIC_PENDING);
-		kit_wait(&k, &n_done);
+		measure(&k, &space);
 		assert_int_equal(space.total, 64 << 10);
 		assert_int_equal(volumes.log_total, 64 << 20);
 		assert_false(volumes.ignores_case);
@@ -207,7 +270,9 @@ static void the_disk_of_the_log_is_reported_and_must_stay(void **state)
 int main(void)
 {
 	static const struct CMUnitTest rules[] = {
-		KIT_RULE(a_lost_file_fails_the_store),
+		KIT_RULE(the_loss_of_a_file_in_use_fails_the_store),
+		KIT_RULE(the_loss_of_an_old_file_is_only_a_warning),
+		KIT_RULE(a_full_segment_is_old_even_before_its_sync),
 		KIT_RULE(a_stop_right_after_the_loss_is_not_clean),
 		KIT_RULE(a_role_change_creates_no_new_store),
 		KIT_RULE(harmless_moves_and_own_deletions_fail_nothing),

@@ -221,6 +221,21 @@ static void what_cannot_be_read_is_lost_and_its_neighbours_are_not(void **state)
 	stop(&k);
 }
 
+static void a_deleted_segment_is_lost_as_a_whole(void **state)
+{
+	struct store_kit k;
+	char path[200];
+	const uint32_t never = 0;
+	start_cold(&k, state);
+	snprintf(path, sizeof(path), "%s/commitlog/00000000000000000000", k.dir);
+	assert_int_equal(remove(path), 0);
+	for (int i = 0; i < 600 && !loop_host_logged(&k.h, "store_file_removed"); i++)
+		(void)loop_host_until(&k.h, &never, 100);
+	assert_lost(&k, 2 * PAGE + 9, 1, 0, SEGMENT);
+	kit_check(&k, k.log, SEGMENT, SEGMENT + PAGE);
+	stop(&k);
+}
+
 static void a_bad_sector_costs_its_whole_memory_page(void **state)
 {
 	struct store_kit k;
@@ -656,7 +671,8 @@ static const struct CMUnitTest rules[] = {
 };
 
 static const struct CMUnitTest mmap_rules[] = {
-	KIT_RULE(a_bad_sector_costs_its_whole_memory_page),
+	KIT_RULE(a_deleted_segment_is_lost_as_a_whole),
+		KIT_RULE(a_bad_sector_costs_its_whole_memory_page),
 	KIT_RULE(read_ahead_is_complete_on_a_disk_with_small_requests),
 	KIT_RULE(an_existing_log_does_not_count_as_new_writes),
 	KIT_RULE(a_finished_segment_is_mapped_again_unless_it_is_pinned),

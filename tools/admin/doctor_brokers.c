@@ -193,6 +193,18 @@ static void check_mirror(struct doctor *d, const struct survey *s, const struct 
 	doctor_fix(d, WORDS("mosaic", "admin", "topic", topic));
 }
 
+static void check_removed_files(struct doctor *d, const struct survey *s,
+				const struct surveyed_replica *r)
+{
+	if (survey_metric(r, "mosaicFilesRemoved") <= 0)
+		return;
+	doctor_report(d, SEVERITY_NOTICE, "files_removed", s->name,
+		      "Another program has removed files of the running broker %s. The log event "
+		      "store_file_removed names them. Leave deletions to retention, and verify the "
+		      "store when the broker is stopped.", r->address);
+	doctor_fix_on(d, r->address, WORDS("mosaic", "store", "verify", "STORE_DIRECTORY"));
+}
+
 static void check_counters(struct doctor *d, const struct survey *s,
 			   const struct surveyed_replica *r)
 {
@@ -219,6 +231,7 @@ static void check_counters(struct doctor *d, const struct survey *s,
 			      "Check whether the broker is overloaded.", r->address, late_s);
 		doctor_fix(d, WORDS("mosaic", "admin", "broker", r->address));
 	}
+	check_removed_files(d, s, r);
 	doctor_check_dedup(d, s, r);
 	check_mirror(d, s, r);
 	if (n_failed > 0 && n_failed * 100 > survey_metric(r, "putMessageTimesTotal")) {

@@ -15,8 +15,8 @@
  *   ... and measure again after the pause, until nothing goes
  *
  * Failure modes: a store that cannot say how full it is leaves the rule by size; a failed read of a
- * unit ends the round, and the next one tries again; a file that cannot be deleted is the store's
- * to report, the log begins later all the same.
+ * unit ends the round, or in `follow` leaves out that queue, and the next one tries again; a file
+ * that cannot be deleted is the store's to report, the log begins later all the same.
  */
 #include "log/retention_priv.h"
 

@@ -122,6 +122,7 @@ struct retention {
 	struct queue **walk; /* the queues of the walk: the table may grow meanwhile */
 	uint32_t n_walk, at, looked;
 	int64_t low, high;
+	int64_t searched_from; /* `low` when its search began */
 	bool has_bounds, has_searched;
 	bool is_running, is_stopped, is_waiting, is_by_time, is_by_disk;
 	uint64_t now_ms;

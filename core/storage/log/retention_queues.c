@@ -201,7 +201,7 @@ static enum retention_result hold_for(struct retention *r, struct queue *q)
 		return RETENTION_DONE;
 	struct queue_unit unit = { 0 };
 	int64_t at = q->wish.consumed > q->min_offset ? q->wish.consumed : q->min_offset;
-	int rc = first_phys(r, q);
+	int rc = by_time ? first_phys(r, q) : 0;
 	if (rc == 0 && by_group)
 		rc = queue_unit_at(&r->units, q, at, &unit);
 	if (rc != 0)
@@ -273,6 +273,29 @@ enum retention_result retention_ask(struct retention *r)
 
 /* ---- the queues follow ---- */
 
+/* Searches the entries from `from` on. The result is r->low. */
+static void begin_search(struct retention *r, const struct queue *q, int64_t from)
+{
+	r->searched_from = r->low = from;
+	r->high = q->visible;
+	r->has_bounds = true;
+}
+
+/* After a failed read, for example of a file that was deleted by hand, the search repeats without
+ * the first of its files. An expired entry in a later file shows that the earlier ones expired. */
+static int search_first(struct retention *r, struct queue *q)
+{
+	int rc;
+	while ((rc = queue_bound(&r->units, q, r->log->begin, &r->low, &r->high)) == MOSAIC_E_IO) {
+		int64_t n = q->segment_units, next = n > 0 ? (r->low / n + 1) * n : q->visible;
+		if (next >= q->visible)
+			return rc;
+		begin_search(r, q, next);
+	}
+	bool is_unproven = r->low == r->searched_from && r->low > queue_first_stored(q);
+	return rc == 0 && is_unproven ? MOSAIC_E_IO : rc;
+}
+
 /* The first unit whose record is there: 0, MOSAIC_PENDING or an error. */
 static int find_first(struct retention *r, struct queue *q)
 {
@@ -282,15 +305,14 @@ static int find_first(struct retention *r, struct queue *q)
 		queue_begins_at(q, q->visible);
 		return 0;
 	}
-	int rc = q->n_hidden > 0 ? 0 : first_phys(r, q);
-	if (rc != 0 || (q->n_hidden == 0 && q->min_phys >= r->log->begin))
-		return rc;
-	if (!r->has_bounds) {
-		r->low = queue_first_stored(q);
-		r->high = q->visible;
-		r->has_bounds = true;
+	if (!r->has_bounds && q->n_hidden == 0) {
+		int rc = first_phys(r, q);
+		if (rc == 0 ? q->min_phys >= r->log->begin : rc != MOSAIC_E_IO)
+			return rc;
 	}
-	rc = queue_bound(&r->units, q, r->log->begin, &r->low, &r->high);
+	if (!r->has_bounds)
+		begin_search(r, q, queue_first_stored(q));
+	int rc = search_first(r, q);
 	if (rc == 0 && r->low >= q->min_offset)
 		queue_begins_at(q, r->low);
 	else if (rc == 0 && r->low > queue_first_stored(q))
@@ -298,15 +320,16 @@ static int find_first(struct retention *r, struct queue *q)
 	return rc;
 }
 
+/* An unreadable queue stays as it is, and does not keep the others from following. */
 enum retention_result retention_follow(struct retention *r)
 {
 	struct queue *q;
 	enum retention_result result;
 	while ((q = walk_queue(r, &result))) {
 		result = look_at_read(r, find_first(r, q), q);
-		if (result != RETENTION_DONE)
+		if (result == RETENTION_WAITS)
 			return result;
-		if (trim_files(r, q))
+		if (result == RETENTION_DONE && trim_files(r, q))
 			return RETENTION_WAITS;
 		walk_on(r);
 	}

@@ -51,6 +51,8 @@ static const char *reason_of(struct retention *r)
 	r->is_by_disk = disk_watch_needs_deletion(r);
 	if (r->is_by_disk)
 		return "disk";
+	if (r->volumes.is_oldest_removed)
+		return "removed";
 	if (c->size_bytes > 0 && log->end - log->begin > c->size_bytes)
 		return "size";
 	r->is_by_time = is_old && (disk_is_above(r->log_disk, c->clean_percent) || is_hour(r));

@@ -13,7 +13,6 @@
 #include <sys/uio.h>
 #include <unistd.h>
 
-#define INDEX_NAME_MAX 64
 #define INDEX_PATH_BYTES 80
 
 struct ifile {
@@ -96,6 +95,11 @@ int32_t ifile_open(struct mosaic_store *store, const struct mosaic_stream_name *
 void ifile_info(const struct ifile *file, struct mosaic_stream_info *info)
 {
 	*info = (struct mosaic_stream_info){ .end = file->bytes, .segment_bytes = file->bytes };
+}
+
+bool ifile_is_on_disk(const struct ifile *file)
+{
+	return file->bytes > 0 && !file->is_new;
 }
 
 /* ---- jobs ---- */

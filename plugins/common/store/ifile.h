@@ -9,6 +9,7 @@
 #include "store.h"
 
 #define INDEX_FOLDER "index"
+#define INDEX_NAME_MAX 64
 
 struct ifile;
 
@@ -27,6 +28,8 @@ int32_t ifile_read(struct ifile *file, uint64_t offset, uint32_t len,
 void ifile_unpin(struct mosaic_read *read);
 int32_t ifile_sync(struct ifile *file, struct mosaic_sync *req);
 int32_t ifile_drop(struct ifile *file, struct mosaic_req *req);
+/* Returns true if the file has been created and synced. */
+bool ifile_is_on_disk(const struct ifile *file);
 /* [worker] the files of the folder: 0 or an errno */
 int ifile_find(struct mosaic_store *store);
 /* [main] at destroy: all that are left */

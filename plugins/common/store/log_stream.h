@@ -28,6 +28,8 @@ struct log_segment {
 	bool is_writable; /* `unallocated` is known, so reserve() can detect a full disk */
 	bool is_retired;  /* the log has forgotten it: closed when the last reference goes */
 	bool is_unlinked; /* and deleted then */
+	bool is_missing;  /* presence.c has not found its file, and has logged that */
+	bool is_removed;  /* and the file was deleted, not only out of reach */
 	int nameless_fd;  /* its file has no name any more, its blocks are still to go; -1: no */
 	uint64_t left;    /* of these, in bytes */
 	struct log_trim *trim; /* waits until they are gone */
@@ -127,6 +129,14 @@ static inline struct log_segment *clog_segment_at(const struct log_stream *log, 
 	uint64_t index = offset / log->segment_bytes;
 	bool is_there = index >= log->first && index - log->first < log->n;
 	return is_there ? log->segments[index - log->first] : NULL;
+}
+
+/* Describes a failed read of a removed segment: all of its bytes are lost. */
+static inline int32_t clog_lose_segment(const struct log_segment *segment, struct mosaic_read *read)
+{
+	read->offset = segment->start;
+	read->len = (uint32_t)segment->job.store->options.segment_bytes;
+	return MOSAIC_E_LOST;
 }
 
 /* Where the next segment starts. */

@@ -88,6 +88,7 @@ struct cqueue {
 	bool is_new;           /* a file was made since the last sync */
 	bool is_in_large_batch; /* its next write is part of a sync of many queues */
 	bool is_dropped;
+	bool lacks_file; /* presence.c has logged that */
 };
 _Static_assert(offsetof(struct cqueue, dirty_link) + sizeof(struct cqueue **) <= 128,
 	       "core/storage/log fetches 128 bytes of a stream ahead");

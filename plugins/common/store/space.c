@@ -11,6 +11,7 @@ struct space_job {
 	struct job job; /* first */
 	struct mosaic_space *space;
 	uint64_t log_total, log_used; /* as in struct mosaic_volumes */
+	bool has_oldest;              /* the file at `path` exists */
 	char path[LOG_PATH_BYTES]; /* of the first segment; "": there is none */
 };
 
@@ -50,7 +51,8 @@ static void space_run(struct job *job)
 		s->log_used = of_log.used;
 	}
 	space->oldest_ms = 0;
-	if (s->path[0] && fstatat(job->store->dir_fd, s->path, &st, 0) == 0)
+	s->has_oldest = s->path[0] && fstatat(job->store->dir_fd, s->path, &st, 0) == 0;
+	if (s->has_oldest)
 		space->oldest_ms = (uint64_t)st.st_mtim.tv_sec * 1000 +
 				   (uint64_t)st.st_mtim.tv_nsec / 1000000;
 }
@@ -75,6 +77,8 @@ static void space_done(struct job *job)
 		store->volumes->log_total = s->log_total;
 		store->volumes->log_used = s->log_used;
 		store->volumes->old_index_bytes = old_index_bytes(store);
+		store->volumes->is_oldest_removed =
+			!s->has_oldest && store->log->n > 0 && store->log->segments[0]->is_removed;
 	}
 	free(s);
 	store_done(store, &space->req, status);

@@ -44,6 +44,7 @@ struct mosaic_stream {
 	char topic[256];
 	uint8_t *bytes;
 	uint64_t begin, end, synced;
+	uint64_t unreadable_from, unreadable_upto; /* reads that start here fail */
 	uint64_t n_distrusted; /* bytes at its end that a recovery wants written again */
 	uint32_t reserved;
 	bool is_used, is_dropped;
@@ -244,6 +245,8 @@ static int32_t disk_read(struct mosaic_stream *st, uint64_t offset, uint32_t len
 	if (offset < st->begin || offset >= st->end)
 		return MOSAIC_E_NOTFOUND;
 	int32_t status = s->fail_read && s->fail_read_after-- <= 0 ? s->fail_read : 0;
+	if (offset >= st->unreadable_from && offset < st->unreadable_upto)
+		status = MOSAIC_E_IO;
 	uint64_t most = disk_segment(st) - offset % disk_segment(st);
 	if (most > st->end - offset)
 		most = st->end - offset;

@@ -86,6 +86,38 @@ static void what_is_old_goes_at_its_hour(void **state)
 	fixture_fini(&f);
 }
 
+static void a_queue_follows_past_a_removed_file_once_its_messages_are_gone(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 4; i++) {
+		struct fixture f;
+		uint64_t file = i / 2;
+		setup(&f);
+		f.disk.queue_segment_bytes = 30 * 20;
+		f.retention.size_bytes = 8 * f.disk.segment_bytes;
+		start(&f);
+		for (int k = 0; k < 80; k++) {
+			send_to(&f, "T", 1);
+			send_to(&f, "Other", 1);
+		}
+		struct mosaic_stream *st = fixture_disk_queue(&f, "T", 0);
+		st->unreadable_from = file * f.disk.queue_segment_bytes;
+		st->unreadable_upto = st->unreadable_from + f.disk.queue_segment_bytes;
+		f.disk.pends = i % 2;
+		for (int k = 0; k < 100; k++) {
+			send_to(&f, "T", 1);
+			send_to(&f, "Other", 1);
+			fake_host_advance_ms(&f.h, 10000);
+			expect_queue(&f, "Other");
+			int64_t first = fixture_queue(&f, "T", 0)->min_offset;
+			assert_true(first <= fixture_queue(&f, "Other", 0)->min_offset + 1);
+		}
+		assert_true(fixture_queue(&f, "T", 0)->min_offset > 60);
+		expect_queue(&f, "T");
+		fixture_fini(&f);
+	}
+}
+
 /* It has its offset, and no unit yet. */
 static void a_message_that_waits_for_a_slave_is_not_passed(void **state)
 {
@@ -812,6 +844,7 @@ int main(void)
 		cmocka_unit_test(above_the_last_limit_appends_are_refused),
 		cmocka_unit_test(a_disk_that_others_fill_is_noticed_at_once),
 		cmocka_unit_test(a_log_stays_below_its_size),
+		cmocka_unit_test(a_queue_follows_past_a_removed_file_once_its_messages_are_gone),
 		cmocka_unit_test(a_store_that_knows_nothing_is_asked_for_the_size_only),
 		cmocka_unit_test(an_emptied_queue_keeps_its_offsets),
 		cmocka_unit_test(what_a_group_has_not_consumed_stays),

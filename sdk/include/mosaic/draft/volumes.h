@@ -20,7 +20,9 @@ struct mosaic_volumes {
 	 * then refuses new topics that differ from an existing one only in case. Such topics can
 	 * still arrive, for example from a master, and the store must keep their queues apart. */
 	uint32_t ignores_case;
-	uint32_t reserved0;
+	/* Set before each space() completes: 1 if another program has deleted the file of the
+	 * commit log's oldest segment. The host then trims that segment, whatever its age. */
+	uint32_t is_oldest_removed;
 };
 
 struct mosaic_ext_volumes {

@@ -236,6 +236,7 @@ export const en = {
 	'check.disk_full': 'Disk is full',
 	'check.disk_nearly_full': 'Disk is nearly full',
 	'check.data_set_aside': 'Data was set aside',
+	'check.files_removed': 'Store files were removed',
 	'check.damaged_messages': 'Messages are damaged',
 	'check.sends_failed': 'Sends have failed',
 	'check.sends_refused': 'Sends are refused',
