@@ -378,27 +378,6 @@ static void reopen(void *ctx)
 
 /* ---- as a service ---- */
 
-/* The gateways stay open while the broker reopens. */
-static int create_gateways(struct broker_service_config *c, struct mosaic_error *err)
-{
-	if (c->gateway_config.count == 0 && !c->gateway_config.endpoint)
-		return 0;
-	return c->modules.gateway->create(c->endpoint.hosts, c->gateway_config,
-					  &c->endpoint.transport,
-					  c->settings.messages.max_message_bytes, &c->gateways,
-					  err);
-}
-
-/* Frees what outlives each opening. */
-static void destroy_lasting(const struct broker_service_config *c)
-{
-	if (c->gateways)
-		c->modules.gateway->destroy(c->gateways);
-	if (c->endpoint.client_port)
-		client_port_destroy(c->endpoint.client_port);
-	free(c->session);
-}
-
 int broker_life_create(struct broker_life *life, const struct broker_service_config *config,
 		       struct mosaic_error *err)
 {
@@ -410,14 +389,13 @@ int broker_life_create(struct broker_life *life, const struct broker_service_con
 	life->config.life_ctx = life;
 	if (config->replication.plugin)
 		life->config.session = mem_alloc(config->modules.replica->session_bytes);
-	int rc = create_gateways(&life->config, err);
-	if (rc == 0 && config->replication.plugin)
-		rc = client_port_create(config->endpoint.hosts, &config->endpoint.transport,
-					&life->config.endpoint.client_port, err);
+	int rc = broker_plugins_create(&life->plugins, &life->config, &life->service, err);
 	if (rc == 0)
 		rc = broker_service_create(&life->service, &life->config, err);
-	if (rc != 0)
-		destroy_lasting(&life->config);
+	if (rc != 0) {
+		broker_plugins_destroy(&life->plugins);
+		free(life->config.session);
+	}
 	return rc;
 }
 
@@ -455,21 +433,11 @@ static void life_leave(void *service, struct mosaic_req *req)
 		left(life);
 }
 
-static void end_stop(struct mosaic_req *step)
-{
-	struct broker_life *life = OBJECT_OF(step->data, broker_life, BROKER_LIFE_MAGIC);
-	life->final_stop->done(life->final_stop);
-}
-
 static void on_service_stopped(struct mosaic_req *step)
 {
 	struct broker_life *life = OBJECT_OF(step->data, broker_life, BROKER_LIFE_MAGIC);
 	life->final_stop->status = step->status;
-	*step = (struct mosaic_req){ .done = end_stop, .data = life };
-	if (life->config.endpoint.client_port)
-		client_port_close(life->config.endpoint.client_port, step);
-	else
-		end_stop(step);
+	broker_plugins_close(&life->plugins, life->final_stop);
 }
 
 static void on_gateways_closed(struct mosaic_req *step)
@@ -498,7 +466,8 @@ static void life_destroy(void *service)
 	if (!life->is_dead)
 		broker_service_kind.destroy(&life->service);
 	drop_kept_queues(life);
-	destroy_lasting(&life->config);
+	broker_plugins_destroy(&life->plugins);
+	free(life->config.session);
 }
 
 static void life_tell(void *service, struct last_words *w)

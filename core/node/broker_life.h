@@ -7,6 +7,7 @@
  *
  * The same without a cut is how a master becomes a slave and a slave the master: it opens anew with
  * the id that its settings have got. Clients stay connected in a planned change (client_port.h).
+ * Only the store, flush, replication and archive plugins get new instances (broker_plugins.h).
  *
  * Failure modes: a tail that cannot be kept: the slave stays as it is, serves readers and copies no
  * more; a broker that does not open again ends the process, as one that does not start does.
@@ -15,7 +16,7 @@
 #define NODE_BROKER_LIFE_H
 
 #include "log/reopening.h"
-#include "node/broker_service.h"
+#include "node/broker_plugins.h"
 #include "records/kept_tail.h"
 #include <mosaic/draft/disk_reads.h>
 #include <mosaic/draft/reopen.h>
@@ -26,6 +27,7 @@ struct broker_life {
 	uint32_t magic;
 	struct broker_service service;
 	struct broker_service_config config; /* of the next life */
+	struct broker_plugins plugins;       /* of all lives */
 	struct mosaic_req stop_step, *final_stop;
 	struct mosaic_req *leave; /* waits until the replica has left its group */
 	char listen[300];

@@ -1,8 +1,8 @@
 /*
  * Up: create instances -> open the broker -> listen; with port 0 the other way round, as the bound
  * port is part of the address that is announced. Down: stop listening -> a master takes no more
- * messages -> its replicas get the rest -> close the broker -> close the transport -> destroy in
- * reverse order.
+ * messages -> its replicas get the rest -> close the broker -> a replica closes its connections ->
+ * destroy in reverse order.
  *
  * Failure modes: each step undoes only the steps before it; a plugin's failure while running turns
  * the log read-only (log_fail) and leaves everything else up.
@@ -11,8 +11,9 @@
 #include "access/access.h"
 #include "base/limit_watch.h"
 #include "broker/keep.h"
-#include "handlers/access_requests.h"
 #include "handlers/control.h"
+#include "handlers/user_saves.h"
+#include "metadata/users.h"
 #include "node/declined.h"
 #include "wire/codes.h"
 #include "plugin/guard_format.h"
@@ -20,7 +21,6 @@
 #include <string.h>
 #include <time.h>
 
-#define BALANCE(n) (&(n)->config.balance.plugin->ops.balance)
 #define REPLICA(n) ((n)->config.modules.replica)
 
 static void on_watermark(void *user, uint32_t which, uint64_t upto)
@@ -92,42 +92,17 @@ static void on_peer_closed(void *ctx, struct peer *peer)
 	broker_peer_closed(n->broker, peer);
 }
 
-static void on_rules_changed(void *ctx)
-{
-	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
-	if (n->is_open)
-		auth_enforce_rules(n->broker->control);
-}
-
 /* ---- create ---- */
 
 static int create_instances(struct broker_service *n, struct mosaic_error *err)
 {
 	const struct node_hosts *hosts = n->config.endpoint.hosts;
-	struct endpoint_config endpoint = n->config.endpoint;
-	endpoint.dispatch = &n->dispatch;
-	endpoint.cluster = n->config.settings.self.cluster;
-	endpoint.has_replication_port = true;
-	endpoint.rules_changed = on_rules_changed;
-	endpoint.rules_ctx = n;
-	int rc = endpoint_create(&n->endpoint, &endpoint, &plugin_events, n, err);
-	if (rc != 0)
-		return rc;
 	n->store_host =
 		hosts->make(hosts->ctx, n->config.store.plugin->desc.name, &store_events, n);
-	rc = guard_store(&n->store_guard, &n->config.store, n->store_host, &n->store_ops, &n->store,
-			 err);
+	int rc = guard_store(&n->store_guard, &n->config.store, n->store_host, &n->store_ops,
+			     &n->store, err);
 	if (rc == 0 && n->config.checks_store_format)
 		guard_store_format(&n->store_guard, &n->config.store);
-	if (rc == 0 && n->config.balance.plugin) {
-		n->balance_host =
-			hosts->make(hosts->ctx, n->config.balance.plugin->desc.name, NULL, NULL);
-		rc = BALANCE(n)->create(n->balance_host, n->config.balance.options, &n->balance,
-					err);
-	}
-	if (rc == 0)
-		rc = filter_set_init(&n->filters, hosts, n->config.filters, n->config.n_filters,
-				     err);
 	if (rc == 0 && n->config.replication.plugin)
 		rc = REPLICA(n)->create(n, &plugin_events, err);
 	if (rc != 0 || !n->config.flush.plugin)
@@ -261,12 +236,6 @@ static void create_broker(struct broker_service *n)
 	c.registrar.transport = n->endpoint.transport;
 	c.registrar.peer_handler = &n->handler;
 	c.self.address = n->address;
-	if (n->balance)
-		c.balance = (struct chooser){ .ops = BALANCE(n),
-					      .instance = n->balance,
-					      .plugin = n->config.balance.plugin->desc.name,
-					      .host = n->balance_host };
-	c.filters = (struct filter_list){ n->filters.filters, n->filters.count };
 	if (n->replication)
 		REPLICA(n)->configure_broker(n, &c);
 	n->broker = broker_create(&c);
@@ -303,13 +272,9 @@ static void broker_service_destroy(void *service)
 		n->flush_ops->destroy(n->flush);
 	if (n->store)
 		n->store_ops->destroy(n->store);
-	if (n->balance)
-		BALANCE(n)->destroy(n->balance);
-	filter_set_fini(&n->filters, n->config.endpoint.hosts);
 	if (n->replication)
 		REPLICA(n)->destroy(n);
 	endpoint_destroy(&n->endpoint);
-	mute(n, n->balance_host);
 	mute(n, n->flush_host);
 	mute(n, n->store_host);
 	memset(n, 0, sizeof(*n));
@@ -324,6 +289,7 @@ int broker_service_create(struct broker_service *n, const struct broker_service_
 	n->handler = (struct peer_handler){
 		.ctx = n, .request = on_request, .burst_end = on_burst_end, .closed = on_peer_closed
 	};
+	endpoint_init(&n->endpoint, &config->endpoint, config->plugins);
 	int rc = create_instances(n, err);
 	if (rc != 0) {
 		broker_service_destroy(n);
@@ -339,10 +305,10 @@ int broker_service_create(struct broker_service *n, const struct broker_service_
 					.handler = &n->handler,
 					.take = take_request };
 	vip_init(&n->vip, &vip);
-	rc = endpoint_add_hooks(&n->endpoint, &n->dispatch, config->settings.self.name,
-				&n->broker->config.messages.max_message_bytes, err);
-	if (rc == 0)
-		rc = archive_slot_create(n, err);
+	if (n->endpoint.hooks)
+		hook_chain_set_body_limit(n->endpoint.hooks,
+					  &n->broker->config.messages.max_message_bytes);
+	rc = archive_slot_create(n, err);
 	if (rc != 0)
 		broker_service_destroy(n);
 	return rc;
@@ -428,6 +394,10 @@ static void on_opened(struct mosaic_req *req)
 {
 	struct broker_service *n = req->data;
 	n->is_open = req->status == 0;
+	/* The auth plugin may still have managed users that the reopened store lacks. */
+	if (n->is_open && n->endpoint.access && access_has_managed_users(n->endpoint.access) &&
+	    n->broker->tables.users->exported.len == 0)
+		auth_import_users(n->broker->control, slice(NULL, 0));
 	if (n->replication)
 		REPLICA(n)->broker_opened(n);
 	if (n->is_open)
@@ -468,14 +438,14 @@ static void broker_service_start(void *service, struct mosaic_req *req, struct m
 
 /* ---- stop ---- */
 
-static void on_transport_closed(struct mosaic_req *step)
+static void end_stop(struct mosaic_req *step)
 {
 	struct broker_service *n = step->data;
-	n->waiter->status = n->stop_status != 0 ? n->stop_status : step->status;
+	n->waiter->status = n->stop_status;
 	n->waiter->done(n->waiter);
 }
 
-static void stop_transport(struct mosaic_req *step)
+static void stop_endpoint(struct mosaic_req *step)
 {
 	struct broker_service *n = step->data;
 	n->is_open = false;
@@ -484,11 +454,11 @@ static void stop_transport(struct mosaic_req *step)
 	if (n->config.gateways)
 		n->config.modules.gateway->detach(n->config.gateways);
 	n->stop_status = log_is_broken(n->log) ? step->status : 0; /* a full disk loses nothing */
-	n->step = (struct mosaic_req){ .done = on_transport_closed, .data = n };
+	n->step = (struct mosaic_req){ .done = end_stop, .data = n };
 	if (n->config.replication.plugin)
 		endpoint_drain_and_close(&n->endpoint, &n->step);
 	else
-		endpoint_close(&n->endpoint, &n->step);
+		end_stop(&n->step); /* it never reopens, so its transport closes next */
 }
 
 #define SLOW_CLOSE_FIRST_S 10 /* a master may take some seconds to send its slaves the rest */
@@ -531,10 +501,10 @@ static void stop_broker(struct mosaic_req *step)
 	struct broker_service *n = step->data;
 	const struct mosaic_host *host = n->config.endpoint.hosts->core;
 	host->timer_stop(host, &n->slow_close);
-	n->step = (struct mosaic_req){ .done = stop_transport, .data = n };
+	n->step = (struct mosaic_req){ .done = stop_endpoint, .data = n };
 	if (n->is_open && broker_close(n->broker, &n->step) >= 0)
 		return;
-	stop_transport(&n->step);
+	stop_endpoint(&n->step);
 }
 
 static void stop_archive(struct mosaic_req *step)

@@ -1,6 +1,7 @@
 /*
- * One broker put together: its plugin instances, its log, its services, its listener. Knows plugins
- * by their kind only. Everything is [core] unless it says [main].
+ * One opening of a broker: its log, its services, its listeners, and the instances of its store,
+ * flush, replication and archive plugins. It borrows all other instances (broker_plugins.h). Knows
+ * plugins by their kind only. Everything is [core] unless it says [main].
  */
 #ifndef NODE_BROKER_SERVICE_H
 #define NODE_BROKER_SERVICE_H
@@ -11,7 +12,6 @@
 #include "node/advertised.h"
 #include "node/archive_slot.h"
 #include "node/endpoint.h"
-#include "node/filter_set.h"
 #include "node/gateway_module.h"
 #include "node/modules.h"
 #include "node/replica_module.h"
@@ -30,7 +30,8 @@ struct broker_service_config {
 	struct broker_modules modules;
 	const struct plugin_instance *filters; /* outlive the service */
 	uint32_t n_filters;
-	struct gateway_set_config gateway_config; /* for broker_life.h */
+	struct gateway_set_config gateway_config; /* for broker_plugins.h */
+	struct server_plugins *plugins;           /* outlive the service */
 	struct gateway_set *gateways;             /* outlive the service; may be NULL */
 	bool checks_store_format;                 /* plugin/guard_format.h */
 	bool has_any_port; /* listen named none, whatever it says by now */
@@ -62,14 +63,12 @@ struct broker_service {
 	uint32_t magic;
 	struct broker_service_config config;
 	struct endpoint endpoint;
-	const struct mosaic_host *store_host, *flush_host, *balance_host;
+	const struct mosaic_host *store_host, *flush_host;
 	struct guard store_guard, flush_guard;
 	const struct mosaic_store_ops *store_ops;
 	const struct mosaic_flush_ops *flush_ops;
 	struct mosaic_store *store;
 	struct mosaic_flush *flush;
-	struct mosaic_balance *balance;
-	struct filter_set filters;
 	struct replication *replication; /* NULL without a replication plugin */
 	struct archive_slot archive;
 	struct log *log;
@@ -90,7 +89,8 @@ struct broker_service {
 	struct mosaic_error *err;
 };
 
-/* Creates instances and services; no I/O. 0, or what a plugin said. [main] */
+/* Creates instances and services; no I/O. `config` comes from broker_plugins_create(). Returns 0 or
+ * a plugin's error. [main] */
 NODISCARD int broker_service_create(struct broker_service *n,
 				    const struct broker_service_config *config,
 				    struct mosaic_error *err);

@@ -1,7 +1,7 @@
 /*
- * The client port of a replica: its main and VIP listeners, on a transport instance that outlasts
- * the openings of the broker. Clients do not retry ordered sends, so their connections and requests
- * must survive a planned role change.
+ * The client port of a replica: its main and VIP listeners, on a transport instance of their own.
+ * They outlast the openings of the broker. Clients do not retry ordered sends, so their connections
+ * and requests must survive a planned role change.
  *
  *   begin_holding -> the closing broker passes requests to hold() -> reclaim -> the port holds
  *   requests itself -> the next opening listens -> resume

@@ -4,7 +4,7 @@
 #include "base/own_address.h"
 #include "base/value.h"
 #include "hooks/waiting.h"
-#include "node/endpoint_access.h"
+#include "node/start_check.h"
 #include "wire/codes.h"
 #include "wire/frame.h"
 #include <stdio.h>
@@ -16,42 +16,47 @@
 #define DRAIN_POLL_NS MS_NS
 #define DRAIN_NS (200 * MS_NS) /* a client that does not read must not delay a role change */
 
-int endpoint_create(struct endpoint *e, const struct endpoint_config *config,
-		    const struct host_events *events, void *user, struct mosaic_error *err)
+struct server_plugins_config endpoint_plugins_config(const struct endpoint_config *config)
 {
-	const struct node_hosts *hosts = config->hosts;
-	*e = (struct endpoint){ .config = *config };
-	e->host = hosts->make(hosts->ctx, config->transport.plugin->desc.name, events, user);
-	int rc = guard_transport(&e->guard, &config->transport, e->host, &e->ops, &e->transport,
-				 err);
-	if (rc == 0 && config->access.auth.plugin)
-		rc = endpoint_access_create(e, err);
-	claim_init(&e->claim, hosts->core, e->ops, e->transport);
-	return rc;
+	return (struct server_plugins_config){ .hosts = config->hosts,
+					       .transport = config->transport,
+					       .hooks = config->hooks,
+					       .n_hooks = config->n_hooks,
+					       .access = config->access,
+					       .server = "",
+					       .cluster = "" };
 }
 
-int endpoint_add_hooks(struct endpoint *e, struct dispatch *dispatch, const char *server,
-		       const uint32_t *max_body_bytes, struct mosaic_error *err)
+void endpoint_init(struct endpoint *e, const struct endpoint_config *config,
+		   struct server_plugins *plugins)
 {
-	const struct hook_chain_config chain =
-		{ .server = server, .max_body_bytes = max_body_bytes };
-	e->dispatch = dispatch;
-	return hook_set_init(&e->hooks, e->config.hosts, e->config.hooks, e->config.n_hooks, chain,
-			     err);
+	*e = (struct endpoint){ .config = *config,
+				.plugins = plugins,
+				.ops = plugins->ops,
+				.transport = plugins->transport,
+				.access = plugins->access,
+				.hooks = plugins->hooks.chain };
+	claim_init(&e->claim, config->hosts->core, e->ops, e->transport);
+	if (config->start_check)
+		dispatch_add(plugins->config.dispatch, start_check_rows, start_check_n_rows,
+			     config->start_check);
 }
 
 /* Returns the handler that first receives the requests of a listener. */
 static const struct peer_handler *wrap_handler(struct endpoint *e, const struct peer_listener *l,
 					       const struct peer_handler *handler)
 {
-	struct hook_chain *chain = e->hooks.chain;
 	size_t index = l == &e->vip;
-	if (chain)
-		handler = hook_wrap_inner(&e->hooked[index].inner, chain, handler);
-	if (e->access) /* so that hooks see the user, and the refusals */
-		handler = endpoint_access_front(e, l, handler);
-	if (chain)
-		handler = hook_wrap_outer(&e->hooked[index].outer, chain, e->dispatch, handler);
+	if (e->hooks)
+		handler = hook_wrap_inner(&e->fronts[index].inner, e->hooks, handler);
+	if (e->access) { /* so that hooks see the user, and the refusals */
+		access_open(e->access);
+		access_front_init(&e->fronts[index].access, e->access, handler);
+		handler = &e->fronts[index].access.handler;
+	}
+	if (e->hooks)
+		handler = hook_wrap_outer(&e->fronts[index].outer, e->hooks,
+					  e->plugins->config.dispatch, handler);
 	return handler;
 }
 
@@ -119,14 +124,6 @@ uint32_t endpoint_n_peers(const struct endpoint *e)
 	return n;
 }
 
-void endpoint_reload(struct endpoint *e, const struct config_access *access)
-{
-	if (e->transport && e->ops->reload)
-		e->ops->reload(e->transport);
-	if (e->access)
-		endpoint_access_reload(e, access);
-}
-
 uint32_t endpoint_vip_port(const struct endpoint *e)
 {
 	return e->port > VIP_DISTANCE ? e->port - VIP_DISTANCE : 0;
@@ -175,21 +172,6 @@ void endpoint_unlisten(struct endpoint *e)
 	claim_close(&e->claim);
 }
 
-static void on_transport_closed(struct mosaic_req *req)
-{
-	struct endpoint *e = req->data;
-	e->closing->status = req->status;
-	hook_set_close(&e->hooks, e->closing);
-}
-
-void endpoint_close(struct endpoint *e, struct mosaic_req *req)
-{
-	e->closing = e->access ? endpoint_access_close_after(e, req) : req;
-	e->transport_close = (struct mosaic_req){ .done = on_transport_closed, .data = e };
-	int rc = e->ops->close(e->transport, &e->transport_close);
-	ASSERT(rc >= 0); /* closing once is always accepted */
-}
-
 static void close_peers(struct endpoint *e, struct peer_listener *l, bool is_overdue)
 {
 	if (e->config.client_port)
@@ -200,11 +182,22 @@ static void close_peers(struct endpoint *e, struct peer_listener *l, bool is_ove
 				   "the broker is stopping");
 }
 
-/* The next opening asks its own hooks about a held request. */
+/* The next opening asks the hooks about a held request again. */
 static void hold_or_refuse(void *client_port, struct request *req)
 {
 	if (!client_port_hold(client_port, req))
 		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, NOT_OPEN_REMARK);
+}
+
+static void disconnect(struct mosaic_timer *timer)
+{
+	struct endpoint *e = timer->data;
+	const struct mosaic_host *host = e->config.hosts->core;
+	timer->fire = disconnect;
+	if (server_plugins_disconnect(e->plugins))
+		e->drained->done(e->drained);
+	else
+		host->timer_start(host, timer, DRAIN_POLL_NS);
 }
 
 static void drain(struct mosaic_timer *timer)
@@ -212,14 +205,14 @@ static void drain(struct mosaic_timer *timer)
 	struct endpoint *e = timer->data;
 	const struct mosaic_host *host = e->config.hosts->core;
 	bool is_overdue = host_now_ns(host) >= e->drain_until_ns;
-	waiting_withdraw(e->hooks.chain, hold_or_refuse, e->config.client_port);
+	waiting_withdraw(e->hooks, hold_or_refuse, e->config.client_port);
 	close_peers(e, &e->listener, is_overdue);
 	close_peers(e, &e->vip, is_overdue);
-	/* Closing the endpoint's own transport would not end the connections of a client port. */
+	/* disconnect() would not end the connections of a client port. */
 	if (endpoint_n_peers(e) > 0 && (!is_overdue || e->config.client_port))
 		host->timer_start(host, timer, DRAIN_POLL_NS);
 	else
-		endpoint_close(e, e->drained);
+		disconnect(timer);
 }
 
 void endpoint_drain_and_close(struct endpoint *e, struct mosaic_req *req)
@@ -233,14 +226,7 @@ void endpoint_drain_and_close(struct endpoint *e, struct mosaic_req *req)
 
 void endpoint_destroy(struct endpoint *e)
 {
-	const struct node_hosts *hosts = e->config.hosts;
 	claim_free(&e->claim);
-	if (e->transport)
-		e->ops->destroy(e->transport);
-	endpoint_access_destroy(e);
-	if (e->host)
-		hosts->mute(hosts->ctx, e->host);
-	hook_set_fini(&e->hooks);
 	meter_free(&e->meter);
 	free(e->networks);
 	memset(e, 0, sizeof(*e));

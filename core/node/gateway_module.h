@@ -52,9 +52,9 @@ struct gateway_module {
 	void (*destroy)(struct gateway_set *set);
 
 	void (*attach)(struct gateway_set *set, const struct gateway_target *broker);
-	/* Call it before the broker's transport closes. Does nothing if no broker is attached. */
+	/* Call it before the broker's connections close. Does nothing if no broker is attached. */
 	void (*detach)(struct gateway_set *set);
-	/* Call it after the broker's transport has closed. */
+	/* Call it after the broker's connections have closed. */
 	void (*release)(struct gateway_set *set);
 
 	/* Returns the advertised addresses for GET_BROKER_RUNTIME_INFO. open() fills the text. */

@@ -69,6 +69,7 @@ static void namesrv_service_destroy(void *service)
 	if (n->has_kv)
 		kv_file_close(&n->kv);
 	endpoint_destroy(&n->endpoint);
+	server_plugins_destroy(&n->plugins);
 	memset(n, 0, sizeof(*n));
 }
 
@@ -80,14 +81,16 @@ int namesrv_service_create(struct namesrv_service *n, const struct namesrv_servi
 	n->config = *config;
 	n->handler =
 		(struct peer_handler){ .ctx = n, .request = on_request, .closed = on_peer_closed };
-	n->config.endpoint.dispatch = &n->dispatch;
-	int rc = endpoint_create(&n->endpoint, &n->config.endpoint, NULL, n, err);
-	if (rc == 0)
+	struct server_plugins_config plugins = endpoint_plugins_config(&config->endpoint);
+	plugins.dispatch = &n->dispatch;
+	plugins.ctx = n;
+	int rc = server_plugins_create(&n->plugins, &plugins, err);
+	if (rc == 0) {
+		endpoint_init(&n->endpoint, &config->endpoint, &n->plugins);
 		rc = create_coordinator(n, err);
+	}
 	if (rc == 0)
 		rc = create_services(n, err);
-	if (rc == 0)
-		rc = endpoint_add_hooks(&n->endpoint, &n->dispatch, "", NULL, err);
 	if (rc != 0)
 		namesrv_service_destroy(n);
 	return rc;
@@ -153,7 +156,7 @@ static void namesrv_service_start(void *service, struct mosaic_req *req, struct 
 static void on_coordinator_closed(struct mosaic_req *step)
 {
 	struct namesrv_service *n = step->data;
-	endpoint_close(&n->endpoint, n->waiter);
+	server_plugins_close(&n->plugins, n->waiter);
 }
 
 static void on_services_stopped(struct mosaic_req *step)

@@ -22,6 +22,7 @@ struct namesrv_service_config {
 struct namesrv_service {
 	uint32_t magic;
 	struct namesrv_service_config config;
+	struct server_plugins plugins;
 	struct endpoint endpoint;
 	struct namesrv *namesrv;
 	struct kv_file kv;

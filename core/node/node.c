@@ -13,6 +13,7 @@
 #include "node/monitor_module.h"
 #include "node/own_names.h"
 #include "node/reload.h"
+#include "node/start_check.h"
 #include <fcntl.h>
 #include <malloc.h>
 #include <signal.h>
@@ -35,6 +36,7 @@ struct node {
 	struct own_names names;
 	struct manager manager; /* of the service */
 	struct reload reload;
+	struct start_check start_check;
 	struct web web;
 	const struct monitor_module *monitoring;
 	struct monitor *monitor; /* NULL without an HTTP listener */
@@ -73,11 +75,14 @@ static int make_threads(struct node *n, struct mosaic_error *err)
 	n->threads = mem_alloc(count * sizeof(*n->threads));
 	n->broker_ports = mem_alloc((c->n_brokers + 1) * sizeof(*n->broker_ports));
 	roles_init(&n->roles, c);
+	start_check_init(&n->start_check, n->hooks, &n->threads[0].loop,
+			 &n->threads[0].core_host.api);
 	for (uint32_t i = 0; i < count; i++) {
 		struct core_thread *t = &n->threads[i];
 		int rc = thread_init(t, n->logger, i == 0 ? NULL : &n->threads[0].loop, err);
 		n->n_threads = i + 1;
 		t->owner = n;
+		t->start_check = &n->start_check;
 		t->loop.names = &n->names.api;
 		t->started = on_service_started;
 		if (i > 0)
@@ -140,6 +145,7 @@ static void node_ready(struct node *n)
 	tell_manager(n, "READY=1\nSTATUS=serving", false);
 	if (n->hooks && n->hooks->ready)
 		n->hooks->ready(n->hooks->ctx, &ports);
+	start_check_start(&n->start_check);
 	reload_if_wanted(n);
 }
 
@@ -233,6 +239,7 @@ static void on_thread_left(struct core_thread *t, int status)
 static void node_stop(struct node *n)
 {
 	n->is_stopping = true;
+	start_check_stop(&n->start_check);
 	if (n->monitor)
 		n->monitoring->begin_stop(n->monitor);
 	if (n->n_starting > 0 || n->reload.is_running)

@@ -11,6 +11,8 @@
 #include "http/http.h"
 #include "loop/logger.h"
 
+#define START_PROBLEM_BYTES 600
+
 struct node;
 
 /* Where a running node listens, for those who asked for port 0. */
@@ -30,6 +32,11 @@ struct node_hooks {
 	void (*ready)(void *ctx, const struct node_ports *ports);
 	/* Reads the configuration again, as config_load_file(). NULL: no reloads. [worker] */
 	int (*load)(void *ctx, struct config **out, struct problems *problems);
+	/* Finds out whether the process could start now. Returns 0 and sets `problem` if it could
+	 * not, or returns an error if that is unknown. Must return soon after *is_canceled becomes
+	 * true. May be NULL. [worker] */
+	int (*check_start)(void *ctx, const _Atomic bool *is_canceled,
+			   char problem[START_PROBLEM_BYTES]);
 	/* A reload has changed the running configuration. May be NULL. */
 	void (*reloaded)(void *ctx);
 	/* Further routes for the HTTP listener, searched after /metrics and /health. Handlers may

@@ -1,4 +1,5 @@
 #include "node/reload.h"
+#include "node/start_check.h"
 
 static const struct mosaic_host *host_of(const struct reload *r)
 {
@@ -7,6 +8,7 @@ static const struct mosaic_host *host_of(const struct reload *r)
 
 static void end(struct reload *r)
 {
+	start_check_note_reload(r->threads[0].start_check, r->fresh == NULL);
 	config_free(&r->fresh);
 	problems_free(&r->problems);
 	buf_free(&r->changes.taken);
@@ -69,7 +71,7 @@ static void was_read(struct mosaic_req *req)
 	if (r->config->log_level != level)
 		logger_set_level(r->threads[0].loop.logger, r->config->log_level);
 	if (r->roles->namesrv) /* it runs on this thread */
-		endpoint_reload(&r->roles->namesrv->endpoint, &r->config->access);
+		server_plugins_reload(&r->roles->namesrv->plugins, &r->config->access);
 	if (r->hooks->reloaded)
 		r->hooks->reloaded(r->hooks->ctx);
 	r->n_told = 0;

@@ -6,6 +6,7 @@
 #include "node/memory_limit.h"
 #include "node/namesrv_list.h"
 #include "node/options.h"
+#include "node/start_check.h"
 #include "node/web.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -42,12 +43,15 @@ static int64_t certificate_expiry_s(const struct core_thread *t)
 	return sink.earliest_s;
 }
 
-static void certificates_info(void *ctx, void (*put)(void *to, const char *name, int64_t value),
-			      void *to)
+/* Reports the state of the files that the process has read. */
+static void files_info(void *ctx, void (*put)(void *to, const char *name, int64_t value), void *to)
 {
 	const struct core_thread *t = ctx;
+	const struct start_status start = start_check_status(t->start_check);
 	int64_t expiry_s = certificate_expiry_s(t);
 	int64_t http_expiry_s = t->web ? web_certificate_expiry(t->web) : 0;
+	if (start.has_refused_reload || start.problem[0] != '\0')
+		put(to, "mosaicRestartIsUnsafe", 1);
 	if (expiry_s != 0)
 		put(to, "mosaicCertificateExpirySeconds", expiry_s);
 	if (http_expiry_s != 0)
@@ -78,7 +82,7 @@ static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int6
 	put(to, "mosaicLoopBusyMillis", (int64_t)(s.busy_ns / MS_NS));
 	put(to, "mosaicTailsSaved", times_logged(t->loop.logger, "tail_kept"));
 	put(to, "mosaicFilesRemoved", times_logged(t->loop.logger, "store_file_removed"));
-	certificates_info(t, put, to);
+	files_info(t, put, to);
 }
 
 static void set_log_level(void *ctx, uint32_t level)
@@ -91,7 +95,8 @@ static struct endpoint_config endpoint_of(struct core_thread *t, struct plugin_i
 					  const char *listen)
 {
 	return (struct endpoint_config){ .hosts = &t->hosts, .transport = transport,
-					 .listen = listen, .max_connections = MAX_CONNECTIONS };
+					 .listen = listen, .max_connections = MAX_CONNECTIONS,
+					 .start_check = t->start_check };
 }
 
 int roles_add_namesrv(struct roles *r, struct core_thread *t, struct mosaic_error *err)
@@ -110,7 +115,7 @@ int roles_add_namesrv(struct roles *r, struct core_thread *t, struct mosaic_erro
 	nc.endpoint.n_hooks = c->hooks.count;
 	nc.settings.listen_port = port;
 	if (r->config->n_brokers == 0) /* otherwise, the broker on this thread reports them */
-		nc.settings.info = (struct namesrv_info){ certificates_info, t };
+		nc.settings.info = (struct namesrv_info){ files_info, t };
 	nc.settings.networks = nc.endpoint.networks = c->networks;
 	nc.endpoint.access = r->config->access;
 	struct namesrv_service *service = mem_alloc(sizeof(*service));
@@ -219,11 +224,7 @@ void roles_reload_broker(struct roles *r, uint32_t index)
 	use_namesrv_list(r, index, &settings->registrar);
 	life->config.retention = parts->retention;
 	life->config.endpoint.access = r->config->access;
-	endpoint_reload(&life->service.endpoint, &r->config->access);
-	if (life->config.endpoint.client_port)
-		client_port_reload(life->config.endpoint.client_port);
-	if (life->config.gateways)
-		life->config.modules.gateway->reload(life->config.gateways);
+	broker_plugins_reload(&life->plugins);
 	broker_life_reload(life);
 }
 

@@ -39,6 +39,7 @@ struct core_thread {
 	/* A service runs, the next one starts when this returns. May be NULL. [core] */
 	void (*started)(struct core_thread *t, const struct service *service);
 	void *owner;
+	struct start_check *start_check; /* the process's */
 	const struct web *web; /* the process's HTTP listener, or NULL */
 };
 

@@ -212,6 +212,14 @@ groups:
         annotations:
           summary: "{{ $labels.node_id }} at {{ $labels.instance }} has not archived messages that are an hour old."
           description: "Run mosaic doctor."
+      - alert: MosaicRestartUnsafe
+        expr: mosaic_reload_refused > 0 or mosaic_start_would_fail > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.instance }} has refused a reload, or could not start again."
+          description: "Run mosaic doctor, and correct the file that it names before the next restart."
       - alert: MosaicCertificateExpires
         expr: >-
           {__name__=~"mosaic_(http|plugin_tls)_certificate_expiry_timestamp_seconds"} < time() + 7 * 86400

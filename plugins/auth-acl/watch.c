@@ -19,8 +19,9 @@ static void check_files(struct mosaic_work *work)
 	acl_files_read(auth->host, auth->options, &check->users, &check->error);
 	check->has_read = acl_files_stamp(auth->options) == stamp;
 	/* Invalid content stays invalid. Any other failure is retried at the next check. */
-	if (check->has_read && (check->error.code == 0 || check->error.code == MOSAIC_E_INVAL))
-		check->read_stamp = stamp;
+	bool is_final = check->error.code == 0 || check->error.code == MOSAIC_E_INVAL;
+	if (check->has_read)
+		check->read_stamp = is_final ? stamp : 0;
 }
 
 static void apply(struct mosaic_auth *auth)

@@ -311,7 +311,7 @@ const struct rule base_rules[] = {
 	  "of the plugin.",
 	  the_process_is_left_alone },
 	{ "BASE-06", "destroy() leaves no file descriptor open",
-	  "A broker creates new instances of its plugins whenever its role changes. Leaked "
+	  "A broker creates new instances of some plugins whenever its role changes. Leaked "
 	  "descriptors would accumulate until the broker cannot open files or accept connections.",
 	  descriptors_are_closed },
 	{ "BASE-07", "a [core] function does not block",

@@ -8,6 +8,7 @@
 
 static struct world *w;
 static const char *group_address;
+static uint32_t n_instances; /* of the hook and auth plugins */
 static uint64_t relay_ms = RELAY_MS;
 
 /* A hook that approves each send after 700 ms, which is longer than a broker takes to close. */
@@ -30,6 +31,7 @@ static int32_t hook_create(const struct mosaic_host *host, const void *options,
 	struct slow_hook *h = mem_alloc(sizeof(*h));
 	*h = (struct slow_hook){ .host = host, .timer = { .fire = approve, .data = &h->deferral } };
 	*out = (void *)h;
+	n_instances++;
 	return 0;
 }
 
@@ -70,6 +72,7 @@ static int32_t auth_create(const struct mosaic_host *host, const void *options,
 {
 	(void)host, (void)options, (void)error;
 	*out = mem_alloc(1);
+	n_instances++;
 	return 0;
 }
 
@@ -134,6 +137,7 @@ static int end_scene(void **state)
 	w = NULL;
 	group_address = NULL;
 	has_hook = has_auth = false;
+	slow_login = NULL;
 	relay_ms = RELAY_MS;
 	return 0;
 }
@@ -189,6 +193,34 @@ static void automatic_handover_fails_no_send(void **state)
 		send_through_a_handover(A);
 		end_scene(state);
 	}
+}
+
+/* Counts the NameServer's open connections from B that are older than `before_ns`. */
+static uint32_t old_connections_of_b(uint64_t before_ns)
+{
+	uint32_t n = 0;
+	LIST_FOR (it, &w->members[NAMESRV]->namesrv->endpoint.listener.peers) {
+		const struct peer *peer = LIST_ENTRY(it, struct peer, link);
+		n += peer->address.ip[3] == w->members[B]->node->id &&
+		     peer->accepted_ns < before_ns;
+	}
+	return n;
+}
+
+static void promotion_keeps_plugins_and_connections_to_namesrvs(void **state)
+{
+	static struct mosaic_login completed;
+	(void)state;
+	has_hook = has_auth = true;
+	slow_login = &completed; /* no login waits */
+	create(TRIO);
+	uint32_t n_created = n_instances;
+	uint64_t before_ns = host_now_ns(w->members[NAMESRV]->node->hosts.core);
+	hand_over_to_b();
+	pass_ms(w, 5000);
+	assert_true(is_master(w, B));
+	assert_int_equal(n_instances, n_created);
+	assert_int_equal(old_connections_of_b(before_ns), 2); /* for the routes and the record */
 }
 
 static void manual_handover_fails_no_send(void **state)
@@ -577,6 +609,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		SCENE(automatic_handover_fails_no_send),
+		SCENE(promotion_keeps_plugins_and_connections_to_namesrvs),
 		SCENE(manual_handover_fails_no_send),
 		SCENE(handover_fails_no_send_through_a_slave),
 		SCENE(handover_fails_no_send_that_a_hook_has_deferred),

@@ -15,6 +15,7 @@ struct mosaic_conn {
 struct mosaic_transport {
 	struct mosaic_listen *listener;
 	struct mosaic_connect *dial;
+	uint32_t n_unlistens;
 };
 
 static int32_t idle_create(const struct mosaic_host *host, const void *options,
@@ -31,6 +32,12 @@ static int32_t idle_listen(struct mosaic_transport *t, struct mosaic_listen *lis
 	(void)error;
 	t->listener = listener;
 	return 0;
+}
+
+static void idle_unlisten(struct mosaic_transport *t, struct mosaic_listen *listener)
+{
+	(void)listener;
+	t->n_unlistens++;
 }
 
 static int32_t idle_connect(struct mosaic_transport *t, struct mosaic_connect *req)
@@ -76,8 +83,9 @@ static int32_t idle_accept(struct mosaic_transport *t, struct mosaic_conn *c, ui
 static const struct loaded_plugin idle_transport = {
 	.desc = { .name = "transport-idle", .kind = MOSAIC_TRANSPORT },
 	.ops.transport = { .create = idle_create, .listen = idle_listen, .connect = idle_connect,
-			   .close = idle_close, .destroy = idle_destroy, .reserve = idle_reserve,
-			   .commit = idle_commit, .conn_close = idle_close_at_once },
+			   .unlisten = idle_unlisten, .close = idle_close, .destroy = idle_destroy,
+			   .reserve = idle_reserve, .commit = idle_commit,
+			   .conn_close = idle_close_at_once },
 };
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * mosaic admin can-stop: checks that the cluster keeps accepting sends without one host.
+ * mosaic admin can-stop: checks that the cluster keeps accepting sends without one host, and that
+ * the host could come back.
  *
  * The check runs in the tool, because no single server sees all coordinator voters, and because an
  * upgrade needs it while the servers still run the earlier release. A server that does not respond
@@ -7,6 +8,7 @@
  */
 #include "admin/admin.h"
 #include "admin/locked_users.h"
+#include "admin/restart_risk.h"
 #include <inttypes.h>
 #include <strings.h>
 
@@ -49,6 +51,17 @@ static void require(struct admin *a, struct stop_check *c, const char *subject, 
 	admin_warnf(a, "%s: too few %s would remain: %" PRId64 ", but the minimum is %" PRId64,
 		    subject, what, t.staying, minimum);
 	c->n_objections++;
+}
+
+static void check_restart(struct admin *a, struct stop_check *c, const char *address)
+{
+	const struct restart_risk risk = restart_risk_ask(a, address);
+	if (risk.problem[0] != '\0')
+		admin_warnf(a, "%s could not start again: %s", address, risk.problem);
+	else if (risk.has_refused_reload)
+		admin_warnf(a, "%s has refused to reload a file that a restart would use; first "
+			       "correct the file that its log names", address);
+	c->n_objections += risk.problem[0] != '\0' || risk.has_refused_reload;
 }
 
 /* ---- replica groups ---- */
@@ -109,6 +122,8 @@ static void check_replicas(struct admin *a, struct stop_check *c, const struct s
 		/* A slave that the tool cannot query may still be confirming messages. */
 		count(&in_sync, is_stopping, r->responds ? is_in_sync(r) : is_stopping);
 		master = r->is_master ? r : master;
+		if (is_stopping && r->responds)
+			check_restart(a, c, r->address);
 	}
 	if (!is_affected)
 		return;
@@ -184,6 +199,8 @@ static bool poll_namesrv(struct admin *a, const char *address, void *ctx)
 		json_decref(p->members);
 		p->members = json_incref(json_object_get(status, "members"));
 	}
+	if (is_stopping && accepts)
+		check_restart(a, p->check, address);
 	json_decref(status);
 	return is_denied;
 }
@@ -250,8 +267,8 @@ static int run_can_stop(struct admin *a, const struct admin_input *in)
 const struct admin_command admin_can_stop_command = {
 	.synopsis = "can-stop HOST",
 	.help = "check that, without this host or HOST:PORT, each replica group keeps a master and "
-		"its minimum of copies, and the coordinator its majority. The exit status is 1 if "
-		"not",
+		"its minimum of copies, and the coordinator its majority, and that the host could "
+		"start again. The exit status is 1 if not",
 	.example = "mq1",
 	.run = run_can_stop,
 	.refuses = "broker|cluster",

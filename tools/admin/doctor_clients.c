@@ -509,6 +509,7 @@ static void check_server(struct doctor *d, struct admin_broker *b, json_t *seen)
 		report_row(d, b, json_array_get(rows, i), seen);
 	doctor_check_limits(d, b->address, b->address, root);
 	doctor_check_certificates(d, b->address, b->address, root);
+	doctor_check_restart(d, b->address, b->address, root);
 	json_decref(root);
 }
 

@@ -61,6 +61,9 @@ void doctor_check_limits(struct doctor *d, const char *subject, const char *addr
 /* Checks the certificates among such values (doctor_certificates.c). */
 void doctor_check_certificates(struct doctor *d, const char *subject, const char *address,
 			       const json_t *values);
+/* Checks whether such values show a refused reload or a failed start check (doctor_restart.c). */
+void doctor_check_restart(struct doctor *d, const char *subject, const char *address,
+			  const json_t *values);
 /* Checks the topics of one broker (doctor_topics.c). */
 void doctor_check_topics(struct doctor *d, const struct admin_broker *b);
 /* Check a replica's deduplication windows, collect each broker's topics, and then check the

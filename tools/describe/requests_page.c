@@ -5,6 +5,7 @@
 #include "namesrv/namesrv.h"
 #include "node/declined.h"
 #include "describe/mqadmin_page.h"
+#include "node/start_check.h"
 #include "node/vip.h"
 #include <stdlib.h>
 
@@ -170,6 +171,16 @@ static void print_broker_table(const struct feature_set *features, struct buf *o
 	buf_free(&rows);
 }
 
+static void print_common_table(struct buf *out)
+{
+	struct buf rows = BUF_INIT;
+	buf_append(&rows, access_rows, access_n_rows * sizeof(access_rows[0]));
+	buf_append(&rows, start_check_rows, start_check_n_rows * sizeof(start_check_rows[0]));
+	print_table("Broker and NameServer", (const void *)rows.data,
+		    access_n_rows + start_check_n_rows, out);
+	buf_free(&rows);
+}
+
 void requests_page(const struct feature_set *features, struct buf *out)
 {
 	buf_append_str(out, intro);
@@ -179,6 +190,6 @@ void requests_page(const struct feature_set *features, struct buf *out)
 		    vip_rows, vip_n_rows, out);
 	print_namesrv_table(out);
 	print_declined("NameServer", namesrv_declined_rows, namesrv_n_declined_rows, out);
-	print_table("Broker and NameServer", access_rows, access_n_rows, out);
+	print_common_table(out);
 	mqadmin_page(out);
 }

@@ -3,9 +3,10 @@
 #include "common/command.h"
 #include "common/output.h"
 #include "server/defaults.h"
+#include "server/dry_run.h"
 #include <unistd.h>
 
-enum action { RUN, PRINT_KEYS, PRINT_JSON };
+enum action { RUN, DRY_RUN, PRINT_KEYS, PRINT_JSON };
 
 struct mq_options {
 	struct start_flags flags;
@@ -41,6 +42,7 @@ static int refuse(const struct option_input *in)
 	{ "printImportantConfig", "m", .take = take_action, "the same", .id = PRINT_KEYS },        \
 	{ "json", NULL, .take = take_action,                                                       \
 	  "print the equivalent Mosaic configuration, and exit", .id = PRINT_JSON },               \
+	{ "dry-run", NULL, .take = take_action, DRY_RUN_HELP, .id = DRY_RUN },                     \
 	{ "label TEXT", NULL, .take = option_ignore,                                               \
 	  "only identifies the process in the output of ps" },                                     \
 	{ "configFile FILE", "c", .take = refuse },                                                \
@@ -151,16 +153,18 @@ static void on_stopped(void *ctx)
 static int run_program(enum start_program program, int argc, char **argv)
 {
 	struct mq mq = { .flags.program = program };
-	/* After mqshutdown has returned, systemd and Kubernetes send a SIGTERM of their own. */
-	const struct run_plan plan = { argv[0], &mq, mq_load, mq_warn, on_ready, on_stopped,
-				       .finishes_stop = true, .starting = on_starting };
 	enum action action = RUN;
 	int status = parse(argc, argv, &mq.flags, &action);
 	if (status >= 0)
 		return status;
+	/* After mqshutdown has returned, systemd and Kubernetes send a SIGTERM of their own. */
+	const struct run_plan plan = { argv[0], &mq, mq_load, mq_warn, on_ready, on_stopped,
+				       .finishes_stop = true, .starting = on_starting,
+				       .is_dry_run = action == DRY_RUN };
 	mq.plugins = tools_plugins();
 	overrides_add_environment(&mq.overrides, environ);
-	status = action == RUN ? run_process(&plan) : mq_print_settings(&mq, action == PRINT_JSON);
+	status = action == RUN || action == DRY_RUN ? run_process(&plan)
+						    : mq_print_settings(&mq, action == PRINT_JSON);
 	start_free(&mq.start);
 	registration_log_stop(&mq.registrations);
 	users_file_close(&mq.users);

@@ -9,9 +9,11 @@
 #include "server/bus_error.h"
 #include "common/command.h"
 #include "server/defaults.h"
+#include "server/dry_run.h"
 #include "server/init.h"
 #include "server/run.h"
 #include "server/secured_store.h"
+#include "server/trial.h"
 #include "server/trial_files.h"
 #include "node/node.h"
 #include "plugin/compose.h"
@@ -50,6 +52,13 @@ static int load_again(void *ctx, struct config **out, struct problems *problems)
 	if (rc == 0)
 		log_warnings(source->plan, *out, source->logger);
 	return rc;
+}
+
+static int check_start(void *ctx, const _Atomic bool *is_canceled,
+		       char problem[START_PROBLEM_BYTES])
+{
+	const struct run_source *source = ctx;
+	return dry_run_spawn(source->plan->command, is_canceled, problem);
 }
 
 /* "0.0.0.0:0" with the port that was bound. */
@@ -162,8 +171,23 @@ static void on_ready(void *ctx, const struct node_ports *ports)
 		(void)!freopen("/dev/null", "w", stdout);
 }
 
+static int run_dry(const struct run_plan *plan)
+{
+	struct problems problems = PROBLEMS_INIT;
+	struct config *config = NULL;
+	if (plan->load(plan->ctx, &config, &problems) == 0)
+		trial_run_beside_server(config, &problems);
+	int status = problems.count == 0 ? 0 : 1;
+	output_lines(stderr, problems_text(&problems));
+	problems_free(&problems);
+	config_free(&config);
+	return status;
+}
+
 int run_process(const struct run_plan *plan)
 {
+	if (plan->is_dry_run)
+		return run_dry(plan);
 	struct problems problems = PROBLEMS_INIT;
 	struct mosaic_error err = ERR_INIT;
 	struct config *config = NULL;
@@ -186,7 +210,7 @@ int run_process(const struct run_plan *plan)
 	struct run_source source = { plan, config, &logger,
 				     config->has_http ? console_create(config, &logger) : NULL, 0 };
 	struct node_hooks hooks = { .ctx = &source, .ready = on_ready, .load = load_again,
-				    .reloaded = update_console,
+				    .check_start = check_start, .reloaded = update_console,
 				    .finishes_stop = plan->finishes_stop };
 	if (source.console)
 		hooks.routes = console_routes(source.console);
@@ -208,6 +232,7 @@ struct run_file {
 	const char *file; /* NULL: the defaults */
 	struct overrides overrides;
 	struct plugins *plugins;
+	bool is_dry_run;
 };
 
 static int take_log_level(const struct option_input *in)
@@ -227,6 +252,7 @@ static const struct option_row options[] = {
 	  "error, warn, info or debug (default: the level set in FILE)",
 	  "error, warn, info or debug", .choices = "error|warn|info|debug" },
 	OVERRIDE_OPTIONS(AT(overrides)),
+	{ "dry-run", NULL, AT(is_dry_run), option_flag, DRY_RUN_HELP },
 	{ 0 },
 };
 
@@ -268,7 +294,8 @@ int cmd_run(int argc, char **argv)
 		rc = tools_take_file(argv[0], operands.words, &f.file);
 	if (rc < 0)
 		rc = run_process(&(struct run_plan){ argv[0], &f, .load = load_file,
-						     .warn = warn_of_ignored_file });
+						     .warn = warn_of_ignored_file,
+						     .is_dry_run = f.is_dry_run });
 	overrides_free(&f.overrides);
 	plugins_destroy(&f.plugins);
 	return rc;

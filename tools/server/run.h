@@ -19,6 +19,7 @@ struct run_plan {
 	bool finishes_stop; /* see struct node_hooks */
 	/* Called before the servers start. May be NULL. */
 	void (*starting)(void *ctx, struct logger *logger);
+	bool is_dry_run; /* only report what would prevent the start (dry_run.h) */
 };
 
 /* Runs until a signal stops the process. Returns the exit status. */

@@ -236,6 +236,16 @@ static void try_all(const struct mosaic_host *host, const struct config *config,
 	}
 }
 
+static void try_beside_server(const struct mosaic_host *host, const struct config *config,
+			      struct problems *problems, struct buf *notes)
+{
+	try_all(host, config, problems, notes);
+	try_input_file(config->http.certificate, "http.certificate", problems);
+	try_input_file(config->http.key, "http.key", problems);
+	if (config->has_namesrv && config->namesrv.kv_config)
+		try_kv_config(host, &config->namesrv, problems);
+}
+
 static void list_users(const struct mosaic_host *host, const struct config *config,
 		       struct problems *problems, struct buf *out)
 {
@@ -270,6 +280,11 @@ static void run_with_host(trial_fn *run, const struct config *config, struct pro
 void trial_run(const struct config *config, struct problems *problems, struct buf *notes)
 {
 	run_with_host(try_all, config, problems, notes);
+}
+
+void trial_run_beside_server(const struct config *config, struct problems *problems)
+{
+	run_with_host(try_beside_server, config, problems, NULL);
 }
 
 void trial_list_users(const struct config *config, struct problems *problems, struct buf *out)

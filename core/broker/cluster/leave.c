@@ -1,5 +1,6 @@
 /* NameServers are told that the broker goes, or that it has another id. */
 #include "cluster/registrar_priv.h"
+#include "rpc/dialer_move.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 
@@ -63,9 +64,15 @@ static void registrar_stopped(struct registrar *r)
 	r->tables.host->post(r->tables.host, req);
 }
 
+/* Without a confirmation, only a closed connection makes the NameServer remove the routes. */
 static void unregister_answered(struct call *call)
 {
-	struct registrar *r = ((struct nameserver *)call->data)->registrar;
+	struct nameserver *ns = call->data;
+	struct registrar *r = ns->registrar;
+	if (ns->is_up && call->status == 0 && call->response->code == RES_SUCCESS) {
+		dialer_move(&r->dialer, r->config->kept_for_routes, ns->address);
+		ns->peer = NULL;
+	}
 	if (--r->stop_left == 0 && r->stop)
 		registrar_stopped(r);
 }

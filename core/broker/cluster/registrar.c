@@ -20,6 +20,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "metadata/users.h"
+#include "rpc/dialer_move.h"
 #include "wire/codes.h"
 #include <inttypes.h>
 #include <stdio.h>
@@ -286,6 +287,8 @@ struct registrar *registrar_create(const struct tables *tables,
 	list_init(&r->told_waits);
 	registrar_update_servers(r);
 	dialer_init(&r->dialer, host, config->transport_ops, config->transport, &r->handler);
+	for (uint32_t i = 0; i < config->n_namesrv; i++)
+		dialer_move(config->kept_for_routes, &r->dialer, config->namesrv[i]);
 	return r;
 }
 

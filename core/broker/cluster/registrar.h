@@ -21,6 +21,9 @@ struct registrar_config {
 	const struct mosaic_transport_ops *transport_ops;
 	struct mosaic_transport *transport;      /* for connections to NameServers */
 	const struct peer_handler *peer_handler; /* requests that come back on these connections */
+	/* These hold the connections for registrations and for the group record while the broker
+	 * reopens (rpc/dialer_move.h). NULL if it never reopens. */
+	struct dialer *kept_for_routes, *kept_for_record;
 	const char *const *namesrv;              /* "host:port"; they need not be up */
 	uint32_t n_namesrv;
 	bool checks_access; /* the broker has access control */

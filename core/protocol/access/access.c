@@ -91,6 +91,11 @@ bool access_enforces(const struct access *a)
 	return a && !a->config.policy.only_reports;
 }
 
+bool access_has_managed_users(const struct access *a)
+{
+	return a->has_managed_users;
+}
+
 const struct signer *access_node_signer(const struct access *a)
 {
 	return a->config.node_user ? &a->signer : NULL;

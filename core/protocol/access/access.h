@@ -101,8 +101,8 @@ bool access_ticket_is_local(const struct ticket *ticket);
 bool access_enforces(const struct access *a);
 /* Returns true if `a` is not NULL and a route request needs valid credentials. */
 bool access_guards_routes(const struct access *a);
-/* Discards the logins of a connection that outlives the struct access, and is not stalled. */
-void access_peer_forget(struct peer *peer);
+/* Returns true if the plugin has ever had users that admin requests have created. */
+bool access_has_managed_users(const struct access *a);
 
 /* Returns the credentials for requests to other nodes, or NULL if there is no node user. */
 const struct signer *access_node_signer(const struct access *a);

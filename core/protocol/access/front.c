@@ -220,13 +220,6 @@ bool access_peer_is_stalled(const struct peer *peer)
 	return peer->access && client_of(peer)->stall;
 }
 
-void access_peer_forget(struct peer *peer)
-{
-	if (peer->access)
-		peer->access->ops->destroy(peer);
-	peer->access = NULL;
-}
-
 void access_peer_logs_in_for_gateway(struct access *a, struct peer *peer)
 {
 	add_client(a, peer);

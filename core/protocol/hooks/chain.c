@@ -185,14 +185,24 @@ struct hook_chain *hook_chain_create(const struct hook_chain_config *config)
 	return chain;
 }
 
-void hook_chain_close(struct hook_chain *chain)
+void hook_chain_set_body_limit(struct hook_chain *chain, const uint32_t *max_body_bytes)
 {
-	chain->operations = 0;
+	chain->config.max_body_bytes = max_body_bytes;
+}
+
+void hook_chain_abandon(struct hook_chain *chain)
+{
 	for (uint32_t i = 0; i < chain->n_observations; i++) {
 		struct observation *o = chain->observations[i];
 		if (o->is_pending)
 			finish(chain, o, &o->view, !o->has_response);
 	}
+}
+
+void hook_chain_close(struct hook_chain *chain)
+{
+	chain->operations = 0;
+	hook_chain_abandon(chain);
 }
 
 void hook_chain_destroy(struct hook_chain *chain)

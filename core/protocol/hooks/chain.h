@@ -31,7 +31,11 @@ struct hook_chain_config {
 struct hook_chain;
 
 struct hook_chain *hook_chain_create(const struct hook_chain_config *config);
-/* Reports the requests that have not ended as abandoned. No hook is called afterwards. */
+/* Replaces config.max_body_bytes, for a broker that has reopened. */
+void hook_chain_set_body_limit(struct hook_chain *chain, const uint32_t *max_body_bytes);
+/* Reports the requests that have not ended as abandoned. */
+void hook_chain_abandon(struct hook_chain *chain);
+/* Like hook_chain_abandon(), but no hook is called afterwards. */
 void hook_chain_close(struct hook_chain *chain);
 /* Requires that all tickets have been dropped. Accepts NULL. */
 void hook_chain_destroy(struct hook_chain *chain);

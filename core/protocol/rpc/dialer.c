@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "rpc/call.h"
 #include "rpc/dialer_fallback.h"
+#include "rpc/dialer_move.h"
 #include "rpc/listener.h"
 #include "rpc/node_transport.h"
 #include "rpc/request.h"
@@ -295,6 +296,30 @@ void dialer_close_older(struct dialer *d, struct mosaic_slice address, uint64_t 
 	const struct dial_link *l = map_get(&d->links, address);
 	if (l && l->peer && peer_is_open(l->peer) && host_now_ns(d->host) - l->attempt_ns > age_ns)
 		peer_close(l->peer, false, "the peer has restarted");
+}
+
+/* The peer keeps its request numbers, so a late response cannot match a call of the next user. */
+void dialer_move(struct dialer *from, struct dialer *to, const char *address)
+{
+	struct peer *peer = from && to ? dialer_peek(from, address) : NULL;
+	if (!peer || !list_empty(&peer->calls) || dialer_link(to, address)->peer)
+		return;
+	struct dial_link *l = dialer_link(to, address);
+	dialer_link(from, address)->peer = NULL;
+	l->peer = peer;
+	l->was_open = true;
+	peer->handler = &l->handler;
+}
+
+bool dialer_has_conn(const struct dialer *d, const struct mosaic_conn *conn)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&d->links, &pos));) {
+		const struct dial_link *l = e->value;
+		if (l->peer && l->peer->conn == conn)
+			return true;
+	}
+	return false;
 }
 
 void dialer_close(struct dialer *d)

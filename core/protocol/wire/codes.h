@@ -207,6 +207,8 @@ enum request_code {
 	/* Copy pending timers to another cluster (wire/pending_fields.h). */
 	REQ_MOSAIC_GET_PENDING = 700075,
 	REQ_MOSAIC_HOLD_PENDING = 700076,
+	/* Whether the process could start again (node/start_check.h). */
+	REQ_MOSAIC_CHECK_START = 700085,
 };
 
 /* So long a place that two brokers have contested is kept for the one that had it, when it has

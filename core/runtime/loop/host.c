@@ -75,11 +75,29 @@ static void release(const struct mosaic_host *api, void *ptr)
 	free(ptr);
 }
 
+static void set_refused_reload(struct host *host, bool is_refused)
+{
+	if (atomic_exchange(&host->has_refused_reload, is_refused) != is_refused)
+		atomic_fetch_add(&host->loop->logger->n_refused_reloads, is_refused ? 1 : -1);
+}
+
+/* The log is the only channel that every plugin kind has, in all releases and on any thread. */
+static void note_reload(struct host *host, const char *event)
+{
+	const char *outcome = event ? strstr(event, "_reload") : NULL;
+	if (outcome && strcmp(outcome, "_reload_failed") == 0)
+		set_refused_reload(host, true);
+	else if (outcome && strcmp(outcome, "_reloaded") == 0)
+		set_refused_reload(host, false);
+}
+
 static void write_log(const struct mosaic_host *api, uint32_t level, const char *event,
 		      const char *text)
 {
 	struct host *host = of(api);
 	char labelled[LOGGER_LINE];
+	if (level <= MOSAIC_LOG_INFO)
+		note_reload(host, event);
 	if (level > MOSAIC_LOG_WARN && !logger_wants(host->loop->logger, level))
 		return;
 	if (level <= MOSAIC_LOG_WARN && event)
@@ -268,6 +286,7 @@ void host_init(struct host *host, struct host_loop *loop, const char *name,
 
 void host_mute(struct host *host)
 {
+	set_refused_reload(host, false);
 	host->events = NULL;
 	host->collect = NULL;
 	memset(host->collectors, 0, sizeof(host->collectors));

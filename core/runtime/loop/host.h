@@ -44,6 +44,9 @@ struct host {
 	uint64_t told_upto[HOST_WATERMARKS]; /* core thread's */
 	uint32_t told_promise[HOST_WATERMARKS];
 
+	/* The instance has logged NAME_reload_failed, and no NAME_reloaded since. */
+	_Atomic bool has_refused_reload;
+
 	_Atomic bool failed; /* acq_rel: who sets it owns `failure` until the post */
 	struct mosaic_error failure;
 	struct mosaic_req fail;

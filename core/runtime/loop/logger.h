@@ -32,6 +32,7 @@ struct logger {
 	_Atomic uint64_t lost;  /* lines that could not be written */
 	_Atomic uint64_t untold; /* of them, since the log last said so */
 	_Atomic bool is_stuck;   /* the last line found no room */
+	_Atomic int32_t n_refused_reloads; /* hosts with `has_refused_reload` (loop/host.h) */
 	struct event_counts events; /* warnings and errors, at any log level */
 };
 

@@ -62,6 +62,7 @@ struct transport_guard {
 	struct list conns, ended; /* struct guard_conn: oldest first */
 	uint32_t n_ended;
 	uint32_t n_calls; /* of the core, that the plugin is inside of */
+	bool is_disconnecting; /* guard_disconnect() has not finished */
 	struct mosaic_req closing, *cores_close;
 	struct mosaic_layer conn_layer; /* what a wrapper around the plugin sees of a connection */
 };
@@ -81,6 +82,11 @@ NODISCARD int guard_transport(struct transport_guard *g, const struct plugin_ins
 			      struct mosaic_transport **out, struct mosaic_error *err);
 /* Returns an open listener without frames whose first ALPN name is "h2", or NULL. */
 const struct mosaic_listen *guard_http2_listener(const struct transport_guard *g);
+/* Closes the listeners, cancels the dials, and closes each connection for which keeps() returns
+ * false. The instance stays open. Returns true if the guard no longer refers to the memory of their
+ * owners. Until then, dials fail and the caller must repeat the call from the event loop. */
+bool guard_disconnect(struct transport_guard *g, const char *why,
+		      bool (*keeps)(void *ctx, const struct mosaic_conn *conn), void *ctx);
 /* Replaces the `user` argument of the events of a guarded transport's connection. */
 void guard_conn_set_user(struct mosaic_conn *conn, void *user);
 

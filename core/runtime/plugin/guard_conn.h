@@ -14,6 +14,7 @@ struct guard_conn {
 	void *user;
 	uint32_t max_frame;
 	bool is_dialing, is_closed;
+	bool is_aborted; /* by guard_disconnect() */
 	struct mosaic_req late; /* brings a closed() that came at a wrong moment */
 };
 

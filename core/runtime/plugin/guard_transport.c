@@ -11,14 +11,18 @@
 struct guard_listener {
 	struct list link;
 	struct transport_guard *owner;
-	struct mosaic_listen *cores, copy;
-	bool detects_http2, serves_http2;
+	struct mosaic_listen *cores, copy; /* `cores` is NULL after guard_disconnect() */
+	char *address;
+	bool is_open, detects_http2, serves_http2;
 };
 
+/* The copy refers to none of the caller's memory, because a plugin cannot cancel one dial. */
 struct guard_dial {
 	struct list link;
-	struct mosaic_connect *cores, copy;
+	struct mosaic_connect *cores, copy; /* `cores` is NULL after guard_disconnect() */
 	struct guard_conn *conn;
+	struct mosaic_error error;
+	char address[];
 };
 
 static struct transport_guard *of_transport(struct mosaic_transport *transport)
@@ -58,6 +62,8 @@ static int32_t accepted(void *user, struct mosaic_conn *conn, const struct mosai
 			   "loop), which is the only thread allowed to do so");
 		return MOSAIC_E_INVAL;
 	}
+	if (!l->cores)
+		return MOSAIC_E_CLOSED;
 	struct mosaic_address from = sound_address(g, peer);
 	struct guard_conn *c = guard_conn_make(l->owner, l->copy.max_frame);
 	c->real = conn;
@@ -74,15 +80,26 @@ static int32_t accepted(void *user, struct mosaic_conn *conn, const struct mosai
 	return rc;
 }
 
-static struct guard_listener *listener_for(struct transport_guard *g, struct mosaic_listen *cores)
+static struct guard_listener *find_listener(struct transport_guard *g,
+					    const struct mosaic_listen *cores)
 {
 	LIST_FOR (it, &g->listeners)
 		if (LIST_ENTRY(it, struct guard_listener, link)->cores == cores)
 			return LIST_ENTRY(it, struct guard_listener, link);
-	struct guard_listener *l = mem_alloc(sizeof(*l));
-	l->owner = g;
+	return NULL;
+}
+
+static struct guard_listener *listener_for(struct transport_guard *g, struct mosaic_listen *cores)
+{
+	struct guard_listener *l = find_listener(g, cores);
+	if (!l)
+		l = find_listener(g, NULL);
+	if (!l) {
+		l = mem_alloc(sizeof(*l));
+		l->owner = g;
+		list_add_tail(&g->listeners, &l->link);
+	}
 	l->cores = cores;
-	list_add_tail(&g->listeners, &l->link);
 	return l;
 }
 
@@ -93,12 +110,15 @@ static int32_t listen_with(struct mosaic_transport *transport, struct mosaic_lis
 	struct guard_listener *l = listener_for(g, cores);
 	struct mosaic_error unread = ERR_INIT;
 	l->copy = *cores;
+	free(l->address);
+	l->copy.address = l->address = cores->address ? mem_strdup(cores->address) : NULL;
 	l->copy.user = l;
 	l->copy.accepted = accepted;
 	l->detects_http2 = options && (options->flags & MOSAIC_OPTION_DETECT_HTTP2);
 	error = error ? error : &unread;
 	int32_t rc = options ? REAL(g)->listen_with(g->guard.instance, &l->copy, options, error)
 			     : REAL(g)->listen(g->guard.instance, &l->copy, error);
+	l->is_open = rc == 0;
 	l->serves_http2 = rc == 0 && cores->max_frame == 0 && options && options->alpn &&
 			  slice_is(slice(options->alpn, strcspn(options->alpn, ",")), "h2");
 	cores->port = l->copy.port;
@@ -115,7 +135,7 @@ static void unlisten(struct mosaic_transport *transport, struct mosaic_listen *c
 {
 	struct transport_guard *g = of_transport(transport);
 	struct guard_listener *l = listener_for(g, cores);
-	l->serves_http2 = false;
+	l->is_open = l->serves_http2 = false;
 	REAL(g)->unlisten(g->guard.instance, &l->copy);
 }
 
@@ -136,32 +156,59 @@ void guard_close_streams(struct transport_guard *g, const char *why)
 	}
 }
 
+static void pass_error(const struct guard_dial *d)
+{
+	if (d->cores && d->cores->error)
+		memcpy(d->cores->error, &d->error, d->error.struct_size);
+}
+
 static void dialed(struct mosaic_req *req)
 {
 	struct guard_dial *d = req->data;
 	struct mosaic_connect *cores = d->cores;
 	struct guard_conn *c = d->conn;
 	bool is_gone = req->status == 0 && (c->is_closed || !d->copy.conn);
+	int32_t status = is_gone ? MOSAIC_E_CLOSED : req->status;
 	c->is_dialing = false;
-	cores->req.status = is_gone ? MOSAIC_E_CLOSED : req->status;
-	if (cores->req.status == 0) {
+	if (status == 0)
 		c->real = d->copy.conn;
+	else
+		guard_conn_end(c);
+	if (status == 0 && cores) {
 		cores->conn = guard_conn_handle(c);
 		cores->peer = sound_address(&c->owner->guard, &d->copy.peer);
-	} else {
-		guard_conn_end(c);
+	} else if (status == 0) {
+		c->owner->ops.conn_close(guard_conn_handle(c), 0, "the dial was canceled");
 	}
+	pass_error(d);
 	list_remove(&d->link);
 	free(d);
+	if (!cores)
+		return;
+	cores->req.status = status;
 	cores->req.done(&cores->req);
+}
+
+static struct guard_dial *dial_create(struct mosaic_connect *cores)
+{
+	size_t len = cores->address ? strlen(cores->address) : 0;
+	struct guard_dial *d = mem_alloc(sizeof(*d) + len + 1);
+	*d = (struct guard_dial){ .cores = cores, .copy = *cores, .error = ERR_INIT };
+	if (cores->address)
+		d->copy.address = memcpy(d->address, cores->address, len);
+	if (cores->error && cores->error->struct_size < sizeof(d->error))
+		d->error.struct_size = cores->error->struct_size;
+	d->copy.error = &d->error;
+	return d;
 }
 
 static int32_t dial_with(struct mosaic_transport *transport, struct mosaic_connect *cores,
 			 const struct mosaic_conn_options *options)
 {
 	struct transport_guard *g = of_transport(transport);
-	struct guard_dial *d = mem_alloc(sizeof(*d));
-	*d = (struct guard_dial){ .cores = cores, .copy = *cores };
+	if (g->is_disconnecting)
+		return MOSAIC_E_CLOSED;
+	struct guard_dial *d = dial_create(cores);
 	list_add_tail(&g->dials, &d->link);
 	d->conn = guard_conn_make(g, cores->max_frame);
 	d->conn->events = cores->events;
@@ -177,6 +224,7 @@ static int32_t dial_with(struct mosaic_transport *transport, struct mosaic_conne
 			     : REAL(g)->connect(g->guard.instance, given);
 	rc = errand_asked(given, rc);
 	if (rc < 0) {
+		pass_error(d);
 		guard_conn_end(d->conn);
 		list_remove(&d->link);
 		free(d);
@@ -188,6 +236,62 @@ static int32_t dial(struct mosaic_transport *transport, struct mosaic_connect *c
 {
 	return dial_with(transport, cores, NULL);
 }
+
+/* ---- disconnecting one user of the instance ---- */
+
+static void ignore_data(void *user, struct mosaic_conn *conn, uint8_t *bytes, uint32_t len)
+{
+	(void)user, (void)conn, (void)bytes, (void)len;
+}
+
+static void ignore_closed(void *user, struct mosaic_conn *conn, int32_t status, const char *why)
+{
+	(void)user, (void)conn, (void)status, (void)why;
+}
+
+static const struct mosaic_conn_events canceled_events = {
+	.frame = ignore_data, .bytes = ignore_data, .closed = ignore_closed
+};
+
+static void cancel_dial(struct guard_dial *d, const char *why)
+{
+	struct mosaic_connect *cores = d->cores;
+	d->cores = NULL;
+	d->conn->events = &canceled_events;
+	cores->req.status = err_set(cores->error, MOSAIC_E_CANCELED, "%s", why);
+	cores->req.done(&cores->req);
+}
+
+bool guard_disconnect(struct transport_guard *g, const char *why,
+		      bool (*keeps)(void *ctx, const struct mosaic_conn *conn), void *ctx)
+{
+	bool is_busy = false;
+	g->is_disconnecting = true;
+	LIST_FOR (it, &g->listeners) {
+		struct guard_listener *l = LIST_ENTRY(it, struct guard_listener, link);
+		if (l->is_open)
+			unlisten((struct mosaic_transport *)(void *)g, l->cores);
+		l->cores = NULL;
+	}
+	LIST_FOR (it, &g->dials) {
+		struct guard_dial *d = LIST_ENTRY(it, struct guard_dial, link);
+		is_busy |= d->cores != NULL;
+		if (d->cores)
+			cancel_dial(d, why);
+	}
+	LIST_FOR (it, &g->conns) {
+		struct guard_conn *c = LIST_ENTRY(it, struct guard_conn, link);
+		if (c->events == &canceled_events || keeps(ctx, guard_conn_handle(c)))
+			continue;
+		if (!c->is_aborted)
+			g->ops.conn_close(guard_conn_handle(c), 0, why);
+		c->is_aborted = is_busy = true;
+	}
+	g->is_disconnecting = is_busy;
+	return !is_busy;
+}
+
+/* ---- the instance ---- */
 
 static void reload(struct mosaic_transport *transport)
 {
@@ -244,6 +348,8 @@ static void destroy(struct mosaic_transport *transport)
 	g->guard.is_running = false;
 	REAL(g)->destroy(g->guard.instance);
 	errands_free(&g->guard);
+	LIST_FOR (it, &g->listeners)
+		free(LIST_ENTRY(it, struct guard_listener, link)->address);
 	free_all(&g->listeners, offsetof(struct guard_listener, link));
 	free_all(&g->dials, offsetof(struct guard_dial, link));
 	free_all(&g->conns, offsetof(struct guard_conn, link));

@@ -42,7 +42,7 @@ struct gw_lookup *lookup_peek(struct mosaic_gateway_port *port, enum lookup_kind
 /* Refreshes the masters' addresses, and probes the suspects. Call it once per second. */
 void lookups_check_masters(struct mosaic_gateway_port *port, uint64_t now_ns);
 
-/* Ends all requests in flight, before the broker's transport closes. */
+/* Ends all requests in flight, before the broker's connections close. */
 void lookups_abort(struct mosaic_gateway_port *port);
 /* Frees the entries that no job has used recently. Returns the number of remaining entries. */
 uint32_t lookups_expire(struct mosaic_gateway_port *port, uint64_t now_ns);

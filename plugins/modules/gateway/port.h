@@ -43,7 +43,7 @@ struct gateway_status {
 };
 
 struct mosaic_gateway_port *gateway_port_create(const struct gateway_port_config *config);
-/* Call it after the port has closed and the broker's transport has closed. */
+/* Call it after the port has closed and the broker's connections have closed. */
 void gateway_port_destroy(struct mosaic_gateway_port *port);
 const struct mosaic_broker_api *gateway_port_api(const struct mosaic_gateway_port *port);
 const struct gateway_status *gateway_port_status(const struct mosaic_gateway_port *port);
@@ -51,9 +51,9 @@ const struct gateway_status *gateway_port_status(const struct mosaic_gateway_por
 const char *gateway_outcome_name(uint32_t outcome);
 
 void gateway_port_attach(struct mosaic_gateway_port *port, const struct gateway_target *broker);
-/* Call it before the broker's transport closes. Does nothing if no broker is attached. */
+/* Call it before the broker's connections close. Does nothing if no broker is attached. */
 void gateway_port_detach(struct mosaic_gateway_port *port);
-/* Call it after the broker's transport has closed. */
+/* Call it after the broker's connections have closed. */
 void gateway_port_release(struct mosaic_gateway_port *port);
 
 /* From now on, a call fails instead of waiting for a broker. Call it before the plugin closes. */

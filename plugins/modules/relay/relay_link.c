@@ -500,7 +500,7 @@ static void on_connected(struct mosaic_req *req)
 	}
 	peer_connected(l->master, l->connect.conn, &l->connect.peer);
 	l->master->signer = l->relay->signer; /* write_frame() does not sign */
-	if (l->state == LINK_ENDED || l->relay->awaits_signer ||
+	if (l->state == LINK_ENDED ||
 	    !call_begin(&cw, l->master, REQ_MOSAIC_RELAY, false, 4 * CALL_ROOM, 0)) {
 		peer_close(l->master, false,
 			   "this broker no longer relays this client's requests to the master");
@@ -519,7 +519,7 @@ static void link_connect(struct relay_link *l)
 {
 	struct relay_links *r = l->relay;
 	const char *address = r->master_address(r->ctx);
-	if (!address || r->awaits_signer)
+	if (!address)
 		return;
 	snprintf(l->address, sizeof(l->address), "%s", address);
 	l->master = peer_create(r->host, r->ops, NULL, NULL, &l->handler);

@@ -72,7 +72,6 @@ struct relay_links {
 	void (*is_waiting)(void *ctx, const struct header *refusal);
 	void *ctx;
 	const struct signer *signer; /* of MOSAIC_RELAY; may be NULL */
-	bool awaits_signer;          /* no link opens meanwhile, but open ones continue */
 	const struct relay_frame *arriving; /* from a client; may be NULL */
 	/* A client also has links to other masters, which a pause would delay. */
 	bool never_pauses_clients;

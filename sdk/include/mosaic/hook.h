@@ -221,8 +221,8 @@ struct mosaic_hook_ops {
 	uint32_t struct_size;
 	uint32_t operations; /* enum mosaic_operation: the host skips all other requests */
 	/* [main] Creates an instance. May check that files are usable, but must not change them,
-	 * because `mosaic check` also calls this function. A broker creates new instances when its
-	 * role changes. */
+	 * because `mosaic check` also calls this function. An instance stays open when its broker
+	 * changes its role. */
 	int32_t (*create)(const struct mosaic_host *host, const void *options,
 			  struct mosaic_hook **out, struct mosaic_error *error);
 	/* [main] Frees the instance. If the hook has seen a request, close() has completed. */

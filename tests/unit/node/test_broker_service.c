@@ -1,7 +1,7 @@
 /* A broker put together, on a net and a store in memory: in which order it starts. */
 #include "base/err.h"
 #include "handlers/settings.h"
-#include "node/broker_service.h"
+#include "node/broker_plugins.h"
 #include "policy/session.h"
 #include "support/fake_host.h"
 #include "support/fake_net.h"
@@ -21,6 +21,7 @@ struct fixture {
 	struct node_hosts hosts;
 	struct loaded_plugin transport, store, replication;
 	struct broker_service_config config;
+	struct broker_plugins plugins;
 	struct broker_service service;
 	bool done;
 	int status;
@@ -100,11 +101,17 @@ static void configure(struct fixture *f, const char *listen)
 	plugin_instance_init(&f->config.store, &f->store);
 }
 
-static void begin(struct fixture *f, const char *listen)
+static void create(struct fixture *f)
 {
 	struct mosaic_error err = ERR_INIT;
-	configure(f, listen);
+	assert_int_equal(broker_plugins_create(&f->plugins, &f->config, &f->service, &err), 0);
 	assert_int_equal(broker_service_create(&f->service, &f->config, &err), 0);
+}
+
+static void begin(struct fixture *f, const char *listen)
+{
+	configure(f, listen);
+	create(f);
 }
 
 static void await(struct fixture *f)
@@ -115,16 +122,26 @@ static void await(struct fixture *f)
 	f->done = false;
 }
 
+/* The service has stopped. */
+static void destroy(struct fixture *f)
+{
+	struct mosaic_req req = { .done = on_done, .data = f };
+	broker_plugins_close(&f->plugins, &req);
+	await(f);
+	fake_net_destroy(f->net);
+	broker_service_kind.destroy(&f->service);
+	broker_plugins_destroy(&f->plugins);
+	plugin_instance_free(&f->config.store);
+	free(f->store.file);
+	fake_host_fini(&f->host);
+}
+
 static void end(struct fixture *f)
 {
 	struct mosaic_req req = { .done = on_done, .data = f };
 	broker_service_kind.stop(&f->service, &req);
 	await(f);
-	fake_net_destroy(f->net);
-	broker_service_kind.destroy(&f->service);
-	plugin_instance_free(&f->config.store);
-	free(f->store.file);
-	fake_host_fini(&f->host);
+	destroy(f);
 }
 
 /* Who dials it before would take a broker that recovers, or that refuses to start, for one that
@@ -386,7 +403,6 @@ static void replication_destroy_none(struct mosaic_replication *r)
 static void no_message_is_taken_while_replicas_get_the_rest(void **state)
 {
 	struct fixture f;
-	struct mosaic_error err = ERR_INIT;
 	struct mosaic_req req = { .done = on_done, .data = &f };
 	(void)state;
 	configure(&f, "127.0.0.1:9876");
@@ -399,7 +415,7 @@ static void no_message_is_taken_while_replicas_get_the_rest(void **state)
 	f.config.replication.plugin = &f.replication;
 	f.config.modules.replica = &mosaic_module_replica;
 	f.config.session = &(struct replica_session){ 0 };
-	assert_int_equal(broker_service_create(&f.service, &f.config, &err), 0);
+	create(&f);
 	start(&f);
 	struct mosaic_conn *c = fake_net_dial(f.net, "127.0.0.1:9876");
 	fake_conn_request(c, REQ_SEND_MESSAGE_V2, slice_str("one"), "a", "P", "b", "TBW102", "c",
@@ -417,11 +433,7 @@ static void no_message_is_taken_while_replicas_get_the_rest(void **state)
 	assert_int_equal(log_end(f.service.log), end);
 	f.host.host.post(&f.host.host, replication_closes);
 	await(&f);
-	fake_net_destroy(f.net);
-	broker_service_kind.destroy(&f.service);
-	plugin_instance_free(&f.config.store);
-	free(f.store.file);
-	fake_host_fini(&f.host);
+	destroy(&f);
 }
 
 static void fail_in_handler(void *service, struct request *req)

@@ -169,6 +169,60 @@ static void no_connection_outlives_close(void **state)
 	assert_said(f, "completed close() before calling closed() for every connection");
 }
 
+static bool is_kept(void *kept, const struct mosaic_conn *conn)
+{
+	return conn == kept;
+}
+
+static void disconnect(struct fixture *f, struct mosaic_conn *kept)
+{
+	assert_false(guard_disconnect(&f->guard, "test", is_kept, kept));
+	fake_host_run(&f->host);
+	assert_true(guard_disconnect(&f->guard, "test", is_kept, kept));
+}
+
+static void a_disconnect_leaves_only_kept_connections(void **state)
+{
+	struct fixture *f = *state;
+	struct mosaic_conn *kept = f->handle, other;
+	assert_int_equal(idle_accept(&f->real, &other, 4), 0);
+	disconnect(f, kept);
+	assert_int_equal(f->n_closed, 1);
+	assert_int_equal(f->real.n_unlistens, 1);
+	assert_non_null(f->ops->reserve(kept, 1));
+	assert_true(idle_accept(&f->real, &other, 4) < 0);
+
+	struct mosaic_listen next = f->listener, *first_copy = f->real.listener;
+	assert_int_equal(f->ops->listen(f->transport, &next, NULL), 0);
+	assert_ptr_equal(f->real.listener, first_copy); /* role changes accumulate no memory */
+	assert_int_equal(idle_accept(&f->real, &other, 4), 0);
+}
+
+static void a_canceled_dial_outlives_the_memory_of_its_caller(void **state)
+{
+	struct fixture *f = *state;
+	char address[] = "host:1";
+	struct mosaic_error err = { .struct_size = sizeof(err) };
+	struct mosaic_connect req = { .req = { .done = done, .data = f }, .address = address,
+				      .events = &events, .user = f, .error = &err };
+	assert_int_equal(f->ops->connect(f->transport, &req), MOSAIC_PENDING);
+	disconnect(f, f->handle);
+	assert_int_equal(f->n_done, 1);
+	assert_int_equal(req.req.status, MOSAIC_E_CANCELED);
+	memset(address, 0, sizeof(address));
+	memset(&req, 0, sizeof(req));
+
+	struct mosaic_connect *given = f->real.dial;
+	struct mosaic_conn conn = { .events = given->events, .user = given->user };
+	assert_string_equal(given->address, "host:1");
+	assert_ptr_not_equal(given->error, &err);
+	given->conn = &conn;
+	given->req.done(&given->req);
+	fake_host_run(&f->host);
+	assert_int_equal(f->n_done + f->n_closed, 1);
+	assert_ptr_equal(f->guard.conns.next, f->guard.conns.prev); /* only the kept one is open */
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -180,6 +234,8 @@ int main(void)
 		T(an_address_is_made_sound),
 		T(a_dial_ends_once_and_never_with_a_dead_connection),
 		T(no_connection_outlives_close),
+		T(a_disconnect_leaves_only_kept_connections),
+		T(a_canceled_dial_outlives_the_memory_of_its_caller),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

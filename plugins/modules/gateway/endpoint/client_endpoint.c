@@ -3,7 +3,6 @@
 #include "base/mem.h"
 #include "base/value.h"
 #include "endpoint/state.h"
-#include "rpc/node_transport.h"
 #include "wire/frame.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -190,17 +189,6 @@ void client_endpoint_describe(const struct client_endpoint *e,
 
 /* ---- the broker ---- */
 
-/* The signer belongs to the broker, so no link that needs it can open while the broker reopens. */
-static void set_signer(struct client_endpoint *e, const struct signer *signer)
-{
-	struct map_entry *entry;
-	for (uint32_t pos = 0; (entry = map_next(&e->groups, &pos));) {
-		struct relay_links *links = &((struct ep_group *)entry->value)->links;
-		links->awaits_signer = !e->is_attached && links->signer;
-		links->signer = signer;
-	}
-}
-
 void client_endpoint_attach(struct client_endpoint *e, const struct gateway_target *broker)
 {
 	const struct registrar_config *nodes = registrar_config_of(broker->registrar);
@@ -214,9 +202,7 @@ void client_endpoint_attach(struct client_endpoint *e, const struct gateway_targ
 		access_front_init(&e->front, broker->access, &e->checked);
 	e->front.admits = ep_admits;
 	dialer_init(&e->dialer, e->host, nodes->transport_ops, nodes->transport, NULL);
-	e->dialer.signer = transport_signer(nodes->transport_ops);
 	e->dialer.period_ns = WAITING_TICK_NS;
-	set_signer(e, e->dialer.signer);
 	review(e);
 }
 
@@ -228,7 +214,7 @@ static void abort_queries(struct client_endpoint *e)
 	ep_survey_abort(e);
 }
 
-/* Logins belong to the broker's access control, which the next opening replaces. */
+/* The requests of a stalled connection could not be checked without the broker's request table. */
 void client_endpoint_detach(struct client_endpoint *e)
 {
 	if (!e->is_attached)
@@ -236,13 +222,10 @@ void client_endpoint_detach(struct client_endpoint *e)
 	e->is_attached = false;
 	abort_queries(e);
 	dialer_close(&e->dialer);
-	set_signer(e, NULL);
 	LIST_FOR (it, &e->listener.peers) {
 		struct peer *peer = LIST_ENTRY(it, struct peer, link);
 		if (access_peer_is_stalled(peer))
 			peer_close(peer, false, "the endpoint's broker is changing its role");
-		else
-			access_peer_forget(peer);
 	}
 }
 

@@ -357,6 +357,12 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 	[METRIC_CERTIFICATE_EXPIRY] = {
 		"mosaic_http_certificate_expiry_timestamp_seconds", TYPE_GAUGE, "",
 		"Time at which the HTTPS certificate expires" },
+	[METRIC_RELOAD_REFUSED] = {
+		"mosaic_reload_refused", TYPE_GAUGE, "",
+		"1 from a refused reload until the file is corrected" },
+	[METRIC_START_WOULD_FAIL] = {
+		"mosaic_start_would_fail", TYPE_GAUGE, "",
+		"1 if the last start check has failed" },
 	[METRIC_LOG_LINES_LOST] = {
 		"mosaic_log_lines_lost_total", TYPE_COUNTER, "",
 		"Log lines that could not be written" },

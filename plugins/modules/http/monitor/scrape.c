@@ -9,6 +9,7 @@
 #include "base/limit_watch.h"
 #include "monitor/exposition.h"
 #include "monitor/monitor.h"
+#include "node/start_check.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <time.h>
@@ -72,6 +73,7 @@ static void scrape_process(const struct monitor *m, struct exposition *e)
 	struct samples s = { BUF_INIT };
 	struct timespec cpu = { 0 };
 	int64_t expiry_s = web_certificate_expiry(m->web);
+	const struct start_status start = start_check_status(m->services[0].thread->start_check);
 	clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
 	samples_add(&s, METRIC_BUILD_INFO, 1, LABELS(MOSAIC_VERSION));
 	samples_add(&s, METRIC_START_TIME, (double)m->started_ms / 1000, NULL);
@@ -86,6 +88,8 @@ static void scrape_process(const struct monitor *m, struct exposition *e)
 	}
 	if (expiry_s != 0)
 		samples_add(&s, METRIC_CERTIFICATE_EXPIRY, (double)expiry_s, NULL);
+	samples_add(&s, METRIC_RELOAD_REFUSED, start.has_refused_reload, NULL);
+	samples_add(&s, METRIC_START_WOULD_FAIL, start.problem[0] != '\0', NULL);
 	exposition_add(e, &s, slice_str(""), NULL);
 	buf_free(&s.bytes);
 }

@@ -156,6 +156,7 @@ void failover_create(struct replication *r)
 	failover_memory_init(&f->memory, &r->roster, record_saved);
 	f->client = (struct record_client){ .tables = r->tables,
 					    .config = r->registrar_config,
+					    .kept = r->registrar_config->kept_for_record,
 					    .received = record_received,
 					    .is_foreign = record_is_foreign,
 					    .responded = namesrv_responded };
@@ -280,6 +281,8 @@ void failover_stop(struct replication *r)
 	struct failover *f = r->failover;
 	f->is_running = false;
 	r->host->timer_stop(r->host, &f->step);
+	if (r->part != PART_FOLLOWS) /* a closed connection shows that the master has stopped */
+		f->client.kept = NULL;
 	record_client_stop(&f->client);
 	role_check_stop(f->role_check);
 	peer_poll_stop(&f->poll);

@@ -1,6 +1,7 @@
 #include "election/record_client.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "rpc/dialer_move.h"
 #include "wire/record_requests.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -406,12 +407,16 @@ void record_client_init(struct record_client *c)
 	dialer_init(&c->dialer, c->tables->host, c->config->transport_ops, c->config->transport,
 		    NULL);
 	c->dialer.period_ns = REDIAL_NS;
+	for (uint32_t i = 0; i < c->n_servers; i++)
+		dialer_move(c->kept, &c->dialer, c->addresses[i]);
 }
 
 void record_client_stop(struct record_client *c)
 {
 	c->tables->host->timer_stop(c->tables->host, &c->update);
 	cancel_requests(c);
+	for (uint32_t i = 0; i < c->n_servers; i++)
+		dialer_move(&c->dialer, c->kept, c->addresses[i]);
 	dialer_close(&c->dialer);
 }
 

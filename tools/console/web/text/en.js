@@ -222,6 +222,8 @@ export const en = {
 	'check.group_down': 'All replicas are down',
 	'check.users_locked_out': 'Users cannot log in',
 	'check.certificate_expires': 'Certificate needs renewal',
+	'check.start_would_fail': 'A restart would fail',
+	'check.reload_refused': 'A reload was refused',
 	'check.two_masters': 'More than one master',
 	'check.connections_closed': 'Connections are closed',
 	'check.reading_forbidden': 'Reading is forbidden',

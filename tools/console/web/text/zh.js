@@ -223,6 +223,8 @@ export const zh = {
 	'check.group_down': '所有副本均已离线',
 	'check.users_locked_out': '用户无法登录',
 	'check.certificate_expires': '证书需要更新',
+	'check.start_would_fail': '重启将会失败',
+	'check.reload_refused': '重新加载被拒绝',
 	'check.two_masters': '存在多个主节点',
 	'check.connections_closed': '连接被关闭',
 	'check.reading_forbidden': '禁止读取',
