@@ -4,6 +4,7 @@
  */
 #include "client.h"
 
+#include "../common/resolver/curl_names.h"
 #include "response.h"
 #include "signature.h"
 #include "sts.h"
@@ -30,7 +31,7 @@ struct transfer {
 	uint8_t hash[SHA256_DIGEST_SIZE];
 	char md5[BASE64_ENCODE_RAW_LENGTH(MD5_DIGEST_SIZE) + 1]; /* Object Lock requires it */
 	CURL *curl;
-	struct curl_slist *headers;
+	struct curl_slist *headers, *addresses;
 	struct bytes response;
 	uint64_t n_sent, n_received;
 	bool has_all; /* of a range that the server has ignored */
@@ -54,6 +55,7 @@ struct s3_client {
 	bool has_curl, has_thread;
 	pthread_t thread;
 	CURLM *multi;
+	struct name_cache *names;
 
 	pthread_mutex_t mutex;
 	struct transfers queued[2]; /* by is_bulk */
@@ -71,10 +73,11 @@ static void release_handle(struct transfer *t)
 {
 	curl_easy_cleanup(t->curl);
 	curl_slist_free_all(t->headers);
+	curl_slist_free_all(t->addresses);
 	bytes_free(&t->response);
 	bytes_free(&t->start);
 	t->curl = NULL;
-	t->headers = NULL;
+	t->headers = t->addresses = NULL;
 }
 
 static void end_transfer(struct transfer *t, int32_t status)
@@ -243,10 +246,17 @@ static bool set_method(struct transfer *t)
 	return true;
 }
 
+static struct curl_slist *server_addresses(const struct s3_client *c)
+{
+	return curl_names_get(c->names, c->options->proxy ? c->options->proxy : c->url);
+}
+
 static bool prepare(const struct s3_client *c, struct transfer *t)
 {
 	if (!(t->curl = s3_http_create(c->options, t->error)))
 		return false;
+	t->addresses = server_addresses(c);
+	curl_names_use(t->curl, t->addresses);
 	curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
 	curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, receive_bytes);
 	curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, t);
@@ -405,9 +415,12 @@ static void *run_thread(void *client)
 	c->sts = (struct s3_sts){
 		.host = c->host, .options = c->options, .multi = c->multi, .keys = &c->keys
 	};
-	while (serve_queues(c))
+	while (serve_queues(c)) {
+		if (TAILQ_EMPTY(&c->running)) /* the next request needs current addresses */
+			curl_slist_free_all(server_addresses(c));
 		if (!finish_transfers(c))
 			curl_multi_poll(c->multi, NULL, 0, POLL_MS, NULL);
+	}
 	if (c->sts.curl)
 		s3_sts_finish(&c->sts, CURLE_ABORTED_BY_CALLBACK);
 	for (struct transfer *t, *next = TAILQ_FIRST(&c->running); (t = next);) {
@@ -473,7 +486,8 @@ static int32_t start(struct mosaic_object_store *backend, struct mosaic_error *e
 	if (c->multi)
 		curl_multi_setopt(c->multi, CURLMOPT_MAXCONNECTS,
 				  (long)(READ_CONNECTIONS + BULK_CONNECTIONS));
-	c->has_thread = c->multi && pthread_create(&c->thread, NULL, run_thread, c) == 0;
+	c->names = c->multi ? name_cache_create(NULL, NULL) : NULL;
+	c->has_thread = c->names && pthread_create(&c->thread, NULL, run_thread, c) == 0;
 	return c->has_thread ? 0 : archive_error(error, MOSAIC_E_NOMEM, "cannot start libcurl");
 }
 
@@ -493,6 +507,7 @@ static void destroy(struct mosaic_object_store *backend)
 	cancel(backend);
 	if (c->has_thread)
 		pthread_join(c->thread, NULL);
+	name_cache_destroy(c->names);
 	if (c->multi)
 		curl_multi_cleanup(c->multi);
 	if (c->has_curl)

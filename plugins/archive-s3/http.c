@@ -1,5 +1,6 @@
 #include "http.h"
 
+#include "../common/resolver/curl_names.h"
 #include "../common/trust/system_trust.h"
 #include "response.h"
 #include <stdio.h>
@@ -22,6 +23,7 @@ CURL *s3_http_create(const struct s3_options *o, char error[CURL_ERROR_SIZE])
 	CURL *curl = curl_easy_init();
 	if (!curl)
 		return NULL;
+	curl_names_use(curl, NULL);
 	curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, error);
 	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
 	curl_easy_setopt(curl, CURLOPT_HTTP_VERSION, (long)CURL_HTTP_VERSION_1_1);

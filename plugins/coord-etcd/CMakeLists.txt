@@ -1,2 +1,2 @@
 mosaic_plugin(coord-etcd SOURCES coord_etcd.c client.c gateway.c
-	LIBS lib::curl lib::jansson lib::nettle pthread)
+	LIBS resolver_common lib::curl lib::jansson lib::nettle pthread)

@@ -101,6 +101,7 @@ static void end_call(struct mosaic_coordinator *c, struct etcd_call *call, int32
 		c->is_probing = false;
 	curl_easy_cleanup(call->curl);
 	curl_slist_free_all(call->headers);
+	curl_slist_free_all(call->addresses);
 	free(call->response);
 	free(call->body);
 	free(call);
@@ -164,6 +165,8 @@ static bool prepare_call(const struct mosaic_coordinator *c, struct etcd_call *c
 	if (!curl || !call->body || !call->headers ||
 	    (c->authorization && !curl_slist_append(call->headers, c->authorization)))
 		return false;
+	call->addresses = curl_names_get(c->names, url);
+	curl_names_use(curl, call->addresses);
 	curl_easy_setopt(curl, CURLOPT_PRIVATE, call);
 	curl_easy_setopt(curl, CURLOPT_ERRORBUFFER, call->error);
 	curl_easy_setopt(curl, CURLOPT_NOSIGNAL, 1L);
@@ -216,6 +219,9 @@ static void probe_if_due(struct mosaic_coordinator *c)
 		call->kind = ETCD_PROBE;
 		call->body = gateway_range_body(o->prefix, "probe");
 	}
+	/* The other members are needed when this one fails, and DNS may fail with it. */
+	for (uint32_t i = 0; i < c->n_urls; i++)
+		curl_slist_free_all(curl_names_get(c->names, c->urls[i]));
 	c->is_probing = true;
 	send_call(c, call);
 }

@@ -125,6 +125,7 @@ static void etcd_destroy(struct mosaic_coordinator *c)
 {
 	if (c->has_thread)
 		pthread_join(c->thread, NULL);
+	name_cache_destroy(c->names);
 	if (c->multi)
 		curl_multi_cleanup(c->multi);
 	if (c->has_curl)
@@ -169,7 +170,8 @@ static int32_t etcd_open(struct mosaic_coordinator *c, struct mosaic_error *erro
 	}
 	c->has_curl = curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
 	c->multi = c->has_curl ? curl_multi_init() : NULL;
-	c->has_thread = c->multi && pthread_create(&c->thread, NULL, client_run, c) == 0;
+	c->names = c->multi ? name_cache_create(NULL, NULL) : NULL;
+	c->has_thread = c->names && pthread_create(&c->thread, NULL, client_run, c) == 0;
 	return c->has_thread ? 0 : fail(error, MOSAIC_E_NOMEM, "coord-etcd cannot start libcurl");
 }
 

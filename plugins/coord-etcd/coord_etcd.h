@@ -5,6 +5,7 @@
 #ifndef COORD_ETCD_H
 #define COORD_ETCD_H
 
+#include "../common/resolver/curl_names.h"
 #include "gateway.h"
 #include <curl/curl.h>
 #include <pthread.h>
@@ -36,7 +37,7 @@ struct etcd_call {
 	uint64_t generation; /* of the instance, when the call was sent */
 	bool was_sent;
 	CURL *curl;
-	struct curl_slist *headers;
+	struct curl_slist *headers, *addresses;
 	char *response;
 	size_t response_len;
 	char error[CURL_ERROR_SIZE];
@@ -50,6 +51,7 @@ struct mosaic_coordinator {
 	const char *urls[ETCD_MAX_URLS];
 	uint32_t n_urls;
 	CURLM *multi;
+	struct name_cache *names;
 	bool has_curl, has_thread;
 	pthread_t thread;
 

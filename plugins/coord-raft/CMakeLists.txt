@@ -1,7 +1,7 @@
 mosaic_plugin(coord-raft
 	SOURCES coord_raft.c server.c operations.c formation.c members.c table.c engine.c outgoing.c
 		messages.c state.c links.c link_tls.c fields.c
-	LIBS tls_common lib::raft lib::deflate lib::uv pthread)
+	LIBS resolver_common tls_common lib::raft lib::deflate lib::uv pthread)
 
 # The system's loader does not know the unpacked library, so an installation gets a private copy.
 option(MOSAIC_BUNDLE_RAFT "install libraft with coord-raft if it comes from build/raft-root" ON)

@@ -21,15 +21,17 @@
 struct raft_link {
 	LIST_ENTRY(raft_link) entry;
 	struct raft_links *links;
-	bool is_outgoing, is_open;
-	bool is_resolving, is_closing; /* the link is freed when neither needs it any more */
-	uint64_t deadline_ms;          /* until it is open */
+	bool is_outgoing, is_open, is_closing;
+	bool awaits_lookup;
+	/* Each address of a name gets a link of its own, until one of them has connected. */
+	uint32_t address_index;
+	uint64_t next_address_ms; /* when the next address is tried; 0: never */
+	uint64_t deadline_ms;     /* until it is open */
 	uint64_t peer;
 	char address[LINK_ADDRESS_BYTES];
 	SSL *session;    /* NULL: plain text */
 	bool is_chosen; /* an incoming link has shown whether it uses TLS */
 	uv_tcp_t tcp;
-	uv_getaddrinfo_t resolver;
 	uv_connect_t connect;
 	/* Outgoing: the frames that wait for the connection. Incoming: an incomplete frame. */
 	struct field_writer buffer;
@@ -65,7 +67,7 @@ static struct raft_link *create_link(struct raft_links *links, bool is_outgoing)
 	link->links = links;
 	link->is_outgoing = is_outgoing;
 	link->deadline_ms = uv_now(links->listener.loop) + OPEN_TIMEOUT_MS;
-	link->tcp.data = link->resolver.data = link->connect.data = link;
+	link->tcp.data = link->connect.data = link;
 	uv_tcp_init(links->listener.loop, &link->tcp);
 	LIST_INSERT_HEAD(&links->all, link, entry);
 	links->n_incoming += !is_outgoing;
@@ -87,16 +89,15 @@ static void close_link(struct raft_link *link)
 	link->is_closing = true;
 	link->links->n_incoming -= !link->is_outgoing;
 	LIST_REMOVE(link, entry);
-	if (link->is_resolving)
-		uv_cancel((uv_req_t *)&link->resolver); /* on_resolved() closes the handle */
-	else
-		uv_close((uv_handle_t *)&link->tcp, free_link);
+	uv_close((uv_handle_t *)&link->tcp, free_link);
 }
 
 /* A failed link stays for a moment and discards messages, which limits the rate of attempts. */
 static void retry_later(struct raft_link *link)
 {
 	link->deadline_ms = uv_now(link->tcp.loop) + RETRY_MS;
+	if (link->next_address_ms != 0)
+		link->next_address_ms = uv_now(link->tcp.loop);
 }
 
 /* ---- writing ---- */
@@ -282,13 +283,26 @@ static void on_connection(uv_stream_t *listener, int status)
 
 /* ---- connecting ---- */
 
+static bool leads_to(const struct raft_link *link, uint64_t to, const char *address)
+{
+	return link->is_outgoing && link->peer == to && strcmp(link->address, address) == 0;
+}
+
 static void on_connected(uv_connect_t *connect, int status)
 {
 	struct raft_link *link = connect->data;
 	struct link_tls *tls = &link->links->tls;
 	if (status != 0 || link->is_closing || !start_reading(link)) {
 		retry_later(link);
-	} else if (!tls->context || tls->options->dials_plain) {
+		return;
+	}
+	link->next_address_ms = 0;
+	for (struct raft_link *other, *next = LIST_FIRST(&link->links->all); (other = next);) {
+		next = LIST_NEXT(other, entry);
+		if (other != link && leads_to(other, link->peer, link->address))
+			close_link(other);
+	}
+	if (!tls->context || tls->options->dials_plain) {
 		link->is_open = true;
 		flush(link);
 	} else if ((link->session = link_tls_begin(tls, true))) {
@@ -296,49 +310,76 @@ static void on_connected(uv_connect_t *connect, int status)
 	}
 }
 
-/* Picks any address of a name, so that repeated attempts try all of them. */
-static const struct sockaddr *any_address(const struct addrinfo *list)
+/* Returns the port. Sets no addresses if the host has none yet, or the text is not an address. */
+static uint16_t resolve(struct raft_links *links, const char *address, uint64_t max_age_ms,
+			struct name_result *out)
 {
-	uint64_t n = 1;
-	for (const struct addrinfo *it = list->ai_next; it; it = it->ai_next)
-		n++;
-	for (uint64_t skip = uv_hrtime() / 1000 % n; skip > 0 && list->ai_next; skip--)
-		list = list->ai_next;
-	return list->ai_addr;
+	char host[LINK_ADDRESS_BYTES];
+	const char *port = split_address(address, host);
+	*out = (struct name_result){ .n = port != NULL };
+	if (port && uv_ip4_addr(host, 0, &out->addresses[0].v4) != 0 &&
+	    uv_ip6_addr(host, 0, &out->addresses[0].v6) != 0)
+		name_cache_get(links->peer_names, host, max_age_ms, out);
+	return port ? (uint16_t)strtoul(port, NULL, 10) : 0;
 }
 
-static void on_resolved(uv_getaddrinfo_t *resolver, int status, struct addrinfo *list)
+void links_look_up(struct raft_links *links, const char *address)
 {
-	struct raft_link *link = resolver->data;
-	link->is_resolving = false;
-	if (link->is_closing)
-		uv_close((uv_handle_t *)&link->tcp, free_link);
-	else if (status != 0 ||
-		 uv_tcp_connect(&link->connect, &link->tcp, any_address(list), on_connected) != 0)
+	struct name_result ignored;
+	(void)resolve(links, address, NAME_REFRESH_MS, &ignored);
+}
+
+/* An outdated address does no harm: another server refuses the hello. */
+static void connect_link(struct raft_link *link)
+{
+	struct name_result found;
+	uint16_t port = resolve(link->links, link->address, RETRY_MS, &found);
+	link->awaits_lookup = link->address_index >= found.n;
+	if (link->awaits_lookup)
+		return;
+	union name_address *address = &found.addresses[link->address_index];
+	address->v6.sin6_port = htobe16(port);
+	if (link->address_index + 1 < found.n)
+		link->next_address_ms = uv_now(link->tcp.loop) + NAME_NEXT_ADDRESS_MS;
+	if (uv_tcp_connect(&link->connect, &link->tcp, &address->any, on_connected) != 0)
 		retry_later(link);
-	uv_freeaddrinfo(list);
 }
 
-static struct raft_link *dial(struct raft_links *links, uint64_t to, const char *address)
+static struct raft_link *dial(struct raft_links *links, uint64_t to, const char *address,
+			      uint32_t address_index)
 {
 	struct raft_link *link = create_link(links, true);
-	struct field_writer hello = { 0 };
-	char host[LINK_ADDRESS_BYTES];
 	if (!link)
 		return NULL;
 	link->peer = to;
+	link->address_index = address_index;
 	snprintf(link->address, sizeof(link->address), "%s", address);
+	connect_link(link);
+	return link;
+}
+
+static void dial_next_address(struct raft_link *link)
+{
+	struct raft_link *next =
+		dial(link->links, link->peer, link->address, link->address_index + 1);
+	link->next_address_ms = 0;
+	if (!next)
+		return;
+	put_raw(&next->buffer, link->buffer.bytes, link->buffer.len);
+	next->buffer.has_failed |= link->buffer.has_failed;
+}
+
+static void put_hello(struct raft_link *link)
+{
+	const struct raft_links *links = link->links;
+	struct field_writer hello = { 0 };
 	put_number(&hello, HELLO_MAGIC);
-	put_number(&hello, to);
+	put_number(&hello, link->peer);
 	put_number(&hello, links->id);
-	put_bytes(&hello,
-		  (struct mosaic_slice){ (uint8_t *)links->address, strlen(links->address) });
+	put_bytes(&hello, (struct mosaic_slice){ (const uint8_t *)links->address,
+						 strlen(links->address) });
 	put_bytes(&link->buffer, written(&hello));
 	free(hello.bytes);
-	const char *port = split_address(address, host);
-	link->is_resolving = port && uv_getaddrinfo(link->tcp.loop, &link->resolver, on_resolved,
-						    host, port, &stream_hints) == 0;
-	return link;
 }
 
 void links_send(struct raft_links *links, uint64_t to, const char *address,
@@ -346,15 +387,19 @@ void links_send(struct raft_links *links, uint64_t to, const char *address,
 {
 	struct raft_link *link;
 	LIST_FOREACH (link, &links->all, entry)
-		if (link->is_outgoing && link->peer == to && strcmp(link->address, address) == 0)
+		if (leads_to(link, to, address))
 			break;
-	if (!link)
-		link = dial(links, to, address);
-	if (!link || link->buffer.len + link->tcp.write_queue_size > MAX_QUEUED_BYTES)
-		return;
-	put_bytes(&link->buffer, message);
-	if (link->is_open)
-		flush(link);
+	if (!link && (link = dial(links, to, address, 0)))
+		put_hello(link);
+	for (struct raft_link *next = link; (link = next);) {
+		next = LIST_NEXT(link, entry);
+		if (!leads_to(link, to, address) ||
+		    link->buffer.len + link->tcp.write_queue_size > MAX_QUEUED_BYTES)
+			continue;
+		put_bytes(&link->buffer, message);
+		if (link->is_open)
+			flush(link);
+	}
 }
 
 /* ---- lifecycle ---- */
@@ -387,6 +432,7 @@ static void listen_again(uv_handle_t *closed)
 
 void links_expire(struct raft_links *links)
 {
+	uint64_t now_ms = uv_now(links->listener.loop);
 	char ip[INET6_ADDRSTRLEN];
 	if (!uv_is_closing((uv_handle_t *)&links->listener) &&
 	    own_name_address(links->names, links->listen_host, ip) &&
@@ -394,7 +440,11 @@ void links_expire(struct raft_links *links)
 		uv_close((uv_handle_t *)&links->listener, listen_again);
 	for (struct raft_link *link, *next = LIST_FIRST(&links->all); (link = next);) {
 		next = LIST_NEXT(link, entry);
-		if (!link->is_open && uv_now(links->listener.loop) >= link->deadline_ms)
+		if (link->awaits_lookup)
+			connect_link(link);
+		if (link->next_address_ms != 0 && now_ms >= link->next_address_ms)
+			dial_next_address(link);
+		if (!link->is_open && now_ms >= link->deadline_ms)
 			close_link(link);
 	}
 }
@@ -406,7 +456,10 @@ int links_open(struct raft_links *links, uv_loop_t *loop, const char *listen, co
 	int len = sizeof(bound);
 	uv_tcp_init(loop, &links->listener);
 	links->listener.data = links;
-	int rc = bind_and_listen(links, split_address(listen, links->listen_host));
+	links->peer_names = name_cache_create(NULL, NULL);
+	int rc = links->peer_names
+			 ? bind_and_listen(links, split_address(listen, links->listen_host))
+			 : UV_ENOMEM;
 	if (rc == 0)
 		rc = uv_tcp_getsockname(&links->listener, (struct sockaddr *)&bound, &len);
 	if (rc != 0) {
@@ -430,6 +483,8 @@ void links_close(struct raft_links *links)
 {
 	while (!LIST_EMPTY(&links->all))
 		close_link(LIST_FIRST(&links->all));
+	name_cache_destroy(links->peer_names);
+	links->peer_names = NULL;
 	links->is_closed = true;
 	if (!uv_is_closing((uv_handle_t *)&links->listener))
 		uv_close((uv_handle_t *)&links->listener, NULL);

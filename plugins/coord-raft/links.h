@@ -8,6 +8,7 @@
 #ifndef COORD_RAFT_LINKS_H
 #define COORD_RAFT_LINKS_H
 
+#include "../common/resolver/name_cache.h"
 #include "link_tls.h"
 #include <mosaic/ext/names.h>
 #include <sys/queue.h>
@@ -25,6 +26,7 @@ struct raft_links {
 			 struct mosaic_slice message);
 	void *ctx;
 
+	struct name_cache *peer_names;
 	uv_tcp_t listener;
 	char listen_host[LINK_ADDRESS_BYTES], listen_port[8];
 	char listen_ip[INET6_ADDRSTRLEN]; /* where the listener is bound, if its host is a name */
@@ -41,8 +43,11 @@ int links_open(struct raft_links *links, uv_loop_t *loop, const char *listen, co
 /* Sends a copy of the message, and connects first if necessary. */
 void links_send(struct raft_links *links, uint64_t to, const char *address,
 		struct mosaic_slice message);
-/* Closes connections that take too long to open, and moves the listener if the address of its host
- * name has changed. Call it several times a second. */
+/* Keeps the host name in `address` resolved, for a later links_send(). Call it regularly. */
+void links_look_up(struct raft_links *links, const char *address);
+/* Advances or closes the connections that are not open yet, follows changes of the TLS files, and
+ * moves the listener if the address of its host name has changed.
+ * Call it several times a second. */
 void links_expire(struct raft_links *links);
 /* Closes everything. The memory is freed while the loop runs. */
 void links_close(struct raft_links *links);

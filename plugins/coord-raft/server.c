@@ -104,6 +104,9 @@ static void on_tick(uv_timer_t *tick)
 {
 	struct mosaic_coordinator *c = tick->data;
 	struct wanted_members wanted;
+	/* Followers first connect to each other in an election, when DNS may have failed too. */
+	for (unsigned i = 0; c->engine.is_running && i < c->engine.raft.configuration.n; i++)
+		links_look_up(&c->links, c->engine.raft.configuration.servers[i].address);
 	links_expire(&c->links);
 	engine_tick(&c->engine);
 	if (formation_tick(&c->formation, &wanted))

@@ -44,7 +44,7 @@ target_link_options(mosaic_client PRIVATE -Wl,--as-needed -Wl,-z,nodelete
 # libmosaic.a: one object in which only what the shared library exports is visible, so that no
 # name of ours meets one of the program's.
 set(parts module_plugin module_loop module_dispatch module_rpc module_codec module_wire module_base plugin_transport_tcp tcp_common transport_common
-	plugin_lb_roundrobin plugin_lb_hash)
+	resolver_common plugin_lb_roundrobin plugin_lb_hash)
 set(files)
 foreach(part ${parts})
 	list(APPEND files $<TARGET_FILE:${part}>)

@@ -13,11 +13,15 @@
  *     there.
  */
 #include "base/err.h"
+#include "base/host_name.h"
 #include "base/mem.h"
+#include "base/value.h"
 #include "rpc/call.h"
 #include "rpc/dialer_fallback.h"
 #include "rpc/dialer_move.h"
+#include "rpc/dialer_names.h"
 #include "rpc/listener.h"
+#include "rpc/name_probe.h"
 #include "rpc/node_transport.h"
 #include "rpc/request.h"
 #include "wire/frame.h"
@@ -26,6 +30,8 @@
 /* As RocketMQ's clients (connectTimeoutMillis). Who waits has a limit of its own beside it. */
 #define DIAL_TIMEOUT_NS (3 * SECOND_NS)
 #define QUICK_DIAL_NS (500 * MS_NS)
+#define LOOKUP_PERIOD_NS (20 * SECOND_NS) /* shorter than the usual period of route requests */
+#define LOOKUP_LINKS_MAX 4096
 
 #define DIAL_LINK_MAGIC OBJECT_WORD('l', 'i', 'n', 'k')
 
@@ -51,6 +57,7 @@ struct dial_link {
 	struct mosaic_timer retry;
 	struct list waits; /* struct dial_wait */
 	uint64_t attempt_ns;
+	uint64_t next_lookup_ns; /* for dialer_look_up_replicas() */
 	bool was_tried, was_open;
 };
 
@@ -245,6 +252,29 @@ void dialer_set_fallback(struct dialer *d, const char *address, const char *fall
 		return; /* the transport may still read the old text */
 	free(l->fallback);
 	l->fallback = mem_strdup(fallback);
+}
+
+static void look_up(struct dialer *d, const char *address)
+{
+	char host[HOST_NAME_BYTES];
+	uint32_t port;
+	if (!address || value_parse_address(address, host, sizeof(host), &port) != 0 ||
+	    !host_name_is_valid(host) || d->is_closing || map_count(&d->links) >= LOOKUP_LINKS_MAX)
+		return;
+	struct dial_link *l = dialer_link(d, address);
+	if (l->peer || host_now_ns(d->host) < l->next_lookup_ns)
+		return;
+	l->next_lookup_ns = host_now_ns(d->host) + LOOKUP_PERIOD_NS;
+	name_probe_start(d->ops, d->transport, host);
+}
+
+void dialer_look_up_replicas(struct dialer *d, const json_t *broker_data)
+{
+	json_t *addresses = json_object_get(broker_data, "brokerAddrs"), *address;
+	const char *id;
+	if (json_object_size(addresses) > 1)
+		json_object_foreach (addresses, id, address)
+			look_up(d, json_string_value(address));
 }
 
 void dialer_get(struct dialer *d, const char *address, uint64_t timeout_ns, struct dial_wait *wait)

@@ -22,7 +22,6 @@ int32_t tcp_close(struct mosaic_transport *t, struct mosaic_req *req)
 	while (!link_alone(&t->listeners))
 		tcp_unlisten(t, CONTAINER(t->listeners.next, struct tcp_listener, link)->api);
 	tcp_cancel_dials(t);
-	tcp_abandon_lookups(t);
 	for (uint32_t i = 0; i < IDLE_SLOTS; i++)
 		end_all(&t->idle[i]);
 	end_all(&t->flushing);

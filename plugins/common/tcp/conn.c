@@ -183,6 +183,7 @@ static void on_closed(uv_handle_t *handle)
 	if (c->events)
 		c->events->closed(c->user, c, c->status, c->why);
 	t->n_conns--;
+	tcp_free(t, c->reachability.unconfirmed);
 	tcp_free(t, c);
 	tcp_handle_closed(t);
 }

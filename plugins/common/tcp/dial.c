@@ -1,59 +1,71 @@
-/* Outgoing connections: look the name up, try its addresses one after the other, within one
- * timeout. */
+/*
+ * Outgoing connections. A dial looks its host name up, and uses the name's last addresses if that
+ * fails or takes long. It tries the addresses in order without giving up the earlier attempts, and
+ * keeps the first connection (RFC 8305). One timeout covers all steps.
+ */
 #include "tcp.h"
 
 #include <string.h>
 
-#define ADDRESSES_MAX 16
+#define MS_NS UINT64_C(1000000)
+#define LOOKUP_PATIENCE_MS 50
 
 struct tcp_dial {
 	struct mosaic_transport *transport;
 	struct mosaic_connect *api;
 	struct link link;
-	struct mosaic_conn *conn; /* the attempt under way */
-	struct tcp_wait wait;     /* for the addresses of the name */
-	struct sockaddr_storage addresses[ADDRESSES_MAX];
-	uint32_t n_addresses, next;
+	char host[256];
 	uint16_t port;
+	struct name_result found;
+	bool awaits_lookup; /* meanwhile, `found` is the result of an earlier one */
+	struct mosaic_conn *attempts[NAME_ADDRESSES_MAX]; /* by address; NULL if not in progress */
+	uint32_t next;                                    /* the first address not yet tried */
 	struct tcp_conn_options options;
-	struct mosaic_timer timer;
+	struct mosaic_timer timer, next_timer;
 };
 
 static void dial_free(struct tcp_dial *d)
 {
 	struct mosaic_transport *t = d->transport;
 	link_remove(&d->link);
-	link_remove(&d->wait.link);
 	t->host->timer_stop(t->host, &d->timer);
+	t->host->timer_stop(t->host, &d->next_timer);
 	tcp_free(t, d);
 	tcp_handle_closed(t);
 }
 
-static void forget_attempt(struct tcp_dial *d, const char *why)
+static void forget_attempt(struct tcp_dial *d, uint32_t index, const char *why)
 {
-	struct mosaic_conn *c = d->conn;
+	struct mosaic_conn *c = d->attempts[index];
 	if (!c)
 		return;
-	d->conn = NULL;
+	d->attempts[index] = NULL;
 	c->req.connect.data = NULL; /* its callback comes with UV_ECANCELED and finds nobody */
 	tcp_conn_end(c, MOSAIC_E_IO, why);
+}
+
+/* Ends all attempts except `kept`, which may be NULL. */
+static void forget_attempts(struct tcp_dial *d, const struct mosaic_conn *kept, const char *why)
+{
+	for (uint32_t i = 0; i < d->next; i++)
+		if (d->attempts[i] != kept)
+			forget_attempt(d, i, why);
 }
 
 /* Answers through post: never inside a call of the core. */
 static void fail(struct tcp_dial *d, int32_t status, const char *why)
 {
 	struct mosaic_connect *api = d->api;
-	forget_attempt(d, why);
+	forget_attempts(d, NULL, why);
 	api->req.status = tcp_error(api->error, status, 0, "cannot connect to %s: %s", api->address,
 				    why);
 	d->transport->host->post(d->transport->host, &api->req);
 	dial_free(d);
 }
 
-static void succeed(struct tcp_dial *d)
+static void succeed(struct tcp_dial *d, struct mosaic_conn *c)
 {
 	struct mosaic_connect *api = d->api;
-	struct mosaic_conn *c = d->conn;
 	dial_free(d);
 	c->req.connect.data = NULL;
 	c->state = TCP_OPEN;
@@ -70,31 +82,50 @@ void tcp_dial_complete(struct mosaic_conn *c, int32_t status, const char *why)
 {
 	struct tcp_dial *d = c->req.connect.data;
 	if (d && status == 0)
-		succeed(d);
+		succeed(d, c);
 	else if (d)
 		fail(d, status, why);
 }
 
 static void try_next(struct tcp_dial *d, int last_error);
 
+/* Continues the dial with this connection alone. Returns 0 or libuv's error. */
+static int choose(struct tcp_dial *d, struct mosaic_conn *c)
+{
+	struct mosaic_transport *t = d->transport;
+	if (d->awaits_lookup || d->found.error != 0) {
+		struct tcp_unconfirmed *u = c->reachability.unconfirmed = tcp_alloc(t, sizeof(*u));
+		if (!u)
+			return UV_ENOMEM;
+		u->version = d->found.version;
+		memcpy(u->name, d->host, sizeof(u->name));
+	}
+	d->awaits_lookup = false;
+	t->host->timer_stop(t->host, &d->next_timer);
+	forget_attempts(d, c, "another address has responded first");
+	tcp_watch_reachability(c);
+	if (t->dials_with_layer || (d->options.flags & MOSAIC_OPTION_REQUIRE_ENCRYPTION))
+		t->layer->dial(c, d->api->address, &d->options);
+	else
+		succeed(d, c);
+	return 0;
+}
+
 static void on_connected(uv_connect_t *req, int status)
 {
+	struct mosaic_conn *c = CONTAINER(req, struct mosaic_conn, req.connect);
 	struct tcp_dial *d = req->data;
 	if (!d)
 		return;
 	if (status == 0)
-		status = tcp_conn_begin(d->conn);
+		status = tcp_conn_begin(c);
 	if (status == 0)
-		tcp_watch_reachability(d->conn);
-	if (status == 0) {
-		if (d->transport->dials_with_layer ||
-		    (d->options.flags & MOSAIC_OPTION_REQUIRE_ENCRYPTION))
-			d->transport->layer->dial(d->conn, d->api->address, &d->options);
-		else
-			succeed(d);
+		status = choose(d, c);
+	if (status == 0)
 		return;
-	}
-	forget_attempt(d, uv_strerror(status));
+	for (uint32_t i = 0; i < d->next; i++)
+		if (d->attempts[i] == c)
+			forget_attempt(d, i, uv_strerror(status));
 	try_next(d, status);
 }
 
@@ -108,8 +139,10 @@ static bool uses_reserved_descriptor(struct mosaic_transport *t, const struct mo
 }
 
 /* 0: under way. */
-static int attempt(struct tcp_dial *d, const struct sockaddr *address)
+static int attempt(struct tcp_dial *d, uint32_t index)
 {
+	const struct sockaddr *address = &d->found.addresses[index].any;
+	d->found.addresses[index].v6.sin6_port = htons(d->port);
 	struct mosaic_conn *c = tcp_conn_create(d->transport, TCP_CONNECTING);
 	if (!c)
 		return UV_ENOMEM;
@@ -123,45 +156,26 @@ static int attempt(struct tcp_dial *d, const struct sockaddr *address)
 		return rc;
 	}
 	c->req.connect.data = d;
-	d->conn = c;
+	d->attempts[index] = c;
 	return 0;
 }
 
 static void try_next(struct tcp_dial *d, int last_error)
 {
-	while (d->next < d->n_addresses) {
-		last_error = attempt(d, (struct sockaddr *)&d->addresses[d->next++]);
-		if (last_error == 0)
+	const struct mosaic_host *host = d->transport->host;
+	while (d->next < d->found.n && last_error != 0)
+		last_error = attempt(d, d->next++);
+	if (d->next < d->found.n)
+		host->timer_start(host, &d->next_timer, NAME_NEXT_ADDRESS_MS * MS_NS);
+	for (uint32_t i = 0; i < d->next; i++)
+		if (d->attempts[i])
 			return;
-	}
 	fail(d, last_error == UV_ENOMEM ? MOSAIC_E_NOMEM : MOSAIC_E_IO, uv_strerror(last_error));
 }
 
-static void add_address(struct tcp_dial *d, const struct addrinfo *a)
+static void on_next_due(struct mosaic_timer *timer)
 {
-	struct sockaddr_storage *out = &d->addresses[d->n_addresses];
-	if (d->n_addresses == ADDRESSES_MAX || a->ai_addrlen > sizeof(*out))
-		return;
-	memcpy(out, a->ai_addr, a->ai_addrlen);
-	if (out->ss_family == AF_INET)
-		((struct sockaddr_in *)out)->sin_port = htons(d->port);
-	else if (out->ss_family == AF_INET6)
-		((struct sockaddr_in6 *)out)->sin6_port = htons(d->port);
-	else
-		return;
-	d->n_addresses++;
-}
-
-static void on_found(struct tcp_wait *wait, int status, const struct addrinfo *addresses)
-{
-	struct tcp_dial *d = CONTAINER(wait, struct tcp_dial, wait);
-	if (status != 0) {
-		fail(d, MOSAIC_E_NOTFOUND, gai_strerror(status));
-		return;
-	}
-	for (const struct addrinfo *a = addresses; a; a = a->ai_next)
-		add_address(d, a);
-	try_next(d, UV_EAI_NODATA);
+	try_next(timer->data, UV_ETIMEDOUT);
 }
 
 static void on_timeout(struct mosaic_timer *timer)
@@ -169,17 +183,73 @@ static void on_timeout(struct mosaic_timer *timer)
 	fail(timer->data, MOSAIC_E_TIMEOUT, "timed out");
 }
 
-static void start(struct tcp_dial *d, const char *host)
+/* ---- host names ---- */
+
+/* Starts over with the result of the lookup, if that has ended. */
+static void use_lookup(struct tcp_dial *d)
 {
-	struct sockaddr_storage address;
-	int rc;
-	if (tcp_address_numeric(host, d->port, &address) == 0) {
-		rc = attempt(d, (struct sockaddr *)&address);
-		if (rc != 0)
-			fail(d, MOSAIC_E_IO, uv_strerror(rc));
-	} else if (tcp_resolve(d->transport, host, &d->wait) != 0) {
-		fail(d, MOSAIC_E_NOMEM, "cannot start a background task to resolve the host name");
+	struct name_result found;
+	name_cache_get(d->transport->names, d->host, NAME_ANY_AGE, &found);
+	if (found.version <= d->found.version)
+		return;
+	forget_attempts(d, NULL, "the host name was resolved again");
+	d->awaits_lookup = false;
+	d->found = found;
+	d->next = 0;
+	if (found.n > 0)
+		try_next(d, UV_EAI_NODATA);
+	else
+		fail(d, MOSAIC_E_NOTFOUND, gai_strerror(found.error));
+}
+
+static void on_lookup_ended(uv_async_t *handle)
+{
+	struct mosaic_transport *t = CONTAINER(handle, struct mosaic_transport, lookup_ended);
+	for (struct link *l = t->dials.next, *next; l != &t->dials; l = next) {
+		struct tcp_dial *d = CONTAINER(l, struct tcp_dial, link);
+		next = l->next;
+		if (d->awaits_lookup)
+			use_lookup(d);
 	}
+}
+
+static void wake(void *handle)
+{
+	uv_async_send(handle);
+}
+
+static void on_names_closed(uv_handle_t *handle)
+{
+	tcp_handle_closed(CONTAINER(handle, struct mosaic_transport, lookup_ended));
+}
+
+static bool open_names(struct mosaic_transport *t)
+{
+	t->names = name_cache_create(wake, &t->lookup_ended);
+	if (t->names && uv_async_init(t->loop, &t->lookup_ended, on_lookup_ended) != 0) {
+		name_cache_destroy(t->names);
+		t->names = NULL;
+	}
+	t->n_handles += t->names != NULL;
+	return t->names != NULL;
+}
+
+static void start(struct tcp_dial *d)
+{
+	struct mosaic_transport *t = d->transport;
+	struct sockaddr_storage address;
+	if (tcp_address_numeric(d->host, d->port, &address) == 0) {
+		memcpy(&d->found.addresses[d->found.n++], &address, sizeof(union name_address));
+		try_next(d, UV_EAI_NODATA);
+		return;
+	}
+	if (t->names || open_names(t))
+		name_cache_get(t->names, d->host, 0, &d->found);
+	d->awaits_lookup = true;
+	if (d->found.n > 0)
+		t->host->timer_start(t->host, &d->next_timer, LOOKUP_PATIENCE_MS * MS_NS);
+	else if (!t->names || d->found.error == EAI_MEMORY)
+		fail(d, MOSAIC_E_NOMEM, "cannot start a background task to resolve the host name");
 }
 
 int32_t tcp_connect_with(struct mosaic_transport *t, struct mosaic_connect *api,
@@ -209,14 +279,14 @@ int32_t tcp_connect_with(struct mosaic_transport *t, struct mosaic_connect *api,
 	d->timer = (struct mosaic_timer){ .fire = on_timeout, .data = d };
 	api->conn = NULL;
 	d->port = port;
-	d->wait.found = on_found;
-	link_init(&d->wait.link);
+	memcpy(d->host, host, sizeof(host));
+	d->next_timer = (struct mosaic_timer){ .fire = on_next_due, .data = d };
 	link_init(&d->link);
 	link_move(&t->dials, &d->link);
 	t->n_handles++;
 	if (api->timeout_ns > 0)
 		t->host->timer_start(t->host, &d->timer, api->timeout_ns);
-	start(d, host);
+	start(d);
 	return MOSAIC_PENDING;
 }
 
@@ -230,4 +300,9 @@ void tcp_cancel_dials(struct mosaic_transport *t)
 	while (!link_alone(&t->dials))
 		fail(CONTAINER(t->dials.next, struct tcp_dial, link), MOSAIC_E_CANCELED,
 		     "the transport is closing");
+	if (!t->names)
+		return;
+	name_cache_destroy(t->names);
+	t->names = NULL;
+	uv_close((uv_handle_t *)&t->lookup_ended, on_names_closed);
 }

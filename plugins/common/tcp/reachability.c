@@ -10,6 +10,7 @@
 
 #include <linux/sockios.h>
 #include <netinet/tcp.h>
+#include <string.h>
 #include <sys/ioctl.h>
 
 #define TICK_NS UINT64_C(1000000000)
@@ -48,12 +49,37 @@ static void examine(struct mosaic_conn *c, uint64_t now_ms)
 	}
 }
 
+/* A cached address may belong to another host by now, so the connection lasts only if the next
+ * response of DNS still lists its address. */
+static void confirm_address(struct mosaic_conn *c)
+{
+	struct tcp_unconfirmed *u = c->reachability.unconfirmed;
+	struct name_result found;
+	bool is_listed = false;
+	name_cache_get(c->transport->names, u->name, 0, &found);
+	bool is_deleted = found.error == EAI_NONAME && found.n == 0;
+	if (found.version <= u->version || (found.error != 0 && !is_deleted))
+		return;
+	for (uint32_t i = 0; i < found.n; i++) {
+		struct mosaic_address a;
+		tcp_address_set(&a, &found.addresses[i].any);
+		is_listed |= a.ip_len == c->peer.ip_len && memcmp(a.ip, c->peer.ip, a.ip_len) == 0;
+	}
+	tcp_free(c->transport, u);
+	c->reachability.unconfirmed = NULL;
+	if (!is_listed)
+		tcp_conn_end(c, MOSAIC_E_CLOSED, "the host name no longer has this address");
+}
+
 static void on_tick(struct mosaic_timer *timer)
 {
 	struct mosaic_transport *t = timer->data;
 	for (struct link *l = t->outgoing.next, *next; l != &t->outgoing; l = next) {
+		struct mosaic_conn *c = CONTAINER(l, struct mosaic_conn, reachability.link);
 		next = l->next;
-		examine(CONTAINER(l, struct mosaic_conn, reachability.link), uv_now(t->loop));
+		examine(c, uv_now(t->loop));
+		if (c->reachability.unconfirmed && c->state != TCP_ENDED)
+			confirm_address(c);
 	}
 	if (!link_alone(&t->outgoing))
 		t->host->timer_start(t->host, timer, TICK_NS);

@@ -2,6 +2,7 @@
 #ifndef TRANSPORT_TCP_H
 #define TRANSPORT_TCP_H
 
+#include "../resolver/name_cache.h"
 #include "../transport/frames.h"
 #include "../transport/link.h"
 #include <mosaic/transport.h>
@@ -90,7 +91,7 @@ struct mosaic_transport {
 	uint32_t n_closes;   /* sockets closed in this iteration */
 	struct link parked;  /* readable connections that wait outside the poll set, oldest first */
 	struct link closing; /* ended connections whose sockets a later iteration closes */
-	uint32_t n_handles; /* libuv's that are not closed yet, and look-ups that are waited for */
+	uint32_t n_handles; /* libuv's that are not closed yet, dials and work in progress */
 	uint32_t n_conns;   /* accepted or dialled */
 	struct frames_room frame_room; /* for partial and held frames of all connections */
 	struct link dirty;     /* connections with output of this turn */
@@ -102,7 +103,9 @@ struct mosaic_transport {
 	struct mosaic_timer reachability_timer;
 	struct link flushing; /* connections that end after their output, in order of deadline */
 	struct mosaic_timer flush_timer;
-	struct link listeners, dials, lookups;
+	struct link listeners, dials;
+	struct name_cache *names; /* NULL until a host name is dialled */
+	uv_async_t lookup_ended;  /* open while there is a cache */
 	struct tcp_chunk *free_chunks;
 	uint32_t n_free_chunks;
 	uv_prepare_t prepare;
@@ -153,7 +156,14 @@ enum tcp_state {
 	TCP_ENDED     /* libuv closes it; then closed() and free */
 };
 
+/* The host name of a connection that was dialled at a cached address, without a current lookup. */
+struct tcp_unconfirmed {
+	uint64_t version; /* of the cache's result at that time */
+	char name[256];
+};
+
 struct tcp_reachability {
+	struct tcp_unconfirmed *unconfirmed; /* owned; NULL on other connections */
 	struct link link;        /* transport->outgoing */
 	uint32_t turn;           /* the connection's `turn` at the last check */
 	uint64_t clear_ms;       /* when the peer was last seen to have acknowledged all output */
@@ -241,7 +251,7 @@ int32_t tcp_connect_with(struct mosaic_transport *t, struct mosaic_connect *req,
 			 const struct mosaic_conn_options *options);
 /* Completes the connect request of a connection in TCP_CONNECTING, if it still has one. */
 void tcp_dial_complete(struct mosaic_conn *c, int32_t status, const char *why);
-void tcp_cancel_dials(struct mosaic_transport *t);
+void tcp_cancel_dials(struct mosaic_transport *t); /* also abandons the lookups */
 
 /* close.c */
 int32_t tcp_close(struct mosaic_transport *t, struct mosaic_req *req);
@@ -256,16 +266,6 @@ int32_t tcp_conn_options_copy(const struct mosaic_transport *t,
 			      const struct mosaic_conn_options *options,
 			      struct tcp_conn_options *out, struct mosaic_error *error);
 void tcp_conn_info(const struct mosaic_conn *c, struct mosaic_conn_info *info);
-
-/* resolve.c */
-struct tcp_wait {
-	struct link link; /* taken out: it does not wait any more */
-	/* status: 0, or an EAI_... of getaddrinfo(); addresses: lent */
-	void (*found)(struct tcp_wait *wait, int status, const struct addrinfo *addresses);
-};
-/* 0: found() runs later; or MOSAIC_E_NOMEM. */
-int tcp_resolve(struct mosaic_transport *t, const char *host, struct tcp_wait *wait);
-void tcp_abandon_lookups(struct mosaic_transport *t); /* all waits have been taken out */
 
 /* conn.c */
 struct mosaic_conn *tcp_conn_create(struct mosaic_transport *t, enum tcp_state state); /* or NULL */

@@ -136,7 +136,6 @@ int32_t tcp_create(const struct mosaic_host *host, const void *opts, struct mosa
 	link_init(&t->flushing);
 	link_init(&t->listeners);
 	link_init(&t->dials);
-	link_init(&t->lookups);
 	for (uint32_t i = 0; i < IDLE_SLOTS; i++)
 		link_init(&t->idle[i]);
 	t->flush_timer = (struct mosaic_timer){ .fire = tcp_flush_expired, .data = t };

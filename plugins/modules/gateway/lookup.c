@@ -1,6 +1,7 @@
 #include "gateway/lookup.h"
 #include "base/limit_watch.h"
 #include "base/mem.h"
+#include "rpc/dialer_names.h"
 #include "wire/codes.h"
 #include "wire/gateway_fields.h"
 #include "wire/route.h"
@@ -83,6 +84,9 @@ static void fetch_end(struct gw_lookup *l, const struct header *h, struct mosaic
 		l->is_known = true;
 		l->known_ns = l->tried_ns;
 	}
+	const json_t *groups = json_object_get(value, "brokerDatas"); /* of a route */
+	for (size_t i = 0; i < json_array_size(groups); i++)
+		dialer_look_up_replicas(&l->port->dialer, json_array_get(groups, i));
 	if (has_new_masters)
 		end_links_to_replaced(l->port, l);
 	job_resume_all(&l->waiters);

@@ -16,6 +16,7 @@
 #include "base/mem.h"
 #include "base/num.h"
 #include "engine/memory.h"
+#include "rpc/dialer_names.h"
 #include "wire/codes.h"
 #include "wire/json.h"
 #include <stdio.h>
@@ -106,6 +107,7 @@ static bool read_broker(struct engine *e, json_t *data)
 	b->is_stand_in = json_get_bool(data, "mosaicStandsIn", false);
 	b->may_stand_in = json_get_bool(data, "enableActingMaster", false);
 	b->seen_ns = host_now_ns(e->host);
+	dialer_look_up_replicas(&e->dialer, data);
 	json_object_foreach(addresses, key, address)
 		if (json_is_string(address))
 			add_address(e, b, strtoll(key, NULL, 10),
