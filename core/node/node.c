@@ -10,6 +10,7 @@
 #include "base/log_level.h"
 #include "base/mem.h"
 #include "node/manager.h"
+#include "node/certificates.h"
 #include "node/monitor_module.h"
 #include "node/own_names.h"
 #include "node/reload.h"
@@ -33,6 +34,7 @@ struct node {
 	uint32_t n_threads, n_starting, n_stopping;
 	uint32_t *broker_ports;
 	struct roles roles;
+	struct mosaic_ext_certificates *certificates;
 	struct own_names names;
 	struct manager manager; /* of the service */
 	struct reload reload;
@@ -72,6 +74,7 @@ static int make_threads(struct node *n, struct mosaic_error *err)
 {
 	const struct config *c = n->config;
 	uint32_t count = c->n_brokers > 1 ? c->n_brokers : 1;
+	n->certificates = certificate_uses_create(c);
 	n->threads = mem_alloc(count * sizeof(*n->threads));
 	n->broker_ports = mem_alloc((c->n_brokers + 1) * sizeof(*n->broker_ports));
 	roles_init(&n->roles, c);
@@ -85,6 +88,7 @@ static int make_threads(struct node *n, struct mosaic_error *err)
 		t->start_check = &n->start_check;
 		t->loop.names = &n->names.api;
 		t->started = on_service_started;
+		t->loop.certificates = n->certificates;
 		if (i > 0)
 			snprintf(t->loop.log_field, sizeof(t->loop.log_field), "instance=%s",
 				 c->brokers[i].name);
@@ -346,6 +350,7 @@ static void node_free(struct node *n)
 		n->monitoring->destroy(n->monitor);
 	roles_fini(&n->roles);
 	own_names_fini(&n->names);
+	certificate_uses_free(n->certificates);
 	free(n->broker_ports);
 	free(n->threads);
 }

@@ -2,6 +2,7 @@
 #include "base/mem.h"
 #include "config/advertised.h"
 #include "node/broker_life.h"
+#include "node/certificates.h"
 #include "node/composition.h"
 #include "node/memory_limit.h"
 #include "node/namesrv_list.h"
@@ -14,33 +15,22 @@
 #include <unistd.h>
 
 #define MAX_CONNECTIONS 200000 /* per listener; the transport and the descriptor limit come first */
+#define EXPIRING_S (INT64_C(31) * 24 * 3600) /* longer than the notice of `mosaic doctor` */
 
-struct expiry_sink {
-	struct mosaic_metric_sink api;
-	int64_t earliest_s; /* 0: no certificate */
-};
-
-static int32_t note_expiry(struct mosaic_metric_sink *api, const struct mosaic_metric *m)
+/* The values are numbers, so a text is the end of a key (tools/admin/certificate_status.h). */
+static void put_certificate(const char *prefix, const struct mosaic_certificate_status *s,
+			    void (*put)(void *to, const char *name, int64_t value), void *to)
 {
-	struct expiry_sink *sink = CONTAINER_OF(api, struct expiry_sink, api);
-	if (!m || m->struct_size < offsetof(struct mosaic_metric, value) + sizeof(m->value) ||
-	    !m->name)
-		return MOSAIC_E_INVAL;
-	if (strcmp(m->name, "tls_certificate_expiry_timestamp_seconds") == 0 && m->value >= 1 &&
-	    m->value < (double)INT64_MAX &&
-	    (sink->earliest_s == 0 || (int64_t)m->value < sink->earliest_s))
-		sink->earliest_s = (int64_t)m->value;
-	return 0;
-}
-
-/* Returns the earliest expiry that a plugin of this thread reports as a metric, or 0. */
-static int64_t certificate_expiry_s(const struct core_thread *t)
-{
-	struct expiry_sink sink = { .api = { sizeof(sink.api), 0, note_expiry } };
-	for (uint32_t i = 0; i < t->n_hosts; i++)
-		if (!t->is_free[i] && t->hosts_of[i].collect)
-			t->hosts_of[i].collect(t->hosts_of[i].collect_data, &sink.api);
-	return sink.earliest_s;
+	char key[sizeof(s->problem) + 40];
+	snprintf(key, sizeof(key), "%sExpirySeconds", prefix);
+	if (s->expiry_s != 0)
+		put(to, key, s->expiry_s);
+	snprintf(key, sizeof(key), "%sExpiring:%s", prefix, s->expiring);
+	if (s->expiry_s != 0 && s->expiry_s - (int64_t)(host_loop_wall_ms() / 1000) < EXPIRING_S)
+		put(to, key, 1);
+	snprintf(key, sizeof(key), "%sUnfit:%s", prefix, s->problem);
+	if (s->problem[0] != '\0')
+		put(to, key, 1);
 }
 
 /* Reports the state of the files that the process has read. */
@@ -48,14 +38,14 @@ static void files_info(void *ctx, void (*put)(void *to, const char *name, int64_
 {
 	const struct core_thread *t = ctx;
 	const struct start_status start = start_check_status(t->start_check);
-	int64_t expiry_s = certificate_expiry_s(t);
-	int64_t http_expiry_s = t->web ? web_certificate_expiry(t->web) : 0;
+	struct mosaic_certificate_status tls = { 0 }, https = web_certificate_status(t->web);
+	for (uint32_t i = 0; i < t->n_hosts; i++)
+		if (!t->is_free[i])
+			certificate_status_collect(&t->hosts_of[i], &tls);
+	put_certificate("mosaicCertificate", &tls, put, to);
+	put_certificate("mosaicHttpCertificate", &https, put, to);
 	if (start.has_refused_reload || start.problem[0] != '\0')
 		put(to, "mosaicRestartIsUnsafe", 1);
-	if (expiry_s != 0)
-		put(to, "mosaicCertificateExpirySeconds", expiry_s);
-	if (http_expiry_s != 0)
-		put(to, "mosaicHttpCertificateExpirySeconds", http_expiry_s);
 }
 
 static int64_t times_logged(const struct logger *logger, const char *event)

@@ -33,9 +33,12 @@ void web_reload(const struct web *web)
 		web->module->reload(web->server);
 }
 
-int64_t web_certificate_expiry(const struct web *web)
+struct mosaic_certificate_status web_certificate_status(const struct web *web)
 {
-	return web->module->certificate_expiry(web->server);
+	struct mosaic_certificate_status status = { 0 };
+	if (web)
+		web->module->certificate_status(web->server, &status);
+	return status;
 }
 
 void web_stop(struct web *web)

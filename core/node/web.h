@@ -22,8 +22,8 @@ NODISCARD int web_start(struct web *web, const struct config_http *config, struc
 			const struct mosaic_host *host, struct mosaic_error *err);
 /* Makes the listener read its certificate again. [any] */
 void web_reload(const struct web *web);
-/* Returns the certificate's expiry in seconds since 1970, or 0 without HTTPS. [any] */
-int64_t web_certificate_expiry(const struct web *web);
+/* Describes the certificate. All members are zero without HTTPS, or if `web` is NULL. [any] */
+struct mosaic_certificate_status web_certificate_status(const struct web *web);
 /* Waits for the running handlers and closes the port. Does nothing if web_start() has not
  * succeeded. */
 void web_stop(struct web *web);

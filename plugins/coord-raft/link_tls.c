@@ -1,24 +1,14 @@
 #include "link_tls.h"
+#include "../common/trust/tls_status.h"
 #include <openssl/err.h>
 #include <stdio.h>
 #include <string.h>
 
 #define NAME_BYTES 128
+#define POLL_INTERVAL_MS 2000
 #define LOG_INTERVAL_MS 10000
 
 /* ---- the peer's name ---- */
-
-static bool is_listed(const char *list, const char *name)
-{
-	for (const char *at = list; *(at += strspn(at, ", ")) != '\0'; at += strcspn(at, ",")) {
-		size_t len = strcspn(at, ",");
-		while (at[len - 1] == ' ')
-			len--;
-		if (len == strlen(name) && memcmp(at, name, len) == 0)
-			return true;
-	}
-	return false;
-}
 
 static int verify_node(int is_trusted, X509_STORE_CTX *chain)
 {
@@ -31,7 +21,7 @@ static int verify_node(int is_trusted, X509_STORE_CTX *chain)
 	char name[NAME_BYTES] = "", own[NAME_BYTES] = "";
 	tls_common_name(X509_STORE_CTX_get0_cert(chain), name, sizeof(name));
 	tls_common_name(SSL_get_certificate(session), own, sizeof(own));
-	if (name[0] != '\0' && (names ? is_listed(names, name) : strcmp(name, own) == 0))
+	if (name[0] != '\0' && (names ? tls_is_listed(names, name) : strcmp(name, own) == 0))
 		return 1;
 	X509_STORE_CTX_set_error(chain, X509_V_ERR_APPLICATION_VERIFICATION);
 	return 0;
@@ -52,11 +42,46 @@ static const char *check_options(const struct link_tls_options *o)
 	return NULL;
 }
 
+/* Without the option nodeNames, peers expect the common name that is in use now. */
+static void check_certificate(const struct link_tls *tls, SSL_CTX *context,
+			      struct mosaic_certificate_status *out)
+{
+	const struct link_tls_options *o = tls->options;
+	char name[NAME_BYTES] = "";
+	tls_common_name(SSL_CTX_get0_certificate(tls->context), name, sizeof(name));
+	const struct mosaic_certificate_use own = { .trust = o->settings.trust,
+						    .node_names =
+							    o->node_names ? o->node_names : name,
+						    .is_verified = true,
+						    .is_client = true };
+	tls_check_own(context, &o->settings,
+		      tls->host->extension(tls->host, MOSAIC_EXT_CERTIFICATES), &own, out);
+}
+
+static void check_current(struct link_tls *tls)
+{
+	struct mosaic_certificate_status status;
+	check_certificate(tls, tls->context, &status);
+	pthread_mutex_lock(&tls->status_lock);
+	tls->status = status;
+	pthread_mutex_unlock(&tls->status_lock);
+}
+
+static void collect_metrics(void *data, struct mosaic_metric_sink *sink)
+{
+	struct link_tls *tls = data;
+	pthread_mutex_lock(&tls->status_lock);
+	tls_status_collect(&tls->status, sink);
+	pthread_mutex_unlock(&tls->status_lock);
+}
+
 int link_tls_init(struct link_tls *tls, const struct mosaic_host *host,
 		  const struct link_tls_options *options, struct mosaic_error *error)
 {
 	const char *problem = check_options(options);
-	*tls = (struct link_tls){ .host = host, .options = options };
+	*tls = (struct link_tls){ .host = host,
+				  .options = options,
+				  .status_lock = PTHREAD_MUTEX_INITIALIZER };
 	if (problem) {
 		snprintf(error->text, sizeof(error->text), "%s", problem);
 		return error->code = MOSAIC_E_INVAL;
@@ -66,7 +91,13 @@ int link_tls_init(struct link_tls *tls, const struct mosaic_host *host,
 	tls_watch_init(&tls->watch, options->settings.certificate, options->settings.key,
 		       options->settings.trust);
 	tls->context = tls_context_load(&options->settings, error);
-	return tls->context ? 0 : MOSAIC_E_INVAL;
+	if (!tls->context)
+		return MOSAIC_E_INVAL;
+	check_current(tls);
+	const struct mosaic_ext_metrics *metrics = host->extension(host, MOSAIC_EXT_METRICS);
+	if (metrics)
+		metrics->set_collector(host, collect_metrics, tls);
+	return 0;
 }
 
 void link_tls_fini(struct link_tls *tls)
@@ -86,16 +117,33 @@ static const char *without_quotes(char *text)
 static void reload_if_changed(struct link_tls *tls)
 {
 	struct mosaic_error error = { .struct_size = sizeof(error) };
+	struct mosaic_certificate_status status;
 	if (!tls_watch_is_due(&tls->watch))
 		return;
 	SSL_CTX *context = tls_context_load(&tls->options->settings, &error);
-	if (!context) {
+	if (context)
+		check_certificate(tls, context, &status);
+	if (!context || !tls_status_may_replace(&tls->status, &status, &error)) {
+		SSL_CTX_free(context);
 		(void)tls_watch_failed(&tls->watch, tls->host, &error);
 		return;
 	}
 	SSL_CTX_free(tls->context);
 	tls->context = context;
+	tls->next_warning_s = 0;
+	check_current(tls);
 	tls_watch_loaded(&tls->watch, tls->host);
+}
+
+void link_tls_poll(struct link_tls *tls, uint64_t now_ms)
+{
+	if (!tls->context || now_ms < tls->next_poll_ms)
+		return;
+	tls->next_poll_ms = now_ms + POLL_INTERVAL_MS;
+	if (!tls_status_works(&tls->status)) /* the result depends on the time */
+		check_current(tls);
+	reload_if_changed(tls);
+	tls_status_warn(&tls->status, tls->host, &tls->next_warning_s);
 }
 
 /* ---- one session ---- */

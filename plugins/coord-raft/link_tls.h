@@ -12,6 +12,7 @@
 #include "fields.h"
 #include "tls_context.h"
 #include <mosaic/host.h>
+#include <pthread.h>
 
 struct link_tls_options {
 	struct tls_settings settings; /* without a certificate, links use plain text */
@@ -22,6 +23,10 @@ struct link_tls_options {
 struct link_tls {
 	const struct mosaic_host *host;
 	const struct link_tls_options *options;
+	pthread_mutex_t status_lock; /* the core thread reads the status for the metrics */
+	struct mosaic_certificate_status status;
+	int64_t next_warning_s;
+	uint64_t next_poll_ms;
 	SSL_CTX *context; /* NULL without a certificate */
 	struct tls_watch watch;
 	uint64_t next_log_ms;
@@ -41,6 +46,8 @@ const char *link_tls_receive(SSL *session, struct mosaic_slice ciphertext,
 /* Encrypts `plain`, which must be empty before the handshake has ended, and appends all ciphertext
  * that is ready to `out`. */
 void link_tls_send(SSL *session, struct mosaic_slice plain, struct field_writer *out);
+/* Every 2 s, reloads changed files and warns about the certificate. Call it regularly. */
+void link_tls_poll(struct link_tls *tls, uint64_t now_ms);
 /* Logs why a link was refused, at most once in 10 seconds. */
 void link_tls_log_refusal(struct link_tls *tls, uint64_t now_ms, const char *peer, const char *why);
 

@@ -434,6 +434,7 @@ void links_expire(struct raft_links *links)
 {
 	uint64_t now_ms = uv_now(links->listener.loop);
 	char ip[INET6_ADDRSTRLEN];
+	link_tls_poll(&links->tls, now_ms);
 	if (!uv_is_closing((uv_handle_t *)&links->listener) &&
 	    own_name_address(links->names, links->listen_host, ip) &&
 	    strcmp(ip, links->listen_ip) != 0)

@@ -4,13 +4,12 @@
 #include "../common/trust/system_trust.h"
 #include <openssl/err.h>
 
-static int64_t expiry_s(const SSL_CTX *context)
+void tls_credentials_check(const struct tls *tls, SSL_CTX *context,
+			   struct mosaic_certificate_status *out)
 {
-	const X509 *certificate = SSL_CTX_get0_certificate(context);
-	struct tm time;
-	if (!certificate || ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time) != 1)
-		return 0;
-	return timegm(&time);
+	const struct mosaic_certificate_use own = { .is_client = tls->is_client };
+	tls_check_own(context, &tls->options.settings,
+		      tls_is_self_signed(&tls->options) ? NULL : tls->uses, &own, out);
 }
 
 /* If this fails, no authority is trusted, and each dial reports that. */
@@ -22,9 +21,10 @@ static void trust_system(SSL_CTX *context)
 		(void)SSL_CTX_load_verify_file(context, file);
 }
 
-int32_t tls_credentials_load(const struct tls_options *options, struct tls_credentials *out,
+int32_t tls_credentials_load(const struct tls *tls, struct tls_credentials *out,
 			     struct mosaic_error *error)
 {
+	const struct tls_options *options = &tls->options;
 	struct tls_settings settings = options->settings;
 	if (tls_is_self_signed(options))
 		settings.certificate = NULL;
@@ -41,6 +41,7 @@ int32_t tls_credentials_load(const struct tls_options *options, struct tls_crede
 		trust_system(context);
 	tls_enable_alpn(context);
 	ERR_clear_error();
-	*out = (struct tls_credentials){ context, expiry_s(context) };
+	out->context = context;
+	tls_credentials_check(tls, context, &out->status);
 	return 0;
 }

@@ -92,7 +92,7 @@ static void run_first_load(struct mosaic_work *work)
 	struct tls *tls = CONTAINER(work, struct tls, first_load.work);
 	struct tls_first_load *load = &tls->first_load;
 	load->error.struct_size = sizeof(load->error);
-	work->req.status = tls_credentials_load(&tls->options, &load->loaded, &load->error);
+	work->req.status = tls_credentials_load(tls, &load->loaded, &load->error);
 	OPENSSL_thread_stop();
 }
 

@@ -1,37 +1,8 @@
 /*
- * Reloads the certificate files when they change, and warns before the certificate expires. Open
- * connections keep the context that they were created with.
+ * Reloads the certificate files when they change, and warns if peers will refuse the certificate.
+ * Open connections keep the context that they were created with.
  */
 #include "tls.h"
-
-#include <time.h>
-
-#define HOUR_MS UINT64_C(3600000)
-#define EXPIRY_NOTICE_S (INT64_C(7) * 24 * 3600)
-
-static void format_time(char *text, size_t size, int64_t seconds)
-{
-	const time_t time = seconds;
-	struct tm utc;
-	if (!gmtime_r(&time, &utc) || strftime(text, size, "%Y-%m-%dT%H:%M:%SZ", &utc) == 0)
-		text[0] = '\0';
-}
-
-static void warn_of_expiry(struct tls *tls)
-{
-	const struct mosaic_host *host = tls->transport->host;
-	uint64_t now_ms = host->wall_ms(host);
-	int64_t left_s = tls->credentials.expires_s - (int64_t)(now_ms / 1000);
-	if (!tls->options.settings.certificate || left_s > EXPIRY_NOTICE_S ||
-	    now_ms < tls->reload.next_expiry_warning_ms)
-		return;
-	tls->reload.next_expiry_warning_ms = now_ms + HOUR_MS;
-	char expires[32];
-	format_time(expires, sizeof(expires), tls->credentials.expires_s);
-	tcp_log(tls->transport, MOSAIC_LOG_WARN, "tls_certificate_expires",
-		"expires=%s text=\"the TLS certificate %s: replace the certificate file\"", expires,
-		left_s > 0 ? "expires within seven days" : "has expired");
-}
 
 /* Runs on a worker. */
 static void load_if_changed(struct mosaic_work *work)
@@ -39,10 +10,18 @@ static void load_if_changed(struct mosaic_work *work)
 	struct tls *tls = CONTAINER(work, struct tls, reload.work);
 	struct tls_reload *r = &tls->reload;
 	work->req.status = 0;
-	if (!tls_watch_is_due(&r->watch))
-		return;
+	r->current = tls->credentials.status;
 	r->error.struct_size = sizeof(r->error);
-	work->req.status = tls_credentials_load(&tls->options, &r->loaded, &r->error);
+	if (!tls_status_works(&r->current)) /* the result depends on the time */
+		tls_credentials_check(tls, tls->credentials.context, &r->current);
+	if (tls_watch_is_due(&r->watch))
+		work->req.status = tls_credentials_load(tls, &r->loaded, &r->error);
+	if (r->loaded.context &&
+	    !tls_status_may_replace(&r->current, &r->loaded.status, &r->error)) {
+		SSL_CTX_free(r->loaded.context);
+		r->loaded.context = NULL;
+		work->req.status = MOSAIC_E_INVAL;
+	}
 	OPENSSL_thread_stop();
 }
 
@@ -51,7 +30,7 @@ static void schedule(struct tls *tls)
 	const struct mosaic_host *host = tls->transport->host;
 	if (tls_loads_on_demand(&tls->options))
 		return; /* there are no files */
-	warn_of_expiry(tls);
+	tls_status_warn(&tls->credentials.status, host, &tls->reload.next_warning_s);
 	host->timer_start(host, &tls->reload.timer,
 			  tls->reload.is_requested ? 0 : tls->options.reload_interval_ns);
 }
@@ -61,13 +40,14 @@ static void on_checked(struct mosaic_req *req)
 	struct tls *tls = CONTAINER(req, struct tls, reload.work.req);
 	struct tls_reload *r = &tls->reload;
 	r->is_checking = false;
+	tls->credentials.status = r->current;
 	if (req->status != 0)
 		(void)tls_watch_failed(&r->watch, tls->transport->host, &r->error);
 	if (r->loaded.context) {
 		SSL_CTX_free(tls->credentials.context);
 		tls->credentials = r->loaded;
 		r->loaded.context = NULL;
-		r->next_expiry_warning_ms = 0;
+		r->next_warning_s = 0;
 		tls_watch_loaded(&r->watch, tls->transport->host);
 	}
 	if (!tls->transport->close_req)

@@ -92,8 +92,20 @@ static bool expect_server(SSL *ssl, const char *host, uint32_t verify)
 	if (X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), host) == 1)
 		return true; /* RFC 6066 forbids an IP address as the server name indication */
 	SSL_set_hostflags(ssl, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-	return host[0] != '\0' && snprintf(name, sizeof(name), "%s", host) < (int)sizeof(name) &&
-	       SSL_set1_host(ssl, name) == 1 && SSL_set_tlsext_host_name(ssl, name) == 1;
+	/* A private CA may have copied a trailing dot into the certificate. */
+	size_t len = strlen(host), bare_len = tls_host_length(host);
+	snprintf(name, sizeof(name), "%.*s", (int)bare_len, host);
+	return len > 0 && len < sizeof(name) && SSL_set1_host(ssl, name) == 1 &&
+	       (bare_len == len || SSL_add1_host(ssl, host) == 1) &&
+	       SSL_set_tlsext_host_name(ssl, name) == 1;
+}
+
+/* OpenSSL calls this on a worker if a server asks for the client's certificate. */
+static int note_certificate_request(SSL *ssl, void *tls)
+{
+	(void)ssl;
+	((struct tls *)tls)->is_client = true;
+	return 1;
 }
 
 static bool set_up(struct tls_session *s, const char *host)
@@ -105,8 +117,10 @@ static bool set_up(struct tls_session *s, const char *host)
 	BIO_set_data(bio, s);
 	BIO_set_init(bio, 1);
 	SSL_set_bio(s->ssl, bio, bio);
-	if (host)
+	if (host) {
+		SSL_set_cert_cb(s->ssl, note_certificate_request, s->tls);
 		return expect_server(s->ssl, host, s->tls->options.verify_server);
+	}
 	SSL_set_accept_state(s->ssl);
 	if (s->tls->options.requires_client_certificate)
 		SSL_set_verify(s->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);

@@ -2,6 +2,7 @@
 #ifndef TRANSPORT_TLS_H
 #define TRANSPORT_TLS_H
 
+#include "../common/trust/tls_status.h"
 #include "../common/trust/tls_watch.h"
 #include "tcp.h"
 #include "tls_context.h"
@@ -44,18 +45,19 @@ static inline bool tls_loads_on_demand(const struct tls_options *o)
 
 /* Certificate, key and trusted authorities, as loaded from one version of their files. */
 struct tls_credentials {
-	SSL_CTX *context;  /* NULL while a self-signed certificate has not been needed yet */
-	int64_t expires_s; /* of the certificate, in seconds since 1970; 0 if there is none */
+	SSL_CTX *context; /* NULL while a self-signed certificate has not been needed yet */
+	struct mosaic_certificate_status status;
 };
 
 /* Watches the files. During a check, a worker owns everything from `watch` on. */
 struct tls_reload {
 	struct mosaic_timer timer;
 	struct mosaic_work work;
-	uint64_t next_expiry_warning_ms;
+	int64_t next_warning_s;
 	bool is_checking;
 	bool is_requested; /* by reload(): the next check loads even unchanged files */
 	struct tls_watch watch;
+	struct mosaic_certificate_status current; /* of the credentials in use, checked again */
 	struct tls_credentials loaded;
 	struct mosaic_error error;
 };
@@ -72,6 +74,8 @@ struct tls {
 	struct mosaic_transport *transport;
 	struct tls_options options;
 	struct tls_credentials credentials;
+	const struct mosaic_ext_certificates *uses; /* NULL outside a server */
+	_Atomic bool is_client;                     /* a server has asked for the certificate */
 	struct tls_reload reload;
 	struct tls_first_load first_load;
 	BIO_METHOD *bio_method;
@@ -111,11 +115,13 @@ struct tls_session {
 	uv_write_t write;
 };
 
-/* credentials.c. This function reads files and may run on any thread. */
+/* credentials.c. These functions read files and may run on any thread. */
 
 /* Returns 0, or MOSAIC_E_INVAL with an error that names the option and the file. */
-int32_t tls_credentials_load(const struct tls_options *options, struct tls_credentials *out,
+int32_t tls_credentials_load(const struct tls *tls, struct tls_credentials *out,
 			     struct mosaic_error *error);
+void tls_credentials_check(const struct tls *tls, SSL_CTX *context,
+			   struct mosaic_certificate_status *out);
 
 /* self_signed.c: gives the context a new key and a certificate for it. May run on any thread. */
 bool tls_use_self_signed(SSL_CTX *context);

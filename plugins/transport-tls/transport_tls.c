@@ -123,24 +123,19 @@ static int32_t add_layer(struct mosaic_transport *t, const struct tls_options *o
 	t->dials_with_layer = o->dial == TLS_DIAL_TLS;
 	tls->transport = t;
 	tls->options = *o;
+	tls->uses = t->host->extension(t->host, MOSAIC_EXT_CERTIFICATES);
 	link_init(&tls->runnable);
 	if (tls_loads_on_demand(o))
 		return 0;
 	tls_watch_init(&tls->reload.watch, o->settings.certificate, o->settings.key,
 		       o->settings.trust);
-	return tls_credentials_load(o, &tls->credentials, error);
+	return tls_credentials_load(tls, &tls->credentials, error);
 }
 
 static void collect_metrics(void *data, struct mosaic_metric_sink *sink)
 {
 	const struct tls *tls = data;
-	const struct mosaic_metric expiry = { .struct_size = sizeof(expiry),
-					      .type = MOSAIC_METRIC_GAUGE,
-					      .name = "tls_certificate_expiry_timestamp_seconds",
-					      .help = "Time at which the TLS certificate expires",
-					      .value = (double)tls->credentials.expires_s };
-	if (tls->credentials.expires_s != 0)
-		(void)sink->add(sink, &expiry);
+	tls_status_collect(&tls->credentials.status, sink);
 }
 
 /* The files are read here, so that `mosaic check` reports their problems. */

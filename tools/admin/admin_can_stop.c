@@ -7,6 +7,7 @@
  * counts as stopped.
  */
 #include "admin/admin.h"
+#include "admin/certificate_status.h"
 #include "admin/locked_users.h"
 #include "admin/restart_risk.h"
 #include <inttypes.h>
@@ -111,6 +112,19 @@ static void check_keys(struct admin *a, struct stop_check *c, const struct surve
 	}
 }
 
+/* Open connections hide a certificate that peers refuse. After a restart, the host has none. */
+static void check_certificates(struct admin *a, struct stop_check *c, const struct survey *s)
+{
+	SURVEY_EACH (s, r) {
+		const char *problem = reported_certificate(r->metrics, "mosaicCertificate").problem;
+		if (!problem || !is_on_host(c, r->address))
+			continue;
+		admin_warnf(a, "%s: peers would refuse the TLS certificate of %s: %s", s->name,
+			    r->address, problem);
+		c->n_objections++;
+	}
+}
+
 static void check_replicas(struct admin *a, struct stop_check *c, const struct survey *s)
 {
 	const struct surveyed_replica *master = NULL;
@@ -128,6 +142,7 @@ static void check_replicas(struct admin *a, struct stop_check *c, const struct s
 	if (!is_affected)
 		return;
 	check_keys(a, c, s);
+	check_certificates(a, c, s);
 	if (!master) {
 		admin_warnf(a, "%s: no master responds%s%s", s->name,
 			    s->replicas[0].responds ? "" : ": ", s->replicas[0].problem);

@@ -15,8 +15,9 @@ void doctor_check_restart(struct doctor *d, const char *subject, const char *add
 		doctor_fix_on(d, address, WORDS("systemctl", "reload", "mosaic"));
 	} else if (risk.has_refused_reload) {
 		doctor_report(d, SEVERITY_WARNING, "reload_refused", subject,
-			      "%s has refused to reload a file that a restart would use. Find "
-			      "\"reload\" in its log, correct the file, then reload.", address);
+			      "%s has refused to reload a file that a restart would use, such as "
+			      "a certificate. Find \"reload\" in its log, correct the file, then "
+			      "reload.", address);
 		doctor_fix_on(d, address, WORDS("journalctl", "-u", "mosaic"));
 	}
 }

@@ -5,8 +5,10 @@
 #include "loop/host.h"
 #include "loop/host_loop.h"
 #include "namesrv/namesrv.h"
+#include "node/certificates.h"
 #include "node/kv_file.h"
 #include "node/options.h"
+#include "node/web.h"
 #include "plugin/probe.h"
 #include "server/trial_access.h"
 #include "server/trial_files.h"
@@ -21,23 +23,26 @@
 struct creation {
 	const struct mosaic_host *host;
 	const struct plugin_instance *instance;
+	bool checks_certificate; /* only in a child: the host keeps a destroyed collector */
 };
 
 #define CREATE_AND_DESTROY(kind)                                                                  \
 	do {                                                                                      \
 		struct mosaic_##kind *made = NULL;                                                \
 		rc = plugin->ops.kind.create(c->host, c->instance->options, &made, err);          \
+		if (rc == 0 && c->checks_certificate)                                             \
+			certificate_status_collect(c->host->ctx, &status);                        \
 		if (rc == 0)                                                                      \
 			plugin->ops.kind.destroy(made);                                           \
 	} while (0)
 
-/* 0, or err says what create() did not like. */
+/* 0, or err says what create() did not like. `out` receives the problem of a certificate. */
 static int create_once(void *creation, struct buf *out, struct mosaic_error *err)
 {
 	const struct creation *c = creation;
 	const struct loaded_plugin *plugin = c->instance->plugin;
+	struct mosaic_certificate_status status = { 0 };
 	int rc = 0;
-	(void)out;
 	switch (plugin->desc.kind) {
 	case MOSAIC_TRANSPORT: CREATE_AND_DESTROY(transport); break;
 	case MOSAIC_STORE: CREATE_AND_DESTROY(store); break;
@@ -51,23 +56,34 @@ static int create_once(void *creation, struct buf *out, struct mosaic_error *err
 	case MOSAIC_ARCHIVE: CREATE_AND_DESTROY(archive); break;
 	default: break;
 	}
+	buf_append_str(out, status.problem);
 	return rc;
 }
 
-/* in_child: create() may end the process. A text that begins with a quoted option is about it. */
+static void warn_of_certificate(const char *place, const char *problem, struct buf *notes)
+{
+	if (notes && problem[0] != '\0')
+		buf_printf(notes, "warning: %s: peers will refuse the TLS certificate: %s\n", place,
+			   problem);
+}
+
+/* With notes, create() may end the process. A text that begins with a quoted option is about it. */
 static void try_plugin(const struct mosaic_host *host, const struct plugin_instance *i,
-		       bool in_child, const char *place, struct problems *problems)
+		       struct buf *notes, const char *place, struct problems *problems)
 {
 	struct mosaic_error err = ERR_INIT;
-	struct creation creation = { host, i };
-	struct buf nothing = BUF_INIT;
+	struct buf unfit = BUF_INIT;
 	char key[64], where[300];
 	int skip = 0;
 	if (!i->plugin)
 		return;
-	int rc = in_child ? probe_run(i->plugin->file, create_once, &creation, &nothing, &err)
-			  : create_once(&creation, &nothing, &err);
-	buf_free(&nothing);
+	uint32_t kind = i->plugin->desc.kind;
+	bool listens = kind == MOSAIC_TRANSPORT || kind == MOSAIC_COORDINATOR;
+	struct creation creation = { host, i, notes && listens };
+	int rc = notes ? probe_run(i->plugin->file, create_once, &creation, &unfit, &err)
+		       : create_once(&creation, &unfit, &err);
+	warn_of_certificate(place, buf_cstr(&unfit), notes);
+	buf_free(&unfit);
 	if (rc == 0)
 		return;
 	if (sscanf(err.text, "\"%63[^\"]\" %n", key, &skip) == 1 &&
@@ -79,12 +95,12 @@ static void try_plugin(const struct mosaic_host *host, const struct plugin_insta
 }
 
 static void try_hooks(const struct mosaic_host *host, const struct config_hooks *hooks,
-		      bool in_child, const char *section, struct problems *problems)
+		      struct buf *notes, const char *section, struct problems *problems)
 {
 	char where[300];
 	for (uint32_t i = 0; i < hooks->count; i++) {
 		path_at(where, sizeof(where), "%s.hooks[%u]", section, i);
-		try_plugin(host, &hooks->items[i], in_child, where, problems);
+		try_plugin(host, &hooks->items[i], notes, where, problems);
 	}
 }
 
@@ -96,11 +112,11 @@ static void try_gateways(const struct mosaic_host *host, const struct config_bro
 		const struct config_gateway *g = &b->gateways[i];
 		uint64_t caps = config_gateway_transport(b, g)->plugin->desc.caps;
 		path_at(where, sizeof(where), "%s.gateways[%u]", b->path, i);
-		try_plugin(host, &g->instance, notes != NULL, where, problems);
+		try_plugin(host, &g->instance, notes, where, problems);
 		if (notes && config_gateway_listen(g) && (caps & MOSAIC_TRANSPORT_CAP_REMOTE) != 0)
 			trial_port(config_gateway_listen(g), where, problems, notes);
 		path_at(where, sizeof(where), "%s.gateways[%u].transport", b->path, i);
-		try_plugin(host, &g->transport, notes != NULL, where, problems);
+		try_plugin(host, &g->transport, notes, where, problems);
 	}
 }
 
@@ -120,7 +136,7 @@ static void try_endpoint(const struct mosaic_host *host, const struct config_bro
 		}
 	}
 	path_at(where, sizeof(where), "%s.endpoint.transport", b->path);
-	try_plugin(host, &e->transport, notes != NULL, where, problems);
+	try_plugin(host, &e->transport, notes, where, problems);
 }
 
 /* Slaves dial haPort, or the port behind that of the clients. */
@@ -157,13 +173,13 @@ static void try_broker(const struct mosaic_host *host, const struct config_broke
 	char where[300];
 	for (size_t i = 0; i < ARRAY_LEN(plugins); i++) {
 		path_at(where, sizeof(where), "%s.%s", b->path, names[i]);
-		try_plugin(host, plugins[i], notes != NULL, where, problems);
+		try_plugin(host, plugins[i], notes, where, problems);
 	}
 	for (uint32_t i = 0; i < b->n_filters; i++) {
 		path_at(where, sizeof(where), "%s.filters[%u]", b->path, i);
-		try_plugin(host, &b->filters[i], notes != NULL, where, problems);
+		try_plugin(host, &b->filters[i], notes, where, problems);
 	}
-	try_hooks(host, &b->hooks, notes != NULL, b->path, problems);
+	try_hooks(host, &b->hooks, notes, b->path, problems);
 	try_gateways(host, b, problems, notes);
 	try_endpoint(host, b, problems, notes);
 	path_at(where, sizeof(where), "%s.store", b->path);
@@ -212,16 +228,26 @@ static void try_input_file(const char *path, const char *where, struct problems 
 		problems_add(problems, where, "cannot read %s: %s", path, strerror(errno));
 }
 
+static void try_https(const struct config_http *http, struct buf *notes)
+{
+	const struct http_settings files = { .certificate = http->certificate, .key = http->key };
+	struct mosaic_certificate_status status = { 0 };
+	const struct http_module *module = NULL;
+	if (http->certificate && web_load_module(http->module_file, &module, NULL) == 0)
+		module->inspect_files(&files, &status);
+	warn_of_certificate("http", status.problem, notes);
+}
+
 static void try_all(const struct mosaic_host *host, const struct config *config,
 		    struct problems *problems, struct buf *notes)
 {
 	config_point(config, problems);
 	for (uint32_t i = 0; i < config->n_brokers; i++)
 		try_broker(host, &config->brokers[i], problems, notes);
-	try_plugin(host, &config->namesrv.transport, notes != NULL, "namesrv.transport", problems);
-	try_plugin(host, &config->namesrv.coordinator, notes != NULL, "namesrv.coordinator",
+	try_plugin(host, &config->namesrv.transport, notes, "namesrv.transport", problems);
+	try_plugin(host, &config->namesrv.coordinator, notes, "namesrv.coordinator",
 		   problems);
-	try_hooks(host, &config->namesrv.hooks, notes != NULL, "namesrv", problems);
+	try_hooks(host, &config->namesrv.hooks, notes, "namesrv", problems);
 	trial_access(host, &config->access, problems, notes);
 	if (notes) {
 		trial_files(config, problems, notes);
@@ -234,6 +260,8 @@ static void try_all(const struct mosaic_host *host, const struct config *config,
 		trial_port(config->namesrv.listen, "namesrv.listen", problems, notes);
 		try_kv_config(host, &config->namesrv, problems);
 	}
+	if (config->has_http && notes)
+		try_https(&config->http, notes);
 }
 
 static void try_beside_server(const struct mosaic_host *host, const struct config *config,
@@ -269,7 +297,10 @@ static void run_with_host(trial_fn *run, const struct config *config, struct pro
 		problems_add(problems, "", "%s", err.text);
 	} else {
 		host_init(host, loop, "check", NULL, NULL);
+		struct mosaic_ext_certificates *uses = certificate_uses_create(config);
+		loop->certificates = uses;
 		run(&host->api, config, problems, out);
+		certificate_uses_free(uses);
 		host_loop_fini(loop);
 	}
 	logger_fini(&logger);

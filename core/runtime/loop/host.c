@@ -161,6 +161,8 @@ static const void *extension(const struct mosaic_host *api, const char *id)
 		return &host->loop->libuv;
 	if (strcmp(id, MOSAIC_EXT_NAMES) == 0)
 		return host->loop->names;
+	if (strcmp(id, MOSAIC_EXT_CERTIFICATES) == 0)
+		return host->loop->certificates;
 	if (strcmp(id, MOSAIC_EXT_METRICS) == 0)
 		return &metrics_extension;
 	if (strcmp(id, MOSAIC_EXT_WORK) == 0 && host->has_own_workers)

@@ -16,6 +16,7 @@
 #include "loop/logger.h"
 #include "loop/loop_watch.h"
 #include "loop/workers.h"
+#include <mosaic/draft/certificates.h>
 #include <mosaic/ext/libuv.h>
 #include <mosaic/ext/names.h>
 #include <pthread.h>
@@ -30,6 +31,7 @@ struct host_loop {
 	char log_field[144]; /* precedes the fields of this loop's log lines; may be "" */
 	struct mosaic_ext_libuv libuv; /* the extension */
 	const struct mosaic_ext_names *names; /* NULL outside a server */
+	const struct mosaic_ext_certificates *certificates; /* also set by `mosaic check` */
 	_Atomic(pthread_t) thread;     /* relaxed: a thread only asks whether it is itself */
 	/* Posted requests, newest first. Pushed with release, taken whole with acquire. */
 	_Atomic(struct mosaic_req *) posted;

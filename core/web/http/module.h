@@ -7,6 +7,7 @@
 
 #include "base/value.h"
 #include "http/http.h"
+#include <mosaic/draft/certificates.h>
 #include <mosaic/ext/names.h>
 #include <mosaic/host.h>
 
@@ -41,9 +42,12 @@ struct http_module {
 	/* Makes the server read its certificate and key again, even if they seem unchanged. On an
 	 * error it keeps its current pair. [any] */
 	void (*reload)(struct http_server *server);
-	/* Returns the time at which the certificate expires, in seconds since 1970, or 0 if the
-	 * server does not use TLS. [any] */
-	int64_t (*certificate_expiry)(struct http_server *server);
+	/* Describes the certificate in use. All members are zero without TLS. [any] */
+	void (*certificate_status)(struct http_server *server,
+				   struct mosaic_certificate_status *out);
+	/* Does the same for the settings' files. All members are zero if they are unusable. */
+	void (*inspect_files)(const struct http_settings *settings,
+			      struct mosaic_certificate_status *out);
 	/* Waits for the running handlers, closes the port and frees the server. */
 	void (*stop)(struct http_server *server);
 	/* Sends a GET request, waits for the response and appends its body to `body`. Returns

@@ -255,6 +255,21 @@ SSL_CTX *tls_context_load(const struct tls_settings *s, struct mosaic_error *err
 	return NULL;
 }
 
+bool tls_is_listed(const char *list, const char *name)
+{
+	size_t len = strlen(name);
+	for (const char *at = list; len > 0 && *(at += strspn(at, ", ")); at += strcspn(at, ","))
+		if (strncmp(at, name, len) == 0 && strchr(",", at[len + strspn(at + len, " ")]))
+			return true;
+	return false;
+}
+
+size_t tls_host_length(const char *host)
+{
+	size_t len = strlen(host);
+	return len - (len > 1 && host[len - 1] == '.');
+}
+
 void tls_common_name(const X509 *certificate, char *out, size_t size)
 {
 	const X509_NAME *subject = X509_get_subject_name(certificate);

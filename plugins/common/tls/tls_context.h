@@ -3,6 +3,7 @@
 #ifndef TLS_CONTEXT_H
 #define TLS_CONTEXT_H
 
+#include <mosaic/draft/certificates.h>
 #include <mosaic/plugin.h>
 #include <openssl/ssl.h>
 #include <stdbool.h>
@@ -36,6 +37,15 @@ SSL_CTX *tls_context_load(const struct tls_settings *settings, struct mosaic_err
 /* Copies the certificate's common name. Leaves `out` unchanged if there are none or several, or if
  * the name does not fit: a shortened name could be someone else's. */
 void tls_common_name(const X509 *certificate, char *out, size_t size);
+/* Returns true if `name` is in the list, whose items are separated by commas. */
+bool tls_is_listed(const char *list, const char *name);
+/* Returns the length of a host name without a trailing dot, which certificates and SNI lack. */
+size_t tls_host_length(const char *host);
+/* Checks the context's own certificate for the use `own`, and for each use that `server` lists for
+ * the same file. If `server` is NULL, finds only the expiry. */
+void tls_check_own(SSL_CTX *context, const struct tls_settings *settings,
+		   const struct mosaic_ext_certificates *server,
+		   const struct mosaic_certificate_use *own, struct mosaic_certificate_status *out);
 /* Returns the text of the calling thread's oldest OpenSSL error, and clears all of its errors. */
 const char *tls_take_error(void);
 

@@ -56,6 +56,20 @@ static int connect_socket(struct fetch_connection *c, const char *address, struc
 		       address, strerror(os));
 }
 
+/* Certificates have no trailing dot in their names, but a private CA may have copied one. */
+static int verify_server(gnutls_session_t session, const char *name)
+{
+	char bare[256];
+	size_t len = strlen(name);
+	unsigned status = 0;
+	len -= len > 1 && name[len - 1] == '.';
+	(void)snprintf(bare, sizeof(bare), "%.*s", (int)len, name);
+	int rc = gnutls_certificate_verify_peers3(session, bare, &status);
+	if (rc >= 0 && status != 0)
+		rc = gnutls_certificate_verify_peers3(session, name, &status);
+	return rc >= 0 && status != 0 ? GNUTLS_E_CERTIFICATE_VERIFICATION_ERROR : rc;
+}
+
 static int start_tls(struct fetch_connection *c, const struct http_fetch *f,
 		     struct mosaic_error *err)
 {
@@ -73,12 +87,12 @@ static int start_tls(struct fetch_connection *c, const struct http_fetch *f,
 	if (rc >= 0)
 		rc = gnutls_credentials_set(c->session, GNUTLS_CRD_CERTIFICATE, c->credentials);
 	if (rc >= 0) {
-		gnutls_session_set_verify_cert(c->session,
-					       f->server_name ? f->server_name : c->host, 0);
 		gnutls_transport_set_int(c->session, c->fd);
 		gnutls_record_set_timeout(c->session, FETCH_TIMEOUT_S * 1000);
 		rc = gnutls_handshake(c->session);
 	}
+	if (rc >= 0)
+		rc = verify_server(c->session, f->server_name ? f->server_name : c->host);
 	if (rc >= 0)
 		return 0;
 	return err_set(err, MOSAIC_E_DENIED,

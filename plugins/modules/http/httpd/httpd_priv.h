@@ -143,7 +143,8 @@ struct MHD_OptionItem https_option(void);
 /* Makes a new connection's handshake use the server's current certificate. */
 void https_attach(struct http_server *server, struct MHD_Connection *connection);
 void https_reload(struct http_server *server);
-int64_t https_certificate_expiry(struct http_server *server);
+void https_certificate_status(struct http_server *server, struct mosaic_certificate_status *out);
+void https_inspect_files(const struct http_settings *s, struct mosaic_certificate_status *out);
 void https_close(struct http_server *server);
 
 #endif

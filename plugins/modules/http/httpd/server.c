@@ -167,7 +167,8 @@ static void server_stop(struct http_server *server)
 const struct http_module mosaic_module_http = {
 	.start = server_start,
 	.reload = https_reload,
-	.certificate_expiry = https_certificate_expiry,
+	.certificate_status = https_certificate_status,
+	.inspect_files = https_inspect_files,
 	.stop = server_stop,
 	.fetch = httpd_fetch,
 };

@@ -5,6 +5,7 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "httpd/httpd_priv.h"
+#include "trust/tls_status.h"
 #include "trust/tls_watch.h"
 #include <gnutls/abstract.h>
 #include <gnutls/x509.h>
@@ -15,13 +16,14 @@
 /* The content of the two PEM files. */
 struct https_pair {
 	gnutls_datum_t certificate, key;
-	int64_t expiry_s;
+	struct mosaic_certificate_status status;
 };
 
 struct http_tls {
 	pthread_mutex_t lock; /* protects `pair` */
 	struct https_pair pair;
 	struct tls_watch watch; /* used by the listener's thread */
+	int64_t next_warning_s; /* likewise */
 	_Atomic bool is_reload_requested;
 };
 
@@ -33,23 +35,51 @@ static void pair_free(struct https_pair *pair)
 	gnutls_free(pair->certificate.data);
 }
 
-/* Checks that the key belongs to the certificate, and reads the expiry. Returns a GnuTLS code. */
+static bool allows_servers(gnutls_x509_crt_t certificate)
+{
+	char usage[128];
+	size_t size = sizeof(usage);
+	unsigned n = 0;
+	for (; gnutls_x509_crt_get_key_purpose_oid(certificate, n, usage, &size, NULL) >= 0; n++) {
+		if (strcmp(usage, GNUTLS_KP_TLS_WWW_SERVER) == 0)
+			return true;
+		size = sizeof(usage);
+	}
+	return n == 0;
+}
+
+/* The listener knows neither its clients' authorities nor the names that they use. */
+static void inspect_chain(const gnutls_datum_t *text, struct mosaic_certificate_status *out)
+{
+	gnutls_x509_crt_t chain[CHAIN_MAX];
+	unsigned length = CHAIN_MAX;
+	*out = (struct mosaic_certificate_status){ 0 };
+	int n = gnutls_x509_crt_list_import(chain, &length, text, GNUTLS_X509_FMT_PEM, 0);
+	if (n > 0 && !allows_servers(chain[0]))
+		strcpy(out->problem, "it does not allow the usage serverAuth");
+	for (int i = 0; i < n; i++) {
+		char name[sizeof(out->expiring)];
+		size_t size = sizeof(name);
+		int rc = gnutls_x509_crt_get_dn_by_oid(chain[i], GNUTLS_OID_X520_COMMON_NAME, 0, 0,
+						       name, &size);
+		tls_status_add(out, gnutls_x509_crt_get_expiration_time(chain[i]),
+			       rc >= 0 ? name : "");
+		if (gnutls_x509_crt_get_activation_time(chain[i]) > time(NULL))
+			strcpy(out->problem, "it or an issuer is not yet valid");
+		gnutls_x509_crt_deinit(chain[i]);
+	}
+}
+
+/* Checks that the key belongs to the certificate, and sets the status. Returns a GnuTLS code. */
 static int pair_check(struct https_pair *pair)
 {
 	gnutls_certificate_credentials_t credentials = NULL;
-	gnutls_x509_crt_t leaf = NULL;
 	int rc = gnutls_certificate_allocate_credentials(&credentials);
 	if (rc >= 0)
 		rc = gnutls_certificate_set_x509_key_mem(credentials, &pair->certificate,
 							 &pair->key, GNUTLS_X509_FMT_PEM);
 	if (rc >= 0)
-		rc = gnutls_x509_crt_init(&leaf);
-	if (rc >= 0)
-		rc = gnutls_x509_crt_import(leaf, &pair->certificate, GNUTLS_X509_FMT_PEM);
-	if (rc >= 0)
-		pair->expiry_s = gnutls_x509_crt_get_expiration_time(leaf);
-	if (leaf)
-		gnutls_x509_crt_deinit(leaf);
+		inspect_chain(&pair->certificate, &pair->status);
 	if (credentials)
 		gnutls_certificate_free_credentials(credentials);
 	return rc;
@@ -85,11 +115,16 @@ static int pair_load(const struct http_settings *s, struct https_pair *pair,
 	return 0;
 }
 
-static int replace_pair(struct http_server *server, struct mosaic_error *err)
+/* `current` is NULL at the start. */
+static int replace_pair(struct http_server *server, const struct mosaic_certificate_status *current,
+			struct mosaic_error *err)
 {
 	struct https_pair pair = { 0 };
 	int rc = pair_load(&server->settings, &pair, err);
+	if (rc == 0 && current && !tls_status_may_replace(current, &pair.status, err))
+		rc = MOSAIC_E_INVAL;
 	if (rc == 0) {
+		server->tls->next_warning_s = 0;
 		pthread_mutex_lock(&server->tls->lock);
 		struct https_pair previous = server->tls->pair;
 		server->tls->pair = pair;
@@ -113,7 +148,7 @@ int https_open(struct http_server *server, struct mosaic_error *err)
 	pthread_mutex_init(&server->tls->lock, NULL);
 	tls_watch_init(&server->tls->watch, server->settings.certificate, server->settings.key,
 		       NULL);
-	return replace_pair(server, err);
+	return replace_pair(server, NULL, err);
 }
 
 void https_reload(struct http_server *server)
@@ -127,13 +162,16 @@ void https_check_files(struct http_server *server)
 	const struct mosaic_host *host = server->settings.host;
 	struct mosaic_error err = ERR_INIT;
 	struct http_tls *tls = server->tls;
+	struct mosaic_certificate_status current;
 	if (!tls || !host)
 		return;
+	https_certificate_status(server, &current);
+	tls_status_warn(&current, host, &tls->next_warning_s);
 	if (atomic_exchange(&tls->is_reload_requested, false))
 		tls_watch_force(&tls->watch);
 	if (!tls_watch_is_due(&tls->watch))
 		return;
-	if (replace_pair(server, &err) == 0)
+	if (replace_pair(server, &current, &err) == 0)
 		tls_watch_loaded(&tls->watch, host);
 	else if (tls_watch_failed(&tls->watch, host, &err))
 		LOG_ERROR(host, "http_certificate_invalid",
@@ -151,14 +189,25 @@ void https_close(struct http_server *server)
 	free(server->tls);
 }
 
-int64_t https_certificate_expiry(struct http_server *server)
+void https_certificate_status(struct http_server *server, struct mosaic_certificate_status *out)
 {
+	*out = (struct mosaic_certificate_status){ 0 };
 	if (!server->tls)
-		return 0;
+		return;
 	pthread_mutex_lock(&server->tls->lock);
-	int64_t expiry_s = server->tls->pair.expiry_s;
+	struct https_pair *pair = &server->tls->pair;
+	if (pair->status.problem[0] != '\0') /* the result depends on the time */
+		inspect_chain(&pair->certificate, &pair->status);
+	*out = pair->status;
 	pthread_mutex_unlock(&server->tls->lock);
-	return expiry_s;
+}
+
+void https_inspect_files(const struct http_settings *s, struct mosaic_certificate_status *out)
+{
+	struct https_pair pair = { 0 };
+	(void)pair_load(s, &pair, NULL);
+	*out = pair.status;
+	pair_free(&pair);
 }
 
 /* GnuTLS frees the chain and the key after the handshake (GNUTLS_CERT_RETR_DEINIT_ALL). */

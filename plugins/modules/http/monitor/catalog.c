@@ -355,8 +355,8 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 		"mosaic_loaded_plugin_failed", TYPE_GAUGE, "plugin",
 		"1 if the plugin instance has reported a permanent failure" },
 	[METRIC_CERTIFICATE_EXPIRY] = {
-		"mosaic_http_certificate_expiry_timestamp_seconds", TYPE_GAUGE, "",
-		"Time at which the HTTPS certificate expires" },
+		"mosaic_http_certificate_expiry_timestamp_seconds", TYPE_GAUGE, "certificate",
+		"Time at which the first certificate of the HTTPS chain expires" },
 	[METRIC_RELOAD_REFUSED] = {
 		"mosaic_reload_refused", TYPE_GAUGE, "",
 		"1 from a refused reload until the file is corrected" },

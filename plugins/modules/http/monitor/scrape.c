@@ -70,9 +70,9 @@ static double resident_bytes(void)
 
 static void scrape_process(const struct monitor *m, struct exposition *e)
 {
+	const struct mosaic_certificate_status https = web_certificate_status(m->web);
 	struct samples s = { BUF_INIT };
 	struct timespec cpu = { 0 };
-	int64_t expiry_s = web_certificate_expiry(m->web);
 	const struct start_status start = start_check_status(m->services[0].thread->start_check);
 	clock_gettime(CLOCK_PROCESS_CPUTIME_ID, &cpu);
 	samples_add(&s, METRIC_BUILD_INFO, 1, LABELS(MOSAIC_VERSION));
@@ -86,8 +86,9 @@ static void scrape_process(const struct monitor *m, struct exposition *e)
 			samples_add(&s, METRIC_LOG_EVENTS, (double)atomic_load(&event->n),
 				    LABELS(event->name));
 	}
-	if (expiry_s != 0)
-		samples_add(&s, METRIC_CERTIFICATE_EXPIRY, (double)expiry_s, NULL);
+	if (https.expiry_s != 0)
+		samples_add(&s, METRIC_CERTIFICATE_EXPIRY, (double)https.expiry_s,
+			    LABELS(https.expiring));
 	samples_add(&s, METRIC_RELOAD_REFUSED, start.has_refused_reload, NULL);
 	samples_add(&s, METRIC_START_WOULD_FAIL, start.problem[0] != '\0', NULL);
 	exposition_add(e, &s, slice_str(""), NULL);

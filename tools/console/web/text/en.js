@@ -220,6 +220,7 @@ export const en = {
 	'check.not_inspected': 'Broker could not be checked',
 	'check.no_master': 'No master',
 	'check.group_down': 'All replicas are down',
+	'check.certificate_unfit': 'Peers refuse the certificate',
 	'check.users_locked_out': 'Users cannot log in',
 	'check.certificate_expires': 'Certificate needs renewal',
 	'check.start_would_fail': 'A restart would fail',

@@ -221,6 +221,7 @@ export const zh = {
 	'check.not_inspected': '无法检查 Broker',
 	'check.no_master': '没有主节点',
 	'check.group_down': '所有副本均已离线',
+	'check.certificate_unfit': '对端会拒绝证书',
 	'check.users_locked_out': '用户无法登录',
 	'check.certificate_expires': '证书需要更新',
 	'check.start_would_fail': '重启将会失败',

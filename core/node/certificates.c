@@ -1,0 +1,115 @@
+/* A server knows only its own configuration, and assumes that its peers have the same options. */
+#include "node/certificates.h"
+#include "base/mem.h"
+#include "config/advertised.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* The choices of a TLS transport's options "dial" and "verifyServer". */
+enum { DIAL_TLS };
+enum { VERIFY_NAME, VERIFY_ISSUER, VERIFY_NONE };
+
+static char *copy_option(const struct plugin_instance *transport, const char *name)
+{
+	const char *text = NULL;
+	plugin_instance_read(transport, name, MOSAIC_T_STRING, (void *)&text, sizeof(text));
+	return text ? mem_strdup(text) : NULL;
+}
+
+static bool asks_for_certificates(const struct plugin_instance *transport)
+{
+	uint8_t required = false, requested = false;
+	plugin_instance_read(transport, "requireClientCertificate", MOSAIC_T_BOOL, &required, 1);
+	plugin_instance_read(transport, "requestClientCertificate", MOSAIC_T_BOOL, &requested, 1);
+	return required || requested;
+}
+
+/* Fills in the use of a transport at which peers arrive by `host`, which may be NULL. Returns false
+ * if the servers do not connect to each other with TLS. */
+static bool describe(const struct plugin_instance *transport, const char *host,
+		     struct mosaic_certificate_use *use)
+{
+	uint32_t dial = !DIAL_TLS, verify = VERIFY_NONE;
+	plugin_instance_read(transport, "dial", MOSAIC_T_CHOICE, &dial, sizeof(dial));
+	plugin_instance_read(transport, "verifyServer", MOSAIC_T_CHOICE, &verify, sizeof(verify));
+	if (dial != DIAL_TLS || !(use->certificate = copy_option(transport, "certificate")))
+		return false;
+	use->trust = copy_option(transport, "trust");
+	use->is_verified = verify != VERIFY_NONE;
+	if (verify == VERIFY_NAME && !(use->host = copy_option(transport, "serverName")) && host)
+		use->host = mem_strdup(host);
+	return true;
+}
+
+static bool describe_broker(const struct config *c, const struct config_broker *b,
+			    struct mosaic_certificate_use *use)
+{
+	char host[HOST_NAME_BYTES];
+	struct buf names = BUF_INIT;
+	if (!config_advertised_name(b, host))
+		(void)!value_parse_address(b->address.text, host, sizeof(host), &(uint32_t){ 0 });
+	if (!describe(&b->transport, host, use))
+		return false;
+	for (uint32_t i = 0; b->replication.plugin && i < c->access.node_names.count; i++)
+		buf_printf(&names, "%s,", c->access.node_names.items[i]);
+	use->node_names = names.len > 0 ? mem_strdup(buf_cstr(&names)) : NULL;
+	use->is_client = use->node_names || asks_for_certificates(&b->transport) ||
+			 asks_for_certificates(&c->namesrv.transport);
+	buf_free(&names);
+	return true;
+}
+
+struct mosaic_ext_certificates *certificate_uses_create(const struct config *c)
+{
+	struct mosaic_ext_certificates *ext = mem_alloc(sizeof(*ext));
+	struct mosaic_certificate_use *uses = mem_alloc((c->n_brokers + 1) * sizeof(*uses));
+	*ext = (struct mosaic_ext_certificates){ .struct_size = sizeof(*ext), .uses = uses };
+	/* A NameServer never dials, so it may lack the trust file that its brokers have. */
+	ext->n_uses = c->has_namesrv && describe(&c->namesrv.transport, NULL, &uses[0]);
+	uses[0].is_verified &= uses[0].trust != NULL;
+	for (uint32_t i = 0; i < c->n_brokers; i++)
+		ext->n_uses += describe_broker(c, &c->brokers[i], &uses[ext->n_uses]);
+	return ext;
+}
+
+void certificate_uses_free(struct mosaic_ext_certificates *ext)
+{
+	for (uint32_t i = 0; ext && i < ext->n_uses; i++) {
+		const struct mosaic_certificate_use *use = &ext->uses[i];
+		const char *texts[] = { use->certificate, use->trust, use->host, use->node_names };
+		for (size_t k = 0; k < ARRAY_LEN(texts); k++)
+			free((void *)(uintptr_t)texts[k]);
+	}
+	free(ext ? (void *)(uintptr_t)ext->uses : NULL);
+	free(ext);
+}
+
+struct status_sink {
+	struct mosaic_metric_sink api;
+	struct mosaic_certificate_status *status;
+};
+
+static int32_t note_sample(struct mosaic_metric_sink *api, const struct mosaic_metric *m)
+{
+	struct mosaic_certificate_status *s = CONTAINER_OF(api, struct status_sink, api)->status;
+	if (!m || m->struct_size < offsetof(struct mosaic_metric, value) + sizeof(m->value) ||
+	    !m->name)
+		return MOSAIC_E_INVAL;
+	const char *label = m->label_value ? m->label_value : "";
+	if (strcmp(m->name, MOSAIC_CERTIFICATE_UNFIT_METRIC) == 0 && m->value >= 1)
+		(void)snprintf(s->problem, sizeof(s->problem), "%s", label);
+	if (strcmp(m->name, MOSAIC_CERTIFICATE_EXPIRY_METRIC) == 0 && m->value >= 1 &&
+	    m->value < (double)INT64_MAX && (s->expiry_s == 0 || (int64_t)m->value < s->expiry_s)) {
+		s->expiry_s = (int64_t)m->value;
+		(void)snprintf(s->expiring, sizeof(s->expiring), "%s", label);
+	}
+	return 0;
+}
+
+void certificate_status_collect(const struct host *host, struct mosaic_certificate_status *status)
+{
+	struct status_sink sink = { { sizeof(sink.api), 0, note_sample }, status };
+	if (host->collect)
+		host->collect(host->collect_data, &sink.api);
+}

@@ -1,0 +1,152 @@
+"""A server checks its own certificate as its peers will. The simulator lacks OpenSSL and GnuTLS."""
+import re
+import ssl
+import time
+import urllib.request
+
+from fixture import until
+from pki import Certificate
+
+NO_PROXY = urllib.request.ProxyHandler({})
+
+
+class Node:
+    """A NameServer with coord-raft, a broker and an HTTPS listener that share one certificate file."""
+
+    def __init__(self, lab, ca_days=90):
+        lab.require_plugin('transport-tls')
+        lab.require_plugin('coord-raft')
+        self.lab, self.server, self.file = lab, lab.server(), lab.dir / 'live.pem'
+        self.ca = Certificate(lab.dir, 'Root CA', days=ca_days)
+        self.http, self.raft = self.server.new_address(), self.server.new_address()
+        files = self.issue().install(self.file)
+        tls = {**files, 'trust': str(self.ca.pem)}
+        transport = {'plugin': 'transport-tls', 'reloadInterval': '50ms', **tls}
+        self.config = self.server.config
+        self.config['namesrv'] |= {'transport': transport,
+                                   'coordinator': {'plugin': 'coord-raft', 'dir': 'raft', 'address': self.raft, **tls}}
+        self.config['broker'] |= {'namesrv': [self.server.namesrv]}
+        self.config['broker']['transport'] |= transport
+        self.config['http'] = {'listen': self.http, **files}
+        lab.environment['MOSAIC_TLS_TRUST'] = str(self.ca.pem)
+
+    def issue(self, **options):
+        return Certificate(self.lab.dir, 'node', **{'issuer': self.ca, 'hosts': [self.server.ip], **options})
+
+    def check(self):
+        self.server.prepare()
+        return self.lab.run('check', self.server.dir / 'mosaic.json')
+
+    def served(self, address):
+        host, port = address.split(':')
+        return ssl.get_server_certificate((host, int(port)), timeout=60)
+
+    def metrics(self):
+        https = urllib.request.HTTPSHandler(context=ssl.create_default_context(cafile=self.ca.pem))
+        with urllib.request.build_opener(NO_PROXY, https).open(f'https://{self.http}/metrics', timeout=60) as response:
+            return response.read().decode()
+
+    def await_finding(self, text):
+        until(f'the finding "{text}"', lambda: text in ' '.join(self.lab.run('doctor', status=(0, 1, 2)).split()))
+
+
+def test_check_warns_about_each_listener(lab):
+    node = Node(lab)
+    assert 'peers will refuse' not in node.check()
+    issuer = Certificate(lab.dir, 'Issuing CA', node.ca)
+    cluster = {'namesrv.transport', 'namesrv.coordinator', 'broker.transport'}
+    for options, problem, places in (
+            ({'usage': 'clientAuth'}, 'it does not allow the usage serverAuth', cluster | {'http'}),
+            ({'usage': 'serverAuth'}, 'it does not allow the usage clientAuth', {'namesrv.coordinator'}),
+            ({'hosts': ['other.example']}, f'it does not contain the name {node.server.ip}', cluster),
+            ({'issuer': issuer}, 'unable to get local issuer certificate', cluster),
+            ({'issuer': issuer, 'chain': [issuer]}, '', set())):
+        node.issue(**options).install(node.file)
+        found = re.findall(rf'warning: (\S+): peers will refuse the TLS certificate: .*{problem}', node.check())
+        assert set(found) == places, (options, found)
+
+
+def test_check_follows_the_options_of_the_peers(lab):
+    node = Node(lab)
+    del node.config['namesrv']['coordinator']
+    transport = node.config['broker']['transport']
+    node.issue(usage='serverAuth', hosts=['mq.example']).install(node.file)
+    for options in {'serverName': 'mq.example.'}, {'verifyServer': 'issuer'}, {'dial': 'plain', 'requireClientCertificate': True}:
+        node.config['broker']['transport'] = transport | options
+        assert 'peers will refuse' not in node.check(), options
+    node.config['broker']['transport'] = transport | {'serverName': 'mq.example', 'requestClientCertificate': True}
+    assert 'the usage clientAuth' in node.check()
+
+
+def test_a_server_with_an_unfit_certificate_starts_and_reports_it(lab):
+    node = Node(lab)
+    node.issue(usage='serverAuth').install(node.file)
+    node.server.start()
+    node.server.await_log('event=tls_certificate_unfit')
+    node.await_finding('(it does not allow the usage clientAuth)')
+    assert 'mosaic_plugin_tls_certificate_unfit{' in node.metrics()
+    assert 'peers would refuse the TLS certificate' in lab.run('admin', 'can-stop', node.server.ip, status=1)
+    node.issue().install(node.file)
+    until('the correction', lambda: 'tls_certificate_unfit{' not in node.metrics())
+
+
+def test_a_reload_keeps_a_working_certificate(lab):
+    node = Node(lab)
+    node.server.start()
+    listeners = node.server.address, node.server.namesrv, node.http
+    working = node.served(node.http)
+    node.issue(usage='clientAuth').install(node.file)
+    for plugin in 'transport-tls', 'coord-raft':
+        until(f'the refusal of {plugin}', lambda p=plugin: re.search(
+            f'(?=.*plugin={p}).*event=tls_reload_failed.*the usage serverAuth', node.server.log.read_text()))
+    node.server.await_log('event=http_certificate_invalid')
+    assert [node.served(address) for address in listeners] == [working] * 3
+    renewed = node.issue(common_name='other')
+    renewed.install(node.file)
+    node.server.await_log('its common name is not that of a node')  # coord-raft
+    until('the renewal', lambda: all(node.served(address) == renewed.pem.read_text() for address in listeners))
+
+
+def test_a_request_for_a_client_certificate_shows_that_it_is_needed(lab):
+    node = Node(lab)
+    transport = node.config['namesrv']['transport'] | node.issue().install(lab.dir / 'namesrv.pem')
+    namesrv = lab.server(broker=None, namesrv={'listen': node.server.namesrv,
+                                               'transport': transport | {'requestClientCertificate': True}})
+    del node.config['namesrv']
+    node.config['broker']['namesrv'] = [node.server.namesrv]
+    namesrv.start()
+    node.server.start()
+    until('the registration', lambda: node.server.address in lab.run('admin', 'cluster', status=(0, 1)))
+    node.issue(usage='serverAuth').install(node.file)
+    node.server.await_log('peers would refuse the certificate: it does not allow the usage clientAuth')
+
+
+def assert_expires_first(node, name, n_listeners):
+    node.server.start()
+    node.server.await_log(f'certificate={name}')
+    node.await_finding(f'("{name}" in its chain)')
+    samples = re.findall(rf'_expiry_timestamp_seconds{{(.*certificate="{name}".*)}} (\d+)', node.metrics())
+    assert len(samples) >= n_listeners and any('coord-raft' in labels for labels, _ in samples), samples
+    assert all(int(expiry) < time.time() + 3 * 86400 for _, expiry in samples), samples
+
+
+def test_an_intermediate_certificate_expires_first(lab):
+    node = Node(lab)
+    issuer = Certificate(lab.dir, 'Issuing CA', node.ca, days=2)
+    node.issue(issuer=issuer, chain=[issuer]).install(node.file)
+    assert_expires_first(node, 'Issuing_CA', 3)
+    assert 'mosaic_http_certificate_expiry_timestamp_seconds{certificate="Issuing_CA"}' in node.metrics()
+
+
+def test_the_ca_expires_first_and_an_unrelated_one_does_not_count(lab):
+    node = Node(lab, ca_days=2)
+    node.ca.pem.write_text(node.ca.pem.read_text() + Certificate(lab.dir, 'Other CA', days=1).pem.read_text())
+    assert_expires_first(node, 'Root_CA', 3)
+
+
+def test_health_accepts_a_name_with_a_trailing_dot(lab):
+    node = Node(lab)
+    node.issue(hosts=[node.server.ip, 'mq.example', 'dotted.example.']).install(node.file)
+    node.server.start()
+    for name, status in ('mq.example.', 0), ('dotted.example.', 0), ('other.example.', 1):
+        lab.run('health', 'live', '--url', f'https://{node.http}', env={'MOSAIC_TLS_SERVER_NAME': name}, status=status)
