@@ -147,7 +147,7 @@ target_compile_options(released_9440054_rebuilt_replication PRIVATE -Wno-incompa
 
 # Label `upgrade`: running brokers are upgraded from a release, which is built from git.
 mosaic_label(upgrade mosaic_program)
-foreach(release 8b4a849 d7501157 68bb58f2 0e162787 28e1283d)
+foreach(release 8b4a849 d7501157 68bb58f2 0e162787 28e1283d b9136286)
 	mosaic_run(upgrade_${release}_build upgrade
 		COMMAND tests/released/build_release ${release} ${CMAKE_CURRENT_BINARY_DIR}/${release}/source)
 	set_tests_properties(upgrade_${release}_build PROPERTIES FIXTURES_SETUP release_${release})
@@ -161,13 +161,13 @@ function(upgrade_test release script)
 	set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED release_${release})
 endfunction()
 
-foreach(release 8b4a849 d7501157 68bb58f2 0e162787 28e1283d)
+foreach(release 8b4a849 d7501157 68bb58f2 0e162787 28e1283d b9136286)
 	foreach(order slave-first master-first)
 		upgrade_test(${release} upgrade ${order} repl-sync)
 		upgrade_test(${release} upgrade ${order} repl-async)
 	endforeach()
 endforeach()
-foreach(release d7501157 68bb58f2 0e162787 28e1283d)
+foreach(release d7501157 68bb58f2 0e162787 28e1283d b9136286)
 	upgrade_test(${release} upgrade_group namesrv-first)
 	upgrade_test(${release} upgrade_group brokers-first)
 endforeach()
