@@ -140,6 +140,9 @@ mosaic_test(sim_idle_groups test_idle_groups.c sim LIBS sim_cluster)
 mosaic_inside(sim_idle_groups PRIVATE metadata)
 target_link_options(sim_idle_groups PRIVATE -Wl,--wrap=offsets_write,--wrap=offsets_set_copied)
 
+# Memory and metadata files while tenants come and go.
+mosaic_test(sim_churn test_churn.c sim LIBS sim_cluster plugin_auth_acl)
+
 # Brokers that lack features.
 mosaic_test(sim_features test_features.c sim LIBS sim_cluster)
 target_link_libraries(sim_features PRIVATE sim_gateway_scene)

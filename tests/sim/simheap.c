@@ -1,5 +1,6 @@
 /* simheap.h on malloc(), which sanitizers watch: a hash table from address to owner. */
 #include "sim/simheap.h"
+#include <malloc.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -102,6 +103,15 @@ uint32_t heap_count(uint32_t owner)
 	for (size_t i = 0; i < heap.size; i++)
 		n += heap.blocks[i].ptr && heap.blocks[i].owner == owner;
 	return n;
+}
+
+size_t heap_bytes(uint32_t owner)
+{
+	size_t bytes = 0;
+	for (size_t i = 0; i < heap.size; i++)
+		if (heap.blocks[i].ptr && heap.blocks[i].owner == owner)
+			bytes += malloc_usable_size(heap.blocks[i].ptr);
+	return bytes;
 }
 
 uint32_t heap_kill(uint32_t owner)

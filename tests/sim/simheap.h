@@ -17,6 +17,8 @@ uint32_t heap_enter(uint32_t owner);
 /* Frees everything of this owner; returns how many blocks there were. */
 uint32_t heap_kill(uint32_t owner);
 uint32_t heap_count(uint32_t owner);
+/* Returns the total size of the owner's blocks. It may include the allocator's overhead. */
+size_t heap_bytes(uint32_t owner);
 
 /* Names that the linker gives (--wrap). */
 void *__real_malloc(size_t size);

@@ -30,6 +30,11 @@ static struct {
 	uint32_t owner;
 } heap;
 
+static struct block *block_at(uint32_t owner, size_t offset)
+{
+	return (struct block *)(heap.base + owner * (REGION_BYTES + COLOUR_BYTES) + offset);
+}
+
 static void map_regions(void)
 {
 	heap.base = mmap(NULL, OWNERS * REGION_BYTES, PROT_READ | PROT_WRITE,
@@ -50,6 +55,17 @@ uint32_t heap_enter(uint32_t owner)
 uint32_t heap_count(uint32_t owner)
 {
 	return heap.regions[owner].count;
+}
+
+size_t heap_bytes(uint32_t owner)
+{
+	size_t bytes = 0;
+	for (size_t at = 0; at < heap.regions[owner].used;) {
+		const struct block *b = block_at(owner, at);
+		bytes += b->next == b ? b->bytes : 0;
+		at += b->bytes;
+	}
+	return bytes;
 }
 
 uint32_t heap_kill(uint32_t owner)
@@ -86,7 +102,7 @@ static void *take(uint32_t owner, size_t size)
 	} else {
 		if (!heap.base)
 			map_regions();
-		b = (struct block *)(heap.base + owner * (REGION_BYTES + COLOUR_BYTES) + r->used);
+		b = block_at(owner, r->used);
 		r->used += bytes;
 		ASSERT(r->used <= REGION_BYTES / 2);
 	}

@@ -1,5 +1,6 @@
 /* Requests about subscription groups: 200 207 225 352 353. */
 #include "base/err.h"
+#include "base/limit_watch.h"
 #include "handlers/answer_when_saved.h"
 #include "handlers/control.h"
 #include "handlers/list_update.h"
@@ -10,6 +11,7 @@
 #include "wire/codes.h"
 #include "wire/json.h"
 
+#define READ_BANS_MAX 1000000u /* a ban outlives its group and its topic */
 #define GROUP_MOST (64 * 1024) /* bytes of one group */
 
 static int32_t apply_config(struct control *c, const json_t *config, struct buf *remark)
@@ -94,6 +96,13 @@ void group_on_delete(void *control, struct request *req)
 	answer_when_saved(c, req, c->tables.groups->document);
 }
 
+static bool exceeds_read_bans(const struct groups *g, struct mosaic_slice group,
+			      struct mosaic_slice topic)
+{
+	return !groups_is_forbidden(g, group, topic) &&
+	       limit_refuses(g->host, LIMIT_READ_BANS, map_count(&g->forbidden), READ_BANS_MAX);
+}
+
 void group_on_forbidden(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
@@ -106,11 +115,18 @@ void group_on_forbidden(void *control, struct request *req)
 		return;
 	}
 	bool is_change = header_find(&req->header, "readable") != NULL;
+	bool bans = !header_bool(&req->header, "readable", true);
 	if (is_change && answer_if_changes_full(c, req))
 		return;
+	if (bans && exceeds_read_bans(c->tables.groups, *group, *topic)) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+			     "cannot add the read ban: the broker has reached the limit of %u. "
+			     "Lift the bans of deleted groups and topics",
+			     READ_BANS_MAX);
+		return;
+	}
 	if (is_change)
-		groups_set_forbidden(c->tables.groups, *group, *topic,
-				     !header_bool(&req->header, "readable", true));
+		groups_set_forbidden(c->tables.groups, *group, *topic, bans);
 	jw_init(&w, &body);
 	jw_object(&w);
 	jw_put_str(&w, "group", *group);

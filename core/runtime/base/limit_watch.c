@@ -13,6 +13,7 @@ static const struct limit_row limit_rows[N_LIMITS] = {
 	[LIMIT_GROUPS] = { "maxGroups", "consumer groups", .is_option = true },
 	[LIMIT_OFFSETS] = { "offsets", "pairs of topic and group with offsets",
 			    .is_option = false },
+	[LIMIT_READ_BANS] = { "readBans", "read bans", .is_option = false },
 	[LIMIT_MEMBERS] = { "members", "members of all groups", .is_option = false },
 	[LIMIT_JOINED_GROUPS] = { "joinedGroups", "groups of one connection", .is_option = false },
 	[LIMIT_SUBSCRIPTIONS] = { "subscriptions", "subscribed topics of one group",

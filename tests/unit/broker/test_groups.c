@@ -183,6 +183,33 @@ static void forbidden_topics_and_round_trip(void **state)
 	rig_close(&r);
 }
 
+static int32_t set_readable(struct rig *r, const char *group, const char *readable)
+{
+	struct mosaic_conn *c = rig_dial(r);
+	fake_conn_request(c, REQ_UPDATE_AND_GET_GROUP_FORBIDDEN, NO_BODY, "group", group, "topic",
+			  "T", "readable", readable, NULL);
+	return rig_wait(r, c).header.code;
+}
+
+static void the_number_of_read_bans_is_limited(void **state)
+{
+	struct rig r;
+	(void)state;
+	rig_open(&r, NULL);
+	struct groups *groups = r.broker->tables.groups;
+	assert_int_equal(set_readable(&r, "G", "false"), RES_SUCCESS);
+	fake_host_advance_ms(&r.host, 10000); /* saves the file while it is short */
+	for (uint32_t i = 1; i < 1000000; i++) /* requests would save the file each time */
+		map_put(&groups->forbidden, slice(&i, sizeof(i)), groups);
+	assert_int_equal(set_readable(&r, "H", "false"), RES_SYSTEM_ERROR);
+	assert_false(groups_is_forbidden(groups, slice_str("H"), slice_str("T")));
+	assert_int_equal(set_readable(&r, "G", "false"), RES_SUCCESS);
+	assert_int_equal(set_readable(&r, "H", "true"), RES_SUCCESS);
+	groups_clear_bans(groups);
+	assert_int_equal(set_readable(&r, "H", "false"), RES_SUCCESS);
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -192,6 +219,7 @@ int main(void)
 		cmocka_unit_test(group_is_set_and_keeps_what_is_not_understood),
 		cmocka_unit_test(list_delete_and_offsets),
 		cmocka_unit_test(forbidden_topics_and_round_trip),
+		cmocka_unit_test(the_number_of_read_bans_is_limited),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
