@@ -97,8 +97,11 @@ void routes_drop_group_topics(struct routes *r, const struct broker_group *g)
 static void note_deleted(struct routes *r, struct mosaic_slice name, const struct cluster *cluster)
 {
 	char *key = routes_key(slice_str(cluster ? cluster->name : ""), name);
-	if (map_count(&r->deleted) < DELETED_MAX || map_get(&r->deleted, slice_str(key)))
-		map_put(&r->deleted, slice_str(key), (void *)(uintptr_t)host_wall_ms(r->host));
+	uint32_t oldest = 0; /* a map iterates in the order of insertion */
+	map_remove(&r->deleted, slice_str(key));
+	if (map_count(&r->deleted) == DELETED_MAX)
+		map_remove(&r->deleted, map_next(&r->deleted, &oldest)->key);
+	map_put(&r->deleted, slice_str(key), (void *)(uintptr_t)host_wall_ms(r->host));
 	free(key);
 }
 

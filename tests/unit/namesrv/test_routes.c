@@ -139,6 +139,26 @@ static void a_deleted_topic_that_comes_back_is_reported(void **state)
 	teardown(&f);
 }
 
+static void only_the_latest_deletions_are_remembered(void **state)
+{
+	struct fixture f;
+	char topic[16];
+	(void)state;
+	setup(&f);
+	for (int i = 0; i <= 10000; i++) {
+		snprintf(topic, sizeof(topic), "T%d", i);
+		ASK(&f, REQ_DELETE_TOPIC_IN_NAMESRV, NO_BODY, "topic", topic);
+	}
+	fake_host_advance_ms(&f.host, 20000);
+	fake_host_clear_log(&f.host);
+	assert_registered(REG(&f, .name = "b2", .addr = "h:2", .topics = "T0 T1 T10000",
+			      .conn = fake_net_dial(f.net, "ns:9876")));
+	assert_false(fake_host_logged(&f.host, "deleted_topic_is_back topic=T0 "));
+	assert_true(fake_host_logged(&f.host, "deleted_topic_is_back topic=T1 "));
+	assert_true(fake_host_logged(&f.host, "deleted_topic_is_back topic=T10000 "));
+	teardown(&f);
+}
+
 static void an_address_that_comes_with_another_id_has_switched_its_role(void **state)
 {
 	struct fixture f;
@@ -451,6 +471,7 @@ int main(void)
 		cmocka_unit_test(
 			what_was_deleted_in_one_of_two_clusters_comes_back_with_its_broker),
 		cmocka_unit_test(a_deleted_topic_that_comes_back_is_reported),
+		cmocka_unit_test(only_the_latest_deletions_are_remembered),
 		cmocka_unit_test(an_address_that_comes_with_another_id_has_switched_its_role),
 		cmocka_unit_test(an_older_state_version_does_not_take_the_id_from_a_newer_one),
 		cmocka_unit_test(
