@@ -14,6 +14,10 @@ mosaic_test(plugins_tcp_crowd test_tcp_crowd.c contract LIBS plugin_transport_tc
 	module_base test_support)
 target_sources(plugins_tcp_crowd PRIVATE ../contract/kit_transport_kit.c)
 mosaic_test(plugins_repl_rules test_repl_rules.c unit LIBS repl_common)
+if(TARGET coord-raft)
+	mosaic_test(plugins_raft_state test_raft_state.c unit LIBS test_files plugin_coord_raft)
+	target_link_options(plugins_raft_state PRIVATE -Wl,--wrap=uv_hrtime,--wrap=fsync)
+endif()
 mosaic_run(plugins_macro unit COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/macro)
 mosaic_run(plugins_outside unit COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/outside)
 if(NOT MOSAIC_SANITIZE AND NOT CMAKE_CROSSCOMPILING) # cc links what is installed

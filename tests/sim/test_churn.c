@@ -11,11 +11,19 @@
 #include <stdlib.h>
 
 #define TENANTS_PER_ROUND 25
-#define WARM_ROUNDS 2
-#define ROUNDS 8
+#define TOPICS_PER_TENANT 4
+#define EARLY_ROUNDS 2
+#define LATER_ROUNDS 4
+#define LATER_TENANTS ((size_t)TENANTS_PER_ROUND * LATER_ROUNDS)
+#define SLACK_BLOCKS (LATER_TENANTS / 4)
+#define SLACK_HEAP_BYTES 16384 /* a buffer may double once more */
+#define SLACK_FILE_BYTES (32 * LATER_TENANTS) /* transactions.state has a byte for each decision */
+#define LOG_BYTES ((size_t)128 << 10)
 #define SETTLE_MS (11 * 60000) /* a deleted queue is kept for ten minutes */
 #define NAMESRV_DELETED_MAX 10000
-#define ANY_RESPONSE (-2)
+#define CLIENT_NAMES_MAX 2048 /* of feature-diagnosis */
+#define COMMIT "8"
+#define ROLLBACK "12"
 #define ADMIN "admin"
 #define TEXT(...) format((char[512]){ 0 }, 512, __VA_ARGS__)
 
@@ -27,13 +35,12 @@ struct churn {
 	char name[16], popper[24], lite[24]; /* of the current tenant */
 	uint32_t n_tenants;
 	char queue_offset[24], log_offset[24]; /* of the last stored message */
-	const char *const *fields;
 	void (*scene_done)(struct question *q, enum question_outcome outcome);
 };
 
 /* What one server keeps. */
 struct usage {
-	int64_t heap_bytes, file_bytes;
+	size_t n_blocks, heap_bytes, file_bytes;
 };
 
 static struct churn churn;
@@ -73,6 +80,7 @@ static void configure(struct member *m, struct broker_service_config *config)
 	ASSERT(acl.desc.options_size <= sizeof(no_options));
 	config->endpoint.access =
 		(struct config_access){ .auth = { &acl, no_options }, .node_user = ADMIN };
+	config->index.slots = 0; /* its write buffers come and go with its files */
 	TRANSACTION_OPTIONS(&config->settings.features)->max_age_ms = 60000;
 	TRANSACTION_OPTIONS(&config->settings.features)->check_interval_ms = 30000;
 }
@@ -85,7 +93,7 @@ static struct world *start_group(void)
 	acl.ops.auth.sign = sign_anything;
 	struct world *w = group_create_stopped(STRICT_PAIR);
 	w->cluster.config.configure = configure;
-	w->cluster.config.keep_bytes = 128 << 10;
+	w->cluster.config.keep_bytes = LOG_BYTES;
 	w->cluster.config.is_greedy = true;
 	start(w, NAMESRV);
 	start(w, A);
@@ -135,6 +143,18 @@ static void send_to(const char *topic, const char *sys_flag, const char *propert
 {
 	REQUEST(REQ_SEND_MESSAGE_V2, body, "a", churn.name, "b", topic, "e", "0", "f", sys_flag,
 		"g", "1", "h", "0", "i", properties);
+}
+
+static void send_half(const char *topic)
+{
+	send_to(topic, "4", TEXT("TRAN_MSG\1true\2PGROUP\1%s\2UNIQ_KEY\1half\2", churn.name), "x");
+}
+
+static void end_half(const char *topic, const char *outcome)
+{
+	REQUEST(REQ_END_TRANSACTION, "", "producerGroup", churn.name, "topic", topic,
+		"tranStateTableOffset", churn.queue_offset, "commitLogOffset", churn.log_offset,
+		"commitOrRollback", outcome, "msgId", "half");
 }
 
 static void set_readable(const char *readable)
@@ -203,15 +223,11 @@ static void consume(const char *topic)
 /* Commits one transaction, rolls one back, and leaves one open. */
 static void transact(void)
 {
-	const char *name = churn.name;
-	for (int outcome = 4; outcome <= 12; outcome += 4) {
-		send_to(name, "4", TEXT("TRAN_MSG\1true\2PGROUP\1%s\2UNIQ_KEY\1half\2", name), "x");
-		if (outcome > 4)
-			REQUEST(REQ_END_TRANSACTION, "", "producerGroup", name, "topic", name,
-				"tranStateTableOffset", churn.queue_offset, "commitLogOffset",
-				churn.log_offset, "commitOrRollback", TEXT("%d", outcome), "msgId",
-				"half");
-	}
+	send_half(churn.name);
+	end_half(churn.name, COMMIT);
+	send_half(churn.name);
+	end_half(churn.name, ROLLBACK);
+	send_half(churn.name);
 }
 
 static void use_lite_topic(void)
@@ -243,33 +259,39 @@ static void run_applications(void)
 	pass_ms(churn.w, 1500); /* the timer, the retries and a check-back are due */
 }
 
-static void delete_route(const char *topic)
+static void delete_topics(enum who who, int32_t code)
 {
-	request(NAMESRV, REQ_DELETE_TOPIC_IN_NAMESRV, FIELDS("topic", topic), "");
+	const char *const topics[TOPICS_PER_TENANT] = { churn.name, churn.lite,
+							TEXT("%%RETRY%%%s", churn.name),
+							TEXT("%%DLQ%%%s", churn.name) };
+	for (size_t i = 0; i < ARRAY_LEN(topics); i++)
+		request(who, code, FIELDS("AccessKey", ADMIN, "Signature", "x", "topic", topics[i]),
+			"");
 }
 
 static void delete_tenant(void)
 {
-	const char *name = churn.name;
-	const char *const groups[] = { name, churn.popper, churn.lite };
-	const char *const topics[] = { name, churn.lite, TEXT("%%RETRY%%%s", name),
-				       TEXT("%%DLQ%%%s", name) };
+	const char *const groups[] = { churn.name, churn.popper, churn.lite };
 	set_readable("true"); /* a ban outlives its group */
 	for (size_t i = 0; i < ARRAY_LEN(groups); i++)
 		REQUEST(REQ_DELETE_SUBSCRIPTIONGROUP, "", "groupName", groups[i], "cleanOffset",
 			"true");
-	for (size_t i = 0; i < ARRAY_LEN(topics); i++) {
-		REQUEST(REQ_DELETE_TOPIC_IN_BROKER, "", "topic", topics[i]);
-		delete_route(topics[i]);
-	}
-	REQUEST(REQ_AUTH_DELETE_USER, "", "username", name);
+	delete_topics(A, REQ_DELETE_TOPIC_IN_BROKER);
+	pass_ms(churn.w, 2000); /* a registration that is under way would restore the routes */
+	delete_topics(NAMESRV, REQ_DELETE_TOPIC_IN_NAMESRV);
+	REQUEST(REQ_AUTH_DELETE_USER, "", "username", churn.name);
 }
 
-static void run_tenant(void)
+static void name_next_tenant(void)
 {
 	snprintf(churn.name, sizeof(churn.name), "t%06u", churn.n_tenants++);
 	snprintf(churn.popper, sizeof(churn.popper), "%s-pop", churn.name);
 	snprintf(churn.lite, sizeof(churn.lite), "%s-lite", churn.name);
+}
+
+static void run_tenant(void)
+{
+	name_next_tenant();
 	create_tenant();
 	reconnect_as(churn.name);
 	run_applications();
@@ -283,32 +305,80 @@ static struct usage usage_of(enum who who)
 {
 	const struct sim_node *node = churn.w->members[who]->node;
 	const struct disk *disk = node->disk.state;
-	struct usage usage = { .heap_bytes = (int64_t)heap_bytes(node->id) };
+	struct usage usage = { heap_count(node->id), heap_bytes(node->id), 0 };
 	for (const struct disk_document *d = disk ? disk->documents : NULL; d; d = d->next)
-		usage.file_bytes += d->now ? (int64_t)d->now->len : 0;
+		usage.file_bytes += d->now ? d->now->len : 0;
 	return usage;
 }
 
-static void run_round(void)
+static void print_usage(enum who who, struct usage usage)
 {
-	for (int i = 0; i < TENANTS_PER_ROUND; i++)
-		run_tenant();
+	print_message("%s: %zu bytes in %zu blocks, and %zu bytes in files\n",
+		      churn.w->members[who]->node->name, usage.heap_bytes, usage.n_blocks,
+		      usage.file_bytes);
+}
+
+/* Fills two caches that would otherwise grow for thousands of tenants. */
+static void fill_caches(void)
+{
+	for (int i = 0; i < NAMESRV_DELETED_MAX; i += TOPICS_PER_TENANT) {
+		name_next_tenant();
+		delete_topics(NAMESRV, REQ_DELETE_TOPIC_IN_NAMESRV);
+	}
+	for (int i = 0; i <= CLIENT_NAMES_MAX; i++) {
+		reconnect_as(ADMIN);
+		send_half(TOPIC);
+		end_half(TOPIC, ROLLBACK);
+	}
+}
+
+/* Lets everything expire that is kept for a time, or until retention has deleted the log. */
+static void settle(void)
+{
+	char body[8192] = "";
+	memset(body, 'x', sizeof(body) - 1);
 	pass_ms(churn.w, SETTLE_MS);
+	for (size_t bytes = 0; bytes < 2 * LOG_BYTES; bytes += sizeof(body))
+		send_to(TOPIC, "0", "", body);
+	/* A file drops its expired entries when it is saved, and its backup one save later. */
+	for (int i = 0; i < 3; i++) {
+		pass_ms(churn.w, 10000);
+		create_topic("Spare", "");
+		REQUEST(REQ_DELETE_TOPIC_IN_BROKER, "", "topic", "Spare");
+		send_half(TOPIC);
+		end_half(TOPIC, ROLLBACK);
+	}
+	pass_ms(churn.w, 10000);
+}
+
+static void run_rounds(int n)
+{
+	for (int round = 0; round < n; round++) {
+		for (int i = 0; i < TENANTS_PER_ROUND; i++)
+			run_tenant();
+		settle();
+	}
 }
 
 static void servers_level_off_while_tenants_come_and_go(void **state)
 {
 	static const enum who servers[] = { A, B, NAMESRV };
+	struct usage early[ARRAY_LEN(servers)];
 	(void)state;
 	churn = (struct churn){ .w = start_group(), .user = ADMIN };
 	create_topic(TOPIC, "");
-	for (int round = 0; round < ROUNDS; round++) {
-		run_round();
-		for (size_t i = 0; i < ARRAY_LEN(servers); i++) {
-			struct usage u = usage_of(servers[i]);
-			printf("%lld/%u %lld | ", (long long)u.heap_bytes, heap_count(churn.w->members[servers[i]]->node->id), (long long)u.file_bytes);
-		}
-		printf("\n");
+	fill_caches();
+	run_rounds(EARLY_ROUNDS);
+	for (size_t i = 0; i < ARRAY_LEN(servers); i++)
+		early[i] = usage_of(servers[i]);
+	run_rounds(LATER_ROUNDS);
+	for (size_t i = 0; i < ARRAY_LEN(servers); i++) {
+		struct usage now = usage_of(servers[i]);
+		print_usage(servers[i], early[i]);
+		print_usage(servers[i], now);
+		assert_in_range(now.n_blocks, 1, early[i].n_blocks + SLACK_BLOCKS);
+		assert_in_range(now.heap_bytes, 1, early[i].heap_bytes + SLACK_HEAP_BYTES);
+		assert_in_range(now.file_bytes, 0, early[i].file_bytes + SLACK_FILE_BYTES);
 	}
 	world_destroy(churn.w);
 	free(acl.file);
