@@ -40,18 +40,35 @@ function(released_client release variant headers library)
 	set(built ${built} ${target} PARENT_SCOPE)
 endfunction()
 
-# released_stub(RELEASE)   a library with only the symbol names of the release. A program that is
-# linked to it is equivalent to a binary that was built for that release.
-function(released_stub release)
-	file(STRINGS ${release}/symbols symbols)
+# released_stub(TARGET SYMBOLS_FILE PROPERTY...)   a library with only the symbol names of a release. A program that
+# is linked to it is equivalent to a binary that was built for that release. The properties give its soname.
+function(released_stub target file)
+	file(STRINGS ${file} symbols)
 	list(TRANSFORM symbols REPLACE "(.+)" "NAME(\\1)")
 	list(JOIN symbols "\n" symbols)
-	file(CONFIGURE OUTPUT ${release}/names.c CONTENT "${symbols}\n" @ONLY)
-	add_library(released_${release}_names SHARED ${CMAKE_CURRENT_BINARY_DIR}/${release}/names.c)
-	target_compile_options(released_${release}_names PRIVATE
+	file(CONFIGURE OUTPUT ${file}.c CONTENT "${symbols}\n" @ONLY)
+	add_library(${target} SHARED ${CMAKE_CURRENT_BINARY_DIR}/${file}.c)
+	target_compile_options(${target} PRIVATE
 		"-DNAME(x)=__attribute__((visibility(\"default\"))) void x(void)\; void x(void) {}")
-	set_target_properties(released_${release}_names PROPERTIES OUTPUT_NAME mosaic SOVERSION 0
-		LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${release}/names)
+	set_target_properties(${target} PROPERTIES ${ARGN} LIBRARY_OUTPUT_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/${file})
+endfunction()
+
+# released_rocketmq(RELEASE)   tests the release's program on librocketmq, and its layouts
+function(released_rocketmq release)
+	set(dir ${CMAKE_CURRENT_SOURCE_DIR}/${release})
+	set(test released_${release}_librocketmq)
+	released_stub(${test}_names ${release}/rocketmq_symbols OUTPUT_NAME rocketmq)
+	add_executable(${test}_binary ${dir}/rocketmq_client.c)
+	target_include_directories(${test}_binary PRIVATE ${dir}/include)
+	target_link_libraries(${test}_binary PRIVATE ${test}_names pthread)
+	set_target_properties(${test}_binary PROPERTIES SKIP_BUILD_RPATH ON)
+	add_executable(${test}_rebuilt ${dir}/rocketmq_client.c)
+	target_link_libraries(${test}_rebuilt PRIVATE rocketmq pthread)
+	target_compile_options(${test}_rebuilt PRIVATE -include ${dir}/layout_rocketmq.h)
+	mosaic_run(${test} released COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/released/test_librocketmq.py
+		ENV RELEASE=${dir} LIBRARY=$<TARGET_FILE:rocketmq> BINARY=$<TARGET_FILE:${test}_binary>
+		REBUILT=$<TARGET_FILE:${test}_rebuilt>)
+	mosaic_label(released ${test}_binary ${test}_rebuilt)
 endfunction()
 
 # released(RELEASE DESCRIPTION)   DESCRIPTION is the version and summary of its replication plugin
@@ -62,7 +79,7 @@ function(released release description)
 
 	released_plugins(${release} plugins ${dir}/include)
 	released_plugins(${release} rebuilt ${current_headers})
-	released_stub(${release})
+	released_stub(${test}_names ${release}/symbols OUTPUT_NAME mosaic SOVERSION 0)
 	released_client(${release} names ${dir}/include ${test}_names)
 	released_client(${release} relinked ${dir}/include mosaic_client)
 	released_client(${release} rebuilt ${current_headers} mosaic_client)
@@ -84,6 +101,9 @@ function(released release description)
 	mosaic_run(${test}_abi released COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/abi ${dir})
 	if(EXISTS ${dir}/events)
 		mosaic_run(${test}_events released COMMAND ${CMAKE_CURRENT_SOURCE_DIR}/events ${dir})
+	endif()
+	if(EXISTS ${dir}/rocketmq_client.c)
+		released_rocketmq(${release})
 	endif()
 	if(EXISTS ${dir}/installation)
 		mosaic_run(upgrade_${release}_installation upgrade COMMAND tests/released/install ${dir})
@@ -112,18 +132,26 @@ released(d7501157 "0.1.0: Acknowledges a message after slaves have copied it")
 released(68bb58f2 "0.1.0: Acknowledges a message after slaves have copied it")
 released(0e162787 "0.1.0: Acknowledges a message after slaves have copied it")
 released(28e1283d "0.1.0: Acknowledges a message after slaves have copied it")
-mosaic_run(released_28e1283d_mirror released
-	COMMAND tests/released/mirror_stores $<TARGET_FILE:mosaic> tests/released/28e1283d/stores)
-mosaic_run(released_28e1283d_secured released COMMAND tests/released/secured_store $<TARGET_FILE:mosaic>
-	tests/released/28e1283d/stores $<TARGET_FILE_DIR:released_28e1283d_plugins_auth-wrap>)
+released(b9136286 "0.1.0: Acknowledges a message after slaves have copied it")
+foreach(release 28e1283d b9136286)
+	mosaic_run(released_${release}_mirror released
+		COMMAND tests/released/mirror_stores $<TARGET_FILE:mosaic> tests/released/${release}/stores)
+	mosaic_run(released_${release}_secured released COMMAND tests/released/secured_store $<TARGET_FILE:mosaic>
+		tests/released/${release}/stores $<TARGET_FILE_DIR:released_${release}_plugins_auth-wrap>)
+endforeach()
+mosaic_run(released_b9136286_hidden_state released
+	COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/released/test_hidden_state.py
+	ENV STORES=${CMAKE_CURRENT_SOURCE_DIR}/b9136286/stores CASELESS=$<TARGET_FILE:fault_caseless>)
+mosaic_label(released fault_caseless)
+mosaic_run(released_names released COMMAND tests/released/names ${CMAKE_SOURCE_DIR})
 mosaic_run(released_abbreviations released COMMAND tests/released/abbreviations ${CMAKE_BINARY_DIR})
 mosaic_run(released_kit released
-	COMMAND tests/released/kit 9440054 8b4a849 d7501157 68bb58f2 0e162787 28e1283d)
+	COMMAND tests/released/kit 9440054 8b4a849 d7501157 68bb58f2 0e162787 28e1283d b9136286)
 mosaic_label(released mosaic-plugin-kit)
 mosaic_run(released_0e162787_archive_rebuilt released COMMAND tests/released/archive_plugin
 	$<TARGET_FILE:mosaic> ${CMAKE_CURRENT_BINARY_DIR}/0e162787/rebuilt)
 foreach(variant plugins rebuilt)
-	foreach(release 0e162787 28e1283d)
+	foreach(release 0e162787 28e1283d b9136286)
 		# The archive engine is linked statically, so its header must be the current one too.
 		set_target_properties(released_${release}_${variant}_archive PROPERTIES INCLUDE_DIRECTORIES "")
 		target_link_libraries(released_${release}_${variant}_archive PRIVATE mosaic::archive)
@@ -139,6 +167,8 @@ foreach(variant plugins rebuilt)
 	mosaic_run(released_d7501157_kinds_${variant} released COMMAND tests/released/plugin_kinds
 		$<TARGET_FILE:mosaic> ${CMAKE_CURRENT_BINARY_DIR}/d7501157/${variant})
 	target_link_libraries(released_28e1283d_${variant}_auth PRIVATE lib::nettle)
+	target_link_libraries(released_b9136286_${variant}_auth PRIVATE lib::nettle)
+	target_compile_options(released_b9136286_${variant}_transport PRIVATE -Wno-shadow)
 	target_link_libraries(released_d7501157_${variant}_auth PRIVATE lib::nettle)
 	target_compile_options(released_d7501157_${variant}_auth PRIVATE -include nettle_digests.h)
 endforeach()
@@ -174,11 +204,11 @@ endforeach()
 
 mosaic_test(released_stores test_stores.c released LIBS released_support mosaic_client)
 target_compile_definitions(released_stores PRIVATE RELEASED_ROOT="${CMAKE_CURRENT_SOURCE_DIR}"
-	CIPHER_DIRECTORY="$<TARGET_FILE_DIR:released_28e1283d_plugins_store-cipher>"
+	RELEASED_BUILD="${CMAKE_CURRENT_BINARY_DIR}"
 	SHIFTED_CLOCK="$<TARGET_FILE:released_shifted_clock>")
 add_library(released_shifted_clock MODULE shifted_clock.c)
 # make_stores builds make_state.c for a release. It is compiled here so that it stays buildable.
 add_library(released_make_state OBJECT make_state.c)
 target_include_directories(released_make_state PRIVATE ${current_headers})
 add_dependencies(released_stores mosaic_program released_make_state released_shifted_clock
-	released_28e1283d_plugins_store-cipher)
+	released_28e1283d_plugins_store-cipher released_b9136286_plugins_store-cipher)

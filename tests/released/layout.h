@@ -17,5 +17,7 @@
 /* The struct is used in arrays or embedded in other structs, so its size is fixed. */
 #define FROZEN(type, bytes)                                                                        \
 	_Static_assert(sizeof(struct type) == (bytes), #type " must keep its size");
+/* The enumerator or macro has this value. */
+#define VALUE(name, value) _Static_assert((name) == (value), #name " has changed its value");
 
 #endif

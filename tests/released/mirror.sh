@@ -4,9 +4,9 @@
 phases=(copy forward 'done')
 declare -A sites=()
 
-# start_sites STORE FLUSH: also writes the file PHASE.json of each mirror.
+# start_sites STORE FLUSH [OPTION...]: also writes the file PHASE.json of each mirror. The options apply to the source.
 start_sites() {
-	local site phase
+	local site phase options=("${@:3}")
 	for site in source target; do
 		cat > $site.json <<-END
 		{ "namesrv": { "listen": "127.0.0.1:0" },
@@ -14,7 +14,8 @@ start_sites() {
 		    "retention": { "time": "0s" }, "flush": { "plugin": "$2" },
 		    "store": { "plugin": "store-$1", "dir": "$site", "segment": "8MiB", "queueSegment": 20000 } } }
 		END
-		mosaic_start $site.json $site.log
+		mosaic_start $site.json $site.log "${options[@]}"
+		options=()
 		mosaic_await_log $site.log event=nameserver_registered
 		sites[$site]=${namesrv:?}
 	done

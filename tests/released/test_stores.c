@@ -110,10 +110,10 @@ static void start_broker(struct fixture *f, struct child *c, const char *suffix,
 		 "  \"transport\": { \"listen\": \"127.0.0.1:%d\" },\n"
 		 "  \"store\": %s{ \"plugin\": \"store-%s\", \"dir\": \"store\",\n"
 		 "    \"segment\": \"256KiB\", \"queueSegment\": 20000 }%s },\n"
-		 "  \"plugins\": { \"path\": [\"%s\", \"%s/plugins\"] } }\n",
+		 "  \"plugins\": { \"path\": [\"%s/%s/plugins\", \"%s/plugins\"] } }\n",
 		 access, members, f->namesrv.namesrv, others, port, is_wrapped ? CIPHER : "",
-		 uses_uring ? "uring" : "mmap", is_wrapped ? "}" : "", CIPHER_DIRECTORY,
-		 getenv("MOSAIC_BUILD"));
+		 uses_uring ? "uring" : "mmap", is_wrapped ? "}" : "", RELEASED_BUILD,
+		 f->release, getenv("MOSAIC_BUILD"));
 	child_config_text(c, config);
 	child_start(c);
 }
@@ -738,6 +738,16 @@ int main(void)
 		STORE(mqbroker_continues, "28e1283d", "mqbroker-stopped"),
 		STORE(wrapped_store_continues, "28e1283d", "wrapped-mmap-killed"),
 		STORE(wrapped_store_continues, "28e1283d", "wrapped-uring-stopped"),
+		STORES(archive_continues, "b9136286", ""),
+		STORE(windows_and_delays_continue, "b9136286", "mmap-killed"),
+		STORE(windows_and_delays_continue, "b9136286", "uring-stopped"),
+		STORE(promoted_pair_continues, "b9136286", "pair-mmap-stopped"),
+		STORE(promoted_pair_continues, "b9136286", "pair-uring-killed"),
+		STORE(failover_group_continues, "b9136286", "group-mmap-killed"),
+		STORE(failover_group_continues, "b9136286", "group-uring-stopped"),
+		STORE(mqbroker_continues, "b9136286", "mqbroker-stopped"),
+		STORE(wrapped_store_continues, "b9136286", "wrapped-mmap-killed"),
+		STORE(wrapped_store_continues, "b9136286", "wrapped-uring-stopped"),
 	};
 	return cmocka_run_group_tests_name("released stores", tests, NULL, NULL);
 }

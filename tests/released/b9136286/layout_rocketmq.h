@@ -1,0 +1,93 @@
+/* Struct sizes, member offsets and constants of librocketmq in this release. */
+#include "../layout.h"
+#include <rocketmq/CBatchMessage.h>
+#include <rocketmq/CCommon.h>
+#include <rocketmq/CErrorMessage.h>
+#include <rocketmq/CMQException.h>
+#include <rocketmq/CMessage.h>
+#include <rocketmq/CMessageExt.h>
+#include <rocketmq/CMessageQueue.h>
+#include <rocketmq/CProducer.h>
+#include <rocketmq/CPullConsumer.h>
+#include <rocketmq/CPullResult.h>
+#include <rocketmq/CPushConsumer.h>
+#include <rocketmq/CSendResult.h>
+#include <rocketmq/CTransactionStatus.h>
+
+FROZEN(_CMQException_, 904)
+AT(_CMQException_, error, 0)
+AT(_CMQException_, line, 4)
+AT(_CMQException_, file, 8)
+AT(_CMQException_, msg, 264)
+AT(_CMQException_, type, 776)
+
+FROZEN(_CMessageQueue_, 772)
+AT(_CMessageQueue_, topic, 0)
+AT(_CMessageQueue_, brokerName, 512)
+AT(_CMessageQueue_, queueId, 768)
+
+FROZEN(_CPullResult_, 56)
+AT(_CPullResult_, pullStatus, 0)
+AT(_CPullResult_, nextBeginOffset, 8)
+AT(_CPullResult_, minOffset, 16)
+AT(_CPullResult_, maxOffset, 24)
+AT(_CPullResult_, msgFoundList, 32)
+AT(_CPullResult_, size, 40)
+AT(_CPullResult_, pData, 48)
+
+FROZEN(_SendResult_, 272)
+AT(_SendResult_, sendStatus, 0)
+AT(_SendResult_, msgId, 4)
+AT(_SendResult_, offset, 264)
+
+VALUE(MAX_TOPIC_LENGTH, 512)
+VALUE(MAX_BROKER_NAME_ID_LENGTH, 256)
+VALUE(MAX_MESSAGE_ID_LENGTH, 256)
+VALUE(MAX_SDK_VERSION_LENGTH, 256)
+VALUE(MAX_EXEPTION_FILE_LENGTH, 256)
+VALUE(MAX_EXEPTION_MSG_LENGTH, 512)
+VALUE(MAX_EXEPTION_TYPE_LENGTH, 128)
+VALUE(NOT_SUPPORT_NOW, -1)
+VALUE(OK, 0)
+VALUE(NULL_POINTER, 1)
+VALUE(MALLOC_FAILED, 2)
+VALUE(PRODUCER_ERROR_CODE_START, 10)
+VALUE(PRODUCER_START_FAILED, 10)
+VALUE(PRODUCER_SEND_SYNC_FAILED, 11)
+VALUE(PRODUCER_SEND_ONEWAY_FAILED, 12)
+VALUE(PRODUCER_SEND_ORDERLY_FAILED, 13)
+VALUE(PRODUCER_SEND_ASYNC_FAILED, 14)
+VALUE(PRODUCER_SEND_ORDERLYASYNC_FAILED, 15)
+VALUE(PRODUCER_SEND_TRANSACTION_FAILED, 16)
+VALUE(PUSHCONSUMER_ERROR_CODE_START, 20)
+VALUE(PUSHCONSUMER_START_FAILED, 20)
+VALUE(PULLCONSUMER_ERROR_CODE_START, 30)
+VALUE(PULLCONSUMER_START_FAILED, 30)
+VALUE(PULLCONSUMER_FETCH_MQ_FAILED, 31)
+VALUE(PULLCONSUMER_FETCH_MESSAGE_FAILED, 32)
+VALUE(Not_Support, 500)
+VALUE(E_LOG_LEVEL_FATAL, 1)
+VALUE(E_LOG_LEVEL_ERROR, 2)
+VALUE(E_LOG_LEVEL_WARN, 3)
+VALUE(E_LOG_LEVEL_INFO, 4)
+VALUE(E_LOG_LEVEL_DEBUG, 5)
+VALUE(E_LOG_LEVEL_TRACE, 6)
+VALUE(E_LOG_LEVEL_LEVEL_NUM, 7)
+VALUE(BROADCASTING, 0)
+VALUE(CLUSTERING, 1)
+VALUE(OPEN, 0)
+VALUE(CLOSE, 1)
+VALUE(E_FOUND, 0)
+VALUE(E_NO_NEW_MSG, 1)
+VALUE(E_NO_MATCHED_MSG, 2)
+VALUE(E_OFFSET_ILLEGAL, 3)
+VALUE(E_BROKER_TIMEOUT, 4)
+VALUE(E_CONSUME_SUCCESS, 0)
+VALUE(E_RECONSUME_LATER, 1)
+VALUE(E_SEND_OK, 0)
+VALUE(E_SEND_FLUSH_DISK_TIMEOUT, 1)
+VALUE(E_SEND_FLUSH_SLAVE_TIMEOUT, 2)
+VALUE(E_SEND_SLAVE_NOT_AVAILABLE, 3)
+VALUE(E_COMMIT_TRANSACTION, 0)
+VALUE(E_ROLLBACK_TRANSACTION, 1)
+VALUE(E_UNKNOWN_TRANSACTION, 2)
