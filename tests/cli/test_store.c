@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "support/bad_disk.h"
+#include "support/cases.h"
 #include "support/scratch.h"
 #include "support/vectors.h"
 #include <fcntl.h>
@@ -21,24 +22,30 @@
 #include <unistd.h>
 
 #define OUTPUT_BYTES (1 << 20)
+#define END_IN_LAST_SEGMENT 567 /* of the store "small" */
 
 struct world {
 	char dir[SCRATCH_MAX];
 	json_t *vector;
-	char *output; /* of the last command */
+	char *output;         /* of the last command */
+	const char *index[2]; /* the index files, which are named after the time of the capture */
 };
 
 /* ---- a directory made from a vector ---- */
 
-static bool world_init(struct world *w, const char *name)
+static void world_init(struct world *w, const char *name)
 {
 	w->vector = vectors_store(name);
-	if (!w->vector)
-		return false;
 	scratch_make(w->dir, "cli-store");
 	vectors_unpack(w->dir, w->vector);
 	w->output = malloc(OUTPUT_BYTES);
-	return true;
+	const json_t *file;
+	size_t i, n = 0;
+	json_array_foreach(json_object_get(w->vector, "files"), i, file) {
+		const char *path = json_string_value(json_object_get(file, "path"));
+		if (strncmp(path, "index/", 6) == 0 && n < 2)
+			w->index[n++] = path;
+	}
 }
 
 static void world_fini(struct world *w)
@@ -70,6 +77,14 @@ static void expect(struct world *w, const char *verb, int status, const char *te
 	if (is != status || !strstr(w->output, text))
 		fail_msg("%s: exit status %d, not %d, or no \"%s\" in:\n%s", verb, is, status, text,
 			 w->output);
+}
+
+/* Expects a text around the name of the first index file. */
+static void expect_about_index(struct world *w, int status, const char *before, const char *after)
+{
+	char text[128];
+	snprintf(text, sizeof(text), "%s%s%s", before, w->index[0], after);
+	expect(w, "verify --index 50:60", status, text);
 }
 
 static void poke(struct world *w, const char *file, off_t at, const void *bytes, size_t n)
@@ -121,7 +136,7 @@ static void same_as_vector(struct world *w, const char *path, const char *now)
 	fail_msg("the vector has no %s", path);
 }
 
-static const char *const st1_queues[] = {
+static const char *const small_queues[] = {
 	"consumequeue/RMQ_SYS_TRANS_HALF_TOPIC/0/00000000000000000000",
 	"consumequeue/RMQ_SYS_TRANS_OP_HALF_TOPIC/0/00000000000000000000",
 	"consumequeue/SCHEDULE_TOPIC_XXXX/17/00000000000000000000",
@@ -133,13 +148,12 @@ static const char *const st1_queues[] = {
 
 static void what_apache_wrote_is_well(void **state)
 {
-	static const char *const names[] = { "st1", "st1-running", "mixed-traffic-master",
+	static const char *const names[] = { "small", "small-running", "mixed-traffic-master",
 					     "controller-mode-master" };
 	(void)state;
 	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
 		struct world w;
-		if (!world_init(&w, names[i]))
-			skip();
+		world_init(&w, names[i]);
 		expect(&w, "verify", 0, "all is well");
 		expect(&w, "inspect", 0, "commit log: 0 to ");
 		assert_int_equal(run(&w, "inspect --json"), 0);
@@ -156,8 +170,7 @@ static void looking_changes_nothing(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	char path[128];
 	struct stat before, after;
 	snprintf(path, sizeof(path), "%s/lock", w.dir);
@@ -179,8 +192,7 @@ static void a_flipped_bit_costs_the_message_that_it_hits(void **state)
 	uint8_t byte, unit[20];
 	static const uint8_t filler[20] = { [8] = 0x7f, 0xff, 0xff, 0xff };
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	peek(&w, "commitlog/00000000000000000000", 95, &byte, 1);
 	byte ^= 0x10;
 	poke(&w, "commitlog/00000000000000000000", 95, &byte, 1);
@@ -189,9 +201,9 @@ static void a_flipped_bit_costs_the_message_that_it_hits(void **state)
 	expect(&w, "verify --json", 1, "\"offset\":0");
 	expect(&w, "repair", 0, "Repaired");
 	expect(&w, "verify", 0, "51 records");
-	peek(&w, st1_queues[3], 0, unit, sizeof(unit));
+	peek(&w, small_queues[3], 0, unit, sizeof(unit));
 	assert_memory_equal(unit, filler, sizeof(unit));
-	same_as_vector(&w, st1_queues[4], st1_queues[4]);
+	same_as_vector(&w, small_queues[4], small_queues[4]);
 	expect(&w, "repair", 0, "Nothing to repair");
 	world_fini(&w);
 }
@@ -200,8 +212,7 @@ static void a_damaged_frame_costs_what_it_covered(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	poke(&w, "commitlog/00000000000000000000", 300, "garbage where a record begins", 29);
 	poke(&w, "commitlog/00000000000000000000", 0, "\xff\xff\xff\xff", 4);
 	expect(&w, "verify", 1, "are not a valid record");
@@ -214,12 +225,11 @@ static void a_torn_end_is_cut_off(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
-	/* 33688 is the end; half a record behind it. */
-	poke(&w, "commitlog/00000000000000032768", 33688 - 32768,
+	world_init(&w, "small");
+	/* Half a record after the end of the log. */
+	poke(&w, "commitlog/00000000000000032768", END_IN_LAST_SEGMENT,
 	     "\0\0\1\15\xda\xa3\x20\xa7half", 12);
-	expect(&w, "verify", 1, "at 920");
+	expect(&w, "verify", 1, "at 567");
 	expect(&w, "repair", 0, "the incomplete tail was truncated");
 	expect(&w, "verify", 0, "51 records");
 	same_as_vector(&w, "commitlog/00000000000000032768", "commitlog/00000000000000032768");
@@ -231,18 +241,17 @@ static void a_torn_end_after_a_crash_is_no_error(void **state)
 	struct world w;
 	char path[SCRATCH_MAX + 8];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
-	poke(&w, "commitlog/00000000000000032768", 33688 - 32768,
+	world_init(&w, "small");
+	poke(&w, "commitlog/00000000000000032768", END_IN_LAST_SEGMENT,
 	     "\0\0\1\15\xda\xa3\x20\xa7half", 12);
 	snprintf(path, sizeof(path), "%s/abort", w.dir);
 	int fd = open(path, O_CREAT | O_WRONLY, 0600);
 	assert_true(fd >= 0);
 	close(fd);
-	expect(&w, "verify", 0, "note:  commitlog/00000000000000032768 at 920");
+	expect(&w, "verify", 0, "note:  commitlog/00000000000000032768 at 567");
 	/* What was durable, as the checkpoint says, is not torn by a crash. */
 	poke(&w, "checkpoint", 0, "\x7f\xff\xff\xff\xff\xff\xff\xff", 8);
-	expect(&w, "verify", 1, "ERROR: commitlog/00000000000000032768 at 920");
+	expect(&w, "verify", 1, "ERROR: commitlog/00000000000000032768 at 567");
 	world_fini(&w);
 }
 
@@ -250,16 +259,15 @@ static void queues_are_made_again_as_they_were(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	scratch_remove_below(w.dir, "consumequeue/StA/1");
-	poke(&w, st1_queues[3], 40, "a unit that is none!", 20);
-	poke(&w, st1_queues[0], 0, "a unit that is none!", 20);
+	poke(&w, small_queues[3], 40, "a unit that is none!", 20);
+	poke(&w, small_queues[0], 0, "a unit that is none!", 20);
 	expect(&w, "verify", 1, "consumequeue/StA/1");
 	expect(&w, "repair", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "all is well");
-	for (size_t i = 0; i < sizeof(st1_queues) / sizeof(st1_queues[0]); i++)
-		same_as_vector(&w, st1_queues[i], st1_queues[i]);
+	for (size_t i = 0; i < sizeof(small_queues) / sizeof(small_queues[0]); i++)
+		same_as_vector(&w, small_queues[i], small_queues[i]);
 	world_fini(&w);
 }
 
@@ -270,18 +278,17 @@ static void a_repair_that_is_killed_takes_no_queue_away(void **state)
 	char command[512];
 	uint8_t before[40], after[40];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
-	poke(&w, st1_queues[3], 40, "a unit that is none!", 20);
-	peek(&w, st1_queues[3], 0, before, sizeof(before));
+	world_init(&w, "small");
+	poke(&w, small_queues[3], 40, "a unit that is none!", 20);
+	peek(&w, small_queues[3], 0, before, sizeof(before));
 	snprintf(command, sizeof(command), "ulimit -f 0; %s store repair %s >/dev/null 2>&1",
 		 MOSAIC_PROGRAM, w.dir);
 	assert_true(system(command) != 0);
-	peek(&w, st1_queues[3], 0, after, sizeof(after));
+	peek(&w, small_queues[3], 0, after, sizeof(after));
 	assert_memory_equal(after, before, sizeof(before));
 	expect(&w, "repair", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "all is well");
-	same_as_vector(&w, st1_queues[3], st1_queues[3]);
+	same_as_vector(&w, small_queues[3], small_queues[3]);
 	world_fini(&w);
 }
 
@@ -295,9 +302,9 @@ static uint64_t make_topic_again(struct world *w, uint8_t *last, off_t *n)
 	char segment[64];
 	uint64_t at = 0;
 	*n = 0;
-	for (peek(w, st1_queues[3], 0, unit, 20); memcmp(unit, zeros, 20) != 0; ++*n) {
+	for (peek(w, small_queues[3], 0, unit, 20); memcmp(unit, zeros, 20) != 0; ++*n) {
 		memcpy(last, unit, 20);
-		peek(w, st1_queues[3], 20 * (*n + 1), unit, 20);
+		peek(w, small_queues[3], 20 * (*n + 1), unit, 20);
 	}
 	assert_in_range(*n, 3, sizeof(zeros) / 20);
 	for (int i = 0; i < 8; i++)
@@ -314,11 +321,10 @@ static void a_topic_made_again_is_no_damage(void **state)
 	uint8_t last[20];
 	off_t n;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	make_topic_again(&w, last, &n);
-	poke(&w, st1_queues[3], 0, zeros, 20 * (size_t)n);
-	poke(&w, st1_queues[3], 0, last, 20);
+	poke(&w, small_queues[3], 0, zeros, 20 * (size_t)n);
+	poke(&w, small_queues[3], 0, last, 20);
 	expect(&w, "verify", 0, "all is well");
 	expect(&w, "repair", 0, "Nothing to repair");
 	world_fini(&w);
@@ -333,8 +339,7 @@ static void queues_from_before_a_deletion_are_made_again_at_once(void **state)
 	char document[256];
 	off_t n;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	uint64_t begin = make_topic_again(&w, last, &n);
 	snprintf(document, sizeof(document),
 		 "{\"topics\":{\"StA\":{\"logEnd\":%llu,\"number\":1}}}",
@@ -345,7 +350,7 @@ static void queues_from_before_a_deletion_are_made_again_at_once(void **state)
 	expect(&w, "repair", 0, "Repaired");
 	expect(&w, "verify", 0, "all is well");
 	memcpy(right, last, sizeof(last));
-	peek(&w, st1_queues[3], 0, now, sizeof(now));
+	peek(&w, small_queues[3], 0, now, sizeof(now));
 	assert_memory_equal(now, right, sizeof(now));
 	world_fini(&w);
 }
@@ -354,9 +359,8 @@ static void the_index_is_made_again_as_it_was(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
-	poke(&w, "index/20261122163906368", 44, "\0\0\0\7", 4);
+	world_init(&w, "small");
+	poke(&w, w.index[0], 44, "\0\0\0\7", 4);
 	expect(&w, "verify", 1, "a hash slot does not point to the newest entry");
 	expect(&w, "repair --index 50:60", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "2 index files");
@@ -365,9 +369,8 @@ static void the_index_is_made_again_as_it_was(void **state)
 	json_error_t error;
 	json_t *root = json_loads(w.output, 0, &error), *index = json_object_get(root, "index");
 	assert_int_equal(json_array_size(index), 2);
-	static const char *const files[] = { "index/20261122163906368", "index/20261122163906549" };
 	for (size_t i = 0; i < 2; i++)
-		same_as_vector(&w, files[i],
+		same_as_vector(&w, w.index[i],
 			       json_string_value(json_object_get(json_array_get(index, i),
 								 "file")));
 	json_decref(root);
@@ -381,13 +384,12 @@ static void an_entry_of_the_index_that_leads_to_itself_ends_its_chain(void **sta
 	struct world w;
 	uint8_t prev[4];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
-	peek(&w, "index/20261122163906368", prev_at, prev, sizeof(prev));
+	world_init(&w, "small");
+	peek(&w, w.index[0], prev_at, prev, sizeof(prev));
 	assert_memory_equal(prev, "\0\0\0\0", 4);
-	poke(&w, "index/20261122163906368", prev_at, "\0\0\0\1", 4);
+	poke(&w, w.index[0], prev_at, "\0\0\0\1", 4);
 	expect(&w, "verify --index 50:60", 0, "all is well");
-	poke(&w, "index/20261122163906368", prev_at, "\0\0\0\2", 4);
+	poke(&w, w.index[0], prev_at, "\0\0\0\2", 4);
 	expect(&w, "verify --index 50:60", 1, "a hash chain is broken");
 	world_fini(&w);
 }
@@ -397,13 +399,12 @@ static void index_files_that_a_crash_left_unfinished_are_no_error(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	make_file(&w, "abort", 0);
-	poke(&w, "index/20261122163906368", 0, zeros, 40);
-	expect(&w, "verify --index 50:60", 1, "ERROR: index/20261122163906368");
-	poke(&w, "index/20261122163906549", 0, zeros, 40);
-	expect(&w, "verify --index 50:60", 0, "note:  index/20261122163906368");
+	poke(&w, w.index[0], 0, zeros, 40);
+	expect_about_index(&w, 1, "ERROR: ", "");
+	poke(&w, w.index[1], 0, zeros, 40);
+	expect_about_index(&w, 0, "note:  ", "");
 	world_fini(&w);
 }
 
@@ -412,8 +413,7 @@ static void documents_come_back_from_their_backups(void **state)
 	struct world w;
 	char path[128];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	snprintf(path, sizeof(path), "%s/config/topics.json", w.dir);
 	assert_int_equal(truncate(path, 100), 0);
 	poke(&w, "checkpoint", 0, "\x7f garbage", 9);
@@ -443,8 +443,7 @@ static void damaged_snapshots_and_their_parts_are_found(void **state)
 					      [24] = 0x49, 0x0f, 0x70, 0xc6, 0, 0, 0, 1 };
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	write_file(&w, "config/lite.state", snapshot, sizeof(snapshot));
 	expect(&w, "verify", 1, "has a part that cannot be read, config/lite.state.0.0");
 	write_file(&w, "config/lite.state.0.0", "pert", 4);
@@ -466,16 +465,15 @@ static void what_was_taken_out_leaves_the_units_in_order(void **state)
 	struct world w;
 	uint8_t at[8], byte, unit[20];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
-	peek(&w, st1_queues[3], 9 * 20, at, sizeof(at));
+	world_init(&w, "small");
+	peek(&w, small_queues[3], 11 * 20, at, sizeof(at));
 	assert_true(at[6] >= 0x40 && at[6] < 0x80); /* in the second segment */
 	off_t body = (at[6] << 8 | at[7]) - 16384 + 88;
 	peek(&w, "commitlog/00000000000000016384", body, &byte, 1);
 	byte ^= 1;
 	poke(&w, "commitlog/00000000000000016384", body, &byte, 1);
 	expect(&w, "repair", 0, "Repaired");
-	peek(&w, st1_queues[3], 9 * 20, unit, sizeof(unit));
+	peek(&w, small_queues[3], 11 * 20, unit, sizeof(unit));
 	/* Apache's broker goes on with the segment behind a unit that it cannot read. */
 	assert_memory_equal(unit, "\0\0\0\0\0\0\0\0\x7f\xff\xff\xff", 12);
 	expect(&w, "inspect", 0, "StA 0: offsets 0 to 18");
@@ -487,8 +485,7 @@ static void topics_that_nobody_knows_are_told_of(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	scratch_remove_below(w.dir, "config");
 	expect(&w, "verify", 0, "topic StA has stored messages but is not listed");
 	expect(&w, "verify", 0, "all is well");
@@ -508,8 +505,7 @@ static void a_cut_segment_does_not_cut_the_other(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	scratch_remove_below(w.dir, "commitlog/00000000000000032768");
 	scratch_remove_below(w.dir, "checkpoint"); /* that file is lost, not elsewhere */
 	make_file(&w, "commitlog/00000000000000000000", 4096);
@@ -526,11 +522,10 @@ static void what_a_topic_no_longer_keeps_is_no_damage(void **state)
 	struct world w;
 	char command[1024];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	snprintf(command, sizeof(command), "cd %s/consumequeue/StA/0 && rm 0* && "
 		 "cp /dev/null %020d && truncate -s %ld 0*", w.dir,
-		 (int)size_of(&w, st1_queues[3]), (long)size_of(&w, st1_queues[3]));
+		 (int)size_of(&w, small_queues[3]), (long)size_of(&w, small_queues[3]));
 	assert_int_equal(system(command), 0);
 	expect(&w, "verify", 1, "18 commit log records");
 	snprintf(command, sizeof(command), "sed -i 's/\"attributes\": *{}/\"attributes\":"
@@ -547,12 +542,11 @@ static void queues_of_two_topics_that_were_swapped_are_made_again(void **state)
 	struct world w;
 	uint8_t a[400], b[400];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
-	peek(&w, st1_queues[0], 0, a, sizeof(a));
-	peek(&w, st1_queues[3], 0, b, sizeof(b));
-	poke(&w, st1_queues[0], 0, b, sizeof(b));
-	poke(&w, st1_queues[3], 0, a, sizeof(a));
+	world_init(&w, "small");
+	peek(&w, small_queues[0], 0, a, sizeof(a));
+	peek(&w, small_queues[3], 0, b, sizeof(b));
+	poke(&w, small_queues[0], 0, b, sizeof(b));
+	poke(&w, small_queues[3], 0, a, sizeof(a));
 	expect(&w, "verify", 1, "point to no record of this queue");
 	expect(&w, "repair", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "all is well");
@@ -567,14 +561,13 @@ static void a_queue_file_that_has_grown_does_not_speak_for_the_others(void **sta
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
-	make_file(&w, st1_queues[3], HUGE_BYTES);
+	world_init(&w, "small");
+	make_file(&w, small_queues[3], HUGE_BYTES);
 	expect(&w, "verify", 1, "StA/0/00000000000000000000: the file is 68719476736 bytes");
 	assert_null(strstr(w.output, "consumequeue/StA/1"));
 	expect(&w, "repair", 0, "rebuilt from the commit log");
 	expect(&w, "verify", 0, "all is well");
-	same_as_vector(&w, st1_queues[3], st1_queues[3]);
+	same_as_vector(&w, small_queues[3], small_queues[3]);
 	world_fini(&w);
 }
 
@@ -586,8 +579,7 @@ static void holes_are_not_read(void **state)
 	struct stat st;
 	char path[256];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	make_file(&w, last, HUGE_BYTES);
 	poke(&w, last, HUGE_BYTES - 100, "?", 1);
 	make_file(&w, "consumequeue/StA/0/09223372036854775800", 2000);
@@ -617,8 +609,7 @@ static void what_is_no_file_is_told_of(void **state)
 	struct world w;
 	char path[256], outside[256];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	for (size_t i = 0; i < sizeof(fifos) / sizeof(fifos[0]); i++) {
 		snprintf(path, sizeof(path), "%s/%s", w.dir, fifos[i]);
 		(void)unlink(path);
@@ -629,7 +620,7 @@ static void what_is_no_file_is_told_of(void **state)
 	expect(&w, "repair", 1, "checkpoint: could not be written");
 	world_fini(&w);
 
-	assert_true(world_init(&w, "st1"));
+	world_init(&w, "small");
 	snprintf(path, sizeof(path), "%s/%s", w.dir, segment);
 	snprintf(outside, sizeof(outside), "%s/elsewhere", w.dir);
 	assert_int_equal(rename(path, outside), 0);
@@ -654,23 +645,20 @@ static void a_unit_that_points_around_all_numbers_is_wrong(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
-	poke(&w, st1_queues[3], 40, "\xff\xff\xff\xff\x10\0\x20\0\xf0\0\0\0", 12);
+	world_init(&w, "small");
+	poke(&w, small_queues[3], 40, "\xff\xff\xff\xff\x10\0\x20\0\xf0\0\0\0", 12);
 	expect(&w, "verify", 1, "point to no record of this queue");
 	expect(&w, "repair", 0, "rebuilt from the commit log");
-	same_as_vector(&w, st1_queues[3], st1_queues[3]);
+	same_as_vector(&w, small_queues[3], small_queues[3]);
 	world_fini(&w);
 }
 
 /* ---- a disk that cannot read all of it ---- */
 
-/* The store st1 on such a disk; false: it is skipped, and why has been printed. */
-static bool world_init_bad(struct world *w, struct bad_disk *disk, const struct bad_place *places,
-			   size_t n)
+/* Moves the store to such a disk. Returns false, and prints why, if this machine cannot. */
+static bool world_break(struct world *w, struct bad_disk *disk, const struct bad_place *places,
+			size_t n)
 {
-	if (!world_init(w, "st1"))
-		return false;
 	if (!bad_disk_init(disk, w->dir)) {
 		world_fini(w);
 		return false;
@@ -683,21 +671,22 @@ static bool world_init_bad(struct world *w, struct bad_disk *disk, const struct 
 /* A page of the log, a queue, a file of the index, a document. */
 static void what_the_disk_cannot_read_is_named_and_healed(void **state)
 {
-	static const struct bad_place places[] = { { "commitlog/00000000000000016384", 1 },
-						   { "consumequeue/StA/1/00000000000000000000", 0 },
-						   { "index/20261122163906368", 0 },
-						   { "config/topics.json", 0 } };
 	struct world w;
 	struct bad_disk disk;
 	(void)state;
-	if (!world_init_bad(&w, &disk, places, 4))
+	world_init(&w, "small");
+	const struct bad_place places[] = { { "commitlog/00000000000000016384", 1 },
+					    { "consumequeue/StA/1/00000000000000000000", 0 },
+					    { w.index[0], 0 },
+					    { "config/topics.json", 0 } };
+	if (!world_break(&w, &disk, places, 4))
 		skip();
 	expect(&w, "inspect", 0, "StA/1/00000000000000000000 at 0: the disk cannot read 2000");
 	expect(&w, "inspect --json", 0, "\"the disk cannot read it\"");
 	expect(&w, "verify --index 50:60", 1,
 	       "commitlog/00000000000000016384 at 4096: the disk cannot read 4096 bytes");
 	expect(&w, "verify --index 50:60", 1, "StA/1/00000000000000000000 at 0: the disk cannot");
-	expect(&w, "verify --index 50:60", 1, "index/20261122163906368 at 0: the disk cannot");
+	expect_about_index(&w, 1, "", " at 0: the disk cannot");
 	expect(&w, "verify", 1,
 	       "config/topics.json: the metadata file cannot be read: Input/output error");
 	expect(&w, "repair --index 50:60", 0, "renamed to config/topics.json.unreadable");
@@ -716,7 +705,8 @@ static void the_newest_messages_are_lost_and_their_offsets_stay_taken(void **sta
 	struct world w;
 	struct bad_disk disk;
 	(void)state;
-	if (!world_init_bad(&w, &disk, places, 1))
+	world_init(&w, "small");
+	if (!world_break(&w, &disk, places, 1))
 		skip();
 	expect(&w, "inspect", 0, "StA 1: offsets 0 to 20,");
 	expect(&w, "verify", 1, "00000000000000032768 at 0: the disk cannot read 4096 bytes");
@@ -732,11 +722,12 @@ static void the_newest_messages_are_lost_and_their_offsets_stay_taken(void **sta
  * how many offsets were given, but not more than the file has room for. */
 static void offsets_of_a_queue_that_cannot_be_read_are_not_given_again(void **state)
 {
-	const struct bad_place places[] = { { st1_queues[3], 0 }, { st1_queues[4], 0 } };
+	const struct bad_place places[] = { { small_queues[3], 0 }, { small_queues[4], 0 } };
 	struct world w;
 	struct bad_disk disk;
 	(void)state;
-	if (!world_init_bad(&w, &disk, places, 2))
+	world_init(&w, "small");
+	if (!world_break(&w, &disk, places, 2))
 		skip();
 	scratch_remove_below(w.dir, "commitlog/00000000000000000000");
 	scratch_remove_below(w.dir, "commitlog/00000000000000016384");
@@ -760,7 +751,8 @@ static void a_disk_that_reads_nothing_is_not_written_to(void **state)
 	(void)state;
 	for (uint32_t i = 0; i < 12; i++)
 		places[i] = (struct bad_place){ segments[i / 4], i % 4 };
-	if (!world_init_bad(&w, &disk, places, 12))
+	world_init(&w, "small");
+	if (!world_break(&w, &disk, places, 12))
 		skip();
 	expect(&w, "verify", 1, "00000000000000032768 at 0: the disk cannot read 16384 bytes");
 	expect(&w, "repair", 1, "commitlog: the disk cannot read any part");
@@ -773,8 +765,7 @@ static void files_of_others_are_left_alone(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	make_file(&w, "commitlog/123", 5);
 	make_file(&w, "consumequeue/StA/0/40", 2000);
 	make_file(&w, "index/7", 9);
@@ -793,8 +784,7 @@ static void a_missing_segment_costs_its_messages(void **state)
 	struct world w;
 	uint8_t blank[8];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	scratch_remove_below(w.dir, lost);
 	expect(&w, "verify", 1, "the preceding segment is missing");
 	expect(&w, "repair", 0, "the missing segment was replaced with an empty one");
@@ -825,8 +815,7 @@ static void a_segment_of_another_log_is_left_alone(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	make_file(&w, "commitlog/00000000000000070000", 16384);
 	expect(&w, "verify", 1, "does not start where the preceding one ends");
 	expect(&w, "repair", 1, "move it away");
@@ -840,10 +829,9 @@ static void what_root_repairs_belongs_to_the_owner_of_the_folder(void **state)
 	struct world w;
 	char command[512];
 	(void)state;
-	if (geteuid() != 0 || !world_init(&w, "st1")) {
-		print_message("needs root and the stores of ../shared\n");
-		skip();
-	}
+	if (geteuid() != 0)
+		case_skip("only root can change the owner of a file");
+	world_init(&w, "small");
 	scratch_remove_below(w.dir, "commitlog/00000000000000016384");
 	scratch_remove_below(w.dir, "consumequeue/StA/1");
 	scratch_remove_below(w.dir, "lock");
@@ -863,8 +851,7 @@ static void queues_that_are_not_there_are_not_missed(void **state)
 	struct world w;
 	char path[256];
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	scratch_remove_below(w.dir, "consumequeue/StA");
 	expect(&w, "verify", 1, "consumequeue/StA/0");
 	snprintf(path, sizeof(path), "%s/batchconsumequeue", w.dir);
@@ -885,8 +872,7 @@ static void a_directory_in_use_is_refused(void **state)
 	char path[128];
 	struct flock lock = { .l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1 };
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	snprintf(path, sizeof(path), "%s/lock", w.dir);
 	int fd = open(path, O_RDWR | O_CREAT, 0644);
 	assert_int_equal(fcntl(fd, F_SETLK, &lock), 0); /* as Java's FileLock does */
@@ -902,8 +888,7 @@ static void other_directories_are_refused(void **state)
 {
 	struct world w;
 	(void)state;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	scratch_remove_below(w.dir, "commitlog");
 	scratch_remove_below(w.dir, "consumequeue");
 	scratch_remove_below(w.dir, "checkpoint");

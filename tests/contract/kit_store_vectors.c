@@ -7,7 +7,6 @@
 #include "base/bytes.h"
 #include "support/vectors.h"
 
-#include <dirent.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -80,8 +79,7 @@ static void check_vector(const char *name, const struct mosaic_plugin *plugin)
 	size_t i;
 	bool is_clean = true;
 	uint32_t n_queues = 0;
-	json_t *root = vectors_load(name);
-	assert_non_null(root);
+	json_t *root = vectors_store(name);
 	kit_init(&k, plugin);
 	const json_t *config = json_object_get(root, "config");
 	kit_option(&k, "segment",
@@ -101,21 +99,12 @@ static void check_vector(const char *name, const struct mosaic_plugin *plugin)
 
 static void stores_of_rocketmq_open(void **state)
 {
-	char path[4096];
-	if (vectors_missing())
-		skip();
-	vectors_path(path, sizeof(path), "store");
-	DIR *dir = opendir(path);
-	assert_non_null(dir);
-	for (struct dirent *e; (e = readdir(dir));) {
-		size_t len = strlen(e->d_name);
-		if (len < 6 || strcmp(e->d_name + len - 5, ".json") != 0)
-			continue;
-		snprintf(path, sizeof(path), "store/%s", e->d_name);
-		print_message("%s: ", e->d_name);
-		check_vector(path, *state);
+	static const char *const names[] = { "small", "small-running", "mixed-traffic-master",
+					     "controller-mode-master" };
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		print_message("%s: ", names[i]);
+		check_vector(names[i], *state);
 	}
-	closedir(dir);
 }
 
 int main(void)

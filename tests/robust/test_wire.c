@@ -165,10 +165,7 @@ static void odd_frames_have_the_fate_they_have_at_apache(void **state)
 	json_t *all, *sample;
 	size_t i;
 
-	if (vectors_missing())
-		skip();
-	all = vectors_load("edge/edge.json");
-	assert_non_null(all);
+	all = vectors_load("odd-frames");
 	struct client c; /* samples speak of this topic; topics are made by sending to them */
 	client_open(&c, broker.broker[0]);
 	assert_int_equal(client_send_wait(&c, "VecTopic", 0, "x", 1, NULL), 0);

@@ -5,11 +5,11 @@ foreach(function main _skip _cmocka_run_group_tests)
 	target_link_options(test_cases INTERFACE -Wl,--wrap=${function})
 endforeach()
 
-# Folders of tests, and the captured frames and stores of the reference.
+# Folders of tests, and the frames and stores in tests/vectors.
 add_library(test_files STATIC scratch.c shell.c bad_disk.c vectors.c)
 target_include_directories(test_files PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(test_files PRIVATE -Wno-conversion)
-target_link_libraries(test_files PUBLIC module_base lib::jansson lib::cmocka)
+target_link_libraries(test_files PUBLIC module_base lib::jansson lib::z lib::cmocka)
 
 # Fakes that unit tests of several floors share: a host with a manual clock, a transport in memory.
 add_library(test_support STATIC fake_host.c fake_net.c)

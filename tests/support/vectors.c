@@ -9,36 +9,27 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <zlib.h>
 #include <cmocka.h>
 
-void vectors_path(char *path, size_t cap, const char *name)
+static size_t read_compressed(void *buffer, size_t len, void *file)
 {
-	const char *shared = getenv("MOSAIC_SHARED"), *source = getenv("MOSAIC_SOURCE");
-	if (shared)
-		snprintf(path, cap, "%s/reference/vectors/%s", shared, name);
-	else
-		snprintf(path, cap, "%s/../shared/reference/vectors/%s",
-			 source ? source : ".", name);
-}
-
-bool vectors_missing(void)
-{
-	char path[4096];
-	vectors_path(path, sizeof(path), "README.md");
-	if (access(path, R_OK) == 0)
-		return false;
-	printf("skipped: no captured vectors at %s (set MOSAIC_SHARED)\n", path);
-	return true;
+	return (size_t)gzread(file, buffer, (unsigned)len); /* -1 is an error for jansson too */
 }
 
 json_t *vectors_load(const char *name)
 {
+	const char *source = getenv("MOSAIC_SOURCE");
 	char path[4096];
 	json_error_t err;
-	vectors_path(path, sizeof(path), name);
-	json_t *json = json_load_file(path, JSON_ALLOW_NUL, &err);
+	snprintf(path, sizeof(path), "%s/tests/vectors/%s.json.gz", source ? source : ".", name);
+	gzFile file = gzopen(path, "rb");
+	if (!file)
+		fail_msg("cannot open %s: %s", path, strerror(errno));
+	json_t *json = json_load_callback(read_compressed, file, JSON_ALLOW_NUL, &err);
+	gzclose(file);
 	if (!json)
-		fprintf(stderr, "%s: %s\n", path, err.text);
+		fail_msg("%s: %s", path, err.text);
 	return json;
 }
 
@@ -63,8 +54,8 @@ uint8_t *hex_bytes(struct mosaic_slice hex, size_t *len)
 json_t *vectors_store(const char *name)
 {
 	char path[256];
-	snprintf(path, sizeof(path), "store/%s.json", name);
-	return vectors_missing() ? NULL : vectors_load(path);
+	snprintf(path, sizeof(path), "store/%s", name);
+	return vectors_load(path);
 }
 
 /* Calls put(to, offset, bytes, len) for what the file has, in order. */

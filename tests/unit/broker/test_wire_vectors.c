@@ -5,37 +5,33 @@
  * tests/unit/namesrv/test_vectors.c. What the broker asks of clients is compared likewise.
  */
 #include "vector_scene.h"
-#include <glob.h>
 
 #define ALL (-1)
+#define TO_CLIENT (-2)      /* the broker's own request */
+#define IN_RETRY_TOPIC (-3) /* a new invisible time for a message in a retry topic */
 
 static const struct difference {
 	int32_t first_code, last_code;
-	int exchange; /* its number in the file */
+	int32_t answer; /* Apache's response code, or one of the three above */
 	const char *why;
 } differences[] = {
-	{ 3001, 3010, ALL, "there is no access control" },
-	{ 34, 34, 3, "there is no access control" },
-	{ 34, 34, 4, "there is no access control" },
-	{ 34, 34, 6, "there is no access control" },
-	{ 1007, 1007, 1, "there is no controller" },
 	{ 354, 355, ALL, "there is no RocksDB" },
 	{ 2001, 2004, ALL, "cold reads have one rate, the store's option coldRead" },
 	{ 906, 906, ALL, "only a master with replication answers, and this one has none" },
-	{ 907, 907, 2, "that is the answer of a slave, and this broker is a master" },
-	{ 45, 45, 0, "no dataVersion: cursors name the position of the log that they hold for" },
+	{ 45, 45, ALL, "no dataVersion: cursors name the position of the log that they hold for" },
+	{ 309, 309, TO_CLIENT, "no topicSysFlag and groupSysFlag, which are optional" },
 	{ 323, 323, ALL, "Apache resumes any message as a half, we only one that was given up" },
 	{ 325, 325, ALL, "answered as any send: with transactionId, which clients ignore" },
-	{ 370, 370, 1, "a refusal has no MSG_REGION" },
-	{ 370, 370, 2, "a refusal has no MSG_REGION" },
+	{ 200053, 200053, IN_RETRY_TOPIC, "a pop is repeated from its original queue" },
+	{ 370, 370, RES_ILLEGAL_OPERATION, "a refusal has no MSG_REGION" },
 };
 
-static const struct difference *difference_of(int32_t code, size_t exchange)
+static const struct difference *difference_of(int32_t code, int32_t answer)
 {
 	const struct difference *end = differences + ARRAY_LEN(differences);
 	for (const struct difference *d = differences; d < end; d++)
 		if (code >= d->first_code && code <= d->last_code &&
-		    (d->exchange == ALL || d->exchange == (int)exchange))
+		    (d->answer == answer || (d->answer == ALL && answer != TO_CLIENT)))
 			return d;
 	return NULL;
 }
@@ -140,16 +136,22 @@ static bool provoke(const struct exchange *e, size_t number)
 	scene_open(&s, e);
 	struct fake_frame ours = scene_provoke(&s, e->code);
 	const char *other = other_request(&ours, e);
-	if (other)
-		print_error("%d to a client, exchange %zu: %s differs\n", e->code, number, other);
+	bool is_expected = !other == !difference_of(e->code, TO_CLIENT);
+	if (!is_expected)
+		print_error("%d to a client, exchange %zu: %s differs\n", e->code, number,
+			    other ? other : "nothing");
 	rig_close(&s.rig);
-	return !other;
+	return is_expected;
 }
 
 /* Whether it went as captured, or else as the list says. */
 static bool replay(const struct exchange *e, size_t number)
 {
-	const struct difference *meant = difference_of(e->code, number);
+	bool is_retry = e->code == REQ_CHANGE_MESSAGE_INVISIBLETIME &&
+			strstr(exchange_field(e, "topic"), "%RETRY%");
+	int32_t answer = is_retry ? IN_RETRY_TOPIC : e->answer;
+	const struct difference *meant =
+		json_is_object(e->response) ? difference_of(e->code, answer) : NULL;
 	const char *other = NULL;
 	struct fake_frame ours = { 0 };
 	struct scene s;
@@ -170,31 +172,20 @@ static bool replay(const struct exchange *e, size_t number)
 
 static void captured_requests_are_answered_as_by_apache(void **state)
 {
+	json_t *exchanges = vectors_load("exchanges"), *captured;
 	uint32_t n = 0, n_wrong = 0;
-	char pattern[4096];
-	glob_t files;
+	size_t i;
 	(void)state;
-	if (vectors_missing())
-		skip();
-	vectors_path(pattern, sizeof(pattern), "wire/*.json");
-	assert_int_equal(glob(pattern, 0, NULL, &files), 0);
-	for (size_t k = 0; k < files.gl_pathc; k++) {
-		json_t *file = vectors_load(strrchr(files.gl_pathv[k], '/') - strlen("wire"));
-		const json_t *all = json_object_get(file, "exchanges");
-		assert_non_null(all);
-		for (size_t i = 0; i < json_array_size(all); i++) {
-			const json_t *captured = json_array_get(all, i);
-			struct mosaic_slice direction = json_get_str(captured, "direction");
-			bool is_to_client = slice_is(direction, "broker->client");
-			if (!is_to_client && !slice_is(direction, "client->broker"))
-				continue;
-			struct exchange e = exchange_of(captured);
-			n++;
-			n_wrong += is_to_client ? !provoke(&e, i) : !replay(&e, i);
-		}
-		json_decref(file);
+	json_array_foreach(exchanges, i, captured) {
+		struct mosaic_slice direction = json_get_str(captured, "direction");
+		bool is_to_client = slice_is(direction, "broker->client");
+		if (!is_to_client && !slice_is(direction, "client->broker"))
+			continue;
+		struct exchange e = exchange_of(captured);
+		n++;
+		n_wrong += is_to_client ? !provoke(&e, i) : !replay(&e, i);
 	}
-	globfree(&files);
+	json_decref(exchanges);
 	print_message("%u captured requests\n", n);
 	assert_true(n > 0);
 	assert_int_equal(n_wrong, 0);

@@ -41,28 +41,21 @@ struct world {
 	int status;
 };
 
-/* false: the vector or the plugin is not here, which has been printed. */
-static bool world_init(struct world *w, const char *name)
+static void world_init(struct world *w, const char *name)
 {
 	memset(w, 0, sizeof(*w));
 	w->vector = vectors_store(name);
-	if (!w->vector)
-		return false;
 	char path[1024];
 	const char *build = getenv("MOSAIC_BUILD");
 	snprintf(path, sizeof(path), "%s/plugins/store-mmap.so", build ? build : "build");
 	w->library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
-	if (!w->library) {
-		fprintf(stderr, "skipped: %s\n", dlerror());
-		json_decref(w->vector);
-		return false;
-	}
+	if (!w->library)
+		fail_msg("%s", dlerror());
 	w->plugin = dlsym(w->library, "mosaic_plugin");
 	w->ops = w->plugin->ops;
 	loop_host_init(&w->loop);
 	scratch_make(w->dir, "vector");
 	vectors_unpack(w->dir, w->vector);
-	return true;
 }
 
 static void world_fini(struct world *w)
@@ -231,7 +224,7 @@ static int check_queue(struct world *w, const char *topic, int32_t queue_id, con
 	return (int)n;
 }
 
-static int check_queues(struct world *w)
+static void check_queues(struct world *w)
 {
 	size_t i;
 	json_t *file;
@@ -257,7 +250,8 @@ static int check_queues(struct world *w)
 		free(units);
 		free(bytes);
 	}
-	return n;
+	assert_true(n > 0);
+	assert_int_equal(n, json_integer_value(json_object_get(w->vector, "queue_entries")));
 }
 
 static int check_messages(struct world *w)
@@ -349,28 +343,25 @@ static void append_one(struct world *w, int64_t index)
 	log_run_end(w->log);
 }
 
-static void opens_what_apache_wrote(const char *name, int n_units, int n_messages)
+static void opens_what_apache_wrote(const char *name, int n_messages)
 {
 	struct world w;
-	if (!world_init(&w, name))
-		skip();
+	world_init(&w, name);
 	world_open(&w);
-	int units = check_queues(&w);
-	assert_int_equal(units, n_units);
+	check_queues(&w);
 	assert_int_equal(check_messages(&w), n_messages);
 	world_close(&w);
 	/* And again, closed by us. */
 	world_open(&w);
-	assert_int_equal(check_queues(&w), n_units);
+	check_queues(&w);
 	world_close(&w);
 	world_fini(&w);
 }
 
-static void rebuilds_queues_as_apache_built_them(const char *name, int n_units)
+static void rebuilds_queues_as_apache_built_them(const char *name)
 {
 	struct world w;
-	if (!world_init(&w, name))
-		skip();
+	world_init(&w, name);
 	w.is_rebuilt = true;
 	scratch_remove_below(w.dir, "consumequeue");
 	scratch_remove_below(w.dir, "checkpoint");
@@ -378,7 +369,7 @@ static void rebuilds_queues_as_apache_built_them(const char *name, int n_units)
 	snprintf(path, sizeof(path), "%s/abort", w.dir);
 	close(open(path, O_CREAT | O_WRONLY, 0644));
 	world_open(&w);
-	assert_int_equal(check_queues(&w), n_units);
+	check_queues(&w);
 	world_close(&w);
 	world_fini(&w);
 }
@@ -386,8 +377,7 @@ static void rebuilds_queues_as_apache_built_them(const char *name, int n_units)
 static void index_is_what_apache_wrote(const char *name)
 {
 	struct world w;
-	if (!world_init(&w, name))
-		skip();
+	world_init(&w, name);
 	world_open(&w);
 	world_close(&w);
 	check_index(&w);
@@ -401,8 +391,8 @@ static void index_is_what_apache_wrote(const char *name)
 static void index_files_are_those_of_apache(void **state)
 {
 	(void)state;
-	index_is_what_apache_wrote("st1");
-	index_is_what_apache_wrote("st1-running");
+	index_is_what_apache_wrote("small");
+	index_is_what_apache_wrote("small-running");
 }
 
 static void index_of_default_size_is_that_of_apache(void **state)
@@ -414,37 +404,36 @@ static void index_of_default_size_is_that_of_apache(void **state)
 static void store_after_a_clean_stop(void **state)
 {
 	(void)state;
-	opens_what_apache_wrote("st1", 51, 38);
-	rebuilds_queues_as_apache_built_them("st1", 51);
+	opens_what_apache_wrote("small", 38);
+	rebuilds_queues_as_apache_built_them("small");
 }
 
 static void store_copied_while_running(void **state)
 {
 	(void)state;
-	opens_what_apache_wrote("st1-running", 51, 38);
-	rebuilds_queues_as_apache_built_them("st1-running", 51);
+	opens_what_apache_wrote("small-running", 38);
+	rebuilds_queues_as_apache_built_them("small-running");
 }
 
 static void store_with_all_kinds_of_traffic(void **state)
 {
 	(void)state;
-	opens_what_apache_wrote("mixed-traffic-master", 201, 0);
-	rebuilds_queues_as_apache_built_them("mixed-traffic-master", 201);
+	opens_what_apache_wrote("mixed-traffic-master", 0);
+	rebuilds_queues_as_apache_built_them("mixed-traffic-master");
 }
 
 static void store_of_a_controlled_master(void **state)
 {
 	(void)state;
-	opens_what_apache_wrote("controller-mode-master", 2, 0);
-	rebuilds_queues_as_apache_built_them("controller-mode-master", 2);
+	opens_what_apache_wrote("controller-mode-master", 0);
+	rebuilds_queues_as_apache_built_them("controller-mode-master");
 }
 
 static void log_goes_on_behind_what_apache_wrote(void **state)
 {
 	(void)state;
 	struct world w;
-	if (!world_init(&w, "st1"))
-		skip();
+	world_init(&w, "small");
 	world_open(&w);
 	struct queue *q = log_queue_find(w.log, slice_str("StA"), 1);
 	int64_t next = q->max_offset;

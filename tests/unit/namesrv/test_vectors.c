@@ -1,7 +1,7 @@
 /*
  * Requests captured from real clients, fed to our NameServer after the state that they met was
  * prepared: code, remark of errors, field names and shape of the body must be those of the captured
- * answer. The captures are shared/reference/vectors/wire; without them the test says so and ends.
+ * answer.
  */
 #include "namesrv_fixture.h"
 #include "support/vectors.h"
@@ -55,11 +55,21 @@ static void prepare_kv(struct fixture *f, int code, const json_t *request, const
 		put_kv(f, ns, key, json_string_value(value));
 }
 
+/* Only a broker that is registered may do so. */
+static bool adds_one_topic(const json_t *request)
+{
+	json_t *body = json_read(json_get_str(request, "body_utf8"), NULL);
+	const json_t *wrapper = json_object_get(body, "topicConfigSerializeWrapper");
+	bool is_single = json_object_size(json_object_get(wrapper, "topicConfigTable")) == 1;
+	json_decref(body);
+	return is_single;
+}
+
 static void prepare(struct fixture *f, int code, const json_t *request, const json_t *response,
 		    const json_t *body)
 {
 	struct buf topics = BUF_INIT;
-	const char *name;
+	const char *name, *addr = ext(request, "brokerAddr");
 	json_t *broker;
 	size_t i;
 	buf_printf(&topics, "%s Other", ext(request, "topic") ? ext(request, "topic") : "Another");
@@ -72,11 +82,13 @@ static void prepare(struct fixture *f, int code, const json_t *request, const js
 		assert_registered(REG(f, .name = ext(request, "brokerName"),
 				      .addr = ext(response, "masterAddr"), .topics = "T1 T2",
 				      .cluster = ext(request, "clusterName")));
+	if (code == REQ_REGISTER_BROKER && adds_one_topic(request))
+		assert_registered(REG(f, .name = VEC_A, .addr = addr, .topics = "T1 T2"));
 	if (code == REQ_WIPE_WRITE_PERM_OF_BROKER || code == REQ_ADD_WRITE_PERM_OF_BROKER ||
 	    code == REQ_QUERY_DATA_VERSION || code == REQ_GET_SYSTEM_TOPIC_LIST_FROM_NS ||
 	    code == REQ_GET_TOPICS_BY_CLUSTER || code == REQ_GET_ALL_TOPIC_LIST_FROM_NAMESERVER)
-		assert_registered(
-			REG(f, .name = VEC_A, .addr = "127.0.0.1:30911", .topics = "T1 T2"));
+		assert_registered(REG(f, .name = VEC_A, .addr = addr ? addr : "127.0.0.1:30911",
+				      .topics = "T1 T2"));
 	prepare_kv(f, code, request, response, body);
 	buf_free(&topics);
 }
@@ -176,64 +188,25 @@ static void run_exchange(int code, const json_t *exchange)
 	json_decref(body);
 }
 
-static const char *const files[] = {
-	"100-put_kv_config",
-	"101-get_kv_config",
-	"102-delete_kv_config",
-	"103-register_broker",
-	"104-unregister_broker",
-	"105-get_routeinfo_by_topic",
-	"106-get_broker_cluster_info",
-	"205-wipe_write_perm_of_broker",
-	"206-get_all_topic_list_from_nameserver",
-	"216-delete_topic_in_namesrv",
-	"217-register_topic_in_namesrv",
-	"219-get_kvlist_by_namespace",
-	"224-get_topics_by_cluster",
-	"304-get_system_topic_list_from_ns",
-	"311-get_unit_topic_list",
-	"312-get_has_unit_sub_topic_list",
-	"313-get_has_unit_sub_ununit_topic_list",
-	"318-update_namesrv_config",
-	"319-get_namesrv_config",
-	"322-query_data_version",
-	"327-add_write_perm_of_broker",
-	"901-get_broker_member_group",
-	"904-broker_heartbeat",
-};
-
-static uint32_t run_file(const char *name)
+static void captured_requests_get_answers_of_the_captured_shape(void **state)
 {
-	char path[256];
+	json_t *exchanges = vectors_load("exchanges"), *exchange;
 	uint32_t n = 0;
-	json_t *exchange;
 	size_t i;
-	snprintf(path, sizeof(path), "wire/%s.json", name);
-	json_t *root = vectors_load(path);
-	assert_non_null(root);
-	json_array_foreach(json_object_get(root, "exchanges"), i, exchange) {
-		const char *direction = json_string_value(json_object_get(exchange, "direction"));
-		if (strcmp(direction, "client->nameserver") != 0)
+	(void)state;
+	json_array_foreach(exchanges, i, exchange) {
+		const json_t *request = json_object_get(exchange, "request");
+		int code = (int)json_get_i64(json_object_get(request, "header"), "code", 0);
+		if (!slice_is(json_get_str(exchange, "direction"), "client->nameserver"))
 			continue;
 		if (!json_is_object(json_object_get(exchange, "response")) &&
 		    !json_is_true(json_object_get(exchange, "oneway")))
-			continue; /* captured while the NameServer was not up */
-		print_message("%s, exchange %zu\n", name, i);
-		run_exchange(atoi(name), exchange);
+			continue; /* the client left before the response */
+		print_message("exchange %zu, code %d\n", i, code);
+		run_exchange(code, exchange);
 		n++;
 	}
-	json_decref(root);
-	return n;
-}
-
-static void captured_requests_get_answers_of_the_captured_shape(void **state)
-{
-	uint32_t n = 0;
-	(void)state;
-	if (vectors_missing())
-		skip();
-	for (size_t i = 0; i < ARRAY_LEN(files); i++)
-		n += run_file(files[i]);
+	json_decref(exchanges);
 	print_message("%u exchanges\n", n);
 	assert_true(n > 40);
 }

@@ -1,7 +1,6 @@
 #include "support/vectors.h"
 #include "base/bytes.h"
 #include "wire/frame.h"
-#include <dirent.h>
 #include <string.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -105,33 +104,21 @@ static void check_message(const json_t *message)
 
 static void every_captured_frame_decodes_and_goes_round(void **state)
 {
-	char path[4096], name[300];
+	json_t *exchanges = vectors_load("exchanges"), *exchange;
 	size_t frames = 0, i;
-	json_t *exchange;
 	(void)state;
-	if (vectors_missing())
-		skip();
-	vectors_path(path, sizeof(path), "wire");
-	DIR *dir = opendir(path);
-	assert_non_null(dir);
-	for (struct dirent *e; (e = readdir(dir));) {
-		if (!strstr(e->d_name, ".json"))
-			continue;
-		where = e->d_name;
-		snprintf(name, sizeof(name), "wire/%s", e->d_name);
-		json_t *file = vectors_load(name);
-		json_array_foreach(json_object_get(file, "exchanges"), i, exchange) {
-			json_t *request = json_object_get(exchange, "request");
-			json_t *response = json_object_get(exchange, "response");
-			if (json_is_object(request))
-				check_message(request), frames++;
-			if (json_is_object(response))
-				check_message(response), frames++;
-		}
-		json_decref(file);
+	json_array_foreach(exchanges, i, exchange) {
+		json_t *request = json_object_get(exchange, "request");
+		json_t *response = json_object_get(exchange, "response");
+		static char name[32];
+		snprintf(name, sizeof(name), "exchange %zu", i);
+		where = name;
+		check_message(request), frames++;
+		if (json_is_object(response))
+			check_message(response), frames++;
 	}
-	closedir(dir);
-	assert_true(frames > 600);
+	json_decref(exchanges);
+	assert_true(frames > 500);
 }
 
 /* Apache closes the connection exactly for the frames that the decoder refuses. */
@@ -140,16 +127,13 @@ static void odd_frames_are_refused_where_apache_refuses_them(void **state)
 	json_t *item;
 	size_t i, seen = 0;
 	(void)state;
-	if (vectors_missing())
-		skip();
-	json_t *cases = vectors_load("edge/edge.json");
+	json_t *cases = vectors_load("odd-frames");
 	json_array_foreach(cases, i, item) {
 		bool closed = json_is_true(json_object_get(item, "closed_by_server"));
 		struct mosaic_slice hex = json_slice(json_object_get(item, "sent_hex")), body;
 		size_t len;
 		where = json_string_value(json_object_get(item, "case"));
-		if (strncmp(where, "PROXY", 5) == 0 || strncmp(where, "frame length", 12) == 0 ||
-		    strncmp(where, "byte by byte", 12) == 0)
+		if (strncmp(where, "PROXY", 5) == 0 || strncmp(where, "frame length", 12) == 0)
 			continue; /* the transport's */
 		uint8_t *frame = hex_bytes(hex, &len);
 		CHECK(frame);

@@ -142,17 +142,13 @@ static void write_value(struct json_writer *w, const char *key, json_t *value)
 
 static void config_files_of_apache_are_rewritten_byte_for_byte(void **state)
 {
-	static const char *const stores[] = {
-		"store/st1.json", "store/mixed-traffic-master.json",
-		"store/controller-mode-master.json"
-	};
+	static const char *const stores[] = { "small", "mixed-traffic-master",
+					      "controller-mode-master" };
 	unsigned compared = 0;
 
 	(void)state;
-	if (vectors_missing())
-		skip();
 	for (size_t s = 0; s < ARRAY_LEN(stores); s++) {
-		json_t *store = vectors_load(stores[s]), *file;
+		json_t *store = vectors_store(stores[s]), *file;
 		size_t i;
 		json_array_foreach(json_object_get(store, "files"), i, file) {
 			struct mosaic_slice path = json_slice(json_object_get(file, "path"));

@@ -110,9 +110,8 @@ static void check_segment(const json_t *store, const json_t *file, struct counts
 static struct counts check_store(const char *name)
 {
 	struct counts counts = { 0 };
-	json_t *store = vectors_load(name), *file;
+	json_t *store = vectors_store(name), *file;
 	size_t i;
-	assert_non_null(store);
 	json_array_foreach(json_object_get(store, "files"), i, file)
 		if (slice_has_prefix(json_slice(json_object_get(file, "path")), "commitlog/"))
 			check_segment(store, file, &counts);
@@ -123,9 +122,7 @@ static struct counts check_store(const char *name)
 static void records_of_a_small_store_are_read_and_rebuilt(void **state)
 {
 	(void)state;
-	if (vectors_missing())
-		skip();
-	struct counts counts = check_store("store/st1.json");
+	struct counts counts = check_store("small");
 	assert_int_equal(counts.records, 51);
 	assert_int_equal(counts.blanks, 2);
 	/* Not: the three of a batch, whose two property strings stand behind each other, and the
@@ -137,11 +134,9 @@ static void records_of_a_small_store_are_read_and_rebuilt(void **state)
 static void records_of_mixed_traffic_are_read_and_written_again(void **state)
 {
 	(void)state;
-	if (vectors_missing())
-		skip();
-	assert_true(check_store("store/mixed-traffic-master.json").records > 50);
-	assert_true(check_store("store/st1-running.json").records > 40);
-	check_store("store/controller-mode-master.json");
+	assert_true(check_store("mixed-traffic-master").records > 50);
+	assert_true(check_store("small-running").records > 40);
+	check_store("controller-mode-master");
 }
 
 int main(void)
