@@ -222,6 +222,12 @@ static void replace_runtime_info(struct exchange *x, struct mosaic_slice body)
 	buf_append_str(&x->answer, current->runtime_info);
 }
 
+static void replace_topic_stats(struct exchange *x, struct mosaic_slice body)
+{
+	(void)body;
+	buf_append_str(&x->answer, current->topic_stats);
+}
+
 static void check_source_request(struct exchange *x, const struct mirroring *m)
 {
 	switch (x->ask.code) {
@@ -252,9 +258,12 @@ static void check_source_request(struct exchange *x, const struct mirroring *m)
 	case REQ_GET_BROKER_RUNTIME_INFO:
 		x->take = current->runtime_info ? replace_runtime_info : NULL;
 		break;
+	case REQ_GET_TOPIC_STATS_INFO:
+		if (current->topic_stats)
+			x->take = replace_topic_stats;
+		break;
 	case 9999:
 	case REQ_GET_CONSUME_STATS:
-	case REQ_GET_TOPIC_STATS_INFO:
 	case REQ_GET_ROUTEINFO_BY_TOPIC:
 	case REQ_QUERY_CONSUMER_OFFSET:
 	case REQ_GET_MIN_OFFSET:

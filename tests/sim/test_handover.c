@@ -118,12 +118,35 @@ static void a_second_handover_is_refused_during_the_first(void **state)
 	world_destroy(w);
 }
 
+static void a_manual_group_refuses_an_impossible_handover(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	assert_refused(w, A, OTHER, "is not a known slave of this master");
+	assert_refused(w, B, A, "this broker is not the master");
+	assert_refused(w, B, B, "this slave is still connected to its master");
+	send_many(w, A, 1);
+	stop(w, B);
+	crash(w, A, MOSAIC_CRASH_POWER);
+	start(w, A);
+	assert_refused(w, A, B, "because it is not accepting messages yet");
+	start(w, B);
+	pass_ms(w, 10000);
+	begin_handover(w);
+	assert_int_equal(settled_master(w), B);
+	world_destroy(w);
+}
+
 static void a_failover_group_refuses_an_impossible_handover(void **state)
 {
 	struct world *w = group_create(TRIO);
 	(void)state;
 	assert_refused(w, B, C, "this broker is not the master");
 	assert_refused(w, A, OTHER, "cannot become the master");
+	assert_int_equal(ask(w, B, REQ_MOSAIC_HAND_OVER,
+			     FIELDS("successor", w->members[B]->address, "forced", "true"), ""),
+			 RES_SYSTEM_ERROR);
+	assert_non_null(strstr(w->remark, "this slave can still reach its master"));
 	stop(w, B);
 	await_set(w, 2);
 	begin_handover(w);
@@ -146,6 +169,7 @@ int main(void)
 		cmocka_unit_test(a_handover_with_a_rebuild_moves_no_consumer_back),
 		cmocka_unit_test(a_handover_is_not_reported_as_a_mistake_of_the_consumers),
 		cmocka_unit_test(a_second_handover_is_refused_during_the_first),
+		cmocka_unit_test(a_manual_group_refuses_an_impossible_handover),
 		cmocka_unit_test(a_failover_group_refuses_an_impossible_handover),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -246,6 +246,59 @@ static void force_does_not_wait_for_a_silent_source(void **state)
 
 /* ---- waves ---- */
 
+static void finish_refuses_before_the_promotion(void **state)
+{
+	(void)state;
+	assert_int_equal(run_task(s, mirror_start_finish, true), 1);
+	EXPECT(finish, 1);
+	assert_true(was_found(s, "the target is not promoted"));
+	assert_int_equal(send_to(s, TARGET, TOPIC, 0, ""), RES_NO_PERMISSION);
+	EXPECT(promote, 0);
+	EXPECT(finish, 0);
+}
+
+static void finish_waits_while_pops_may_become_retries(void **state)
+{
+	(void)state;
+	EXPECT(promote, 0);
+	s->lacks_summaries = true;
+	s->runtime_info = "{table:{}}";
+	s->topic_stats = "{offsetTable:{0:{lastUpdateTimestamp:9000000000000}}}";
+	EXPECT(finish, 1);
+	assert_true(was_found(s, "may still be turning unacknowledged pops into retries"));
+	s->topic_stats = "{offsetTable:{0:{lastUpdateTimestamp:1}}}";
+	EXPECT(finish, 0);
+}
+
+static void a_file_that_matches_nothing_at_the_target_switches_nothing(void **state)
+{
+	(void)state;
+	s->settings = "{\"name\":\"another\",\"topics\":[\"Pay\"],\"groups\":[]}";
+	assert_int_equal(run_task(s, mirror_start_promote, true), 1);
+	assert_true(was_found(s, "the target has no topic of the mirror another"));
+	assert_int_equal(run_task(s, mirror_start_finish, true), 1);
+	assert_true(was_found(s, "the target has no topic of the mirror another"));
+	assert_int_equal(send_to(s, TARGET, TOPIC, 0, ""), RES_NO_PERMISSION);
+	s->settings = NULL;
+	EXPECT(promote, 0);
+}
+
+static void promote_gives_up_if_the_copy_stalls(void **state)
+{
+	(void)state;
+	process_kill(&s->processes[0]);
+	produce(TOPIC, "");
+	struct mirror_process *p = process_start(s, PROCESSES - 1, mirror_start_promote, false);
+	hold_request(s, p, TARGET, REQ_MOSAIC_APPEND_COPIES);
+	pass_ms(s->w, 40000);
+	assert_int_equal(p->status, 1);
+	assert_true(was_found(s, "the copy has made no progress for 30 s"));
+	assert_int_equal(send_to(s, TARGET, TOPIC, 0, ""), RES_NO_PERMISSION);
+	release_request(s, p);
+	EXPECT(promote, 0);
+	assert_int_equal(end_at(s, TARGET, TOPIC, 0), 6);
+}
+
 static void promote_first_wave(const char *reader_of_second)
 {
 	set_group(SOURCE, "H", true);
@@ -439,6 +492,10 @@ int main(void)
 		SCENE(a_retry_topic_without_unconsumed_messages_does_not_delay_finish),
 		SCENE(a_source_broker_that_is_not_registered_is_unknown),
 		SCENE(force_does_not_wait_for_a_silent_source),
+		SCENE(finish_refuses_before_the_promotion),
+		SCENE(finish_waits_while_pops_may_become_retries),
+		SCENE(a_file_that_matches_nothing_at_the_target_switches_nothing),
+		SCENE(promote_gives_up_if_the_copy_stalls),
 		SCENE(a_second_wave_needs_a_mirror_of_its_own),
 		SCENE(a_group_that_has_moved_can_get_the_rest_of_another_topic),
 		SCENE(an_added_group_is_refused_even_if_the_target_has_its_name),

@@ -2,6 +2,7 @@
 #include "admin/definitions_file.h"
 #include "admin/definitions_plan.h"
 #include "admin/definitions_subscriptions.h"
+#include <stdlib.h>
 
 static json_t *wanted_on(const struct defined_master *m, const json_t *by_broker)
 {
@@ -20,21 +21,49 @@ static bool is_broker(const struct admin *a, const char *name)
 	return false;
 }
 
-static void check_broker(struct defined_cluster *c, enum definition_kind kind, const char *name,
-			 const char *broker)
+/* `all` lists the cluster's brokers. NULL accepts any name. */
+static void check_broker(struct defined_cluster *c, const struct admin *all,
+			 enum definition_kind kind, const char *name, const char *broker)
 {
-	if (broker[0] != '\0' && !c->admin->broker && !is_broker(c->admin, broker))
+	if (broker[0] != '\0' && all && !is_broker(all, broker))
 		definitions_refuse(c, kind, name, "the cluster has no broker %s", broker);
 }
 
 /* With --prune, a misspelled broker would delete the definition from the intended one. */
-static void check_brokers(struct defined_cluster *c, enum definition_kind kind, json_t *section)
+static void check_brokers(struct defined_cluster *c, const struct admin *all, const json_t *file)
 {
-	json_t *by_broker, *unused;
+	json_t *value, *broker_value;
 	const char *name, *broker;
-	json_object_foreach(section, name, by_broker)
-		json_object_foreach(by_broker, broker, unused)
-			check_broker(c, kind, name, broker);
+	size_t i, k;
+	for (int kind = 0; kind < DEFINED_KINDS; kind++)
+		json_object_foreach(json_object_get(file, definition_section(kind)), name, value)
+			json_object_foreach(value, broker, broker_value)
+				check_broker(c, all, kind, name, broker);
+	json_array_foreach(json_object_get(file, SUBSCRIPTIONS_SECTION), i, value) {
+		name = json_string_value(json_object_get(value, "group"));
+		json_array_foreach(json_object_get(value, "brokers"), k, broker_value)
+			check_broker(c, all, DEFINED_GROUP, name, json_string_value(broker_value));
+	}
+}
+
+/* --broker hides the other brokers. They need not exist yet, unless the command can delete. */
+static int check_broker_names(struct defined_cluster *c, const json_t *file, bool prunes)
+{
+	struct admin *a = c->admin;
+	if (!a->broker || !prunes) {
+		check_brokers(c, a->broker ? NULL : a, file);
+		return 0;
+	}
+	struct admin all = { .client = a->client, .namesrv = a->namesrv, .cluster = a->cluster,
+			     .err = ERR_INIT, .warnings = json_array() };
+	int rc = admin_brokers(&all);
+	if (rc == 0)
+		check_brokers(c, &all, file);
+	else
+		a->err = all.err;
+	json_decref(all.warnings);
+	free(all.brokers);
+	return rc;
 }
 
 /* Adds the current rules that `user` lacks, and returns their number. */
@@ -77,30 +106,20 @@ static size_t plan_section(struct defined_cluster *c, struct defined_master *m,
 	return n_kept;
 }
 
-static void plan_subscriptions(struct defined_cluster *c, const json_t *list)
-{
-	json_t *entry, *broker;
-	size_t i, k;
-	json_array_foreach(list, i, entry) {
-		const char *group = json_string_value(json_object_get(entry, "group"));
-		json_array_foreach(json_object_get(entry, "brokers"), k, broker)
-			check_broker(c, DEFINED_GROUP, group, json_string_value(broker));
-	}
-	EACH_MASTER(c, m)
-		subscriptions_plan(c, m, list);
-}
-
 static int apply_to(struct defined_cluster *c, const json_t *file, bool prunes)
 {
 	size_t n_kept = 0;
+	int rc = check_broker_names(c, file, prunes);
+	if (rc != 0)
+		return rc;
 	for (int kind = 0; kind < DEFINED_KINDS; kind++) {
 		json_t *section = json_object_get(file, definition_section(kind));
-		check_brokers(c, kind, section);
 		EACH_MASTER(c, m)
 			n_kept += section ? plan_section(c, m, kind, section, prunes) : 0;
 	}
-	plan_subscriptions(c, json_object_get(file, SUBSCRIPTIONS_SECTION));
-	int rc = definitions_commit(c);
+	EACH_MASTER(c, m)
+		subscriptions_plan(c, m, json_object_get(file, SUBSCRIPTIONS_SECTION));
+	rc = definitions_commit(c);
 	if (rc == 0 && n_kept > 0)
 		admin_say(c->admin, "kept %zu definition%s that the file lacks; --prune --dry-run "
 			  "lists them", n_kept, n_kept == 1 ? "" : "s");

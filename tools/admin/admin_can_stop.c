@@ -89,6 +89,16 @@ static int64_t minimum_of(const struct surveyed_replica *master)
 	return minimum > 0 ? minimum : 1 + json_get_i64(master->metrics, "mosaicReplicasWanted", 0);
 }
 
+/* Returns true if a replica on another host could write itself into the group record. */
+static bool can_elect(struct stop_check *c, const struct survey *s)
+{
+	SURVEY_EACH (s, r)
+		if (r->responds && !is_on_host(c, r->address) && is_in_sync(r) &&
+		    survey_metric(r, "mosaicCoordinatorReachable") != 0)
+			return true;
+	return false;
+}
+
 /* A replica with a wrong key file is still in sync. If the rollout continued, the users would
  * be locked out as soon as the last master with the right key has stopped. */
 static void check_keys(struct admin *a, struct stop_check *c, const struct survey *s)
@@ -154,6 +164,10 @@ static void check_replicas(struct admin *a, struct stop_check *c, const struct s
 		admin_warnf(a, "%s: its master would not be replaced; first hand its role over "
 			       "with \"mosaic promote\"", s->name);
 		c->n_objections++;
+	} else if (in_sync.staying > 0 && is_on_host(c, master->address) && !can_elect(c, s)) {
+		admin_warnf(a, "%s: its master would not be replaced, because no remaining replica "
+			       "can reach the coordinator", s->name);
+		c->n_objections++;
 	} else {
 		require(a, c, s->name, "in-sync replicas", in_sync, minimum_of(master));
 	}
@@ -169,6 +183,7 @@ static int check_groups(struct admin *a, struct stop_check *c)
 			a->err = err;
 			return err.code;
 		}
+		survey_disregard_replaced(s);
 		check_replicas(a, c, s);
 		survey_destroy(s);
 	}

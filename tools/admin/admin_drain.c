@@ -39,6 +39,7 @@ static int count(struct admin *a, const char *name, struct drain_backlog *out)
 		a->err = err;
 		return err.code;
 	}
+	survey_disregard_replaced(s);
 	SURVEY_EACH(s, r)
 		if (r->responds && r->is_master)
 			master = r;

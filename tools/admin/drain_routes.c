@@ -29,6 +29,7 @@ static int read_state(const struct route_change *c, struct drain_state *out)
 		c->admin->err = err;
 		return connect_hint(err.code, &c->admin->err);
 	}
+	survey_disregard_replaced(s);
 	SURVEY_EACH(s, r) {
 		out->can_hide &= !r->responds || json_object_get(r->settings, HIDDEN);
 		if (!r->responds || (out->address[0] && !r->is_master))

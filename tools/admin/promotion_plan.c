@@ -32,14 +32,13 @@ static int check_replicates(const struct promotion_plan *plan, const struct surv
 	return 0;
 }
 
-/* A master of an earlier term has been replaced and does not know it yet. */
 static int find_master(struct promotion_plan *plan)
 {
 	const struct survey *s = plan->survey;
 	SURVEY_EACH(s, r) {
 		if (!r->is_master)
 			continue;
-		if (r->status && r->log_term < s->term && strcmp(r->address, s->leader) != 0)
+		if (survey_is_replaced(s, r))
 			promotion_print(plan->promotion,
 					"%s still acts as master, but %s has replaced it as the "
 					"master", r->address, s->leader);

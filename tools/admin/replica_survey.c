@@ -247,6 +247,27 @@ static void query_replica(const struct survey *s, struct surveyed_replica *r)
 	r->log_term = json_get_i64(r->status, "logTerm", 0);
 }
 
+/* ---- replaced masters ---- */
+
+bool survey_is_replaced(const struct survey *s, const struct surveyed_replica *r)
+{
+	return r->is_master && r->status && r->log_term < s->term &&
+	       strcmp(r->address, s->leader) != 0;
+}
+
+void survey_disregard_replaced(struct survey *s)
+{
+	for (struct surveyed_replica *r = s->replicas; r < s->replicas + s->n; r++) {
+		if (!survey_is_replaced(s, r))
+			continue;
+		clear_responses(r);
+		r->responds = r->is_master = false;
+		r->end = r->epoch = r->log_term = 0;
+		snprintf(r->problem, sizeof(r->problem),
+			 "%.100s still acts as master, but has been replaced", r->address);
+	}
+}
+
 /* ---- lifecycle ---- */
 
 struct survey *survey_create(const struct survey_io *io, const char *namesrv, const char *name,

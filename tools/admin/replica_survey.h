@@ -70,6 +70,10 @@ void survey_destroy(struct survey *s);
 /* Returns the address by which the other replicas know this one. It differs from r->address if the
  * NameServer was queried at its listener for another client network. */
 const char *survey_default_address(const struct surveyed_replica *r);
+/* Returns true for a master of an earlier term, which has been replaced and does not know it. */
+bool survey_is_replaced(const struct survey *s, const struct surveyed_replica *r);
+/* Treats such masters as not responding. Their logs and their state no longer count. */
+void survey_disregard_replaced(struct survey *s);
 
 /* Returns a runtime metric of the replica, or -1 if it has none of this name. */
 int64_t survey_metric(const struct surveyed_replica *r, const char *name);

@@ -57,6 +57,7 @@ static int survey_groups(struct admin *a, const struct promotion_io *io, struct 
 		if (!(g->survey = survey_create(&io->requests, a->namesrv, b->name, &a->err)))
 			return a->err.code;
 		plan->n++;
+		survey_disregard_replaced(g->survey);
 		SURVEY_EACH(g->survey, r)
 			if (r->is_master)
 				g->master = g->planned = r;

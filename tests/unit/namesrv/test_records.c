@@ -331,6 +331,34 @@ static void cleaning_keeps_running_replicas_and_members(void **state)
 	assert_int_equal(coord_memory_get(&r->shared, "g").len, 0);
 }
 
+static void assert_not_cleaned(struct rig *r, const char *ids, const char *reason)
+{
+	struct fake_frame f = ASK(&r->f, REQ_CLEAN_BROKER_DATA, NO_BODY, "brokerName", "g",
+				  "brokerControllerIdsToClean", ids);
+	assert_int_equal(f.header.code, RES_CONTROLLER_INVALID_CLEAN_BROKER_METADATA);
+	assert_non_null(memmem(f.header.remark.ptr, f.header.remark.len, reason, strlen(reason)));
+	assert_true(slice_eq(coord_memory_get(&r->shared, "g"), encoded(r)));
+}
+
+static void each_reason_to_keep_a_replica_suffices(void **state)
+{
+	struct rig *r = *state;
+	store_record(r);
+	assert_not_cleaned(r, "2", "is in the in-sync set");
+	assert_not_cleaned(r, "4", "has no replica with any of the requested broker ids");
+	r->record.n_in_sync = 1;
+	r->record.wanted = 2;
+	store_record(r);
+	assert_not_cleaned(r, "2", "is in the in-sync set");
+	r->record.wanted = GROUP_RECORD_NOBODY;
+	store_record(r);
+	read_as(r, r->b, B);
+	assert_not_cleaned(r, "2", "is still running; stop that replica first");
+	assert_not_cleaned(r, "", "is still running; stop that replica first");
+	fake_host_advance_ms(&r->f.host, 60000);
+	assert_int_equal(CLEAN(r, "brokerControllerIdsToClean", "2"), RES_SUCCESS);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, begin, end)
 
 int main(void)
@@ -349,6 +377,7 @@ int main(void)
 		CASE(mqadmin_finds_the_leader_and_the_in_sync_set),
 		CASE(elect_master_requests_a_handover_and_waits_for_it),
 		CASE(cleaning_keeps_running_replicas_and_members),
+		CASE(each_reason_to_keep_a_replica_suffices),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
