@@ -5,6 +5,7 @@ test_refusals_servers.py checks that a real broker has each metric and status me
 import contextlib
 import json
 import socketserver
+import sys
 import threading
 
 import remoting
@@ -26,7 +27,7 @@ class Listener(socketserver.ThreadingTCPServer):
     daemon_threads = True
 
     def handle_error(self, *_):
-        raise  # noqa: PLE0704; a fault of the mock must fail the test
+        raise sys.exc_info()[1]  # a fault of the mock must fail the test
 
 
 class Mock:

@@ -114,8 +114,9 @@ static inline void scene_fill(struct scene *s, const struct exchange *e)
 		offsets_commit(tables->offsets, slice_str("VecTopic"), slice_str("CG_VEC"), q, 3);
 	offsets_commit(tables->offsets, slice_str("VecPop"), slice_str("CG_VEC_POP"), 0,
 		       exchange_field(e, "extraInfo")[0] != '\0' ? 0 : 1);
-	if (is_retry && e->code == REQ_PULL_MESSAGE) /* else the offset is of an earlier queue */
-		offsets_commit(tables->offsets, slice_str(topic), slice_str(group), 0, length);
+	if (is_retry && e->code == REQ_PULL_MESSAGE) /* the consumer has read it before */
+		offsets_pulled(tables->offsets, slice_str(topic), slice_str(group), 0, length,
+			       &(uint32_t){ 0 });
 	if (e->code == REQ_UPDATE_CONSUMER_OFFSET)
 		groups_find_or_add(tables->groups, slice_str(group));
 	if (slice_is(json_get_str(header, "remark"), "OFFSET_RESET"))
