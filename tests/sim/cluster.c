@@ -11,7 +11,6 @@
 #include <string.h>
 
 #define NAMESRV_PORT 9876
-#define BROKER_PORT 10911
 #define BALLAST_BYTES (UINT64_C(1) << 40) /* counted as used on a full disk */
 
 extern const struct mosaic_plugin mosaic_plugin_transport_memory, mosaic_plugin_store_memory,

@@ -16,6 +16,8 @@
 #define CLUSTER_NAMESRVS 2
 #define CLUSTER_BROKERS (MODEL_BROKERS + 1) /* a group, and a master beside it */
 #define CLUSTER_CLIENTS 2
+#define BROKER_PORT 10911
+#define REPLICATION_PORT (BROKER_PORT + 1)
 
 /* Adopted once per program. */
 struct cluster_plugins {

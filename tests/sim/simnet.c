@@ -18,6 +18,7 @@
 #include <string.h>
 
 #define SYN_RETRY_NS SECOND_NS
+#define LARGE_BYTES 500
 
 enum chunk_kind { CHUNK_DATA, CHUNK_FIN, CHUNK_RESET };
 
@@ -57,6 +58,7 @@ struct stream {
 	struct list link;
 	struct sim_net *net;
 	struct mosaic_net_end ends[2]; /* 0: who dialled */
+	uint32_t port;                 /* of the listener */
 };
 
 struct listening {
@@ -77,12 +79,20 @@ struct dialing {
 	const char *why;            /* refused; the answer is under way */
 };
 
+struct broken_port {
+	const struct sim_node *dialer, *listener;
+	uint32_t port;
+	enum port_fault fault;
+};
+
 struct sim_net {
 	struct sim *sim;
 	struct list streams, listeners, dials;
 	uint32_t next_port;
 	bool is_steady;
 	bool is_blocked[SIM_NODES + 1][SIM_NODES + 1];
+	struct broken_port broken[32];
+	uint32_t n_broken;
 };
 
 /* ---- times ---- */
@@ -102,6 +112,30 @@ static uint64_t draw_delay(struct sim *s)
 static bool is_cut(const struct sim_net *net, const struct sim_node *a, const struct sim_node *b)
 {
 	return net->is_blocked[a->id][b->id] || !b->is_on;
+}
+
+static bool has_fault(const struct sim_net *net, const struct sim_node *dialer,
+		      const struct sim_node *listener, uint32_t port, enum port_fault fault)
+{
+	for (const struct broken_port *b = net->broken; b < net->broken + net->n_broken; b++)
+		if (b->dialer == dialer && b->listener == listener && b->port == port &&
+		    b->fault == fault)
+			return true;
+	return false;
+}
+
+/* Returns true if `len` bytes from this end do not reach the other one. */
+static bool is_dropped(const struct mosaic_net_end *from, uint32_t len)
+{
+	const struct stream *st = from->stream;
+	const struct sim_node *dialer = st->ends[0].node, *listener = st->ends[1].node;
+	if (from == &st->ends[0])
+		return is_cut(st->net, dialer, listener) ||
+		       has_fault(st->net, dialer, listener, st->port, PORT_DROPS_INBOUND);
+	return is_cut(st->net, listener, dialer) ||
+	       has_fault(st->net, dialer, listener, st->port, PORT_DROPS_OUTBOUND) ||
+	       (len > LARGE_BYTES &&
+		has_fault(st->net, dialer, listener, st->port, PORT_DROPS_LARGE));
 }
 
 /* ---- streams ---- */
@@ -259,9 +293,8 @@ static void receive(struct mosaic_net_end *to, struct chunk *c)
 static void deliver(struct sim_event *event)
 {
 	struct flow *f = event->data;
-	struct sim_net *net = f->from->stream->net;
 	struct mosaic_net_end *to = f->to;
-	if (is_cut(net, f->from->node, to->node)) {
+	if (is_dropped(f->from, f->first ? f->first->len : 0)) {
 		f->is_stuck = true;
 		return;
 	}
@@ -281,7 +314,7 @@ static void acknowledge(struct sim_event *event)
 	uint32_t acked = f->acked;
 	if (e->state != END_OPEN)
 		return;
-	if (is_cut(e->stream->net, f->to->node, e->node)) {
+	if (is_dropped(f->to, 0)) {
 		f->is_ack_stuck = true;
 		return;
 	}
@@ -350,9 +383,10 @@ static void dial_arrived(struct dialing *d)
 	struct listening *l = find_listener(net, d->to, d->port);
 	struct mosaic_address peer;
 	d->why = "connection refused";
-	if (!l)
+	if (!l || has_fault(net, d->from, d->to, d->port, PORT_REFUSES))
 		return;
 	struct stream *st = stream_create(net, d->from, d->to);
+	st->port = d->port;
 	struct mosaic_net_end *near = &st->ends[0], *far = &st->ends[1];
 	set_address(&peer, d->from, free_port(net));
 	near->state = END_DIALING;
@@ -400,7 +434,9 @@ static void dial_fired(struct sim_event *event)
 		dial_answered(d);
 		return;
 	}
-	if (is_cut(net, d->from, d->to) || is_cut(net, d->to, d->from)) {
+	if (is_cut(net, d->from, d->to) || is_cut(net, d->to, d->from) ||
+	    has_fault(net, d->from, d->to, d->port, PORT_DROPS_INBOUND) ||
+	    has_fault(net, d->from, d->to, d->port, PORT_DROPS_OUTBOUND)) {
 		sim_at(net->sim, &d->event, net->sim->now_ns + SYN_RETRY_NS);
 		return;
 	}
@@ -561,6 +597,13 @@ void simnet_block(struct sim_net *net, const struct sim_node *a, const struct si
 	net->is_blocked[a->id][b->id] = true;
 }
 
+void simnet_break_port(struct sim_net *net, const struct sim_node *dialer,
+		       const struct sim_node *listener, uint32_t port, enum port_fault fault)
+{
+	ASSERT(net->n_broken < ARRAY_LEN(net->broken));
+	net->broken[net->n_broken++] = (struct broken_port){ dialer, listener, port, fault };
+}
+
 /* What was stuck is sent again after a pause, as TCP does. */
 static void unstick(struct sim_net *net)
 {
@@ -584,6 +627,7 @@ static void unstick(struct sim_net *net)
 void simnet_heal(struct sim_net *net)
 {
 	memset(net->is_blocked, 0, sizeof(net->is_blocked));
+	net->n_broken = 0;
 	unstick(net);
 }
 

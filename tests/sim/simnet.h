@@ -16,6 +16,18 @@ void simnet_extension(struct sim_net *net, struct sim_node *node, struct mosaic_
 void simnet_set_steady(struct sim_net *net);
 /* Nothing from a reaches b any more; the other direction is not touched. */
 void simnet_block(struct sim_net *net, const struct sim_node *a, const struct sim_node *b);
+
+enum port_fault {
+	PORT_DROPS_INBOUND,  /* nothing reaches the listener */
+	PORT_DROPS_OUTBOUND, /* nothing from the listener reaches the dialer */
+	PORT_DROPS_LARGE,    /* the same, from the first piece above 500 bytes on: a wrong MTU */
+	PORT_REFUSES         /* new connections fail, as with a refused certificate */
+};
+
+/* Adds a fault to the connections from `dialer` to one port of `listener`. */
+void simnet_break_port(struct sim_net *net, const struct sim_node *dialer,
+		       const struct sim_node *listener, uint32_t port, enum port_fault fault);
+/* Ends all partitions and all faults of ports. */
 void simnet_heal(struct sim_net *net);
 /* Resets a connection that is drawn, in the middle of what is under way. False: there is none. */
 bool simnet_reset_one(struct sim_net *net);

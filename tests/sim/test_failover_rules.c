@@ -7,12 +7,18 @@
 
 #define SETTLE_MS 12000
 
-/* Returns true if the group has a master that shows at least n messages. */
-static bool serves(struct world *w, int64_t n)
+/* Returns true if the group then has a master that shows at least n messages. A wrongly elected
+ * master soon gives way, because no slave follows it, so some scenes must also look early. */
+static bool serves_after(struct world *w, uint64_t ms, int64_t n)
 {
-	pass_ms(w, SETTLE_MS);
+	pass_ms(w, ms);
 	enum who master = serving_master(w);
 	return master != NOBODY && count_messages(w, master) >= n;
+}
+
+static bool serves(struct world *w, int64_t n)
+{
+	return serves_after(w, SETTLE_MS, n);
 }
 
 static int64_t try_send(struct world *w, enum who who)
@@ -27,7 +33,7 @@ static bool member_misses_a_message(struct world *w)
 	assert_int_equal(n, 1);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
 	sim_node_pause(w->members[C]->node, 3 * SECOND_NS);
-	return serves(w, n) && try_send(w, serving_master(w));
+	return serves_after(w, 6000, n) && serves(w, n) && try_send(w, serving_master(w));
 }
 
 static bool master_is_cut_off(struct world *w)
@@ -93,7 +99,7 @@ static bool slave_is_restored_while_master_is_away(struct world *w)
 	start(w, B);
 	pass_ms(w, 8000);
 	heal(w);
-	return serves(w, 3);
+	return serves_after(w, 3000, 3) && serves(w, 3);
 }
 
 static bool shortest_log_starts_first(struct world *w)
@@ -106,11 +112,16 @@ static bool shortest_log_starts_first(struct world *w)
 	return serves(w, 3);
 }
 
+static bool has_one_master_after(struct world *w, uint64_t ms)
+{
+	pass_ms(w, ms);
+	return is_master(w, A) + is_master(w, B) + is_master(w, C) == 1;
+}
+
 static bool replaced_master_resumes(struct world *w)
 {
 	sim_node_pause(w->members[A]->node, 5 * SECOND_NS);
-	pass_ms(w, SETTLE_MS);
-	return is_master(w, A) + is_master(w, B) + is_master(w, C) == 1;
+	return has_one_master_after(w, 7000) && has_one_master_after(w, 5000);
 }
 
 /* No rule can save these messages at A. They must at least stay at B. */

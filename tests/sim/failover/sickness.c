@@ -3,13 +3,15 @@
 #include "sim/group.h"
 
 #define HANDOVER_NS (10 * SECOND_NS)
+#define GIVE_WAY_NS (15 * SECOND_NS) /* slaves may still receive until the plugin's `silence` */
 #define PROBES 20
 #define PROBE_NS (100 * MS_NS)
 
-enum sickness { SICK_FULL_DISK, SICK_HUNG_DISK, SICK_NO_NAMESRV, N_SICKNESSES };
+enum sickness { SICK_FULL_DISK, SICK_HUNG_DISK, SICK_NO_NAMESRV, SICK_BLOCKED_PORT, N_SICKNESSES };
 
 static const char *const symptoms[N_SICKNESSES] = { "has a full disk", "has a disk that hangs",
-						    "reaches no NameServer" };
+						    "reaches no NameServer",
+						    "has a blocked replication port" };
 
 static void infect(struct run *r, struct member *m, enum sickness sickness)
 {
@@ -23,6 +25,9 @@ static void infect(struct run *r, struct member *m, enum sickness sickness)
 		simnet_block(r->sim->net, m->node, c->namesrvs[i].node);
 		simnet_block(r->sim->net, c->namesrvs[i].node, m->node);
 	}
+	for (uint32_t i = 0; sickness == SICK_BLOCKED_PORT && i < c->config.n_brokers; i++)
+		simnet_break_port(r->sim->net, c->brokers[i].node, m->node, REPLICATION_PORT,
+				  sim_chance(r->sim, 2) ? PORT_DROPS_INBOUND : PORT_DROPS_OUTBOUND);
 }
 
 /* Returns true if a producer that has no cached route gets an acknowledgement. */
@@ -46,17 +51,22 @@ static bool serves_new_producer(struct run *r)
 static void check_handover(struct run *r, struct member *master, enum sickness sickness)
 {
 	const struct cluster_config *config = &r->cluster->config;
+	uint64_t limit_ns = sickness == SICK_BLOCKED_PORT ? GIVE_WAY_NS : HANDOVER_NS;
+	/* Otherwise its successor may be passed over for a failure in an earlier incident. */
+	if (sickness == SICK_BLOCKED_PORT && !serves_new_producer(r))
+		return;
 	infect(r, master, sickness);
 	(void)producer_send(&r->producer, QUEUE_BUSY_0);
-	cluster_run(r->cluster, HANDOVER_NS);
-	/* A pair that needs both copies cannot acknowledge without the sick replica. */
-	bool can_serve = config->n_brokers > 2 || config->goes_on;
+	cluster_run(r->cluster, limit_ns);
+	/* A pair that needs both copies cannot acknowledge without the sick replica's disk. */
+	bool can_serve = config->n_brokers > 2 || config->goes_on || sickness == SICK_BLOCKED_PORT;
 	if (can_serve && !serves_new_producer(r))
-		sim_fail(r->sim, "sick: master %s %s, and no send succeeds after 10 s",
-			 master->node->name, symptoms[sickness]);
+		sim_fail(r->sim, "sick: master %s %s, and no send succeeds after %d s",
+			 master->node->name, symptoms[sickness], (int)(limit_ns / SECOND_NS));
 }
 
-/* The replicas notice the fault one after the other, so each may get the role once. */
+/* The replicas notice the fault one after the other, so each may get the role once. After a
+ * blocked port, the role also returns to the first master. */
 static void check_no_flapping(struct run *r, enum sickness sickness)
 {
 	struct cluster *c = r->cluster;
@@ -70,7 +80,7 @@ static void check_no_flapping(struct run *r, enum sickness sickness)
 		n_changes += master && master != last;
 		last = master ? master : last;
 	}
-	if (n_changes >= c->config.n_brokers)
+	if (n_changes >= c->config.n_brokers + (sickness == SICK_BLOCKED_PORT))
 		sim_fail(r->sim, "sick: each replica %s, and the master changes %u times",
 			 symptoms[sickness], n_changes);
 }

@@ -11,6 +11,7 @@
 #define AUTOMATIC_FAILOVER_H
 
 #include "election/election.h"
+#include "election/give_way.h"
 #include "election/health.h"
 #include "election/in_sync.h"
 #include "election/lock_log.h"
@@ -53,6 +54,8 @@ struct replica_health {
 	bool has_hung_disk;
 	bool keeps_failed_member;    /* a master has yet to remove a slave from the in-sync set */
 	uint64_t healthier_since_ns; /* see health_choose_successor() */
+	uint64_t lacks_slaves_ns;    /* since when too few members keep up with a master, or 0 */
+	struct give_way_watch give_way;
 	uint64_t logged_ns;
 };
 

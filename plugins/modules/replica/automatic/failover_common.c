@@ -37,6 +37,11 @@ bool failover_has_no_messages(const struct replication *r)
 	return log_revealed(r->log) == 0 || replica_has_only_changes(&r->replica);
 }
 
+bool failover_has_served(const struct replication *r)
+{
+	return r->part == PART_LEADS && log_gate(r->log)->ackable > r->tables->changes->quiet_end;
+}
+
 bool failover_is_log_due(const struct replication *r, uint64_t *logged_ns)
 {
 	if (*logged_ns != 0 && failover_now(r) - *logged_ns < FAILOVER_LOG_AGAIN_NS)

@@ -1,11 +1,21 @@
 /*
- * Replaces a master that cannot serve (election/health.h).
+ * Replaces a master that cannot serve (election/health.h and election/give_way.h).
  *
  * A sick master polls its slaves and resigns in favour of the healthiest. That takes a swap, which
  * a master without NameServers cannot make. A slave therefore polls a master that a NameServer has
  * lost, and stands for election if it is healthier.
+ *
+ * The same holds for a master from which too few slaves copy. Its fault may block the polls in one
+ * direction too, so the slave stands if the master has not resigned a little later.
  */
 #include "automatic/failover_priv.h"
+
+/* In units of health_patience_ns(). A slave that has just started connects within this time. */
+#define MASTER_GIVES_WAY_AFTER 2
+#define SLAVE_TAKES_OVER_AFTER 3
+#define LACKS_SLAVES_TEXT                                                                          \
+	"too few slaves can copy from the master: check that they reach its replication port, "    \
+	"and accept its certificate"
 
 /* Polls a replica. Returns false if it has not responded. */
 static bool poll_ailments(struct replication *r, const struct group_member *member,
@@ -34,27 +44,67 @@ static int choose(struct replication *r, uint32_t master, const uint32_t *candid
 	return health_choose_successor(&view, &r->failover->health.healthier_since_ns);
 }
 
-/* ---- on the master ---- */
-
-static bool keeps_failed_member(const struct in_sync_view *view)
+/* Polls all replicas, and returns the one to which a master that lacks slaves should give way now,
+ * or NULL. `record` has the entries of the known record. */
+static const struct group_replica *choose_cut_off(struct replication *r,
+						  const struct group_record *record,
+						  uint32_t cut_off)
 {
-	const struct group_record *record = view->record;
-	uint32_t n_healthy = 1;
-	for (uint32_t i = 0; i < record->n_in_sync; i++)
-		n_healthy += record->in_sync[i].id != record->master &&
-			     in_sync_is_healthy(view, &record->in_sync[i]);
-	return n_healthy < record->n_in_sync && n_healthy >= view->minimum &&
-	       view->leading_ns >= view->timeout_ns;
+	struct peer_view peers[GROUP_RECORD_MAX_REPLICAS];
+	uint64_t n_waits = r->part == PART_LEADS ? MASTER_GIVES_WAY_AFTER : SLAVE_TAKES_OVER_AFTER;
+	failover_poll_all(r, FAILOVER_RELAXED_NS, peers);
+	for (uint32_t i = 0; i < record->n_replicas; i++)
+		if (record->replicas[i].store == replication_store_number(r))
+			peers[i] = (struct peer_view){ .state = PEER_ANSWERED,
+						       .report = failover_report(r) };
+	const struct give_way_view view = {
+		.record = record,
+		.peers = peers,
+		.cut_off = cut_off,
+		.minimum = failover_minimum(r),
+		.wait_ns = n_waits * health_patience_ns(r->options->timeout_ns),
+		.now_ns = failover_now(r),
+	};
+	return give_way_choose(&r->failover->health.give_way, &view);
 }
 
-int64_t failover_healthier_member(struct replication *r, const struct in_sync_view *view,
-				  const struct group_record *next)
+/* ---- on the master ---- */
+
+static void assess_members(struct replication *r, const struct in_sync_view *view)
 {
 	struct replica_health *h = &r->failover->health;
+	uint32_t n_healthy = in_sync_count_healthy(view, view->record);
+	bool has_waited = view->leading_ns >= view->timeout_ns;
+	h->keeps_failed_member =
+		has_waited && n_healthy >= view->minimum && n_healthy < view->record->n_in_sync;
+	if (!has_waited || n_healthy >= view->minimum)
+		h->lacks_slaves_ns = h->give_way.since_ns = 0;
+	else if (h->lacks_slaves_ns == 0)
+		h->lacks_slaves_ns = failover_now(r);
+}
+
+static const struct group_replica *cut_off_successor(struct replication *r,
+						     const struct in_sync_view *view,
+						     const struct group_record *next)
+{
+	uint32_t cut_off = 0;
+	if (r->failover->health.lacks_slaves_ns == 0)
+		return NULL;
+	for (uint32_t i = 0; i < next->n_replicas; i++) {
+		const struct group_member *member = group_record_member(next, next->replicas[i].id);
+		if (member && member->id != next->master && !in_sync_is_healthy(view, member))
+			cut_off |= 1U << i;
+	}
+	return choose_cut_off(r, next, cut_off);
+}
+
+static const struct group_replica *healthier_successor(struct replication *r,
+						       const struct in_sync_view *view,
+						       const struct group_record *next)
+{
 	uint32_t candidates[GROUP_RECORD_MAX_REPLICAS], n_candidates = 0;
 	int64_t ids[GROUP_RECORD_MAX_REPLICAS];
 	uint64_t begins[GROUP_RECORD_MAX_REPLICAS];
-	h->keeps_failed_member = keeps_failed_member(view);
 	uint32_t own = failover_ailments(r);
 	for (uint32_t i = 0; i < view->record->n_in_sync && own != 0; i++) {
 		const struct group_member *member = &view->record->in_sync[i];
@@ -65,22 +115,51 @@ int64_t failover_healthier_member(struct replication *r, const struct in_sync_vi
 	}
 	int best = choose(r, own, candidates, n_candidates);
 	if (best == HEALTH_NOBODY)
-		return GROUP_RECORD_NOBODY;
+		return NULL;
 	for (uint32_t i = 0; i < n_candidates; i++) /* rule F15 */
 		if (candidates[i] == candidates[best] && begins[i] < begins[best])
 			best = (int)i;
-	if (failover_is_log_due(r, &h->logged_ns))
+	return group_record_replica(next, ids[best]);
+}
+
+int64_t failover_healthier_member(struct replication *r, const struct in_sync_view *view,
+				  const struct group_record *next)
+{
+	assess_members(r, view);
+	const struct group_replica *healthier = healthier_successor(r, view, next);
+	const struct group_replica *successor =
+		healthier ? healthier : cut_off_successor(r, view, next);
+	if (!successor)
+		return GROUP_RECORD_NOBODY;
+	if (failover_is_log_due(r, &r->failover->health.logged_ns))
 		LOG_ERROR(r->host, "master_resigns",
 			  "successor=%s reason=\"%s\" text=\"this master cannot serve producers, "
 			  "so the healthier replica in 'successor' takes over as master. Fix the "
 			  "given cause on this broker\"",
-			  group_record_replica(next, ids[best])->address, ailments_text(own));
-	return ids[best];
+			  successor->address,
+			  healthier ? ailments_text(failover_ailments(r)) : LACKS_SLAVES_TEXT);
+	return successor->id;
 }
 
 /* ---- on a slave ---- */
 
-bool failover_is_healthier_than_master(struct replication *r)
+static bool is_cut_off_successor(struct replication *r, bool is_linked)
+{
+	const struct group_record *record = failover_record(r);
+	const struct group_replica *master = group_record_replica(record, record->master);
+	const struct group_replica *self = membership_entry(record, replication_store_number(r));
+	struct peer_view view = { .state = PEER_PENDING };
+	if (self && !is_linked)
+		view = peer_poll_ask(&r->failover->poll, (uint32_t)(master - record->replicas),
+				     master->address, FAILOVER_RELAXED_NS);
+	if (view.state == PEER_ANSWERED && view.report.leads_term == record->term &&
+	    view.report.lacks_slaves)
+		return choose_cut_off(r, record, 1U << (self - record->replicas)) != NULL;
+	r->failover->health.give_way.since_ns = 0;
+	return false;
+}
+
+bool failover_should_replace_master(struct replication *r, bool is_linked)
 {
 	struct failover *f = r->failover;
 	const struct group_record *record = failover_record(r);
@@ -95,13 +174,14 @@ bool failover_is_healthier_than_master(struct replication *r)
 		own = self.ailments;
 		n_candidates = membership_is_proven(record, &self);
 	}
-	if (choose(r, masters, &own, n_candidates) == HEALTH_NOBODY)
+	bool is_healthier = choose(r, masters, &own, n_candidates) != HEALTH_NOBODY;
+	if (!is_healthier && !is_cut_off_successor(r, is_linked))
 		return false;
 	if (failover_is_log_due(r, &f->health.logged_ns))
 		LOG_WARN(r->host, "master_unhealthy",
 			 "master=%s reason=\"%s\" text=\"the master cannot serve producers and has "
 			 "not resigned, so this healthier replica stands for election. Check the "
-			 "master's connections to the NameServers\"",
-			 address, ailments_text(masters));
+			 "master's connections to the NameServers and the other replicas\"",
+			 address, is_healthier ? ailments_text(masters) : LACKS_SLAVES_TEXT);
 	return true;
 }

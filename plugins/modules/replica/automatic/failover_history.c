@@ -74,7 +74,8 @@ static bool can_take_over(struct replication *r, const struct in_sync_view *view
 {
 	const struct group_member *member = group_record_member(view->record, id);
 	return member && in_sync_is_healthy(view, member) && !peer->is_broken &&
-	       !peer->has_damage && (peer->ailments & ~failover_ailments(r)) == 0;
+	       !peer->has_damage && !peer->has_failed_as_master &&
+	       (peer->ailments & ~failover_ailments(r)) == 0;
 }
 
 static void hand_back(struct replication *r, const struct group_replica *successor)

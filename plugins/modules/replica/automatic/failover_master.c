@@ -102,12 +102,21 @@ static void note_ailments(struct replication *r)
 {
 	struct health_history *history = &r->session->health;
 	uint32_t ailments = failover_ailments(r);
-	bool has_served = log_gate(r->log)->ackable > r->tables->changes->quiet_end;
-	if ((ailments & AILMENT_FULL) && has_served)
+	if ((ailments & AILMENT_FULL) && failover_has_served(r))
 		history->n_resignations = 0;
 	if (failover_disk_looks_full(r))
 		ailments &= ~(uint32_t)AILMENT_FULL;
 	health_history_add(history, ailments, failover_now(r));
+}
+
+/* The slaves may disconnect just before any master steps down, so a short lack does not count. */
+static void note_failed_term(struct replication *r)
+{
+	uint64_t since_ns = r->failover->health.lacks_slaves_ns;
+	if (failover_has_served(r))
+		r->session->failed_term = (struct failed_term){ 0 };
+	else if (since_ns != 0 && failover_now(r) - since_ns >= r->options->timeout_ns)
+		give_way_note_failure(&r->session->failed_term, failover_now(r));
 }
 
 static void step_down(struct replication *r)
@@ -119,6 +128,7 @@ static void step_down(struct replication *r)
 			 "by=%s term=%" PRId64 " text=\"the broker in 'by' was elected master: "
 			 "this broker is now its slave\"", roster->leader, roster->term);
 	note_ailments(r);
+	note_failed_term(r);
 	r->session->has_just_offered = has_resigned;
 	r->session->demoted_ns = failover_now(r);
 	DECIDE(r, .reason = has_resigned ? REASON_HANDED_OVER : REASON_STEPPING_DOWN);

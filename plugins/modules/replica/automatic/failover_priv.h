@@ -52,6 +52,8 @@ void failover_swap(struct replication *r, struct group_record *next);
 bool failover_misses_record(const struct replication *r);
 /* Returns true if the log has no message that consumers could have seen. */
 bool failover_has_no_messages(const struct replication *r);
+/* Returns true if this replica is the master, and has acknowledged a message in its term. */
+bool failover_has_served(const struct replication *r);
 /* Returns this replica's entry for a record. */
 struct group_replica failover_own_entry(const struct replication *r, int64_t id);
 /* Draws a term and an epoch above all that this replica knows. */
@@ -78,8 +80,9 @@ void failover_measure_writes(struct replication *r);
 /* Returns the member of `next` to which this master should resign now, or GROUP_RECORD_NOBODY. */
 int64_t failover_healthier_member(struct replication *r, const struct in_sync_view *view,
 				  const struct group_record *next);
-/* Returns true if this slave should replace its master, which is alive. */
-bool failover_is_healthier_than_master(struct replication *r);
+/* Returns true if this slave should replace its master, which is alive. `is_linked`: the slave's
+ * replication plugin is connected. */
+bool failover_should_replace_master(struct replication *r, bool is_linked);
 
 /* ---- failover_speed.c ---- */
 

@@ -165,10 +165,11 @@ static void watch_master(struct replication *r, uint64_t period_ns)
 	const struct group_record *record = failover_record(r);
 	struct failover *f = r->failover;
 	struct master_watch *w = &f->watch;
+	struct mosaic_replica link;
 	w->state = observe_master(r, period_ns);
 	if (w->state != MASTER_ALIVE)
-		f->health.healthier_since_ns = 0;
-	else if (failover_is_healthier_than_master(r))
+		f->health.healthier_since_ns = f->health.give_way.since_ns = 0;
+	else if (failover_should_replace_master(r, is_linked(r, &link)))
 		w->state = MASTER_LOST;
 	if (w->state == MASTER_ALIVE) {
 		w->lost_ns = w->logged_ns = 0;

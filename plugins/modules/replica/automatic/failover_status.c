@@ -24,6 +24,9 @@ struct replica_report failover_report(const struct replication *r)
 		.ailments = failover_ailments(r),
 		.lacks_master = r->failover->watch.state != MASTER_ALIVE,
 		.misses_record = failover_misses_record(r) || election_is_provisional(record),
+		.lacks_slaves = r->failover->health.lacks_slaves_ns != 0,
+		.has_served = failover_has_served(r),
+		.has_failed_as_master = failover_now(r) < session->failed_term.until_ns,
 	};
 	/* Rule F5: a clean stop proves nothing about a store that has lost files since. */
 	if (!lacks_tables)

@@ -19,4 +19,9 @@ struct health_history {
 	uint64_t resigned_ns;
 };
 
+/* How long a replica reports that it has failed as the master (give_way.h). */
+struct failed_term {
+	uint64_t hold_ns, until_ns;
+};
+
 #endif

@@ -7,8 +7,7 @@
 #define HOLD_DOUBLINGS 5
 #define HISTORY_NS (3600 * SECOND_NS)
 
-/* A short failover.timeout does not shorten the waits, because NameServers and disks need them. */
-static uint64_t patience_ns(uint64_t timeout_ns)
+uint64_t health_patience_ns(uint64_t timeout_ns)
 {
 	return timeout_ns > SLOW_WRITE_NS ? timeout_ns : SLOW_WRITE_NS;
 }
@@ -59,15 +58,15 @@ bool write_meter_is_slow(const struct write_meter *m, bool is_master, uint64_t t
 		       (m->is_waiting && m->last_ns >= SLOW_WRITE_NS / 2);
 	uint64_t current_ns = m->wait_ns >= SLOW_WRITE_NS ? m->wait_ns : 0;
 	return (m->is_waiting || current_ns > 0) &&
-	       m->slow_ns + current_ns >= 2 * patience_ns(timeout_ns);
+	       m->slow_ns + current_ns >= 2 * health_patience_ns(timeout_ns);
 }
 
 /* A background sync may take seconds on a healthy master. As above, a slave has a lower limit. */
 bool health_disk_hangs(uint64_t wait_ns, bool is_master, bool blocks_record, uint64_t timeout_ns)
 {
 	if (!is_master)
-		return wait_ns >= patience_ns(timeout_ns);
-	return wait_ns >= (blocks_record ? 2 : 4) * patience_ns(timeout_ns);
+		return wait_ns >= health_patience_ns(timeout_ns);
+	return wait_ns >= (blocks_record ? 2 : 4) * health_patience_ns(timeout_ns);
 }
 
 /* ---- ailments that follow the role ---- */
@@ -99,7 +98,7 @@ uint32_t health_history_ailments(const struct health_history *h, uint64_t now_ns
 static uint64_t delay_ns(const struct health_view *v)
 {
 	if (!v->is_master || !(v->master & (AILMENT_BROKEN | AILMENT_FULL | AILMENT_SLOW)))
-		return 2 * patience_ns(v->timeout_ns);
+		return 2 * health_patience_ns(v->timeout_ns);
 	if (v->master & AILMENT_BROKEN)
 		return 0;
 	return v->master & AILMENT_FULL ? 2 * SECOND_NS : SECOND_NS;

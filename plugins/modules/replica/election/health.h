@@ -24,6 +24,9 @@ enum ailment {
 	AILMENT_BROKEN = 16
 };
 
+/* Returns the unit of all waits. A short failover.timeout does not shorten it, because NameServers
+ * and disks need the time. */
+uint64_t health_patience_ns(uint64_t timeout_ns);
 /* Returns the most severe ailment of a set that is not empty, as a reason for the log. */
 const char *ailments_text(uint32_t ailments);
 

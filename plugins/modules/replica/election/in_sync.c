@@ -31,7 +31,7 @@ bool in_sync_is_healthy(const struct in_sync_view *v, const struct group_member 
 	       link->lacking_ns < v->timeout_ns;
 }
 
-static uint32_t count_healthy(const struct in_sync_view *v, const struct group_record *record)
+uint32_t in_sync_count_healthy(const struct in_sync_view *v, const struct group_record *record)
 {
 	uint32_t n = 1; /* the master has no link */
 	for (uint32_t i = 0; i < record->n_in_sync; i++)
@@ -83,7 +83,7 @@ void in_sync_update(struct in_sync *s, const struct in_sync_view *v)
 		const struct group_replica *entry = membership_entry(v->record, link->store);
 		if (!entry || entry->id == v->record->master ||
 		    link->state != MOSAIC_REPLICA_LEVEL ||
-		    (link->is_slow && count_healthy(v, v->record) >= v->minimum) ||
+		    (link->is_slow && in_sync_count_healthy(v, v->record) >= v->minimum) ||
 		    link->lacking_ns >= v->timeout_ns / JOIN_TIMEOUT_PARTS)
 			continue;
 		struct group_member member = { entry->id, link->store, link->incarnation };
@@ -117,7 +117,7 @@ static bool is_slow_and_spare(const struct in_sync_view *v, const struct group_r
 			      const struct group_member *member)
 {
 	const struct slave_link *link = link_of(v, member->store);
-	return link && link->is_slow && count_healthy(v, next) > v->minimum;
+	return link && link->is_slow && in_sync_count_healthy(v, next) > v->minimum;
 }
 
 bool in_sync_propose(struct in_sync *s, const struct in_sync_view *v, struct group_record *next)

@@ -67,5 +67,7 @@ void in_sync_required(const struct in_sync *s, const struct in_sync_view *v,
 bool in_sync_propose(struct in_sync *s, const struct in_sync_view *v, struct group_record *next);
 /* Returns true if the member's incarnation is connected and keeps up. */
 bool in_sync_is_healthy(const struct in_sync_view *v, const struct group_member *member);
+/* Returns the number of such members in `record`, including the master. */
+uint32_t in_sync_count_healthy(const struct in_sync_view *v, const struct group_record *record);
 
 #endif

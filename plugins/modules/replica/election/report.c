@@ -11,6 +11,8 @@ void replica_report_write(const struct replica_report *report, struct json_write
 	jw_put_i64(w, "epoch", report->tip.epoch);
 	jw_put_i64(w, "haPort", report->ha_port);
 	jw_put_bool(w, "hasDamage", report->has_damage);
+	jw_put_bool(w, "hasFailedAsMaster", report->has_failed_as_master);
+	jw_put_bool(w, "hasServed", report->has_served);
 	jw_put_i64(w, "history", report->history);
 	jw_put_i64(w, "incarnation", (int64_t)report->incarnation);
 	jw_key(w, "inherited");
@@ -20,6 +22,7 @@ void replica_report_write(const struct replica_report *report, struct json_write
 	jw_array_end(w);
 	jw_put_bool(w, "isBroken", report->is_broken);
 	jw_put_bool(w, "lacksMaster", report->lacks_master);
+	jw_put_bool(w, "lacksSlaves", report->lacks_slaves);
 	jw_put_bool(w, "lacksTables", report->lacks_tables);
 	jw_put_i64(w, "leadsTerm", report->leads_term);
 	jw_put_i64(w, "logBegin", report->log_begin);
@@ -57,6 +60,9 @@ struct replica_report replica_report_read(const json_t *object)
 		.is_broken = json_get_bool(object, "isBroken", false),
 		.lacks_master = json_get_bool(object, "lacksMaster", false),
 		.misses_record = json_get_bool(object, "missesRecord", false),
+		.lacks_slaves = json_get_bool(object, "lacksSlaves", false),
+		.has_served = json_get_bool(object, "hasServed", false),
+		.has_failed_as_master = json_get_bool(object, "hasFailedAsMaster", false),
 	};
 	const json_t *inherited = json_object_get(object, "inherited");
 	for (size_t i = 0; i < INHERITED_INCARNATIONS; i++)

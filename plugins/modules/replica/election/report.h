@@ -44,6 +44,9 @@ struct replica_report {
 	bool is_broken;          /* its log accepts no writes */
 	bool lacks_master;       /* it considers the master lost */
 	bool misses_record;      /* it has found that the coordinator lacks the record */
+	bool lacks_slaves;       /* it is the master, and too few members keep up with it */
+	bool has_served;         /* it is the master, and has acknowledged a message in its term */
+	bool has_failed_as_master; /* recently; see give_way.h */
 };
 
 enum peer_state {

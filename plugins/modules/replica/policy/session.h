@@ -50,6 +50,7 @@ struct replica_session {
 	bool has_copy_back_failed;
 	int64_t n_elections_won;
 	struct health_history health;
+	struct failed_term failed_term;
 	bool is_winner_opening; /* it has won an election, and is reopening as the master */
 	uint32_t n_stalls;      /* such openings in which the store stalled */
 };
