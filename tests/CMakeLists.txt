@@ -13,12 +13,17 @@ elseif(mosaic_compiler_fortifies)
 endif()
 
 # Applies to mosaic, the contract kit, and every test program.
-if(MOSAIC_SANITIZE STREQUAL "thread")
-	add_library(tsan_close OBJECT support/tsan_close.c)
-	target_link_libraries(tsan_close PUBLIC ${CMAKE_DL_LIBS})
-	target_link_libraries(mosaic PRIVATE tsan_close)
-	target_link_libraries(mosaic-plugin-kit PRIVATE tsan_close)
-	link_libraries($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:tsan_close>)
+if(MOSAIC_SANITIZE)
+	add_library(sanitizer_support OBJECT support/sanitizer_options.c)
+	if(MOSAIC_SANITIZE STREQUAL "thread")
+		target_sources(sanitizer_support PRIVATE support/tsan_close.c)
+		target_link_libraries(sanitizer_support PUBLIC ${CMAKE_DL_LIBS})
+	endif()
+	target_link_libraries(mosaic PRIVATE sanitizer_support)
+	target_link_libraries(mosaic-plugin-kit PRIVATE sanitizer_support)
+	link_libraries($<$<STREQUAL:$<TARGET_PROPERTY:TYPE>,EXECUTABLE>:sanitizer_support>)
+	# Only here: in other builds, tests of the contract kit provoke reports and read them.
+	target_compile_definitions(timed PRIVATE COLLECTS_REPORTS=1)
 endif()
 
 # The program as a user has it: with all its plugins.

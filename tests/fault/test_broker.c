@@ -22,10 +22,8 @@ static void start_shimmed(struct child *c, const char *call, int os_errno)
 	setenv("FAULT_SHIM_CALL", call, 1);
 	setenv("FAULT_SHIM_ERRNO", code, 1);
 	setenv("LD_PRELOAD", FAULT_SHIM, 1);
-	setenv("ASAN_OPTIONS", "verify_asan_link_order=0", 1);
 	child_start(c);
 	unsetenv("LD_PRELOAD");
-	unsetenv("ASAN_OPTIONS");
 }
 
 static void break_disk(const struct child *c)

@@ -270,10 +270,8 @@ static void a_sync_that_was_a_lie_is_told(void **state)
 	setenv("FAULT_SHIM_CALL", "msync", 1);
 	setenv("FAULT_SHIM_ERRNO", "0", 1);
 	setenv("LD_PRELOAD", FAULT_SHIM, 1);
-	setenv("ASAN_OPTIONS", "verify_asan_link_order=0", 1);
 	child_start(&d.c);
 	unsetenv("LD_PRELOAD");
-	unsetenv("ASAN_OPTIONS");
 	load_init(&l, "FaultLie", 900);
 	client_open(&client, d.c.broker[0]);
 	assert_true(load_run(&l, &client, 500, 1));

@@ -264,10 +264,8 @@ static void start_shimmed(struct child *c)
 	setenv("FAULT_SHIM_FILE", child_path(c, "broken-disk", path, sizeof(path)), 1);
 	setenv("FAULT_SHIM_CALL", "read", 1);
 	setenv("LD_PRELOAD", FAULT_SHIM, 1);
-	setenv("ASAN_OPTIONS", "verify_asan_link_order=0", 1);
 	child_start(c);
 	unsetenv("LD_PRELOAD");
-	unsetenv("ASAN_OPTIONS");
 }
 
 static void break_disk(const struct child *c, const char *range)

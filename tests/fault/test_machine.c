@@ -14,10 +14,8 @@ static void start(struct child *c, const char *machine)
 {
 	setenv("MACHINE", machine, 1);
 	setenv("LD_PRELOAD", MACHINE, 1);
-	setenv("ASAN_OPTIONS", "verify_asan_link_order=0", 1);
 	child_start(c);
 	unsetenv("LD_PRELOAD");
-	unsetenv("ASAN_OPTIONS");
 }
 
 static void send_to_many_queues(const struct child *c)

@@ -55,4 +55,6 @@ if(MOSAIC_SANITIZE STREQUAL "thread")
 	mosaic_test(robust_threads test_threads.c thread LIBS robust_support)
 	add_dependencies(robust_threads mosaic_program)
 	mosaic_test(robust_tsan_close test_tsan_close.c thread LIBS lib::uv)
+	# Its races are intended, so timed must not collect their reports.
+	set_property(TEST robust_tsan_close APPEND PROPERTY ENVIRONMENT TSAN_OPTIONS=log_path=stderr)
 endif()

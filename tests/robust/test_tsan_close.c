@@ -99,7 +99,7 @@ static void closing_a_descriptor_of_another_thread_is_a_race(void **state)
 	assert_int_equal(status_of(write_byte, close_with_libuv), RACE_REPORTED);
 }
 
-/* Needs the TSAN_OPTIONS that ctest sets. */
+/* Needs the options of support/sanitizer_options.c. */
 static void a_race_ends_the_process_before_it_is_killed(void **state)
 {
 	(void)state;

@@ -2,19 +2,32 @@
  *
  * ctest reports no CPU time, and time(1) misses the servers that a test does not wait for. This
  * program adopts them. It cannot count processes that the kernel kills with their PID namespace.
+ *
+ * It also fails a test for two errors that the test itself may not see: the crash of an adopted
+ * `mosaic` process and, in a sanitized build, a sanitizer's report from any process.
  */
 #include <errno.h>
+#include <glob.h>
 #include <signal.h>
+#include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
 
-enum { EXIT_CANNOT_RUN = 127, EXIT_SIGNAL_BASE = 128, ORPHAN_WAIT_NS = 200 * 1000 * 1000 };
+#ifndef COLLECTS_REPORTS
+#define COLLECTS_REPORTS 0
+#endif
+
+enum { EXIT_SKIPPED = 77, EXIT_CANNOT_RUN = 127, EXIT_SIGNAL_BASE = 128 };
+enum { ORPHAN_WAIT_NS = 200 * 1000 * 1000 };
+
+static bool has_found_error;
 
 static _Noreturn void fail(const char *what)
 {
@@ -43,12 +56,54 @@ static double cpu_seconds(void)
 	       (double)(used.ru_utime.tv_usec + used.ru_stime.tv_usec) / 1e6;
 }
 
+/* ---- processes ---- */
+
+static bool is_crash(int status)
+{
+	static const int faults[] = { SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV, SIGSYS };
+	for (size_t i = 0; i < sizeof(faults) / sizeof(faults[0]); i++)
+		if (WIFSIGNALED(status) && WTERMSIG(status) == faults[i])
+			return true;
+	return false;
+}
+
+/* The process must not have been reaped yet. */
+static bool is_mosaic(pid_t pid)
+{
+	char path[64], name[32];
+	snprintf(path, sizeof(path), "/proc/%d/comm", (int)pid);
+	FILE *file = fopen(path, "r");
+	if (!file)
+		return false;
+	bool matches = fgets(name, sizeof(name), file) && strcmp(name, "mosaic\n") == 0;
+	(void)fclose(file);
+	return matches;
+}
+
+/* Reaps one child, and returns its pid as waitpid() does. Any child except `test` is an orphan. */
+static pid_t reap(pid_t test, int options, int *status)
+{
+	siginfo_t info = { .si_pid = 0 };
+	if (waitid(P_ALL, 0, &info, WEXITED | WNOWAIT | options) != 0)
+		return -1;
+	if (info.si_pid == 0)
+		return 0;
+	bool is_judged = info.si_pid != test && is_mosaic(info.si_pid);
+	pid_t ended = waitpid(info.si_pid, status, 0);
+	if (ended > 0 && is_judged && is_crash(*status)) {
+		fprintf(stderr, "timed: mosaic (process %d) has crashed: %s\n", (int)ended,
+			strsignal(WTERMSIG(*status)));
+		has_found_error = true;
+	}
+	return ended;
+}
+
 /* Returns the test's wait status. Reaps orphans meanwhile, as init would. */
 static int await_test(pid_t test)
 {
 	for (;;) {
-		int status;
-		pid_t ended = wait(&status);
+		int status = 0;
+		pid_t ended = reap(test, 0, &status);
 		if (ended == test)
 			return status;
 		if (ended < 0 && errno != EINTR)
@@ -65,11 +120,66 @@ static void reap_orphans(void)
 	sigaddset(&child, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &child, NULL);
 	for (;;) {
-		pid_t ended = waitpid(-1, NULL, WNOHANG);
+		int status = 0;
+		pid_t ended = reap(0, WNOHANG, &status);
 		if (ended < 0 || (ended == 0 && sigtimedwait(&child, NULL, &limit) < 0))
 			return;
 	}
 }
+
+/* ---- the sanitizers' reports ---- */
+
+/* Makes each process write its reports to a file in a new directory. GCC's UBSan ignores the
+ * option. A test that provokes reports on purpose adds log_path=stderr, which takes precedence. */
+static void redirect_reports(char *directory)
+{
+	static const char *const names[] = { "ASAN_OPTIONS", "TSAN_OPTIONS" };
+	if (!mkdtemp(directory) || chmod(directory, 01733) != 0) /* for processes of other users */
+		fail(directory);
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const char *own = getenv(names[i]);
+		char options[4096];
+		snprintf(options, sizeof(options), "log_path=%s/report:%s", directory,
+			 own ? own : "");
+		if (setenv(names[i], options, 1) != 0)
+			fail(names[i]);
+	}
+}
+
+/* Returns false if the file has only notices, such as the one about swapcontext(). */
+static bool print_report(const char *path)
+{
+	char line[1024];
+	bool is_error = false;
+	FILE *file = fopen(path, "r");
+	if (!file)
+		fail(path);
+	while (fgets(line, sizeof(line), file)) {
+		fputs(line, stderr);
+		is_error = is_error || strstr(line, "Sanitizer: ");
+	}
+	(void)fclose(file);
+	return is_error;
+}
+
+static void collect_reports(const char *directory)
+{
+	char pattern[64];
+	glob_t files = { .gl_pathc = 0 };
+	snprintf(pattern, sizeof(pattern), "%s/*", directory);
+	(void)glob(pattern, 0, NULL, &files);
+	for (size_t i = 0; i < files.gl_pathc; i++) {
+		if (print_report(files.gl_pathv[i])) {
+			fputs("timed: a sanitizer has reported the error above\n", stderr);
+			has_found_error = true;
+		}
+		(void)unlink(files.gl_pathv[i]);
+	}
+	globfree(&files);
+	(void)rmdir(directory);
+}
+
+/* ---- the result ---- */
 
 /* The line takes a single write, so concurrent tests can share the file. */
 static void record(const char *path, const char *name, double wall)
@@ -85,8 +195,10 @@ static void record(const char *path, const char *name, double wall)
 /* Dies of the test's signal: ctest fails a crash even where it ignores the exit status. */
 static int end_like(int status)
 {
-	if (WIFEXITED(status))
-		return WEXITSTATUS(status);
+	if (WIFEXITED(status)) {
+		int code = WEXITSTATUS(status);
+		return has_found_error && (code == 0 || code == EXIT_SKIPPED) ? EXIT_FAILURE : code;
+	}
 	prctl(PR_SET_DUMPABLE, 0); /* keeps the test's own core file */
 	signal(WTERMSIG(status), SIG_DFL);
 	raise(WTERMSIG(status));
@@ -100,8 +212,9 @@ int main(int argc, char **argv)
 		return 2;
 	}
 	const char *path = getenv("MOSAIC_TIMES");
-	if (!path)
-		execute(argv + 2);
+	static char reports[] = "/tmp/mosaic-reports-XXXXXX";
+	if (COLLECTS_REPORTS)
+		redirect_reports(reports);
 
 	double begin = wall_seconds();
 	prctl(PR_SET_CHILD_SUBREAPER, 1);
@@ -115,6 +228,9 @@ int main(int argc, char **argv)
 	int status = await_test(test);
 	double wall = wall_seconds() - begin;
 	reap_orphans();
-	record(path, argv[1], wall);
+	if (COLLECTS_REPORTS)
+		collect_reports(reports);
+	if (path)
+		record(path, argv[1], wall);
 	return end_like(status);
 }
