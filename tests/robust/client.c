@@ -53,8 +53,8 @@ bool raise_nofile(uint64_t n)
 		l.rlim_max = n;
 	if (setrlimit(RLIMIT_NOFILE, &l) == 0)
 		return true;
-	print_message("RLIMIT_NOFILE cannot be raised to %llu: %s\n", (unsigned long long)n,
-		      strerror(errno));
+	case_leave_out("RLIMIT_NOFILE cannot be raised to %llu: %s", (unsigned long long)n,
+		       strerror(errno));
 	return false;
 }
 
