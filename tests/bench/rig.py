@@ -116,6 +116,8 @@ class Server(launcher.Server):
     """A process that listens on a port of its own, in an empty folder of its own."""
 
     stop_seconds = None
+    stop_statuses = 0, 128 + signal.SIGTERM, -signal.SIGTERM  # of Mosaic, of a JVM, and of a program without a handler
+    final_signal = signal.SIGKILL  # a clean stop would write everything to disk
 
     def __init__(self, folder=None):
         self.home = tempfile.mkdtemp(prefix='mosaic-bench-', dir=folder)
@@ -126,6 +128,7 @@ class Server(launcher.Server):
     def run(self, wait=False):
         """Only Mosaic reports readiness. start() measures the time to the first send instead."""
         super().start(wait)
+        self.pid = self.process.pid  # a sampling thread may still read it after stop()
 
     def start(self):
         """Seconds until a message is acknowledged."""
@@ -163,9 +166,6 @@ class Server(launcher.Server):
         found = re.search(rb'"commitLogMaxOffset":"(\d+)"', self.ask(frame(GET_RUNTIME_INFO, {})))
         return int(found[1]) if found else -1
 
-    def stop(self, how=signal.SIGTERM):
-        self.end(self.process, how)  # with any status: a JVM exits with 143
-
     def await_idle(self):
         """Waits up to 2 s for work that continues after a load, such as building the consume queues."""
         for _ in range(40):
@@ -176,15 +176,16 @@ class Server(launcher.Server):
 
     def remove(self):
         atexit.unregister(self.remove)
-        if self.process:
-            self.stop(signal.SIGKILL)  # a clean stop would write everything to disk
-        shutil.rmtree(self.home)
+        try:
+            self.stop(self.final_signal)
+        finally:
+            shutil.rmtree(self.home, ignore_errors=True)
 
     def cpu(self):
         return cpu_of(self.process.pid)
 
     def resident_mb(self, which='VmRSS'):
-        for line in open(f'/proc/{self.process.pid}/status'):
+        for line in open(f'/proc/{self.pid}/status'):
             if line.startswith(which):
                 return int(line.split()[1]) / 1024
 

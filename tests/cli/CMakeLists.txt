@@ -4,9 +4,10 @@ if(NOT TARGET mosaic)
 endif()
 
 mosaic_label(unit mosaic_program bad_good bad_crashes)
-function(cli_test name expected)
-	mosaic_run(cli_${name} unit COMMAND mosaic ${ARGN})
-	set_tests_properties(cli_${name} PROPERTIES PASS_REGULAR_EXPRESSION "${expected}")
+function(cli_test name status expected)
+	mosaic_run(cli_${name} unit COMMAND tests/cli/with_status ${status} $<TARGET_FILE:mosaic> ${ARGN})
+	set_tests_properties(cli_${name} PROPERTIES PASS_REGULAR_EXPRESSION "${expected}"
+		FAIL_REGULAR_EXPRESSION "exit status [0-9]+ instead of;timed: ")
 endfunction()
 
 file(GLOB_RECURSE examples CONFIGURE_DEPENDS RELATIVE ${CMAKE_SOURCE_DIR}/examples
@@ -21,19 +22,19 @@ foreach(example ${examples})
 	mosaic_run(example_${name} unit COMMAND mosaic check examples/${example})
 endforeach()
 
-cli_test(check_defaults "an acknowledged message survives: process crash .kill -9.; not a power cut"
+cli_test(check_defaults 0 "an acknowledged message survives: process crash .kill -9.; not a power cut"
 	check)
-cli_test(check_sync "survives: process crash .kill -9. and power loss of this machine"
+cli_test(check_sync 0 "survives: process crash .kill -9. and power loss of this machine"
 	check examples/single-master-sync.json)
-cli_test(check_wrong "wrong.json:3: broker.flsh: unknown, did you mean \"flush\"."
+cli_test(check_wrong 1 "wrong.json:3: broker.flsh: unknown, did you mean \"flush\"."
 	check tests/cli/wrong.json)
-cli_test(check_plugins "refused.json:3: brokers.0..store.segment: must be a multiple.*refused.json:4: brokers.1..transport: transport-memory needs a host.*2 problems"
+cli_test(check_plugins 1 "refused.json:3: brokers.0..store.segment: must be a multiple.*refused.json:4: brokers.1..transport: transport-memory needs a host.*2 problems"
 	check tests/cli/refused.json)
-cli_test(unknown_command "unknown command \"chekc\", did you mean \"check\"." chekc)
-cli_test(plugins_list "store +store-mmap +[0-9.]+ " plugins list)
-cli_test(plugins_describe "thorough +duration, default 10s" plugins describe flush-async)
-cli_test(plugins_schema "https://json-schema.org/draft/2020-12/schema" plugins schema)
-cli_test(plugins_crash "crashes.so: .* a test process crashed while loading it: Aborted"
+cli_test(unknown_command 2 "unknown command \"chekc\", did you mean \"check\"." chekc)
+cli_test(plugins_list 0 "store +store-mmap +[0-9.]+ " plugins list)
+cli_test(plugins_describe 0 "thorough +duration, default 10s" plugins describe flush-async)
+cli_test(plugins_schema 0 "https://json-schema.org/draft/2020-12/schema" plugins schema)
+cli_test(plugins_crash 1 "crashes.so: .* a test process crashed while loading it: Aborted"
 	plugins describe ${CMAKE_BINARY_DIR}/plugins-bad/crashes.so)
 
 mosaic_test(cli_test_reasons "test_reasons.c;${CMAKE_SOURCE_DIR}/tools/admin/reasons.c" unit LIBS module_wire)
@@ -59,26 +60,26 @@ mosaic_run(cli_requests unit
 	COMMAND tests/cli/same_output docs/requests.md $<TARGET_FILE:mosaic> plugins requests)
 
 # Each mistake is named, and what to do instead.
-cli_test(usage "usage: mosaic COMMAND.*mosaic produce Hello" help)
-cli_test(usage_file "mosaic run: expected one FILE, but got the extra argument .b..Run 'mosaic run --help" run a b)
-cli_test(usage_level "mosaic run: --log-level must be error, warn, info or debug, not .loud"
+cli_test(usage 0 "usage: mosaic COMMAND.*mosaic produce Hello" help)
+cli_test(usage_file 2 "mosaic run: expected one FILE, but got the extra argument .b..Run 'mosaic run --help" run a b)
+cli_test(usage_level 2 "mosaic run: --log-level must be error, warn, info or debug, not .loud"
 	run --log-level loud)
-cli_test(usage_option "mosaic check: unrecognized option .--bogus'.Run 'mosaic check --help' for usage"
+cli_test(usage_option 2 "mosaic check: unrecognized option .--bogus'.Run 'mosaic check --help' for usage"
 	check --bogus)
-cli_test(usage_verb "mosaic plugins: expected one of: list, describe NAME, new KIND" plugins lst)
-cli_test(usage_namesrv "mosaic produce: --namesrv must be HOST:PORT, not .nowhere"
+cli_test(usage_verb 2 "mosaic plugins: expected one of: list, describe NAME, new KIND" plugins lst)
+cli_test(usage_namesrv 2 "mosaic produce: --namesrv must be HOST:PORT, not .nowhere"
 	produce T x --namesrv nowhere)
-cli_test(usage_count "mosaic consume: --count must be 1 or more, not .0" consume T --count 0)
-cli_test(no_file "cannot read no-such.json: No such file or directory" run no-such.json)
-cli_test(no_nameserver "connection refused. Check that a NameServer is running there"
+cli_test(usage_count 2 "mosaic consume: --count must be 1 or more, not .0" consume T --count 0)
+cli_test(no_file 1 "cannot read no-such.json: No such file or directory" run no-such.json)
+cli_test(no_nameserver 1 "connection refused. Check that a NameServer is running there"
 	produce T x --namesrv 127.0.0.1:1)
 
 foreach(command run init check convert mqnamesrv mqbroker mqproxy mqadmin mqcontroller plugins produce consume admin promote health doctor bench store archive)
-	cli_test(help_${command} "^usage: mosaic ${command} " help ${command})
+	cli_test(help_${command} 0 "^usage: mosaic ${command} " help ${command})
 endforeach()
 # 2: the command line is wrong; 1: it was right and did not work.
 mosaic_run(cli_exit_codes unit COMMAND tests/cli/exit_codes $<TARGET_FILE:mosaic>)
-cli_test(unreadable "mosaic run: cannot read the KV config /: Is a directory"
+cli_test(unreadable 1 "mosaic run: cannot read the KV config /: Is a directory"
 	run tests/cli/unreadable.json)
 foreach(script admin archive_reads backup check convert credentials init init_cluster joining_broker messages overrides text changes stories selecting lite bench store_of_ours take_over warnings why mirror)
 	mosaic_run(cli_${script} unit COMMAND tests/cli/${script} $<TARGET_FILE:mosaic>)

@@ -7,7 +7,6 @@
  */
 #include "consume_rig.h"
 #include <signal.h>
-#include <sys/wait.h>
 
 #define MESSAGES 200
 #define QUEUES 4
@@ -97,9 +96,7 @@ static void pair_open_ours(struct pair *p, const char *topic)
 	broker_open(&p->slave, "127.0.0.1:1");
 	child_start(&p->master);
 	fill_master(p, topic);
-	kill(p->master.pid, SIGTERM);
-	waitpid(p->master.pid, NULL, 0);
-	p->master.pid = 0;
+	child_stop_slowly(&p->master);
 	snprintf(command, sizeof(command), "cp -r '%s/store' '%s/'", p->master.dir, p->slave.dir);
 	assert_int_equal(system(command), 0);
 	child_start(&p->master);
@@ -184,8 +181,7 @@ static void kill_master(struct pair *p)
 	assert_int_equal(kill(p->master_pid, SIGKILL), 0);
 	if (is_elsewhere())
 		return;
-	waitpid(p->master.pid, NULL, 0);
-	p->master.pid = 0;
+	assert_int_equal(child_await_exit(&p->master), 128 + SIGKILL);
 	client_close(&p->registered[0]);
 }
 

@@ -1,9 +1,9 @@
 """Runs the image as a container engine would: as process 1, with a read-only root and a network of its own."""
-import atexit
 import functools
 import itertools
 import json
 import os
+import signal
 import ssl
 import subprocess
 import sys
@@ -82,6 +82,9 @@ class Engine:
 
 
 class Container(Server):
+    stop_seconds = DEADLINE_SECONDS
+    final_signal = signal.SIGKILL  # a test stops a container as its engine would; process 1 may ignore SIGTERM
+
     def __init__(self, engine, name, environment=None, mounts=(), user=None, network=None):
         """Each mount is (source, target, is_read_only). `user` is "UID:GID"."""
         number = next(engine.numbers)
@@ -121,29 +124,25 @@ class Container(Server):
     def start(self, command):
         self.command = command
         super().start(wait=False)
-        atexit.register(self.kill)
 
     def run(self, *command):
         return run(*self.wrap(command), stdin=subprocess.DEVNULL)
 
     def succeeds(self, *command):
         self.check_alive()
-        return subprocess.run(self.wrap(command), capture_output=True, check=False).returncode == 0
+        result = subprocess.run(self.wrap(command), capture_output=True, check=False)
+        assert result.returncode not in range(129, 160), f'a signal has ended {command}: {result}'
+        return result.returncode == 0
 
     def await_health(self, test=None):
         kind, *command = test or self.engine.image['Healthcheck']['Test']
         command = {'CMD': [], 'CMD-SHELL': ['sh', '-c']}[kind] + command
         until(f'{self.name} to be healthy', lambda: self.succeeds(*command))
 
-    def end(self, process, how):
-        """Signals process 1, and returns its exit status."""
+    def send_signal(self, process, how):
+        """Signals process 1, whose exit status bwrap passes on."""
         for child in Path(f'/proc/{process.pid}/task/{process.pid}/children').read_text().split():
             os.kill(int(child), how)
-        return process.wait(DEADLINE_SECONDS)
-
-    def kill(self):
-        if self.is_running():
-            super().kill()
 
 
 def start_broker(engine, name):

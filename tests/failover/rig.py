@@ -13,6 +13,7 @@ from pathlib import Path
 
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(Path(__file__).parent.parent / 'support'))
+import failures
 import launcher
 import remoting
 import waiting
@@ -76,6 +77,8 @@ class Server(launcher.Server):
 
 
 class Etcd(Server):
+    final_signal = signal.SIGKILL  # its stop is not under test
+
     def __init__(self, lab, name):
         super().__init__(lab, name)
         self.url, self.peer_url, self.flags = f'http://{self.address}', f'http://{self.new_address()}', []
@@ -114,7 +117,7 @@ class NameServer(Server):
 
 
 class Lab:
-    """The servers of one test. As a context manager, it prints their logs after a failure."""
+    """The servers of one test. As a context manager, it stops and checks them, and prints their logs after a failure."""
 
     def __init__(self, mosaic):
         self.mosaic = str(Path(mosaic).resolve())
@@ -125,10 +128,25 @@ class Lab:
         return self
 
     def __exit__(self, kind, error, trace):
+        try:
+            if not error:
+                self.finish()
+        except Failure as failure:
+            error = failure
+            raise
+        finally:
+            self.clean_up(error)
+
+    def finish(self):
+        launcher.stop_together(self.servers)
+        failures.check()
+
+    def clean_up(self, error):
         for server in self.servers:
-            if server.process:
-                server.process.kill()
-                server.process.wait()
+            process, server.process = server.process, None
+            if process:
+                process.kill()
+                process.wait()
         if error and os.environ.get('MOSAIC_KEEP'):
             print(f'the logs and data are in {self.dir}')
             return
@@ -161,12 +179,11 @@ class Lab:
             server.check_alive()
 
     def run(self, *words, namesrvs=None, status=0):
-        """Runs a command of the program against the NameServers and returns its output."""
+        """Runs a command of the program against the NameServers and returns its output. Only a crash fails status=None."""
         addresses = ';'.join(n.address for n in namesrvs or self.namesrvs)
         result = subprocess.run([self.mosaic, *words, '--namesrv', addresses], text=True, check=False,
                                 stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
-        if status is not None and result.returncode != status:
-            raise Failure(f'mosaic {" ".join(words)}: status {result.returncode}\n{result.stdout}')
+        launcher.require_status(f'mosaic {" ".join(words)}', result.returncode, status, result.stdout)
         return result.stdout
 
 

@@ -3,7 +3,6 @@ import functools
 import http.client
 import os
 import re
-import signal
 import subprocess
 import sys
 import tempfile
@@ -61,13 +60,6 @@ class Process(launcher.Server):
     def _printed(self, pattern):
         found = re.search(pattern, self.log.read_text())
         return found and found[1]
-
-    def await_log(self, text):
-        launcher.await_log(self.log, text)
-
-    def stop(self, how=signal.SIGTERM):
-        if self.is_running():
-            super().stop(how)
 
     def get(self, path, method='GET', headers=None):
         """Returns the status and the body."""

@@ -44,7 +44,7 @@ static void a_promise_before_its_sync_is_not_believed(void **state)
 	if (!strstr(text, "not yet known to be on disk"))
 		fail_msg("the first message: %s", text);
 	/* The producer waits for another master until its timeout. */
-	assert_int_not_equal(produce(&c, "3", text, sizeof(text)), 0);
+	assert_int_equal(produce(&c, "3", text, sizeof(text)), 1);
 	if (!strstr(text, "the plugin flush-early reported the commit log as durable"))
 		fail_msg("the second message: %s", text);
 	child_fini(&c);
@@ -62,6 +62,8 @@ static void a_stop_names_the_plugin(void **state)
 	child_log_wait(&twice, "bad_plugin", "flush-closes-twice completed a request twice");
 	child_log_wait(&twice, "event=loop", "");
 	child_log_wait(&never, "plugin_is_silent", "waits_for=flush-never-closes request=close");
+	assert_int_equal(child_await_exit(&twice), 0);
+	child_kill(&never);
 	child_fini(&twice);
 	child_fini(&never);
 }

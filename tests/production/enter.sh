@@ -5,6 +5,8 @@ root=$(realpath "$(dirname "$0")/../..")
 PATH=$(realpath "$(dirname "$1")"):$PATH:/usr/sbin
 # shellcheck source=tests/support/namespaces.sh
 . "$root/tests/support/namespaces.sh"
+# shellcheck source=tests/support/status.sh
+. "$root/tests/support/status.sh"
 namespaces_enter "--mount --uts" "$@"
 trap '[ $? = 0 ] || tail -n 25 "$folder/output" "$folder"/*/mosaic.log >&3' EXIT
 exec 3>&1

@@ -100,7 +100,10 @@ job_mirror() {
 # ---- the other kinds
 
 job_auth() {
-	! MOSAIC_SECRET_KEY=not-the-secret tool produce Orders intruder --timeout 1 || fail "a wrong secret was accepted"
+	local status=0
+	MOSAIC_SECRET_KEY=not-the-secret tool produce Orders intruder --timeout 1 || status=$?
+	[ $status != 0 ] || fail "a wrong secret was accepted"
+	[ $status = 1 ] || fail "a send with a wrong secret ended with status $status"
 }
 
 job_gateway() {

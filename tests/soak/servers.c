@@ -69,6 +69,8 @@ bool command_run(struct soak *s, const char *const *args)
 {
 	int status = -1;
 	waitpid(child_spawn_in(s->dir, "command.log", args), &status, 0);
+	if (WIFSIGNALED(status))
+		failure(s, "signal %d ended a command: see command.log", WTERMSIG(status));
 	return WIFEXITED(status) && WEXITSTATUS(status) == 0;
 }
 
@@ -114,8 +116,12 @@ void server_stop(struct server *s)
 
 void server_kill(struct server *s)
 {
+	int status = 0;
 	kill(s->pid, SIGKILL);
-	waitpid(s->pid, NULL, 0);
+	waitpid(s->pid, &status, 0);
+	if (!WIFSIGNALED(status) || WTERMSIG(status) != SIGKILL)
+		failure(s->soak, "%s had ended before the kill, with status %#x", s->name,
+			(unsigned)status);
 	s->pid = 0;
 	s->is_paused = false;
 }

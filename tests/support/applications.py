@@ -6,6 +6,7 @@ import threading
 import time
 from pathlib import Path
 
+import failures  # noqa: F401 - installs its hooks
 from waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]

@@ -127,6 +127,18 @@ static bool is_chosen(const struct CMUnitTest *test)
 	return !wanted || strstr(test->name, wanted);
 }
 
+/* cmocka prints the failure of a group's teardown, but does not count it. */
+static CMFixtureFunction group_teardown;
+static bool has_teardown_failed;
+
+static int run_group_teardown(void **state)
+{
+	has_teardown_failed = true; /* a failed assertion does not return */
+	int rc = group_teardown(state);
+	has_teardown_failed = rc != 0;
+	return rc;
+}
+
 int __wrap__cmocka_run_group_tests(const char *name, const struct CMUnitTest *tests, size_t n,
 				   CMFixtureFunction setup, CMFixtureFunction teardown)
 {
@@ -137,8 +149,10 @@ int __wrap__cmocka_run_group_tests(const char *name, const struct CMUnitTest *te
 			chosen[n_chosen++] = tests[i];
 	n_run += (uint32_t)n_chosen;
 	int n_failed = 0;
+	group_teardown = teardown;
 	if (n_chosen > 0)
-		n_failed = __real__cmocka_run_group_tests(name, chosen, n_chosen, setup, teardown);
+		n_failed = __real__cmocka_run_group_tests(name, chosen, n_chosen, setup,
+							  teardown ? run_group_teardown : NULL);
 	free(chosen);
 	return n_failed;
 }
@@ -146,7 +160,7 @@ int __wrap__cmocka_run_group_tests(const char *name, const struct CMUnitTest *te
 static int exit_status(int n_failed)
 {
 	bool is_empty = n_skipped == n_run && (n_skipped > 0 || has_left_out);
-	return n_failed != 0 ? 1 : is_empty ? CASES_SKIPPED : 0;
+	return n_failed != 0 || has_teardown_failed ? 1 : is_empty ? CASES_SKIPPED : 0;
 }
 
 uint64_t case_number(const char *name, uint64_t otherwise)

@@ -1,13 +1,16 @@
 """Fails a Python test for errors that cannot reach its main thread.
 
-Python only prints an exception that ends a thread, a finalizer or an atexit function, and still exits with status 0.
-After this module has been imported, such an exception makes the exit status 1.
+Python only prints an exception that ends a thread, a mock server's request handler, a finalizer or an atexit
+function, and still exits with status 0. After this module has been imported, such an exception makes the status 1.
 """
 import atexit
 import os
+import socketserver
 import sys
 import threading
+import traceback
 
+from remoting import NO_RESPONSE
 from waiting import Failure
 
 _errors = []
@@ -19,17 +22,24 @@ def check():
         raise Failure('\n'.join(_errors))
 
 
+def _record(place, error):
+    _errors.append(f'{place} raised {type(error).__name__}: {error}'.splitlines()[0])  # first, because printing takes time
+    traceback.print_exception(error)
+
+
 def _on_thread_exception(arguments):
-    if arguments.exc_type is SystemExit and not arguments.exc_value.code:
-        return
-    # First, because printing takes time. The default hook prints nothing for sys.exit("message").
-    _errors.append(f'a thread raised {arguments.exc_type.__name__}: {arguments.exc_value}')
-    threading.__excepthook__(arguments)
+    if arguments.exc_type is not SystemExit or arguments.exc_value.code:
+        _record('a thread', arguments.exc_value)
+
+
+def _on_handler_exception(*_):
+    error = sys.exc_info()[1]
+    if not isinstance(error, NO_RESPONSE):  # a client may disconnect at any time
+        _record("a mock server's handler", error)
 
 
 def _on_unraisable(arguments):
-    _errors.append(f'a finalizer raised {arguments.exc_type.__name__}: {arguments.exc_value}')
-    sys.__unraisablehook__(arguments)
+    _record('a finalizer or an atexit function', arguments.exc_value)
 
 
 def _exit_if_failed():
@@ -40,5 +50,6 @@ def _exit_if_failed():
 
 
 threading.excepthook = _on_thread_exception
+socketserver.BaseServer.handle_error = _on_handler_exception
 sys.unraisablehook = _on_unraisable
 atexit.register(_exit_if_failed)  # runs after the functions that are registered later

@@ -11,7 +11,6 @@ import sys
 from pathlib import Path
 
 sys.path.insert(0, str(Path(__file__).parent.parent / 'failover'))
-import failures
 import group
 import launcher
 import rig
@@ -162,5 +161,4 @@ class Lab(rig.Lab):
             brokers.stop.set()
         for client in self.clients:
             client.close()
-        launcher.stop_together(self.servers)
-        failures.check()
+        super().finish()

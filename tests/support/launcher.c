@@ -44,6 +44,18 @@ struct open_child {
 static struct open_child *open_children;
 
 static void say_log(const struct child *c);
+static bool stops_well(struct child *c);
+
+enum process_state { PROCESS_ALIVE, PROCESS_EXITED, PROCESS_REAPED };
+
+/* Leaves the exit status for a later wait. */
+static enum process_state state_of(pid_t pid)
+{
+	siginfo_t info = { .si_pid = 0 };
+	if (pid <= 0 || waitid(P_PID, (id_t)pid, &info, WEXITED | WNOHANG | WNOWAIT) != 0)
+		return PROCESS_REAPED;
+	return info.si_pid == 0 ? PROCESS_ALIVE : PROCESS_EXITED;
+}
 
 /* Returns the link that points to the child's record, or to NULL if there is none. */
 static struct open_child **find_open(const struct child *c)
@@ -54,18 +66,25 @@ static struct open_child **find_open(const struct child *c)
 	return link;
 }
 
+/* A child that the test has left behind must also stop well. cmocka has finished by now, so only
+ * the exit status can report a failure. */
 __attribute__((destructor)) static void clean_up_open_children(void)
 {
+	bool has_failed = false;
 	for (struct open_child *o; (o = open_children); free(o)) {
 		struct child c = { .pid = o->pid };
 		open_children = o->next;
 		if (o->owner != getpid()) /* inherited by fork */
 			continue;
 		memcpy(c.dir, o->dir, sizeof(c.dir));
-		if (child_is_alive(&c) && kill(c.pid, SIGKILL) == 0)
-			(void)waitpid(c.pid, NULL, 0);
+		if (state_of(c.pid) != PROCESS_REAPED && !stops_well(&c))
+			has_failed = true;
 		say_log(&c);
 		scratch_remove(c.dir);
+	}
+	if (has_failed) {
+		fflush(NULL);
+		_exit(1);
 	}
 }
 
@@ -347,11 +366,20 @@ static bool await_exit(struct child *c, int timeout_ms)
 	return has_exited;
 }
 
+/* Returns the exit status as a shell reports it, or -1. */
+static int reap(struct child *c)
+{
+	int status = 0;
+	if (waitpid(c->pid, &status, 0) != c->pid)
+		return -1;
+	c->pid = 0;
+	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+}
+
 /* The exit status within the time, or -1. */
 static int wait_end(struct child *c, int timeout_ms)
 {
 	uint64_t until = now_ns() + (uint64_t)timeout_ms * 1000000;
-	int status = 0;
 	char drop[512];
 	/* The pipe of standard output ends with the process: the event to wait for. */
 	while (now_ns() < until) {
@@ -362,20 +390,45 @@ static int wait_end(struct child *c, int timeout_ms)
 	}
 	if (now_ns() >= until || !await_exit(c, timeout_ms))
 		return -1;
-	if (waitpid(c->pid, &status, 0) != c->pid)
-		return -1;
-	c->pid = 0;
-	return WIFEXITED(status) ? WEXITSTATUS(status) : 128 + WTERMSIG(status);
+	return reap(c);
+}
+
+/* Ends the process. Returns false, and prints why, unless it was alive and SIGTERM made it exit
+ * with status 0. Makes no assertion, so that it also works after cmocka has finished. */
+static bool stops_well(struct child *c)
+{
+	int limit_ms = (int)case_number("STOP_LIMIT_MS", WAIT_MS); /* for the launcher's own test */
+	if (state_of(c->pid) != PROCESS_ALIVE) {
+		print_error("mosaic ended by itself with status %d\n", reap(c));
+		return false;
+	}
+	(void)kill(c->pid, SIGCONT); /* first: it would disturb the leak check at the exit */
+	(void)kill(c->pid, SIGTERM);
+	if (!await_exit(c, limit_ms)) {
+		print_error("mosaic did not stop within %d ms\n", limit_ms);
+		(void)kill(c->pid, SIGKILL);
+		(void)reap(c);
+		return false;
+	}
+	int status = reap(c);
+	if (status != 0)
+		print_error("mosaic exited with status %d instead of 0\n", status);
+	return status == 0;
+}
+
+int child_await_exit(struct child *c)
+{
+	int status = wait_end(c, WAIT_MS);
+	if (status < 0)
+		fail_msg("mosaic did not exit");
+	return status;
 }
 
 int child_refused(struct child *c)
 {
 	const char *const args[] = { "mosaic", "run", "conf.json", NULL };
 	spawn(c, args);
-	int status = wait_end(c, WAIT_MS);
-	if (status < 0)
-		fail_msg("the program neither refused nor ended");
-	return status;
+	return child_await_exit(c);
 }
 
 int child_command(struct child *c, char *text, size_t size, const char *const *args)
@@ -392,17 +445,20 @@ int child_command(struct child *c, char *text, size_t size, const char *const *a
 	char *log = child_log(c);
 	snprintf(text + len, size - len, "%s", log);
 	free(log);
-	return wait_end(c, WAIT_MS);
+	int status = child_await_exit(c);
+	if (status > 128)
+		fail_msg("signal %d ended mosaic %s: %s", status - 128, args[1], text);
+	return status;
 }
 
 uint64_t child_stop_slowly(struct child *c)
 {
 	uint64_t began = now_ns();
-	assert_int_equal(kill(c->pid, SIGTERM), 0);
-	int status = wait_end(c, WAIT_MS);
-	if (status != 0)
+	assert_true(c->pid > 0);
+	if (!stops_well(c)) {
 		say_log(c);
-	assert_int_equal(status, 0);
+		fail();
+	}
 	return (now_ns() - began) / 1000000;
 }
 
@@ -415,34 +471,35 @@ void child_stop(struct child *c)
 	assert_in_range(c->own_ms, 0, PROMPT_MS);
 }
 
+/* `other_signal` may have ended the process before the kill. */
+static void kill_and_check(struct child *c, int other_signal)
+{
+	assert_true(c->pid > 0);
+	assert_int_equal(kill(c->pid, SIGKILL), 0);
+	int status = child_await_exit(c);
+	if (status != 128 + SIGKILL && status != 128 + other_signal)
+		fail_msg("mosaic ended by itself with status %d", status);
+}
+
 void child_kill_if_alive(struct child *c)
 {
-	(void)kill(c->pid, SIGKILL);
-	int status = wait_end(c, WAIT_MS);
-	if (status != 128 + SIGKILL)
-		print_message("it had ended by itself, with status %d\n", status);
-	assert_int_equal(c->pid, 0);
+	kill_and_check(c, SIGBUS);
 }
 
 void child_kill(struct child *c)
 {
-	assert_int_equal(kill(c->pid, SIGKILL), 0);
-	assert_int_equal(wait_end(c, WAIT_MS), 128 + SIGKILL);
+	kill_and_check(c, SIGKILL);
 }
 
 bool child_is_alive(const struct child *c)
 {
-	int status;
-	return c->pid > 0 && waitpid(c->pid, &status, WNOHANG) == 0;
+	return state_of(c->pid) == PROCESS_ALIVE;
 }
 
 void child_fini(struct child *c)
 {
-	if (c->pid > 0) {
-		(void)kill(c->pid, SIGKILL);
-		(void)waitpid(c->pid, NULL, 0);
-		c->pid = 0;
-	}
+	if (c->pid > 0)
+		(void)child_stop_slowly(c);
 	if (c->out >= 0)
 		close(c->out);
 	close(c->notify);

@@ -49,7 +49,8 @@ struct child {
 
 /* Creates the child's directory. */
 void child_init(struct child *c);
-/* Kills the process if it is running and removes the directory. */
+/* Calls child_stop_slowly unless the test has ended the process, and removes the directory. If the
+ * process cannot stop with status 0, first call child_kill or child_await_exit. */
 void child_fini(struct child *c);
 /* Writes conf.json for a NameServer and a broker on free ports. flush is a plugin name. The other
  * arguments are "" or additional JSON members of that section, starting with a comma. */
@@ -78,8 +79,10 @@ uint16_t reserve_port(void);
 void child_start(struct child *c);
 /* Runs `mosaic run conf.json`, expects it to exit by itself and returns its exit status. */
 int child_refused(struct child *c);
-/* Runs a command to its end and returns its exit status. args starts with "mosaic" and ends with
- * NULL. text receives the standard output, followed by the standard error. */
+/* Waits until the process exits. Returns its exit status, or 128 plus the number of a signal. */
+int child_await_exit(struct child *c);
+/* Runs a command to its end and returns its exit status; a crash fails the test. args starts with
+ * "mosaic" and ends with NULL. text receives the standard output, then the standard error. */
 int child_command(struct child *c, char *text, size_t size, const char *const *args);
 /* Sends SIGTERM. Fails the test unless the process exits with status 0 within PROMPT_MS. */
 void child_stop(struct child *c);
@@ -87,7 +90,7 @@ void child_stop(struct child *c);
 uint64_t child_stop_slowly(struct child *c);
 /* Sends SIGKILL and waits. Fails the test if the process had already exited. */
 void child_kill(struct child *c);
-/* Sends SIGKILL and waits. The process may have exited already, for example after SIGBUS. */
+/* Sends SIGKILL and waits. The process may have died of SIGBUS already, as on a dead disk. */
 void child_kill_if_alive(struct child *c);
 
 /* Starts `mosaic` in dir, appends all its output to the file log there, and returns its pid without

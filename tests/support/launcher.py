@@ -1,4 +1,8 @@
-"""Starts `mosaic run`, and servers that are compared with it, for tests in Python."""
+"""Starts `mosaic run`, and servers that are compared with it, for tests in Python.
+
+Every process counts. A test fails if a Server exits although the test has not stopped it or called await_exit(),
+or if its exit status is wrong. When the test exits, the servers that still run are stopped and checked together.
+"""
 import atexit
 import contextlib
 import json
@@ -13,6 +17,7 @@ import tempfile
 import time
 from pathlib import Path
 
+import failures  # noqa: F401 - installs its hooks
 from ports import free_port
 from waiting import Failure, until
 
@@ -20,6 +25,8 @@ __all__ = ['Server', 'await_log', 'fail', 'free_port', 'launch', 'require_status
 
 TIMEOUT_SECONDS = 300  # the benchmarks recover large stores
 LOG_CHARACTERS = 16000  # enough for a sanitizer's report
+
+_started = []  # each Server that has been started
 
 
 def enter_context(case, manager):
@@ -38,6 +45,8 @@ class Server:
     """A command that a test starts, stops and restarts in a directory. stop() sets `process` to None."""
 
     stop_seconds = 120  # None: no limit
+    stop_statuses = (0,)  # after SIGTERM; a sanitizer's finding changes the status
+    final_signal = signal.SIGTERM  # for stop_together()
 
     def __init__(self, name, directory, log):
         self.name, self.dir, self.log = name, directory, log
@@ -49,7 +58,13 @@ class Server:
         self.command = [program, 'run', file]
 
     def start(self, wait=True):
+        self.check_alive()
         self.process = launch(self.wrap(self.command), self.log, wait, self.dir, self.environment)
+        if self not in _started:
+            _started.append(self)
+        # The last function to be registered runs first, before others kill the process or remove its directory.
+        atexit.unregister(_stop_at_exit)
+        atexit.register(_stop_at_exit)
 
     def wrap(self, command):
         """Returns the command line to run. A subclass can put the command into a namespace."""
@@ -64,28 +79,38 @@ class Server:
             raise Failure(_with_log(f'{self.name} ended by itself with status {process.returncode}', self.log))
 
     def stop(self, how=signal.SIGTERM):
-        """Requires exit status 0 after SIGTERM, so that a sanitizer's finding fails the test."""
-        self.check_alive()
-        process, self.process = self.process, None
-        if process and self.end(process, how) != 0 and how == signal.SIGTERM:
-            raise Failure(_with_log(f'{self.name} stopped with status {process.returncode}', self.log))
-
-    def end(self, process, how):
-        """Sends the signal and returns the exit status."""
-        process.send_signal(how)
-        return self._wait(process)
+        """Sends the signal to a process that must still be alive, and checks its exit status."""
+        self._finish_stop(self._begin_stop(how), how)
 
     def await_exit(self, status):
         """Waits until the process exits by itself, and requires that status. -N means signal N."""
         process, self.process = self.process, None
-        if self._wait(process) != status:
-            raise Failure(_with_log(f'{self.name} exited with status {process.returncode}, not {status}', self.log))
+        self._await_status(process, [status])
 
-    def _wait(self, process):
+    def send_signal(self, process, how):
+        """A subclass whose command is a wrapper can signal the wrapped process instead."""
+        process.send_signal(how)
+
+    def _begin_stop(self, how):
+        self.check_alive()
+        process, self.process = self.process, None
+        if process:
+            if how != signal.SIGKILL:
+                process.send_signal(signal.SIGCONT)  # first, because it would disturb the leak check at the exit
+            self.send_signal(process, how)
+        return process
+
+    def _finish_stop(self, process, how):
+        if process:  # a wrapper reports a kill as a shell does
+            self._await_status(process, [-how, 128 + how] if how == signal.SIGKILL else self.stop_statuses)
+
+    def _await_status(self, process, statuses):
         try:
-            return process.wait(self.stop_seconds)
+            status = process.wait(self.stop_seconds)
         except subprocess.TimeoutExpired:
             raise Failure(_with_log(f'{self.name} did not stop within {self.stop_seconds} s', self.log)) from None
+        if status not in statuses:
+            raise Failure(_with_log(f'{self.name} exited with status {status} instead of {statuses[0]}', self.log))
 
     def kill(self):
         self.stop(signal.SIGKILL)
@@ -131,15 +156,17 @@ def launch(command, log, wait=True, cwd=None, env=None):
 
 
 def stop_together(servers):
-    """Like stop() for each server, but signals all of them first. A master then has no successor to wait for."""
-    running = [server for server in servers if server.process]
-    for server in running:
-        server.check_alive()
-    for server in running:
-        server.process.terminate()
-        server.resume()
-    for server in running:
-        server.await_exit(0)
+    """Like stop() for each server, but signals all of them first. A master then has no successor to wait for.
+
+    Servers whose final_signal is SIGKILL come last, because the others may need them until they have stopped."""
+    for how in signal.SIGTERM, signal.SIGKILL:
+        stopping = [(server, server._begin_stop(how)) for server in servers if server.final_signal == how]
+        for server, process in stopping:
+            server._finish_stop(process, how)
+
+
+def _stop_at_exit():
+    stop_together(_started)
 
 
 def require_status(command, actual, expected, output):
@@ -162,7 +189,8 @@ def fail(message, log):
 
 
 def _with_log(message, log):
-    return f'{message}\n---- end of {log} ----\n{Path(log).read_text(errors="replace")[-LOG_CHARACTERS:]}'
+    text = Path(log).read_text(errors='replace') if Path(log).exists() else '(the test has removed it)'
+    return f'{message}\n---- end of {log} ----\n{text[-LOG_CHARACTERS:]}'
 
 
 def _becomes_ready(process, notify):

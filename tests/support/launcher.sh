@@ -5,12 +5,16 @@
 # background processes, prints the brokers' logs if the test failed, and removes $folder. A script that
 # installs its own EXIT trap must call `launcher_cleanup STATUS` from it.
 #
+# Every process counts. The test fails, even if it ignores a function's result, if a server exits
+# unexpectedly or with a wrong status, or if another background process crashes when it is stopped.
+#
 # Configurations listen on port 0. The kernel picks free ports and mosaic_start reports them.
 
 folder=$(mktemp -d)
 launcher_timeout=60                   # seconds, for every wait
 declare -A launcher_output=()         # pid -> descriptor that reads its standard output
 declare -A launcher_logs=()           # the keys are the log files
+launcher_failed=$folder/.failed       # a file, so that subshells can report a failure
 trap 'launcher_cleanup $?' EXIT
 
 # reserve_ports COUNT: prints ports, one per line, that belong to this script until it exits.
@@ -40,7 +44,8 @@ mosaic_launch() {
 		echo "mosaic ${*:2:2} did not become ready" >&2
 		launcher_print_log "$log"
 		unset "launcher_logs[$(realpath "$log")]" # already printed
-		mosaic_stop KILL
+		launcher_signal KILL "$pid" || true
+		launcher_wait "$pid" || true
 		return 1
 	fi
 	if [[ $listening =~ NameServer\ ([^ ,]+) ]]; then namesrv=${BASH_REMATCH[1]}; fi
@@ -49,21 +54,68 @@ mosaic_launch() {
 }
 
 # mosaic_stop [SIGNAL [PID]]
-# Sends SIGNAL (default: TERM) to PID (default: $pid) and waits until the process has exited.
-# Returns its exit status, or 0 after KILL. A process that does not exit in time is killed.
-mosaic_stop() {
-	local signal=${1:-TERM} target=${2:-$pid} status=0
-	local fd=${launcher_output[$target]}
-	{
-		# The test may have waited for the process itself, and its pid may be in use again.
-		if [[ $'\n'$(jobs -p)$'\n' == *$'\n'$target$'\n'* ]]; then kill -s "$signal" "$target" || true; fi
-		# Its standard output closes when it exits.
-		timeout "$launcher_timeout" cat <&"$fd" > /dev/null || kill -s KILL "$target"
-		wait "$target" || status=$?
-	} 2> /dev/null
+# Sends SIGNAL (default: TERM) to PID (default: $pid) and waits until the process has exited. It must
+# have been alive, and must exit with status 0 unless SIGNAL is KILL.
+# shellcheck disable=SC2120 # the arguments are optional
+mosaic_stop() { mosaic_stop_together "${1:-TERM}" "${2:-$pid}"; }
+
+# mosaic_stop_all [SIGNAL]: the same for every process that has not been stopped.
+mosaic_stop_all() { mosaic_stop_together "${1:-TERM}" "${!launcher_output[@]}"; }
+
+# mosaic_stop_together SIGNAL PID...: signals all of them first, so a master has no successor to wait for.
+mosaic_stop_together() {
+	local target expected=0 result=0
+	[ "$1" != KILL ] || expected=137
+	for target in "${@:2}"; do
+		launcher_signal "$1" "$target" || launcher_fail "mosaic (process $target) ended by itself" || result=1
+	done
+	for target in "${@:2}"; do
+		mosaic_await_exit $expected "$target" || result=1
+	done
+	return $result
+}
+
+# mosaic_await_exit STATUS [PID]: waits until PID (default: $pid) exits, and requires that status.
+mosaic_await_exit() {
+	local target=${2:-$pid} status=0
+	launcher_wait "$target" || status=$?
+	[ $status = "$1" ] || launcher_fail "mosaic (process $target) exited with status $status instead of $1"
+}
+
+# mosaic_await_job PID: waits for any other background process. Only a crash is a failure.
+mosaic_await_job() {
+	local status=0
+	wait "$1" 2> /dev/null || status=$?
+	case $status in # SIGILL, SIGTRAP, SIGABRT, SIGBUS, SIGFPE, SIGSEGV, SIGSYS
+	13[2-6] | 139 | 159) launcher_fail "the background process $1 crashed with status $status" ;;
+	esac
+}
+
+# launcher_signal SIGNAL PID: returns 1 if the process has exited. Its pid may then be in use again.
+launcher_signal() {
+	[[ $'\n'$(jobs -rp; jobs -sp)$'\n' == *$'\n'$2$'\n'* ]] || return 1
+	# First, because SIGCONT would disturb the leak check at the exit.
+	[ "$1" != TERM ] || kill -s CONT "$2" || return 1
+	kill -s "$1" "$2"
+} 2> /dev/null
+
+# launcher_wait PID: returns the exit status. A process that does not exit in time is killed.
+launcher_wait() {
+	local fd=${launcher_output[$1]} status=0
+	# Its standard output closes when it exits.
+	if ! timeout "$launcher_timeout" cat <&"$fd" > /dev/null; then
+		launcher_fail "mosaic (process $1) did not stop within $launcher_timeout s" 2>&9 || kill -s KILL "$1"
+	fi
+	wait "$1" || status=$?
 	exec {fd}<&-
-	unset "launcher_output[$target]"
-	[ "$signal" = KILL ] || return "$status"
+	unset "launcher_output[$1]"
+	return $status
+} 9>&2 2> /dev/null # hides the shell's notice of a killed job
+
+launcher_fail() {
+	echo "$1" >&2
+	: > "$launcher_failed"
+	return 1
 }
 
 # mosaic_await_log LOG PATTERN [COUNT [PID]]
@@ -81,14 +133,6 @@ mosaic_await_log() {
 	return 1
 }
 
-# mosaic_stop_all [SIGNAL]: stops every process that is still running and ignores exit statuses.
-mosaic_stop_all() {
-	local target
-	for target in "${!launcher_output[@]}"; do
-		mosaic_stop "${1:-TERM}" "$target" || true
-	done
-}
-
 launcher_print_log() {
 	[ -s "$1" ] || return 0
 	echo "---- last lines of $1 ----" >&2
@@ -96,16 +140,20 @@ launcher_print_log() {
 }
 
 # launcher_cleanup STATUS: STATUS is the test's exit status; 77 means skipped.
+# Exits with status 1 if the test has passed but one of its processes has failed.
 launcher_cleanup() {
-	local log job
-	mosaic_stop_all KILL
+	local status=$1 log job
+	if [[ $1 =~ ^(0|77)$ ]]; then mosaic_stop_all || true; else mosaic_stop_all KILL || true; fi
 	for job in $(jobs -p); do
-		{ kill "$job" && wait "$job"; } 2> /dev/null || true
+		kill "$job" 2> /dev/null || true
+		mosaic_await_job "$job" || true
 	done
-	if [ "$1" != 0 ] && [ "$1" != 77 ]; then
+	[[ ! -e $launcher_failed || ! $1 =~ ^(0|77)$ ]] || status=1
+	if [[ ! $status =~ ^(0|77)$ ]]; then
 		for log in "${!launcher_logs[@]}"; do
 			launcher_print_log "$log"
 		done
 	fi
 	rm -rf "$folder"
+	[ "$status" = "$1" ] || exit 1
 }

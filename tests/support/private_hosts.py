@@ -21,7 +21,7 @@ class PrivateHosts:
             os.execvpe(UNSHARE[0], [*UNSHARE, sys.executable, *sys.argv], os.environ | {'MOSAIC_IN_LAB': 'yes'})
         subprocess.run(['ip', 'link', 'set', 'lo', 'up'], check=True)
         self.dir = Path(tempfile.mkdtemp(prefix='mosaic-hosts-'))
-        atexit.register(shutil.rmtree, self.dir)
+        atexit.register(shutil.rmtree, self.dir, ignore_errors=True)
         self.names = {}
         self.replace('hosts', '')
         self.replace('nsswitch.conf', 'passwd: files\ngroup: files\nhosts: files\n')
