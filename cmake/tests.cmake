@@ -49,14 +49,6 @@ function(mosaic_run name label)
 	endif()
 	add_test(NAME ${name} COMMAND $<TARGET_FILE:timed> ${name} ${program} ${R_COMMAND} ${only}
 		WORKING_DIRECTORY ${CMAKE_SOURCE_DIR})
-	if(MOSAIC_SANITIZE STREQUAL "address")
-		# GCC 12's LeakSanitizer crashes at exit if a plugin's thread-local block happens to begin
-		# 16 bytes into a page (google/sanitizers issue 1322). The blocks are scanned either way.
-		list(APPEND R_ENV LSAN_OPTIONS=intercept_tls_get_addr=0)
-	elseif(MOSAIC_SANITIZE STREQUAL "thread")
-		# By default, a race only changes the exit status, which is lost when a test kills its broker.
-		list(APPEND R_ENV TSAN_OPTIONS=halt_on_error=1)
-	endif()
 	if(MOSAIC_COVERAGE) # separate counters let tests/coverage name the tests of a file
 		string(REGEX MATCHALL "/" parents "${CMAKE_BINARY_DIR}")
 		list(LENGTH parents depth)
@@ -75,9 +67,10 @@ function(mosaic_skip name label reason)
 	mosaic_run(${name} ${label} COMMAND sh -c "echo 'skipped: ${reason}' && exit 77")
 endfunction()
 
-# Hundreds of test programs contain the whole broker, and gold links them faster.
-if(NOT CMAKE_CROSSCOMPILING)
-	find_program(MOSAIC_GOLD ld.gold)
+# Hundreds of test programs contain the whole broker, and gold links them in half the time. CI tries it only on x86-64.
+if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT CMAKE_CROSSCOMPILING)
+	include(CheckLinkerFlag)
+	check_linker_flag(C -fuse-ld=gold MOSAIC_HAS_GOLD)
 endif()
 
 # mosaic_test(NAME SOURCE LABEL LIBS LIB...)   a cmocka program, with tests/support/cases.h
@@ -89,7 +82,7 @@ function(mosaic_test name source label)
 	if(NOT label STREQUAL fault)
 		target_compile_options(${name} PRIVATE -O0) # optimizing takes longer than these tests run
 	endif()
-	if(MOSAIC_GOLD AND MOSAIC_WERROR) # only with the toolchains that CI knows
+	if(MOSAIC_HAS_GOLD)
 		target_link_options(${name} PRIVATE -fuse-ld=gold -Wl,--build-id=none)
 	endif()
 	target_link_libraries(${name} PRIVATE test_cases ${T_LIBS} lib::cmocka ${CMAKE_DL_LIBS})

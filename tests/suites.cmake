@@ -1,12 +1,10 @@
 # A suite selects tests across their labels. Each suite is a further ctest label; see CONTRIBUTING.md.
 # The lists hold regular expressions for the name of a test, or of a target that tests need.
 
-# `default`: what `./dev test` and plain ctest run. These tests take five minutes on two cores,
+# `default`: what `./dev test` and plain ctest run. These tests take three minutes on two cores,
 # compilation included, and need nothing outside a clone.
 set(mosaic_default_labels unit contract client crash sim)
 set(mosaic_not_default
-	# These read the captured frames and stores in ../shared.
-	.*_vectors cli_store wire_test_json_write
 	# These test the manual, the benchmarks and the test tools.
 	cli_manual_.* cli_.*_runner bench_.* kit_mutants sim_sweep
 	# These compile projects against an installation.
@@ -14,14 +12,18 @@ set(mosaic_not_default
 	# tests/interop runs this one, with its Java peers.
 	client_codecs
 	# These take long.
-	cli_command_lines cli_matrix archive_clouds archive_replay
+	cli_command_lines cli_matrix cli_init_cluster archive_clouds archive_replay kit_ours plugins_tls
+	broker_test_sliced monitoring_advice sim_replicas_chaos broker_test_transaction_bounds
+	# The program `sim` takes long to compile and to run.
+	sim sim_scenarios sim_same_seed_same_run
 )
 
 # `platform`: what CI repeats on Debian 13, because it depends on the compiler, the libraries or
 # a container's restrictions.
 set(mosaic_platform_of_default kit_.* plugins_.* cli_.* bad_.* client_package archive_s3 monitoring_listener
 	monitoring_plugin librocketmq_fork)
-set(mosaic_platform released_28e1283d released_28e1283d_abi)
+set(mosaic_platform kit_ours plugins_tls cli_init_cluster released_b9136286 released_b9136286_abi
+	released_b9136286_librocketmq)
 
 # `plain`: not run with AddressSanitizer. These start hundreds of processes, which it makes slow.
 set(mosaic_plain cli_command_lines cli_manual_.* cli_matrix bench_.*)
@@ -33,7 +35,15 @@ set(mosaic_twice
 	soak
 	# Their limits on memory use do not apply under the sanitizer.
 	robust_clients robust_wire
+	# The plain build runs many more seeds.
+	sim_scenarios
 )
+
+# `apache`: these start Apache RocketMQ's servers, which have race conditions of their own. Only they get
+# a second attempt.
+set(mosaic_apache "interop_.*apache.*" "interop_(index|move|replica|timers|transactions|two_brokers)"
+	interop_mosaic_namesrv_mosaic_broker_proxy_client "interop_mirror_(dledger|grpc|rocksdb|proxy)"
+	"production_migration_[45]")
 
 # `exhaustive`: repetitions that only `./dev test --all` runs.
 set(mosaic_exhaustive
@@ -61,9 +71,9 @@ set(mosaic_exhaustive
 	production_ledger
 	# Each release takes a build. CI upgrades from the oldest and the newest, and covers release, order and
 	# replication plugin pairwise. released_* checks the plugins and stores of every release.
-	"upgrade_(d7501157|68bb58f2|0e162787)_(build|.*-first.*)"
+	"upgrade_(d7501157|68bb58f2|0e162787|28e1283d)_(build|.*-first.*)"
 	"upgrade_8b4a849_(slave-first_repl-async|master-first_repl-sync)"
-	"upgrade_28e1283d_(slave-first_repl-sync|master-first_repl-async)"
+	"upgrade_b9136286_(slave-first_repl-sync|master-first_repl-async)"
 )
 if(MOSAIC_SANITIZE) # CI runs these only in the plain build
 	list(APPEND mosaic_exhaustive
@@ -76,7 +86,7 @@ endif()
 
 # mosaic_suites(RESULT NAME LABEL)   returns the suites of a test or target
 function(mosaic_suites result name label)
-	foreach(list not_default platform_of_default platform plain twice exhaustive)
+	foreach(list not_default platform_of_default platform plain twice exhaustive apache)
 		list(JOIN mosaic_${list} "|" names)
 		set(is_${list} OFF)
 		if(name MATCHES "^(${names})$")
@@ -90,7 +100,7 @@ function(mosaic_suites result name label)
 			set(is_platform ON)
 		endif()
 	endif()
-	foreach(suite platform plain twice exhaustive)
+	foreach(suite platform plain twice exhaustive apache)
 		if(is_${suite})
 			list(APPEND suites ${suite})
 		endif()

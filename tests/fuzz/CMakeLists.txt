@@ -13,7 +13,8 @@ function(mosaic_fuzz name)
 		target_compile_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
 		target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
 		# libFuzzer's default status for a failure is 77, which ctest would report as a skip.
-		mosaic_run(fuzz_${name} fuzz COMMAND fuzz_${name} -error_exitcode=1 -max_total_time=5 -seed=1
+		mosaic_run(fuzz_${name} fuzz COMMAND tests/support/seeded 1 4 $<TARGET_FILE:fuzz_${name}>
+			-error_exitcode=1 -max_total_time=5 -seed=%SEED%
 			-max_len=4096 -timeout=5 -artifact_prefix=${found}/ ${found} ${corpus})
 		mosaic_label(fuzz fuzz_${name})
 	else()

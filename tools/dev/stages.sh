@@ -5,9 +5,9 @@
 # Work without deadlines runs in background lanes, and uses the remaining processor time.
 # shellcheck disable=SC2154 # `dev` sets jobs and attempted, arm64.sh not_emulated, lanes.sh job and last_job_of
 
-passed=0 failed=0 skipped=0
 chosen_presets='' chosen_labels='' has_run_default=''
-is_ci='' # leaves out repetitions
+is_ci='' # leaves out repetitions, and tests whose inputs are unchanged
+is_complete='' # --ci or --all: the machine must be able to run every test
 background_reports=()
 declare -A configure_job build_job is_built planned_labels
 
@@ -50,12 +50,12 @@ test_tables() {
 	export PYTHONDONTWRITEBYTECODE=1 # the source tree must not change while a background test copies it
 	machine_before=$(machine_seconds)
 	bypass_python_shim
-	[ $# = 1 ] || work_ahead
+	[ -z "$is_complete" ] || work_ahead
 	pass=run_stage
 	for table; do "$table"; done
 	finish_background
 	echo "$SECONDS $jobs $machine_before $(machine_seconds)" > build/reports/machine
-	[ $# = 1 ] || tools/dev/costs report || failed=$((failed + 1))
+	[ -z "$is_complete" ] || { tools/dev/costs report && tools/dev/inputs finish; } || failed=$((failed + 1))
 	[ -z "$is_recordable" ] || touch build/reports/complete
 	summarize
 }
@@ -102,6 +102,7 @@ work_ahead() {
 	read -ra needs <<< "${planned_labels[*]}"
 	timed step install-packages setup_packages ccache "${needs[@]}"
 	[ "$attempted" = 0 ] || return 0
+	tools/dev/inputs start || failed=$((failed + 1))
 	share_compiler_cache
 	in_lane downloads build/reports/downloads.out timed step downloads download_ahead "${needs[@]}"
 	for preset in "${planned_presets[@]:1}"; do
@@ -194,18 +195,23 @@ sanitized_elsewhere() {
 	list_tests build/asan -L "$(any_of "${sanitized[@]}")" -LE "$(any_of default plain twice exhaustive)" || true
 }
 
+# Prints the tests of this stage that have passed with the same declared inputs; see tests/inputs.ini.
+unchanged_since_passing() {
+	[ -n "$is_ci" ] || return 0
+	list_tests "build/$preset" -L "$(any_of "${labels[@]}")" -LE "$(any_of "${left_out[@]}")" |
+		tools/dev/inputs unchanged "$preset" | tee "$report/unchanged" || true
+}
+
 write_test_file() {
 	echo "subdirs([[$PWD/build/$preset]])"
 	tools/dev/costs properties "$preset" || slots=$jobs # the test dev_costs reports a damaged file
-	sanitized_elsewhere | sed 's/.*/set_tests_properties(& PROPERTIES LABELS elsewhere)/'
+	{ sanitized_elsewhere; unchanged_since_passing; } | sed 's/.*/set_tests_properties(& PROPERTIES LABELS left_out)/'
 }
 
 run_ctest() {
-	local options=() run=() left_out=(elsewhere) slots=$jobs
+	local options=() run=() left_out=(left_out) slots=$jobs
 	[ "$lane" != front ] || slots=$((jobs * $(tools/dev/costs slots)))
 	[ -z "$is_ci" ] || left_out+=(exhaustive)
-	# Apache RocketMQ's servers have race conditions of their own. The first failure is still shown.
-	[ "${labels[*]}" != interop ] || options+=(--repeat until-pass:2)
 	case $preset in
 	release) [ -z "$has_run_default" ] || left_out+=(default) ;;
 	asan) left_out+=(plain) ;;
@@ -214,10 +220,34 @@ run_ctest() {
 		echo "    skipped, because they cannot run in the emulator: ${not_emulated//|/ }" ;;
 	esac
 	write_test_file > "$report/CTestTestfile.cmake"
+	options+=(-L "$(any_of "${labels[@]}")" -LE "$(any_of "${left_out[@]}")")
+	if [[ -s $report/unchanged && -z $(list_tests "$report" "${options[@]}") ]]; then
+		touch "$report/has_nothing_to_run"
+	elif ctest_stage "$report" "${options[@]}"; then
+		touch "$report/succeeded"
+	else
+		retry_with_apache_servers
+	fi
+}
+
+# ctest_stage OUTPUT CTEST-OPTION...: writes ctest's output to OUTPUT.txt, and adds that of the tests to the stage's log
+ctest_stage() {
+	local status=0
 	MOSAIC_TIMES=$PWD/$report/times "${run[@]}" ctest --test-dir "$report" -C all --output-on-failure -j "$slots" \
-		--no-tests=error --no-label-summary "${options[@]}" -L "$(any_of "${labels[@]}")" \
-		-LE "$(any_of "${left_out[@]}")" 2>&1 | tee "$report.txt" | test_progress && touch "$report/succeeded"
-	cp "$report/Testing/Temporary/LastTest.log" "$report.log"
+		--no-tests=error --no-label-summary "${@:2}" 2>&1 | tee "$1.txt" | test_progress || status=$?
+	cat "$report/Testing/Temporary/LastTest.log" >> "$report.log"
+	return $status
+}
+
+# Apache RocketMQ's servers have race conditions of their own, but none explains a failed Mosaic process.
+# The first failure has been printed.
+retry_with_apache_servers() {
+	local names
+	mapfile -t names < <(list_tests "$report" -L '^apache$' | grep -Fx -f <(tests_that_failed "$report.txt") |
+		without "$(tests_with_failed_servers "$report.log")")
+	[ ${#names[@]} -gt 0 ] || return 0
+	echo "    trying again: ${names[*]}"
+	ctest_stage "$report/retry" -R "$(any_of "${names[@]}")" --fixture-exclude-any '.*' || true
 }
 
 finish_background() {
@@ -228,50 +258,4 @@ finish_background() {
 		cat "$report/title" "$report/output"
 		count "$report"
 	done
-}
-
-# ---- results
-
-# leave_out WHY: a stage for which this machine lacks something
-leave_out() {
-	printf '1/1 Test: stage\nskipped: %s\n' "$1" > "$report.log"
-	echo "    skipped: $1"
-	skipped=$((skipped + 1))
-}
-
-# count REPORT: adds up what ctest wrote at its end. Where that is missing, because ctest was killed
-# or found no test, the stage itself is the failure. ctest's "passed" includes skipped tests.
-count() {
-	local all bad left=0 name
-	# A failed test may have printed the summary of a ctest run of its own.
-	read -r bad all < <(sed -n 's/.* tests passed, \([0-9]*\) tests\? failed out of \([0-9]*\).*/\1 \2/p' "$1.txt" | tail -n 1) || {
-		failed=$((failed + 1))
-		return
-	}
-	[[ $bad != 0 || -e $1/succeeded ]] || bad=1
-	# Other programs, such as libFuzzer and curl, use status 77 for failures.
-	while read -r name; do
-		if [[ $(say_skipped "$1.log") = *" $name: "* ]]; then
-			left=$((left + 1))
-		else
-			echo "    FAILED: $name exited with 77, but printed no line \"skipped: REASON\"; see $1.log"
-			bad=$((bad + 1))
-		fi
-	done < <(sed -n 's/.* - \(.*\) (Skipped)$/\1/p' "$1.txt")
-	passed=$((passed + all - bad - left)) failed=$((failed + bad)) skipped=$((skipped + left))
-}
-
-summarize() {
-	local reasons
-	reasons=$(say_skipped build/reports/*.log)
-	echo "==> total time: $SECONDS s; the full output is in build/reports"
-	[ -z "$reasons" ] || printf 'These tests were skipped in whole or in part:\n%s\n' "$reasons"
-	echo "$passed passed, $failed failed$([ "$skipped" = 0 ] || echo ", $skipped skipped")"
-	[ "$failed" = 0 ] && [ "$passed" -gt 0 ]
-}
-
-# say_skipped LOG...: what was left out and why, as the tests have said it
-say_skipped() {
-	awk '/^[0-9]+\/[0-9]+ Test: / { name = $3 }
-		/^(left out|skipped): / { sub(/^[^:]*: /, ""); print "    " name ": " $0 }' "$@" | sort -u
 }

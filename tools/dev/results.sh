@@ -1,0 +1,119 @@
+# shellcheck shell=bash
+# Judges the reports of the stages, and prints the summary.
+# shellcheck disable=SC2154 # stages.sh sets report and is_complete
+
+passed=0 failed=0 skipped=0
+seeds='' # describes the seeds of this run, if they are not the usual ones
+
+# leave_out WHY: skips a stage for which this machine lacks something
+leave_out() {
+	printf '1/1 Test: stage\nskipped: %s\n' "$1" > "$report.log"
+	echo "    skipped: $1"
+	skipped=$((skipped + 1))
+}
+
+# without NAMES: copies the lines of the input that are not lines of NAMES
+without() { grep -vFx -e "$1" || true; }
+
+# ---- the output of ctest. A failed test may have printed that of a ctest run of its own.
+
+# ctest_totals OUTPUT: prints the numbers of failed tests and of all tests
+ctest_totals() { sed -n 's/.* tests passed, \([0-9]*\) tests\? failed out of \([0-9]*\).*/\1 \2/p' "$1" | tail -n 1; }
+
+# closing_list OUTPUT: prints "NAME (RESULT)" for each test that did not pass
+closing_list() { tac "$1" | sed -n '0,/ tests passed, /s/^\t *[0-9]* - \([^ ]* ([^)]*)\).*/\1/p'; }
+
+tests_that_failed() { closing_list "$1" | sed -e '/ (Skipped)$/d' -e '/ (Disabled)$/d' -e 's/ .*//'; }
+
+tests_that_skipped() { closing_list "$1" | sed -n 's/ (Skipped)$//p'; }
+
+tests_that_passed() {
+	[ -e "$1" ] || return 0
+	sed -n 's/^ *[0-9]*\/[0-9]* Test *#[0-9]*: \([^ ]*\) \.* *Passed .*/\1/p' "$1" | without "$(tests_that_failed "$1")"
+}
+
+# tests_with_failed_servers LOG: prints the tests in which a launcher or `timed` has reported a failed Mosaic process
+tests_with_failed_servers() {
+	awk '/^[0-9]+\/[0-9]+ Test: / { name = $3 }
+		/^(timed: )?mosaic (\(process|ended by itself|exited with status|did not stop)/ { print name }' "$1"
+}
+
+# count REPORT: adds the results of a stage to the totals, and lists the tests that passed at once in
+# REPORT/passed. If ctest was killed or found no test, the stage itself is the failure.
+count() {
+	local n_reported n_all n_bad n_left wrong bad
+	[ ! -e "$1/has_nothing_to_run" ] || return 0
+	if ! read -r n_reported n_all < <(ctest_totals "$1.txt") || [[ $n_reported = 0 && ! -e $1/succeeded ]] ||
+		[ "$n_reported" != "$(tests_that_failed "$1.txt" | wc -l)" ]; then
+		failed=$((failed + 1))
+		return
+	fi
+	wrong=$(wrong_skips "$1")
+	[ -z "$wrong" ] || echo "    FAILED: ${wrong//$'\n'/$'\n'    FAILED: }"
+	bad=$({ tests_that_failed "$1.txt" | without "$(tests_that_passed "$1/retry.txt")"; cut -d ' ' -f 1 <<< "$wrong"; } | sort -u)
+	n_bad=$(wc -w <<< "$bad") n_left=$(tests_that_skipped "$1.txt" | without "$bad" | wc -l)
+	passed=$((passed + n_all - n_bad - n_left)) failed=$((failed + n_bad)) skipped=$((skipped + n_left))
+	tests_that_passed "$1.txt" | without "$bad" > "$1/passed"
+}
+
+# ---- skips
+
+# say_skipped LOG...: prints "    TEST: REASON" for each test, or part of one, that did not run
+say_skipped() {
+	awk 'function end_test() {
+			if (has_skipped_case && !has_reason) print "    " name ": a case gives no reason"
+			has_skipped_case = has_reason = 0
+		}
+		/^[0-9]+\/[0-9]+ Test: / { end_test(); name = $3 }
+		/^\[  SKIPPED \] |^OK \(skipped=/ { has_skipped_case = 1 } # cmocka and unittest
+		/^(left out|skipped): / { sub(/^[^:]*: /, ""); print "    " name ": " $0; has_reason = 1 }
+		END { end_test() }' "$@" | sort -u
+}
+
+# Prints the patterns of tests/skips.txt that apply to this run.
+allowed_skips() {
+	local scopes='always|local'
+	[ -z "$is_complete" ] || scopes=always
+	sed -E -e '1s/^\xef\xbb\xbf//' -e 's/\r$//' -n -e "s/^($scopes) +(.*)/    (\\2)/p" tests/skips.txt
+}
+
+# wrong_skips REPORT: prints a line, which starts with the test's name, for each skip that fails its test
+wrong_skips() {
+	local name reasons
+	reasons=$(say_skipped "$1.log")
+	grep . <<< "$reasons" | grep -vEx -e "$(allowed_skips)" |
+		sed -E 's/^ *([^:]*): (.*)/\1 has a skip that tests\/skips.txt does not allow: \2/' || true
+	# Other programs, such as libFuzzer and curl, use status 77 for failures.
+	while read -r name; do
+		[[ $reasons = *" $name: "* ]] || echo "$name exited with 77, but printed no line \"skipped: REASON\"; see $1.log"
+	done < <(tests_that_skipped "$1.txt")
+}
+
+# ---- summary
+
+# print_section TITLE TEXT: prints nothing if TEXT is empty
+print_section() { [ -z "$2" ] || printf '%s\n%s\n' "$1" "$2"; }
+
+# A test that another needs as its fixture runs even if its own inputs are unchanged.
+unchanged_tests() {
+	local list
+	for list in build/reports/*/unchanged; do
+		[ ! -s "$list" ] || without "$(cut -d ' ' -f 1 "${list%/*}/times" 2> /dev/null)" < "$list" |
+			sed "s/.*/    & ($(cut -d ' ' -f 1 "${list%/*}/stage"))/"
+	done
+}
+
+retried_tests() {
+	local report
+	for report in build/reports/*/; do tests_that_passed "$report/retry.txt" | sed 's/^/    /'; done
+}
+
+summarize() {
+	echo "==> total time: $SECONDS s; the full output is in build/reports"
+	print_section 'These tests were left out, because they have passed with the same inputs (tests/inputs.ini):' "$(unchanged_tests)"
+	print_section 'These tests failed once, and passed at their second attempt:' "$(retried_tests)"
+	print_section 'These tests were skipped in whole or in part:' "$(say_skipped build/reports/*.log)"
+	[ -z "$seeds" ] || echo "This run used $seeds"
+	echo "$passed passed, $failed failed$([ "$skipped" = 0 ] || echo ", $skipped skipped")"
+	[ "$failed" = 0 ] && [ "$passed" -gt 0 ]
+}
