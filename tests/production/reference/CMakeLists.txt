@@ -1,7 +1,6 @@
 add_executable(reference_application application.c)
 target_include_directories(reference_application PRIVATE ${CMAKE_SOURCE_DIR}/sdk/include)
 target_link_libraries(reference_application PRIVATE mosaic_client)
-add_dependencies(reference_application rocketmq) # for c_api_application.py
 
 function(reference_wrapper name source)
 	add_library(reference_${name} MODULE ${CMAKE_SOURCE_DIR}/${source})
@@ -13,10 +12,20 @@ endfunction()
 reference_wrapper(store-cipher tests/plugins/store_cipher.c)
 reference_wrapper(transport-allow examples/plugins/transport-allow.c)
 
-mosaic_label(system reference_application)
 set(run tests/production/reference/run $<TARGET_FILE:mosaic> --application $<TARGET_FILE:reference_application>)
-# Each of about 100 commands and routes opens its own TLS connections. After every step, they would exceed five minutes.
-mosaic_run(production_reference system COMMAND ${run} --rotate 4)
-mosaic_run(production_large_reference system COMMAND ${run} --all)
-set_tests_properties(production_large_reference PROPERTIES FIXTURES_REQUIRED interop TIMEOUT 5400)
-set_property(TEST production_reference production_large_reference APPEND PROPERTY FIXTURES_REQUIRED release_28e1283d)
+if(MOSAIC_SANITIZE STREQUAL "address")
+	mosaic_label(robust mosaic_program reference_application)
+	mosaic_run(production_reference_asan robust COMMAND ${run} --sanitized --rotate 4 change_everything)
+elseif(MOSAIC_SANITIZE STREQUAL "thread")
+	mosaic_label(thread mosaic_program reference_application)
+	mosaic_run(production_reference_tsan thread COMMAND ${run} --sanitized --rotate 4 failover)
+else()
+	add_dependencies(reference_application rocketmq) # for c_api_application.py
+	mosaic_label(system reference_application)
+	# Each of about 110 commands and routes opens its own TLS connections, so each runs after only two of the steps.
+	mosaic_run(production_reference system COMMAND ${run} --rotate 7)
+	mosaic_run(production_large_reference system COMMAND ${run} --all)
+	set_tests_properties(production_large_reference PROPERTIES FIXTURES_REQUIRED interop TIMEOUT 5400)
+	set_property(TEST production_reference production_large_reference APPEND PROPERTY FIXTURES_REQUIRED release_b9136286)
+	mosaic_run(production_reference_selftest unit COMMAND tests/production/reference/selftest)
+endif()

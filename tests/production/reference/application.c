@@ -1,7 +1,11 @@
 /*
- * application ROLE [NAME=VALUE...]: one libmosaic client of the reference cluster. It prints
- * "acked BODY" or "received BODY" for each message, and leaves its group when its input
- * ends. A body is "TAG-NUMBER".
+ * application ROLE [NAME=VALUE...]: one libmosaic client of the reference cluster. It leaves its
+ * group when its input ends. A body is "TAG-NUMBER". The output has these lines:
+ *
+ *   acked BODY NAME=VALUE...   the result of a send; "failed" also has the reason
+ *   received BODY              a delivery
+ *   early BODY                 the timer message was not due yet
+ *   confirmed BODY             the broker accepted a pop's acknowledgement within the invisible time
  */
 #include <mosaic/consumer.h>
 #include <mosaic/producer.h>
@@ -10,10 +14,15 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <time.h>
 
 #define BATCH_MAX 8
 #define QUEUES_MAX 16
-#define RARE_EVERY 600 /* messages */
+#define RARE_EVERY 360         /* messages */
+#define SEND_TIMEOUT_MS 120000 /* so that a slow machine fails no send */
+#define COMMIT_MS 1000
+#define INVISIBLE_MS 5000
+#define CLOCK_TOLERANCE_MS 20 /* a broker may read a coarser clock */
 
 struct application {
 	char **settings;
@@ -50,10 +59,41 @@ static bool runs_after(uint32_t ms)
 	return poll(&(struct pollfd){ .fd = 0, .events = POLLIN }, 1, (int)ms) <= 0;
 }
 
+static int64_t wall_ms(void)
+{
+	struct timespec now;
+	(void)timespec_get(&now, TIME_UTC);
+	return now.tv_sec * 1000 + now.tv_nsec / 1000000;
+}
+
+static void print_event(const char *kind, const struct mosaic_received *message)
+{
+	printf("%s %.*s\n", kind, (int)message->body.len, (const char *)message->body.ptr);
+}
+
 static void print_received(const struct mosaic_received *messages, uint32_t count)
 {
-	for (const struct mosaic_received *m = messages; count > 0; m++, count--)
-		printf("received %.*s\n", (int)m->body.len, (const char *)m->body.ptr);
+	for (const struct mosaic_received *m = messages; count > 0; m++, count--) {
+		const char *due_ms = mosaic_received_property(m, "due_ms");
+		print_event("received", m);
+		if (due_ms && wall_ms() + CLOCK_TOLERANCE_MS < strtoll(due_ms, NULL, 10))
+			print_event("early", m);
+	}
+}
+
+/* `index` is the message's place in its batch. */
+static void print_sent(const struct mosaic_message *message, uint32_t index,
+		       const struct mosaic_send_result *result, bool is_acked, int64_t waited_ms)
+{
+	printf("%s %s attempts=%u waited_ms=%lld ", is_acked ? "acked" : "failed",
+	       (const char *)message->body.ptr, result->attempts, (long long)waited_ms);
+	if (!is_acked)
+		printf("code=%d %s\n", result->broker_code, result->text);
+	else if (message->deliver_ms != 0) /* it gets its position when it is due */
+		printf("\n");
+	else
+		printf("broker=%s queue=%d offset=%lld\n", result->broker, result->queue_id,
+		       (long long)result->queue_offset + index);
 }
 
 static void send_from(const struct application *a, struct mosaic_producer *producer, uint32_t first,
@@ -61,7 +101,11 @@ static void send_from(const struct application *a, struct mosaic_producer *produ
 {
 	struct mosaic_message messages[BATCH_MAX] = { 0 };
 	struct mosaic_send_result result = { .struct_size = sizeof(result) };
-	char bodies[BATCH_MAX][32];
+	char bodies[BATCH_MAX][32], due_text[24];
+	int64_t began_ms = wall_ms();
+	int64_t due_ms = text(a, "delay_ms") ? began_ms + number(a, "delay_ms", 0) : 0;
+	const struct mosaic_property due = { "due_ms", due_text };
+	(void)snprintf(due_text, sizeof(due_text), "%lld", (long long)due_ms);
 	for (uint32_t i = 0; i < count; i++) {
 		const char *tag = (first + i) % RARE_EVERY == 0 ? "refunded" : "paid";
 		(void)snprintf(bodies[i], sizeof(bodies[i]), "%s-%u", tag, first + i);
@@ -71,15 +115,16 @@ static void send_from(const struct application *a, struct mosaic_producer *produ
 			.tag = tag,
 			.sharding_key = text(a, "sharding_key"),
 			.body = { (const uint8_t *)bodies[i], strlen(bodies[i]) },
+			.deliver_ms = due_ms,
+			.properties = &due,
+			.n_properties = due_ms != 0,
 		};
 	}
 	int32_t rc = count == 1 ? mosaic_producer_send(producer, messages, &result)
 				: mosaic_producer_send_batch(producer, messages, count, &result);
 	for (uint32_t i = 0; i < count; i++)
-		if (rc == 0 && result.stored == MOSAIC_STORED)
-			printf("acked %s\n", bodies[i]);
-		else
-			printf("failed %s %s\n", bodies[i], result.text);
+		print_sent(&messages[i], i, &result, rc == 0 && result.stored == MOSAIC_STORED,
+			   wall_ms() - began_ms);
 }
 
 static void produce(struct application *a)
@@ -88,12 +133,13 @@ static void produce(struct application *a)
 	uint32_t batch = number(a, "batch", 1), next = 0;
 	require(a, batch <= BATCH_MAX ? 0 : MOSAIC_E_LIMIT);
 	const struct mosaic_producer_options options = { .struct_size = sizeof(options),
+							 .timeout_ms = SEND_TIMEOUT_MS,
 							 .group = text(a, "group") };
 	require(a, mosaic_producer_create(a->client, &options, &producer, &a->error));
 	do {
 		send_from(a, producer, next, batch);
 		next += batch;
-	} while (runs_after(number(a, "interval_ms", 300)));
+	} while (runs_after(number(a, "interval_ms", 500)));
 }
 
 static int32_t on_messages(void *application, const struct mosaic_received *messages,
@@ -118,6 +164,7 @@ static void push(struct application *a)
 		.listener_data = a,
 		.is_orderly = number(a, "orderly", 0),
 		.threads = text(a, "job_ms") ? 64 : 1,
+		.commit_ms = COMMIT_MS,
 		.from = MOSAIC_FROM_FIRST,
 	};
 	require(a, mosaic_consumer_create(a->client, &options, &consumer, &a->error));
@@ -157,7 +204,7 @@ static void pull(struct application *a)
 		.group = text(a, "group"),
 		.from = MOSAIC_FROM_FIRST,
 		.is_manual = text(a, "never_commits") || text(a, "commits_each"),
-		.commit_ms = number(a, "commit_ms", 0),
+		.commit_ms = number(a, "commit_ms", COMMIT_MS),
 	};
 	require(a, mosaic_puller_create(a->client, &options, &puller, &a->error));
 	if (text(a, "assigned"))
@@ -184,16 +231,19 @@ static void pop(struct application *a)
 		.group = text(a, "group"),
 		.topic = text(a, "topic"),
 		.from = MOSAIC_FROM_FIRST,
-		.invisible_ms = 5000,
+		.invisible_ms = INVISIBLE_MS,
 	};
 	require(a, mosaic_popper_create(a->client, &options, &popper, &a->error));
 	for (uint32_t count = 0; runs_after(count > 0 ? 0 : 100);) {
 		const struct mosaic_received *messages = NULL;
 		if (mosaic_popper_receive(popper, 1000, &messages, &count) != 0)
 			count = 0;
+		int64_t visible_ms = wall_ms() + INVISIBLE_MS / 4; /* the library's guarantee */
 		print_received(messages, count);
-		for (uint32_t i = 0; i < count; i++) /* a failure only repeats the message */
-			(void)mosaic_popper_ack(popper, messages[i].receipt, NULL);
+		for (uint32_t i = 0; i < count; i++)
+			if (mosaic_popper_ack(popper, messages[i].receipt, NULL) == 0 &&
+			    wall_ms() < visible_ms)
+				print_event("confirmed", &messages[i]);
 	}
 }
 
@@ -209,7 +259,7 @@ static void start_client(struct application *a)
 	const struct mosaic_client_options options = {
 		.struct_size = sizeof(options),
 		.namesrv = text(a, "namesrv"),
-		.route_refresh_ms = 2000, /* keeps the steps short */
+		.route_refresh_ms = number(a, "route_ms", 2000), /* keeps the steps short */
 		.heartbeat_ms = 5000,
 		.log = log_line,
 		.log_level = MOSAIC_CLIENT_LOG_INFO,

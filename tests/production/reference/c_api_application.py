@@ -4,12 +4,14 @@ import itertools
 import os
 import select
 import sys
+import time
 from pathlib import Path
 
 settings = {name: value.encode() for name, _, value in (word.partition('=') for word in sys.argv[2:])}
 api = ctypes.CDLL(settings['library'].decode())
 api.GetMessageBody.restype = api.GetLatestErrorMessage.restype = ctypes.c_char_p
 SEND_RESULT_WORDS = 34
+SEND_TIMEOUT_MS = 120_000
 
 
 def call(function, *arguments):
@@ -35,12 +37,15 @@ def create_client(kind):
 
 def produce():
     producer, message = create_client('Producer'), create('Message', settings['topic'])
+    call('SetProducerSendMsgTimeout', producer, SEND_TIMEOUT_MS)
     call('StartProducer', producer)
     for number in itertools.count():
         body = b'paid-%d' % number
         call('SetMessageBody', message, body)
+        began = time.monotonic()
         has_failed = api.SendMessageSync(producer, message, (ctypes.c_int64 * SEND_RESULT_WORDS)())
-        os.write(1, b'failed %s %s\n' % (body, api.GetLatestErrorMessage()) if has_failed else b'acked %s\n' % body)
+        waited_ms = (time.monotonic() - began) * 1000
+        os.write(1, b'failed %s waited_ms=%d %s\n' % (body, waited_ms, api.GetLatestErrorMessage()) if has_failed else b'acked %s\n' % body)
         if select.select([sys.stdin], [], [], 0.5)[0]:
             break
     call('DestroyProducer', producer)

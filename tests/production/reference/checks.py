@@ -5,36 +5,61 @@ import subprocess
 from functools import partial
 from pathlib import Path
 
+from audit import GROUP, now_ms
 from commands import Console, console_routes, read_only_commands
 from endpoints import check_endpoints
 from sites import FAILURES, ROOT, eventually, in_parallel, require, require_none
 
 RULES = ROOT / 'examples/monitoring/alerts.yml'
+HIDDEN_ERROR = re.compile(r'request_code="(send_\w+|(lite_)?pull_message|pop_message|ack_message|update_consumer_offset|heart_beat|lock_batch_mq)",'
+                          r'response_code="(system_error|system_busy|service_not_available)"')
+
+
+def findings(site):
+    result = site.attempt('doctor', '--json')
+    assert result.returncode >= 0, result
+    rows = json.loads(result.stdout or '[]')
+    require(result.returncode == any(row['severity'] != 'notice' for row in rows), f'doctor: exit status {result.returncode}: {result.stderr}')
+    return rows
 
 
 def check_doctor(site):
-    result = site.attempt('doctor', '--json')
-    assert result.returncode >= 0, result
-    problems = [f'doctor: {finding["check"]} {finding["subject"]}: {finding["text"]}'
-                for finding in json.loads(result.stdout or '[]') if finding['severity'] != 'notice']
-    require_none(problems)
-    require(result.returncode == 0, f'doctor: exit status {result.returncode}: {result.stderr}')
+    """The audit's group has no members, so the doctor rightly warns about its lag during a long step."""
+    require_none(f'doctor: {row["check"]} {row["subject"]}: {row["text"]}' for row in findings(site)
+                 if row['severity'] != 'notice' and (row['check'], row['subject']) != ('group_without_members', GROUP))
 
 
 def scrape(site):
-    """Returns the value of each series that a rule uses."""
-    used, values = set(re.findall(r'\w+', RULES.read_text())), {}
+    """Returns the value of each series, by host, metric and the text of its labels."""
+    values = {}
     for host in site.hosts:
         samples = re.findall(r'^(\w+)(?:\{(.*)\})? (\S+)$', site.https(host, 'metrics'), re.MULTILINE)
         require(any(name == 'mosaic_writable' for name, *_ in samples), f'the metrics of {host} lack its broker')
         assert len({sample[:2] for sample in samples}) == len(samples), f'the metrics of {host} repeat a series'
-        values |= {f'{name}{{job="mosaic",instance="{host}",{labels}}}': value for name, labels, value in samples if name in used}
+        values |= {(host, name, labels): value for name, labels, value in samples}
     return values
 
 
-def check_alerts(cluster):
+def check_refusals(cluster, samples):
+    """Finds the errors that client libraries hide from applications, such as those of pulls and commits."""
+    counts = {key: value for key, value in samples.items() if key[1] == 'mosaic_requests_refused_total' and HIDDEN_ERROR.search(key[2])}
+    before, cluster.refused = cluster.refused, counts
+    assert before is None or not (grown := dict(counts.items() - before.items())), f'undisturbed brokers have refused requests: {grown}'
+
+
+def check_metrics(cluster):
+    began_ms = now_ms()
+    samples = scrape(cluster)
+    check_refusals(cluster, samples)
+    cluster.audit.check_metrics(samples, began_ms)
+    if not cluster.is_sanitized:  # promtool runs no code of Mosaic
+        check_alerts(cluster, samples)
+
+
+def check_alerts(cluster, samples):
     """Lets promtool evaluate the change since the previous check, followed by 15 minutes in the present state."""
-    now = scrape(cluster)
+    used = set(re.findall(r'\w+', RULES.read_text()))
+    now = {f'{name}{{job="mosaic",instance="{host}",{labels}}}': value for (host, name, labels), value in samples.items() if name in used}
     series = [{'series': name, 'values': f'{cluster.scraped.get(name, value)} {value}+0x15'} for name, value in now.items()]
     # promtool needs many minutes for the series of all idle groups. One stands for those with the same values.
     series = list({(re.sub(r'"shop_[gt]\d+"', '', row['series']), row['values']): row for row in series}.values())
@@ -49,30 +74,38 @@ def check_alerts(cluster):
 
 
 def pass_all(checks):
-    """Repeats only the checks that fail, and reports all that never pass."""
+    """Runs each check once, and reports all that fail."""
     def problem_of(check):
         try:
             check()
         except FAILURES as failure:
             return str(failure) or repr(failure)
         return None
-
-    def run_remaining():
-        problems = in_parallel(problem_of, checks, threads=4)
-        checks[:] = [check for check, problem in zip(checks, problems, strict=True) if problem]
-        require(not checks, '\n'.join(filter(None, problems)))
-    eventually(run_remaining)
+    require_none(filter(None, in_parallel(problem_of, checks, threads=2)))
 
 
 def check_everything(cluster, share):
-    """`share` is the slice of the commands and console routes to run."""
-    cluster.await_ready(*cluster.hosts.values())
+    """`share` is the slice of the commands, console routes and reports to run. Only the checks that wait for a state are repeated."""
+    cluster.await_whole()
+    cluster.definitions.check()
+    cluster.audit.check_replicas()
+    cluster.audit.append()
+    cluster.audit.commit()
     cluster.workload.check()
+    cluster.audit.append()  # the oldest and the newest unconsumed message now differ in age
+    cluster.audit.check_replicas()
+    eventually(check_doctor, cluster)
     pass_all(cluster.past.checks())
     cluster.past.renew_pops()
-    pass_all([partial(check, cluster) for check in (check_doctor, check_alerts, check_endpoints)])
+    if cluster.refused is None:
+        eventually(check_endpoints, cluster)  # they may not have noticed the end of the disturbance
+    else:
+        check_endpoints(cluster)
+    eventually(check_metrics, cluster)  # alerts end, and a scrape may report the previous age
     console = Console(cluster, 'mq3')
-    pass_all([*(partial(cluster.once, *words) for words in read_only_commands(cluster)),
+    pass_all([*cluster.audit.checks(console), cluster.workload.check_lag,
+              *(partial(cluster.mosaic, *words) for words in read_only_commands(cluster)),
               *(partial(console.call, *route) for route in console_routes())][share])
     for host in cluster.hosts.values():
         host.check_alive()
+    cluster.workload.end_period('undisturbed')

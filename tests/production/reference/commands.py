@@ -1,11 +1,12 @@
 """Every command and console route that changes nothing. The lists come from the program's tables, so a new entry runs
 without a change here, and fails if it needs arguments that this file lacks."""
+import functools
 import json
 import re
 import urllib.parse
 
 from cluster import NAME
-from sites import ROOT, eventually, require
+from sites import ROOT, require, unless_slow
 
 ARGUMENTS = {
     'admin broker': 'broker-z',
@@ -78,9 +79,10 @@ def admin_commands():
             yield 'admin ' + re.search(r'synopsis = "([a-z -]+)[ "]', row)[1]
 
 
+@functools.cache
 def read_only_commands(cluster):
     """Returns the words of each command."""
-    mqadmin = re.findall(r'^### mqadmin (\w+)', cluster.once('help', '--markdown'), re.MULTILINE)
+    mqadmin = re.findall(r'^### mqadmin (\w+)', cluster.mosaic('help', '--markdown'), re.MULTILINE)
     names = [*admin_commands(), *(f'mqadmin {name}' for name in mqadmin if not name.startswith(MQADMIN_CHANGES))]
     assert set(ARGUMENTS) <= set(names), set(ARGUMENTS) - set(names)
     return [f'{name} {ARGUMENTS.get(name, "")}'.format(**cluster.past.samples['broker-z']).split() for name in names + OTHER_COMMANDS]
@@ -95,16 +97,22 @@ def console_routes():
 
 
 class Console:
-    def __init__(self, cluster, host):
-        self.cluster, self.host = cluster, host
-        self.token = json.loads(eventually(cluster.https, host, 'api/login', {'user': 'admin', 'secret': cluster.secrets['admin']}))['token']
+    def __init__(self, cluster, host, user='admin'):
+        self.cluster, self.host, self.token = cluster, host, None
+        self.token = self.request('login', {'user': user, 'secret': cluster.secrets[user]})['token']
+
+    def request(self, path, body=None):
+        """Returns the response, which must have no warnings."""
+        def run():
+            response = json.loads(self.cluster.https(self.host, f'api/{path}', body, self.token))
+            require(not response.get('warnings'), f'/api/{path} of {self.host} warns: {response.get("warnings")}')
+            return response
+        return unless_slow(run)
 
     def call(self, path, method):
         query = INPUTS.get(path, INPUTS.get(path.partition('/')[0], '')).format(**self.cluster.past.samples['broker-z'])
         if method == 'GET':
-            text = self.cluster.https(self.host, f'api/{path}?{query}', token=self.token)
+            self.request(f'{path}?{query}')
         else:
             body = {name: json.loads(value) if value.startswith('[') else value for name, value in urllib.parse.parse_qsl(query)}
-            text = self.cluster.https(self.host, f'api/{path}', dict(body, preview=True), self.token)
-        warnings = json.loads(text).get('warnings')
-        require(not warnings, f'/api/{path} of {self.host} warns: {warnings}')
+            self.request(path, dict(body, preview=True))

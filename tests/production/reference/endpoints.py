@@ -1,7 +1,7 @@
 """Compares the responses of the masters with those of the endpoints."""
 import re
 
-from cluster import ENDPOINTS
+from cluster import BROKERS, ENDPOINTS
 from conversation import Conversation
 from sites import ROOT, eventually, in_parallel, pull_fields, require, require_none
 
@@ -10,7 +10,7 @@ SERVICE_NOT_AVAILABLE = 14
 
 def request_table(cluster):
     """Returns the codes of a broker's requests by name, and the names of those that an endpoint relays."""
-    rows = re.findall(r'^\| (\d+) \| (\w+) \| (\w*)', cluster.once('plugins', 'requests'), re.MULTILINE)
+    rows = re.findall(r'^\| (\d+) \| (\w+) \| (\w*)', cluster.mosaic('plugins', 'requests'), re.MULTILINE)
     queries = re.findall(r'^\tREQ_(\w+),$', (ROOT / 'plugins/modules/gateway/endpoint/tools.c').read_text(), re.MULTILINE)
     of_clients = {name for _, name, category in rows if category in ('produce', 'consume', 'connection')}
     return {name: int(code) for code, name, _ in rows}, of_clients.union(queries) - {'GET_ROUTEINFO_BY_TOPIC'}
@@ -73,9 +73,9 @@ def compare_conversations(cluster, broker):
         for_each(conversations, Conversation.create, cluster.connect_master, broker)
         in_parallel(Conversation.run, conversations)
     finally:
-        eventually(for_each, conversations, Conversation.delete, cluster.connect_master, broker)
+        for_each(conversations, Conversation.delete, cluster.connect_master, broker)
         for host in cluster.nameservers:
-            eventually(for_each, conversations, Conversation.delete_routes, cluster.connect, f'{host}:9876')
+            for_each(conversations, Conversation.delete_routes, cluster.connect, f'{host}:9876')
     assert not (unmatched := relayed ^ set(dict(direct.results))), f'conversation.py and the program differ in {unmatched}'
     require_none(f'{request} {other} returns {result}, but {expected} directly' for other in others
                  for (request, expected), (_, result) in zip(direct.results, other.results, strict=True) if result != expected)
@@ -93,5 +93,9 @@ def require_unavailable(cluster, broker):
 
 
 def compare_every_request(cluster, brokers, unreachable=()):
-    in_parallel(lambda broker: eventually(require_unavailable if broker in unreachable else compare_conversations, cluster, broker),
-                (*brokers, *unreachable))
+    def compare(broker):
+        if broker in BROKERS:
+            compare_conversations(cluster, broker)
+        else:  # the endpoints take some time to learn that it has come or gone
+            eventually(require_unavailable if broker in unreachable else compare_conversations, cluster, broker)
+    in_parallel(compare, (*brokers, *unreachable))

@@ -12,7 +12,7 @@ from pathlib import Path
 from commands import read_only_commands
 from sites import eventually, in_parallel, require
 
-RELEASE = '28e1283d'
+RELEASE = 'b9136286'
 USAGE_ERROR = 2
 MORE_COMMANDS = [
     'doctor', 'admin topics --all', 'admin groups --all',
@@ -80,7 +80,7 @@ def last_release(cluster):
     built = Path(shutil.which('mosaic')).parent / f'tests/released/{RELEASE}/source'
     release = Path(os.environ.get('MOSAIC_RELEASE_DIR', built), 'build/release/mosaic')
     if not release.exists():
-        print(f'  skipped: {release} is missing; the test upgrade_{RELEASE}_build creates it')
+        print(f'left out: the step last_release, because {release} is missing; the test upgrade_{RELEASE}_build creates it')
         return
     # The release is built without the plugins that `check` would load. tests/released has its recorded results.
     commands = [words if words[0] == 'mqadmin' else [*words, '--json']

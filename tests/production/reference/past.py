@@ -3,13 +3,15 @@ import time
 import uuid
 from functools import partial
 
-from cluster import BROKERS, EVERYWHERE, SEGMENT_BYTES, TOPICS
+from cluster import BROKERS, EVERYWHERE, EXPIRED_PER_QUEUE, SEGMENT_BYTES, TOPICS
+from definitions import Fact
 from sites import Host, eventually, in_parallel, require, send_fields
 
 SEND_MESSAGE, UPDATE_CONSUMER_OFFSET, SEND_BACK, POP_MESSAGE = 10, 15, 36, 200050
 CREATE_TOPICS, DELETE_GROUP, CREATE_GROUPS = 18, 207, 225
 HALF_MESSAGE = 4
 LITE_TOPIC = '__LITE_TOPIC'
+RELOADED = 'event=reloaded'
 HOURS_12 = 12 * 3600
 RETAINED_SEGMENTS = 4
 LITE_TOPICS_OF_LAST = 5
@@ -30,21 +32,15 @@ class Past:
         self.samples = {}  # for each broker, the response to a send to shop_history, whose key is "sample"
 
     def request(self, broker, code, body=b'', **fields):
-        def attempt():
-            with self.cluster.connect_master(broker) as master:
-                return master.succeed(code, body, **fields).get('extFields')
-        return eventually(attempt)
+        return self.cluster.master(broker).connection(self.cluster).succeed(code, body, **fields).get('extFields')
 
     def pipeline(self, broker, code, items, fields_of, body=b''):
-        def attempt(part):
-            with self.cluster.connect_master(broker) as master:
-                for window in chunks(part, 200):
-                    for item in window:
-                        master.write(code, fields_of(item), body)
-                    for _ in window:
-                        require((response := master.read())['code'] == 0, f'request {code} to {broker}: {response}')
-        for part in chunks(items, 5000):
-            eventually(attempt, part)
+        with self.cluster.connect_master(broker) as master:
+            for window in chunks(items, 200):
+                for item in window:
+                    master.write(code, fields_of(item), body)
+                for _ in window:
+                    require((response := master.read())['code'] == 0, f'request {code} to {broker}: {response}')
 
     def send(self, broker, topic, key, **properties):
         body, unique = f'{key} at {broker}', uuid.uuid4().hex.upper()
@@ -66,15 +62,27 @@ class Past:
             end = self.log_end(broker)
             old += [file for host in hosts for file in (host.store / 'commitlog').glob('[0-9]' * 20) if int(file.name) <= end]
             self.fill(broker, 3 * RETAINED_SEGMENTS)
+        eventually(self.remove_segments, old)
+
+    def remove_segments(self, old):
+        """The replicas' logs must begin at the same offset. Otherwise, a read of old messages can hand the master's role over."""
+        def check():
+            require(not (kept := [str(file) for file in old if file.exists()]), f'retention has kept {kept}')
+            begins = {min((host.store / 'commitlog').glob('[0-9]' * 20)).name for host in self.cluster.replicas()}
+            require(len(begins) == 1, f'the logs of the replicas begin at {begins}')
         self.limit_logs(RETAINED_SEGMENTS * SEGMENT_BYTES)
-        eventually(lambda: require(not (kept := [str(file) for file in old if file.exists()]), f'retention has kept {kept}'))
+        eventually(check)
         self.limit_logs(0)
+        check()
 
     def limit_logs(self, size):
-        for host in self.cluster.hosts.values():
+        def limit(host):
             with host.editing() as config:
                 config['broker']['retention']['size'] = size
+            count = host.log.read_text().count(RELOADED)
             host.reload()
+            host.await_log(RELOADED, count + 1)
+        in_parallel(limit, [*self.cluster.replicas(), self.cluster.hosts['z1']])
 
     def create(self):
         cluster, hosts = self.cluster, self.cluster.hosts.values()
@@ -82,24 +90,27 @@ class Past:
         in_parallel(Host.stop, hosts)
         cluster.enable_archive()
         cluster.start(*hosts)
+        cluster.await_whole()
         for broker in BROKERS:
             self.send(broker, 'shop_history', 'archived')
         self.run_retention()
+        cluster.audit.create()  # before the idle groups use up the series of the metrics
         self.grow()
         for group in 'shop_failing', 'shop_deleted':
-            cluster.mosaic('admin', 'create-group', group, *EVERYWHERE)
-        cluster.mosaic('admin', 'create-group', 'shop_chatters', '--parent', 'shop_chats', *EVERYWHERE)
+            cluster.create_group(group, *EVERYWHERE)
+        cluster.create_group('shop_chatters', '--parent', 'shop_chats', *EVERYWHERE)
         for broker in BROKERS:
             self.samples[broker] = self.send(broker, 'shop_history', 'sample')
             self.leave_pending(broker)
         cluster.mosaic('mqadmin', 'sendMessage', '-t', 'shop_filler', '-p', 'traced', '-k', 'traced', '-m', 'true')
-        cluster.mosaic('mqadmin', 'deleteSubGroup', '-g', 'shop_deleted', '-c', EVERYWHERE[1], '-r', 'true')
+        cluster.definitions.change(('mqadmin', 'deleteSubGroup', '-g', 'shop_deleted', '-c', EVERYWHERE[1], '-r', 'true'),
+                                   Fact('group', 'shop_deleted', None, BROKERS))
 
     def expire_first_messages(self):
         for broker in BROKERS:
             queues = [(topic, queue) for topic, where in TOPICS.items() for queue in (0, 1)
                       if where[1] in (broker, EVERYWHERE[1]) and 'lite' not in where]
-            self.pipeline(broker, SEND_MESSAGE, queues * 3, lambda queue: send_fields(*queue, UNIQ_KEY=uuid.uuid4().hex), b'expired')
+            self.pipeline(broker, SEND_MESSAGE, queues * EXPIRED_PER_QUEUE, lambda queue: send_fields(*queue, UNIQ_KEY=uuid.uuid4().hex), b'expired')
         self.run_retention()
 
     def grow(self):
@@ -132,17 +143,15 @@ class Past:
 
     def renew_pops(self):
         """Replaces the unacknowledged pops, because the doctor rightly reports them after five minutes."""
-        def renew(broker):
+        self.held_key = uuid.uuid4().hex
+        for broker in BROKERS:
             queue = {'consumerGroup': 'shop_holding', 'topic': 'shop_held', 'queueId': 0}
             sent = self.send(broker, 'shop_held', self.held_key)
-            with self.cluster.connect_master(broker) as master:
-                master.succeed(DELETE_GROUP, groupName='shop_holding', cleanOffset='true')
-                master.succeed(CREATE_GROUPS, {'groupConfigList': [{'groupName': 'shop_holding'}]})
-                master.succeed(UPDATE_CONSUMER_OFFSET, **queue, commitOffset=sent['queueOffset'])
-                master.succeed(POP_MESSAGE, **queue, maxMsgNums=32, initMode=0, invisibleTime=HOURS_12 * 1000, pollTime=0,
-                               bornTime=int(time.time() * 1000))
-        self.held_key = uuid.uuid4().hex
-        in_parallel(partial(eventually, renew), BROKERS)
+            self.request(broker, DELETE_GROUP, groupName='shop_holding', cleanOffset='true')
+            self.request(broker, CREATE_GROUPS, {'groupConfigList': [{'groupName': 'shop_holding'}]})
+            self.request(broker, UPDATE_CONSUMER_OFFSET, **queue, commitOffset=sent['queueOffset'])
+            self.request(broker, POP_MESSAGE, **queue, maxMsgNums=32, initMode=0, invisibleTime=HOURS_12 * 1000, pollTime=0,
+                         bornTime=int(time.time() * 1000))
 
     def checks(self):
         return [self.check_old_messages, self.check_dead_letters, self.check_lite_topics,
@@ -153,7 +162,7 @@ class Past:
     def check_old_messages(self):
         require((found := self.cluster.bodies('shop_history')) == self.history, f'shop_history has {found}')
         queues = self.cluster.admin('topic', 'shop_expired')
-        require(sum(queue['min_offset'] == queue['max_offset'] > 0 for queue in queues) == 2 * len(BROKERS), f'the empty queues are {queues}')
+        require(sum(queue['min_offset'] == queue['max_offset'] == EXPIRED_PER_QUEUE for queue in queues) == 2 * len(BROKERS), f'the empty queues are {queues}')
 
     def check_dead_letters(self):
         require({row['broker'] for row in self.cluster.admin('dlq', 'shop_failing')} == set(BROKERS), 'a dead letter is missing')

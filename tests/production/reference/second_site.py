@@ -4,10 +4,13 @@ import json
 import shutil
 from pathlib import Path
 
+from account import Limits
 from checks import check_doctor
 from cluster import BROKERS, EVERYWHERE, shrink, wrap_store
-from launcher import Server
+from launcher import Server, stop_together
 from sites import Host, Site, eventually, in_parallel, require
+
+UNSAVED_SECONDS = 15  # a broker without slaves saves its offsets every 5 seconds
 
 
 @contextlib.contextmanager
@@ -25,7 +28,7 @@ def second_site(cluster):
             if broker == BROKERS[-1]:
                 wrap_store(config['broker'])
     yield site
-    in_parallel(Host.stop, site.hosts.values())
+    stop_together(site.hosts.values())
 
 
 def require_same(cluster, site, topic, brokers=BROKERS):
@@ -39,14 +42,14 @@ def restore_archive(cluster):
         cluster.mosaic('archive', 'verify', host.file, '--directory', host.dir)
     with second_site(cluster) as site:
         copy = Path(site.name, 'archive').resolve()
-        with contextlib.ExitStack() as snapshot:
+        with cluster.disturbed('pause', Limits(BROKERS, outages=1, repeats=1)), contextlib.ExitStack() as snapshot:
             for host in cluster.hosts.values():
                 snapshot.enter_context(host.paused())
             shutil.copytree('archive', copy)
         for host, broker in zip(site.hosts.values(), BROKERS, strict=True):
             with host.editing() as config:
                 config['broker']['archive'] = {'plugin': 'archive-dir', 'path': str(copy)}
-            site.once('archive', 'restore', host.file, '--directory', host.dir)
+            site.mosaic('archive', 'restore', host.file, '--directory', host.dir)
             site.start(host)
             eventually(lambda at: require(f'archived at {at}' in site.bodies('shop_history'), f'{at} lacks its history'), broker)
 
@@ -55,7 +58,7 @@ def start_mirror(cluster, site, topics, groups):
     source, target = ({'namesrv': at.namesrv, 'credentials': at.credentials, 'trust': at.trust} for at in (cluster, site))
     Path('mirror.json').write_text(json.dumps({'name': 'east', 'source': source, 'target': target, 'topics': topics, 'groups': groups,
                                                'pending': True}))
-    cluster.mosaic('admin', 'create-group', 'mirror-east', *EVERYWHERE)
+    cluster.create_group('mirror-east', *EVERYWHERE)
     cluster.mosaic('mirror', 'check', 'mirror.json')
     mirror = Server('the mirror', Path.cwd(), Path(site.name, 'mosaic.log'))
     mirror.command = ['mosaic', 'mirror', 'run', 'mirror.json']
@@ -82,7 +85,7 @@ def stop_with_held_timer(cluster, site, mirror):
     seconds = 8
     while True:
         cluster.past.send('broker-z', 'shop_moving', f'after {seconds} s', TIMER_DELAY_SEC=seconds)
-        eventually(lambda: require(json.loads(site.once('mirror', 'status', 'mirror.json', '--json'))['lag'] == 0, 'the mirror is behind'))
+        eventually(lambda: require(json.loads(site.mosaic('mirror', 'status', 'mirror.json', '--json'))['lag'] == 0, 'the mirror is behind'))
         mirror.stop()
         if (body := f'after {seconds} s at broker-z') not in eventually(site.bodies, 'shop_moving'):
             return body
@@ -94,7 +97,7 @@ def stop_with_held_timer(cluster, site, mirror):
 def mirror_drill(cluster):
     """Mirrors some topics, kills the whole site, promotes the target, and collects what remained."""
     cluster.create_topic('shop_moving', *EVERYWHERE)
-    cluster.mosaic('admin', 'create-group', 'shop_movers', *EVERYWHERE)
+    cluster.create_group('shop_movers', *EVERYWHERE)
     for broker in *BROKERS, BROKERS[0]:
         for queue in 0, 1:
             cluster.past.send(broker, 'shop_moving', 'copied', queue=queue)
@@ -105,14 +108,15 @@ def mirror_drill(cluster):
         eventually(check_copy, cluster, site)
         timer = stop_with_held_timer(cluster, site, mirror)
         cluster.past.send('broker-z', 'shop_moving', 'stranded')
-        in_parallel(Host.kill, cluster.hosts.values())
-        mirror.start(wait=False)
-        site.mosaic('mirror', 'promote', 'mirror.json', '--force')
-        site.mosaic('produce', 'shop_moving', 'new')
-        eventually(lambda: require(timer in site.bodies('shop_moving'), 'the pending timer is not delivered'))
-        cluster.start(*cluster.hosts.values())
+        with cluster.disturbed('kill of all hosts', Limits(BROKERS, outages=len(BROKERS), repeats=1, unsaved_seconds=UNSAVED_SECONDS)):
+            in_parallel(Host.kill, cluster.hosts.values())
+            mirror.start(wait=False)
+            eventually(site.mosaic, 'mirror', 'promote', 'mirror.json', '--force')
+            eventually(site.mosaic, 'produce', 'shop_moving', 'new')
+            eventually(lambda: require(timer in site.bodies('shop_moving'), 'the pending timer is not delivered'))
+            cluster.start(*cluster.hosts.values())
         eventually(lambda: require(site.bodies('shop_moving') == cluster.bodies('shop_moving') | {'new'}, 'a message is not forwarded'))
-        site.mosaic('mirror', 'finish', 'mirror.json')
-        require(mirror.process.wait(180) == 0, 'the mirror has failed')
-    for words in ('delete-group', 'shop_movers'), ('delete-group', 'mirror-east'), ('delete-topic', 'shop_moving'):
-        cluster.mosaic('admin', *words)
+        eventually(site.mosaic, 'mirror', 'finish', 'mirror.json')  # the mirror may still be forwarding
+        mirror.await_exit(0)
+    for kind, name in ('group', 'shop_movers'), ('group', 'mirror-east'), ('topic', 'shop_moving'):
+        cluster.delete(kind, name)

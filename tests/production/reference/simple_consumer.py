@@ -14,6 +14,8 @@ DATA, HEADERS, RST_STREAM, SETTINGS, PING, GOAWAY, WINDOW_UPDATE = 0, 1, 3, 4, 6
 END_STREAM, ACK, END_HEADERS = 1, 1, 4
 SIMPLE_CONSUMER = 3
 ALL_TAGS = {1: 1, 2: '*'}
+OK = 20000
+INVISIBLE_SECONDS = 10
 
 
 def varint(number):
@@ -90,14 +92,22 @@ class Channel:
 
 
 class SimpleConsumer(threading.Thread):
-    def __init__(self, site, address, user, group, topic):
+    def __init__(self, site, address, user, group, topic, events):
         super().__init__(name=f'{group}@{topic}', daemon=True)
         self.site, self.address, self.user, self.group, self.topic = site, address, user, {2: group}, {2: topic}
-        self.received = []
+        self.events, self.stopping = events, threading.Event()
         self.start()
 
     def check_alive(self):
         assert self.is_alive(), f'{self.name} has ended'
+
+    def is_running(self):
+        return not self.stopping.is_set()
+
+    def stop(self):
+        self.check_alive()
+        self.stopping.set()
+        self.join()
 
     def metadata(self):
         now = time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())
@@ -109,22 +119,29 @@ class SimpleConsumer(threading.Thread):
     def run(self):
         tls = ssl.create_default_context(cafile=self.site.trust)
         tls.set_alpn_protocols(['h2'])
-        while True:
+        while self.is_running():
             with (contextlib.suppress(OSError, struct.error),
                   tls.wrap_socket(socket.create_connection(self.address, 30), server_hostname=self.address[0]) as connection):
                 connection.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 self.consume(Channel(connection, self.metadata))
-            time.sleep(1)
+            self.stopping.wait(1)
 
     def consume(self, channel):
         endpoints = {1: 3, 2: dict(enumerate(self.address, 1))}
         channel.open('Telemetry', {2: {1: SIMPLE_CONSUMER, 2: endpoints, 6: {1: self.group, 2: {1: self.topic, 2: ALL_TAGS}}}})
-        while True:
+        while self.is_running():
             channel.call('Heartbeat', {1: self.group, 2: SIMPLE_CONSUMER})
             for queue in channel.call('QueryRoute', {1: self.topic, 2: endpoints})[2]:
-                request = {1: self.group, 2: queue, 3: ALL_TAGS, 4: 32, 5: {1: 10}, 7: {1: 0}}
-                for message in map(decode, channel.call('ReceiveMessage', request)[2]):
-                    system = decode(message[3][0])
-                    self.received.append(message[4][0].decode())
-                    channel.call('AckMessage', {1: self.group, 2: self.topic, 3: {1: system[3][0], 2: system[12][0]}})
-            time.sleep(0.5)
+                self.receive(channel, queue)
+            self.stopping.wait(0.5)
+
+    def receive(self, channel, queue):
+        """Reports the same events as application.c."""
+        visible = time.monotonic() + INVISIBLE_SECONDS
+        request = {1: self.group, 2: queue, 3: ALL_TAGS, 4: 32, 5: {1: INVISIBLE_SECONDS}, 7: {1: 0}}
+        for message in map(decode, channel.call('ReceiveMessage', request)[2]):
+            system, body = decode(message[3][0]), message[4][0].decode()
+            self.events.append(('received', body))
+            statuses = channel.call('AckMessage', {1: self.group, 2: self.topic, 3: {1: system[3][0], 2: system[12][0]}})[1]
+            if statuses and decode(statuses[0])[1] == [OK] and time.monotonic() < visible:
+                self.events.append(('confirmed', body))

@@ -2,9 +2,12 @@
 import contextlib
 import json
 import os
+import re
+import select
 import signal
 import ssl
 import subprocess
+import threading
 import time
 import urllib.error
 import urllib.request
@@ -17,7 +20,9 @@ from waiting import Failure
 
 ROOT = Path(__file__).resolve().parents[3]
 PATIENCE_SECONDS = int(os.environ.get('PATIENCE_SECONDS', '180'))
-PULL_MESSAGE, GET_MAX_OFFSET, GET_MIN_OFFSET, GET_ROUTE, GET_BROKER_CLUSTER_INFO = 11, 30, 31, 105, 106
+PULL_MESSAGE, QUERY_CONSUMER_OFFSET, GET_MAX_OFFSET, GET_MIN_OFFSET, GET_ROUTE, GET_BROKER_CLUSTER_INFO = 11, 14, 30, 31, 105, 106
+QUERY_NOT_FOUND = 22
+TIMED_OUT = re.compile('timed out|the time is over|still does not respond')
 FAILURES = Failure, *remoting.NO_RESPONSE
 
 
@@ -38,7 +43,7 @@ def require_none(problems):
 def eventually(action, *arguments, **options):
     """Repeats the action until it does not fail, and returns its result.
 
-    On an overloaded machine, any request can time out, and an election can happen at any time."""
+    Use it only to wait for a state, or while a step disturbs the cluster."""
     began = time.monotonic()
     while True:
         try:
@@ -49,6 +54,17 @@ def eventually(action, *arguments, **options):
             if (waited := time.monotonic() - began) > PATIENCE_SECONDS:
                 raise
         time.sleep(min(0.2 + waited / 5, 5))
+
+
+def unless_slow(action):
+    """Returns the action's result. The tools' timeouts are fixed, so a timeout, and no other failure, gets a second attempt."""
+    try:
+        return action()
+    except Failure as failure:
+        if not TIMED_OUT.search(str(failure)):
+            raise
+        print(f'  repeated after a timeout: {failure}')
+    return action()
 
 
 def in_parallel(action, items, threads=8):
@@ -67,6 +83,7 @@ class Host(launcher.Server):
         super().__init__(name, Path(name).resolve(), Path(name, 'mosaic.log').resolve())
         self.file, self.store = self.dir / 'etc/mosaic.json', self.dir / f'mosaic-data/{name}/broker'
         self.command = ['mosaic', 'run', str(self.file)]
+        self.kept = {}  # open connections, by port
         self.deploy(generated)
         Host.all += (self,)
 
@@ -76,6 +93,12 @@ class Host(launcher.Server):
 
     def wrap(self, command):
         return ['setsid', 'nsenter', '--net', '--target', (self.dir / 'network.pid').read_text().strip(), *command]
+
+    def connection(self, site, port=10911):
+        """Returns the administrator's connection. It stays open, because TLS handshakes are most of the test's cost."""
+        if port not in self.kept:
+            self.kept[port] = site.connect(f'{self.name}:{port}')
+        return self.kept[port]
 
     def config(self):
         return json.loads(self.file.read_text())
@@ -94,7 +117,27 @@ class Connection(remoting.Client):
     def __init__(self, site, address, user):
         super().__init__(address, 60)
         self.user, self.secret = user, site.secrets[user]
-        self.connect(tls=site.tls)
+        self.lock, self.tls = threading.Lock(), site.tls
+        self.connect()
+
+    def connect(self):
+        return super().connect(tls=self.tls)
+
+    def call(self, code, fields=None, body=b''):
+        """Any thread may call it. Reconnects first if the server has closed the connection, as at a restart."""
+        with self.lock:
+            if self.socket and self.has_ended():
+                self.close()
+            try:
+                return super().call(code, fields, body)
+            except remoting.NO_RESPONSE:
+                self.close()
+                raise
+
+    def has_ended(self):
+        poll = select.poll()
+        poll.register(self.socket, select.POLLRDHUP)
+        return bool(poll.poll(0))
 
     def sign(self, fields, body):
         return remoting.signed(self.user, self.secret, remoting.as_strings(fields), body)
@@ -103,6 +146,12 @@ class Connection(remoting.Client):
         response = self.call(code, fields, body)
         require(response['code'] == 0, f'request {code} to {self.address}: code {response["code"]}, {response["remark"]}')
         return response
+
+    def committed(self, group, topic, queue):
+        """Returns the group's offset, or None."""
+        response = self.call(QUERY_CONSUMER_OFFSET, {'consumerGroup': group, 'topic': topic, 'queueId': queue, 'setZeroIfNotFound': 'false'})
+        require(response['code'] in (0, QUERY_NOT_FOUND), f'{self.address} returns no offset of {group}: {response}')
+        return int(response['extFields']['offset']) if response['code'] == 0 else None
 
     def records(self, topic, queue):
         offset, end = (int(self.succeed(code, topic=topic, queueId=queue)['extFields']['offset']) for code in (GET_MIN_OFFSET, GET_MAX_OFFSET))
@@ -128,25 +177,26 @@ class Site:
     def environment(self):
         return {'NAMESRV_ADDR': self.namesrv, 'MOSAIC_TLS_TRUST': self.trust, 'MOSAIC_CREDENTIALS': self.credentials}
 
-    def attempt(self, *words, program='mosaic', **options):
-        """Runs a command as the administrator, and returns its subprocess.CompletedProcess."""
-        return subprocess.run([program, *map(str, words)], env=os.environ | self.environment(), capture_output=True, text=True,
+    def attempt(self, *words, program='mosaic', tenant=None, **options):
+        """Runs a command as the administrator or a tenant, and returns its subprocess.CompletedProcess."""
+        user = {'MOSAIC_CREDENTIALS': str(Path(self.name, 'tenants', tenant, f'{tenant}.credentials'))} if tenant else {}
+        return subprocess.run([program, *map(str, words)], env=os.environ | self.environment() | user, capture_output=True, text=True,
                               errors='replace', timeout=900, check=False, start_new_session=True, **{'input': '', **options})
 
-    def once(self, *words, status=0, **options):
-        """Requires the exit status, and returns the output."""
-        result = self.attempt(*words, **options)
-        if result.returncode < 0:  # not a Failure, so it is never retried
-            raise RuntimeError(f'a command has crashed: {result}')
-        require(result.returncode == status, f'mosaic {" ".join(map(str, words))}: exit status {result.returncode}: '
-                                             f'{result.stderr[-1500:]}{result.stdout[-1500:]}')
-        return result.stdout
-
-    def mosaic(self, *words, **options):
-        return eventually(self.once, *words, **options)
+    def mosaic(self, *words, status=0, error='', **options):
+        """Requires the exit status and a part of the error output, and returns the output."""
+        def run():
+            result = self.attempt(*words, **options)
+            if result.returncode < 0:  # not a Failure, so it is never retried
+                raise RuntimeError(f'a command has crashed: {result}')
+            require(result.returncode == status and error in result.stderr,
+                    f'mosaic {" ".join(map(str, words))}: exit status {result.returncode}, expected {status} {error}: '
+                    f'{result.stderr[-1500:]}{result.stdout[-1500:]}')
+            return result.stdout
+        return unless_slow(run)
 
     def admin(self, *words):
-        return json.loads(self.once('admin', *words, '--json'))
+        return json.loads(self.mosaic('admin', *words, '--json'))
 
     def https(self, host, path, body=None, token=None):
         headers = {'X-Mosaic-Console': '1', 'Content-Type': 'application/json'} | ({'Authorization': f'Bearer {token}'} if token else {})
@@ -163,8 +213,7 @@ class Site:
 
     def ask_nameserver(self, code, **fields):
         running = next(name for name in self.nameservers if self.hosts[name].is_running())
-        with self.connect(f'{running}:9876') as nameserver:
-            return remoting.lenient_json(nameserver.succeed(code, **fields)['body'])
+        return remoting.lenient_json(self.hosts[running].connection(self, 9876).succeed(code, **fields)['body'])
 
     def master(self, broker):
         table = self.ask_nameserver(GET_BROKER_CLUSTER_INFO)['brokerAddrTable']
@@ -189,8 +238,8 @@ class Site:
         masters = {row['brokerName']: row['brokerAddrs'].get('0') for row in route['brokerDatas']}
         for row in route['queueDatas']:
             require(masters.get(broker := row['brokerName']), f'{broker} has no master')
-            with self.connect(masters[broker]) as master:
-                messages += [(broker, queue, *record) for queue in range(row['readQueueNums']) for record in master.records(topic, queue)]
+            master = self.hosts[masters[broker].partition(':')[0]].connection(self)
+            messages += [(broker, queue, *record) for queue in range(row['readQueueNums']) for record in master.records(topic, queue)]
         return messages
 
     def bodies(self, topic):
