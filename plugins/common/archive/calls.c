@@ -62,7 +62,7 @@ int32_t calls_open(struct calls *c, const char *broker_name, struct mosaic_error
 		return archive_error(error, MOSAIC_E_INVAL,
 				     "the broker's name is empty or too long for an archive");
 	memcpy(c->prefix + len, "/", 2);
-	workers_init(&c->workers, c->backend);
+	archive_workers_init(&c->workers, c->backend);
 	return c->backend->start ? c->backend->start(c->backend, error) : 0;
 }
 
@@ -85,7 +85,7 @@ int32_t calls_close(struct calls *c, struct mosaic_req *req)
 	c->is_closing = true;
 	c->close_req = req;
 	calls_enter(c);
-	workers_cancel(&c->workers);
+	archive_workers_cancel(&c->workers);
 	if (c->backend->cancel)
 		c->backend->cancel(c->backend);
 	for (struct archive_call *call; (call = LIST_FIRST(&c->retrying));) {
@@ -177,7 +177,7 @@ static void attempt(struct archive_call *call)
 	if (c->backend->submit)
 		c->backend->submit(c->backend, r);
 	else
-		workers_submit(&c->workers, &call->job, r);
+		archive_workers_submit(&c->workers, &call->job, r);
 }
 
 static void retry_due(struct mosaic_timer *timer)

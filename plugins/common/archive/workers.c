@@ -96,7 +96,7 @@ static void job_done(struct mosaic_req *req)
 	host->complete(host, &job->request->req, req->status, NULL);
 }
 
-void workers_init(struct archive_workers *w, struct mosaic_object_store *store)
+void archive_workers_init(struct archive_workers *w, struct mosaic_object_store *store)
 {
 	w->reads = (struct worker_lane){ .store = store, .n_free = 2 };
 	w->bulk = (struct worker_lane){ .store = store, .n_free = 1 };
@@ -104,8 +104,8 @@ void workers_init(struct archive_workers *w, struct mosaic_object_store *store)
 	STAILQ_INIT(&w->bulk.waiting);
 }
 
-void workers_submit(struct archive_workers *w, struct worker_job *job,
-		    struct mosaic_object_request *r)
+void archive_workers_submit(struct archive_workers *w, struct worker_job *job,
+			    struct mosaic_object_request *r)
 {
 	*job = (struct worker_job){ .work = { { .done = job_done, .data = job }, run_job },
 				    .lane = r->is_bulk ? &w->bulk : &w->reads,
@@ -115,7 +115,7 @@ void workers_submit(struct archive_workers *w, struct worker_job *job,
 	start_jobs(job->lane);
 }
 
-void workers_cancel(struct archive_workers *w)
+void archive_workers_cancel(struct archive_workers *w)
 {
 	w->reads.is_canceled = w->bulk.is_canceled = true;
 	start_jobs(&w->reads);

@@ -28,11 +28,11 @@ struct worker_job {
 	STAILQ_ENTRY(worker_job) entry;
 };
 
-void workers_init(struct archive_workers *w, struct mosaic_object_store *store);
+void archive_workers_init(struct archive_workers *w, struct mosaic_object_store *store);
 /* Behaves as the store's submit(). */
-void workers_submit(struct archive_workers *w, struct worker_job *job,
-		    struct mosaic_object_request *r);
+void archive_workers_submit(struct archive_workers *w, struct worker_job *job,
+			    struct mosaic_object_request *r);
 /* Cancels the requests that have not started. */
-void workers_cancel(struct archive_workers *w);
+void archive_workers_cancel(struct archive_workers *w);
 
 #endif
