@@ -144,14 +144,16 @@ static bool is_of_pull_consumer(const struct pull *p)
 	       (g && g->consume_type == CONSUME_ACTIVELY);
 }
 
-/* Only the pull that passes the queue's first message looks up the group's first start. */
+/* A queue counts as read only at its end: a consumer may fail within a backlog before its first
+ * commit. */
 static void note_progress(const struct pull *p, int64_t next)
 {
 	struct offsets *offsets = p->pulls->tables.offsets;
-	int64_t first = queue_first_offset(p->queue);
 	int64_t previous = offsets_pulled(offsets, p->topic, p->group, p->queue_id, next,
 					  &p->topic_config->pulled_hint);
-	if (UNLIKELY(previous <= first) && next > first && is_of_pull_consumer(p))
+	if (!(p->args.sys_flag & PULL_COMMIT_OFFSET) && next != previous &&
+	    next >= p->queue->visible && next > queue_first_offset(p->queue) &&
+	    is_of_pull_consumer(p))
 		first_start_note_read(offsets, p->topic, p->group, p->queue_id);
 }
 

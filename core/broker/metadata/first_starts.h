@@ -34,8 +34,8 @@ bool first_start_record(struct offsets *o, struct mosaic_slice topic, struct mos
 /* Records a start on another broker, from before this one had the topic. */
 void first_start_inherit(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 			 int64_t ms);
-/* Records that a pull consumer has read the queue, if its group has started and has no offset in
- * the topic. */
+/* Records that a pull consumer has read the queue to its end, if its group has started and has
+ * no offset in the topic. */
 void first_start_note_read(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 			   int32_t queue_id);
 /* Returns true after first_start_note_read(). The first start then no longer affects the queue. */

@@ -3,8 +3,8 @@
  *
  * The group's *start position* separates the messages that it must receive from the others. It is
  * where the queue ended at the group's first start in the topic, on any broker (first_starts.h).
- * In a newer queue, that is the first message. Once a pull consumer has read the queue without
- * committing, the start position is the queue's present end.
+ * In a newer queue, that is the first message. Once a pull consumer has read the queue to its end
+ * without committing, the start position is the queue's present end.
  *
  * The first row that applies decides the response to an offset query (handlers/offset_start.c):
  *

@@ -248,6 +248,23 @@ static void a_reader_without_commits_still_gets_a_new_queue(void **state)
 	assert_int_equal(start_in(x, "T", "32"), 0);
 }
 
+static void a_failure_before_the_first_commit_skips_no_backlog(void **state)
+{
+	struct pop_rig *x = *state;
+	age_queues(x);
+	join(x, "ACTIVELY", "LAST_OFFSET");
+	assert_int_equal(start_in(x, "T", "0"), NOT_FOUND);
+	pass_ms(x, 10);
+	for (int i = 0; i < 4; i++)
+		send_to(x, 0, "0123456789");
+	pass_ms(x, 10);
+	assert_int_equal(start_in(x, "T", "0"), 0);
+	assert_int_equal(pull_from(x, "0", 0), RES_SUCCESS);
+	assert_int_equal(start_in(x, "T", "0"), 0);
+	assert_int_equal(pull_from(x, "0", 32), RES_SUCCESS);
+	assert_int_equal(start_in(x, "T", "0"), NOT_FOUND);
+}
+
 static void only_a_pull_consumer_without_offsets_gives_up_its_start(void **state)
 {
 	struct pop_rig *x = *state;
@@ -419,6 +436,7 @@ int main(void)
 		CASE(a_group_that_waits_for_its_topic_receives_the_first_messages),
 		cmocka_unit_test(each_row_holds_before_and_after_a_read_and_a_restart),
 		CASE(a_reader_without_commits_still_gets_a_new_queue),
+		CASE(a_failure_before_the_first_commit_skips_no_backlog),
 		CASE(only_a_pull_consumer_without_offsets_gives_up_its_start),
 		CASE(a_start_at_the_end_is_trusted_after_a_restart),
 		CASE(the_number_of_searches_is_limited),
