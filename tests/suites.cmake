@@ -35,6 +35,8 @@ set(mosaic_twice
 	soak
 	# Their limits on memory use do not apply under the sanitizer.
 	robust_clients robust_wire
+	# The kit skips its rules for calls of the C library and for leaks under the sanitizer.
+	kit_ours
 	# The plain build runs many more seeds.
 	sim_scenarios
 )

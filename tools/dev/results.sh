@@ -5,12 +5,14 @@
 passed=0 failed=0 skipped=0
 seeds='' # describes the seeds of this run, if they are not the usual ones
 
-# leave_out WHY: skips a stage for which this machine lacks something
+# leave_out WHY: skips a stage for which this machine lacks something. That fails a complete run.
 leave_out() {
 	printf '1/1 Test: stage\nskipped: %s\n' "$1" > "$report.log"
 	echo "    skipped: $1"
-	skipped=$((skipped + 1))
+	if [ -z "$is_complete" ]; then skipped=$((skipped + 1)); else failed=$((failed + 1)); fi
 }
+
+preset_of() { cut -d ' ' -f 1 "$1/stage"; }
 
 # without NAMES: copies the lines of the input that are not lines of NAMES
 without() { grep -vFx -e "$1" || true; }
@@ -32,14 +34,16 @@ tests_that_passed() {
 	sed -n 's/^ *[0-9]*\/[0-9]* Test *#[0-9]*: \([^ ]*\) \.* *Passed .*/\1/p' "$1" | without "$(tests_that_failed "$1")"
 }
 
-# tests_with_failed_servers LOG: prints the tests in which a launcher or `timed` has reported a failed Mosaic process
-tests_with_failed_servers() {
+# tests_with_crashes LOG: prints the tests in which a launcher, `timed`, a shell, Python or cmocka has reported a
+# crash or a failed stop
+tests_with_crashes() {
 	awk '/^[0-9]+\/[0-9]+ Test: / { name = $3 }
-		/^(timed: )?mosaic (\(process|ended by itself|exited with status|did not stop)/ { print name }' "$1"
+		/^(timed: )?mosaic (\(process|ended by itself|exited with status|did not stop)/ { print name }
+		/Segmentation fault|Bus error|Illegal instruction| Aborted  |SIG(SEGV|ABRT|BUS)|^mosaic: (assertion failed|at work)/ { print name }' "$1"
 }
 
-# count REPORT: adds the results of a stage to the totals, and lists the tests that passed at once in
-# REPORT/passed. If ctest was killed or found no test, the stage itself is the failure.
+# count REPORT: adds the results of a stage to the totals, and lists its tests in REPORT/passed (at the first
+# attempt) and REPORT/failed. If ctest was killed or found no test, the stage itself is the failure.
 count() {
 	local n_reported n_all n_bad n_left wrong bad
 	[ ! -e "$1/has_nothing_to_run" ] || return 0
@@ -54,6 +58,7 @@ count() {
 	n_bad=$(wc -w <<< "$bad") n_left=$(tests_that_skipped "$1.txt" | without "$bad" | wc -l)
 	passed=$((passed + n_all - n_bad - n_left)) failed=$((failed + n_bad)) skipped=$((skipped + n_left))
 	tests_that_passed "$1.txt" | without "$bad" > "$1/passed"
+	echo "$bad" > "$1/failed"
 }
 
 # ---- skips
@@ -70,19 +75,20 @@ say_skipped() {
 		END { end_test() }' "$@" | sort -u
 }
 
-# Prints the patterns of tests/skips.txt that apply to this run.
-allowed_skips() {
-	local scopes='always|local'
-	[ -z "$is_complete" ] || scopes=always
-	sed -E -e '1s/^\xef\xbb\xbf//' -e 's/\r$//' -n -e "s/^($scopes) +(.*)/    (\\2)/p" tests/skips.txt
+# unlisted_skips LOG PRESET: like say_skipped, for the skips that tests/skips.txt does not allow in this run
+unlisted_skips() {
+	local scopes='always|local' allowed
+	[[ -z $is_complete || $2 = arm64 ]] || scopes=always
+	allowed=$(sed -E -e '1s/^\xef\xbb\xbf//' -e 's/\r$//' -n -e "s/^($scopes) +(.*)/    (\\2)/p" tests/skips.txt)
+	say_skipped "$1" | grep -vEx -e "$allowed" || true
 }
 
 # wrong_skips REPORT: prints a line, which starts with the test's name, for each skip that fails its test
 wrong_skips() {
 	local name reasons
 	reasons=$(say_skipped "$1.log")
-	grep . <<< "$reasons" | grep -vEx -e "$(allowed_skips)" |
-		sed -E 's/^ *([^:]*): (.*)/\1 has a skip that tests\/skips.txt does not allow: \2/' || true
+	unlisted_skips "$1.log" "$(preset_of "$1")" |
+		sed -E 's/^ *([^:]*): (.*)/\1 has a skip that tests\/skips.txt does not allow: \2/'
 	# Other programs, such as libFuzzer and curl, use status 77 for failures.
 	while read -r name; do
 		[[ $reasons = *" $name: "* ]] || echo "$name exited with 77, but printed no line \"skipped: REASON\"; see $1.log"
@@ -99,7 +105,7 @@ unchanged_tests() {
 	local list
 	for list in build/reports/*/unchanged; do
 		[ ! -s "$list" ] || without "$(cut -d ' ' -f 1 "${list%/*}/times" 2> /dev/null)" < "$list" |
-			sed "s/.*/    & ($(cut -d ' ' -f 1 "${list%/*}/stage"))/"
+			sed "s/.*/    & ($(preset_of "${list%/*}"))/"
 	done
 }
 

@@ -244,7 +244,7 @@ ctest_stage() {
 retry_with_apache_servers() {
 	local names
 	mapfile -t names < <(list_tests "$report" -L '^apache$' | grep -Fx -f <(tests_that_failed "$report.txt") |
-		without "$(tests_with_failed_servers "$report.log")")
+		without "$(tests_with_crashes "$report.log")")
 	[ ${#names[@]} -gt 0 ] || return 0
 	echo "    trying again: ${names[*]}"
 	ctest_stage "$report/retry" -R "$(any_of "${names[@]}")" --fixture-exclude-any '.*' || true
