@@ -183,12 +183,22 @@ static enum who await_master(struct world *w)
 	return serving_master(w);
 }
 
+/* Waits for the record that the last pull has caused. A scene may have cut a slave off. */
+static void await_copies(struct world *w, enum who master, uint32_t n)
+{
+	pass_ms(w, 20);
+	const struct mosaic_stream *log = member_log(w->members[master]);
+	for (enum who who = A; who < (enum who)n; who++)
+		for (int ms = 0; ms < 200 && member_log(w->members[who])->end < log->end; ms++)
+			pass_ms(w, 1);
+}
+
 /* Kills the master, and returns its successor after the former master has rejoined. */
 static enum who fail_over(struct world *w)
 {
 	enum who old = serving_master(w);
 	uint32_t n = current_record(w).n_replicas;
-	pass_ms(w, 20); /* for the record that the last pull has caused */
+	await_copies(w, old, n);
 	crash(w, old, MOSAIC_CRASH_PROCESS);
 	enum who master = await_master(w);
 	start(w, old);
