@@ -12,18 +12,21 @@ set(mosaic_not_default
 	# tests/interop runs this one, with its Java peers.
 	client_codecs
 	# These take long.
-	cli_command_lines cli_matrix cli_init_cluster archive_clouds archive_replay kit_ours plugins_tls
-	broker_test_sliced monitoring_advice sim_replicas_chaos broker_test_transaction_bounds
-	# The program `sim` takes long to compile and to run.
-	sim sim_scenarios sim_same_seed_same_run
+	cli_command_lines cli_matrix archive_clouds archive_replay
+)
+# The costliest of the remaining tests are left to CI too, but stay in the suite `platform`.
+set(mosaic_slow
+	"archive_(commands|s3)" "broker_test_(sliced|transaction_bounds)" client_role_changes kit_ours launchers_selftest
+	"cli_(convert|init_cluster|mirror|mq_settings|mqadmin_script|take_over|why)" "librocketmq_(fork|install)"
+	"monitoring_(advice|doctor)" "plugins_(tenants|tls|wrapped_stores)" process_test_certificates
+	sim "sim_(replicas_chaos|same_seed_same_run|scenarios)"
 )
 
 # `platform`: what CI repeats on Debian 13, because it depends on the compiler, the libraries or
 # a container's restrictions.
 set(mosaic_platform_of_default kit_.* plugins_.* cli_.* bad_.* client_package archive_s3 monitoring_listener
 	monitoring_plugin librocketmq_fork)
-set(mosaic_platform kit_ours plugins_tls cli_init_cluster released_b9136286 released_b9136286_abi
-	released_b9136286_librocketmq)
+set(mosaic_platform released_b9136286 released_b9136286_abi released_b9136286_librocketmq)
 
 # `plain`: not run with AddressSanitizer. These start hundreds of processes, which it makes slow.
 set(mosaic_plain cli_command_lines cli_manual_.* cli_matrix bench_.*)
@@ -88,7 +91,7 @@ endif()
 
 # mosaic_suites(RESULT NAME LABEL)   returns the suites of a test or target
 function(mosaic_suites result name label)
-	foreach(list not_default platform_of_default platform plain twice exhaustive apache)
+	foreach(list not_default slow platform_of_default platform plain twice exhaustive apache)
 		list(JOIN mosaic_${list} "|" names)
 		set(is_${list} OFF)
 		if(name MATCHES "^(${names})$")
@@ -97,7 +100,9 @@ function(mosaic_suites result name label)
 	endforeach()
 	set(suites)
 	if(label IN_LIST mosaic_default_labels AND NOT is_not_default)
-		list(APPEND suites default)
+		if(NOT is_slow)
+			list(APPEND suites default)
+		endif()
 		if(is_platform_of_default)
 			set(is_platform ON)
 		endif()
