@@ -99,8 +99,11 @@ static int32_t note_sample(struct mosaic_metric_sink *api, const struct mosaic_m
 	const char *label = m->label_value ? m->label_value : "";
 	if (strcmp(m->name, MOSAIC_CERTIFICATE_UNFIT_METRIC) == 0 && m->value >= 1)
 		(void)snprintf(s->problem, sizeof(s->problem), "%s", label);
-	if (strcmp(m->name, MOSAIC_CERTIFICATE_EXPIRY_METRIC) == 0 && m->value >= 1 &&
-	    m->value < (double)INT64_MAX && (s->expiry_s == 0 || (int64_t)m->value < s->expiry_s)) {
+	bool is_named = strcmp(m->name, MOSAIC_CERTIFICATE_CHAIN_METRIC) == 0;
+	bool is_expiry = (is_named || strcmp(m->name, MOSAIC_CERTIFICATE_EXPIRY_METRIC) == 0) &&
+			 m->value >= 1 && m->value < (double)INT64_MAX;
+	if (is_expiry && (s->expiry_s == 0 || (int64_t)m->value < s->expiry_s ||
+			  (is_named && (int64_t)m->value == s->expiry_s))) {
 		s->expiry_s = (int64_t)m->value;
 		(void)snprintf(s->expiring, sizeof(s->expiring), "%s", label);
 	}

@@ -226,5 +226,5 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "The certificate {{ $labels.certificate }} of {{ $labels.instance }} expires in less than 7 days."
+          summary: "A certificate of {{ $labels.instance }} expires in less than 7 days."
           description: "Replace the certificate files, then send SIGHUP to the process."

@@ -125,7 +125,7 @@ def assert_expires_first(node, name, n_listeners):
     node.server.start()
     node.server.await_log(f'certificate={name}')
     node.await_finding(f'("{name}" in its chain)')
-    samples = re.findall(rf'_expiry_timestamp_seconds{{(.*certificate="{name}".*)}} (\d+)', node.metrics())
+    samples = re.findall(rf'_chain_expiry_timestamp_seconds{{(.*certificate="{name}".*)}} (\d+)', node.metrics())
     assert len(samples) >= n_listeners and any('coord-raft' in labels for labels, _ in samples), samples
     assert all(int(expiry) < time.time() + 3 * 86400 for _, expiry in samples), samples
 
@@ -135,7 +135,9 @@ def test_an_intermediate_certificate_expires_first(lab):
     issuer = Certificate(lab.dir, 'Issuing CA', node.ca, days=2)
     node.issue(issuer=issuer, chain=[issuer]).install(node.file)
     assert_expires_first(node, 'Issuing_CA', 3)
-    assert 'mosaic_http_certificate_expiry_timestamp_seconds{certificate="Issuing_CA"}' in node.metrics()
+    released = re.findall(r'^mosaic_(http|plugin_tls)_certificate_expiry_timestamp_seconds(\S*) (\d+)', node.metrics(), re.MULTILINE)
+    assert {listener for listener, _, _ in released} == {'http', 'plugin_tls'}
+    assert all('certificate=' not in labels and int(expiry) < time.time() + 3 * 86400 for _, labels, expiry in released), released
 
 
 def test_the_ca_expires_first_and_an_unrelated_one_does_not_count(lab):

@@ -73,15 +73,22 @@ static inline void tls_status_collect(const struct mosaic_certificate_status *s,
 {
 	const struct mosaic_metric expiry = {
 		sizeof(expiry), MOSAIC_METRIC_GAUGE, MOSAIC_CERTIFICATE_EXPIRY_METRIC,
-		"Time at which the first certificate of the TLS chain expires", "certificate",
-		s->expiring, (double)s->expiry_s
+		"Time at which the first certificate of the TLS chain expires", NULL, NULL,
+		(double)s->expiry_s
+	};
+	const struct mosaic_metric chain = {
+		sizeof(chain), MOSAIC_METRIC_GAUGE, MOSAIC_CERTIFICATE_CHAIN_METRIC,
+		"Earliest expiry in the TLS chain, with the name of that certificate",
+		"certificate", s->expiring, (double)s->expiry_s
 	};
 	const struct mosaic_metric unfit = {
 		sizeof(unfit), MOSAIC_METRIC_GAUGE, MOSAIC_CERTIFICATE_UNFIT_METRIC,
 		"1 if peers will refuse the TLS certificate", "problem", s->problem, 1
 	};
-	if (s->expiry_s != 0)
+	if (s->expiry_s != 0) {
 		(void)sink->add(sink, &expiry);
+		(void)sink->add(sink, &chain);
+	}
 	if (s->problem[0] != '\0')
 		(void)sink->add(sink, &unfit);
 }

@@ -355,7 +355,7 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 		"mosaic_loaded_plugin_failed", TYPE_GAUGE, "plugin",
 		"1 if the plugin instance has reported a permanent failure" },
 	[METRIC_CERTIFICATE_EXPIRY] = {
-		"mosaic_http_certificate_expiry_timestamp_seconds", TYPE_GAUGE, "certificate",
+		"mosaic_http_certificate_expiry_timestamp_seconds", TYPE_GAUGE, "",
 		"Time at which the first certificate of the HTTPS chain expires" },
 	[METRIC_RELOAD_REFUSED] = {
 		"mosaic_reload_refused", TYPE_GAUGE, "",

@@ -87,8 +87,7 @@ static void scrape_process(const struct monitor *m, struct exposition *e)
 				    LABELS(event->name));
 	}
 	if (https.expiry_s != 0)
-		samples_add(&s, METRIC_CERTIFICATE_EXPIRY, (double)https.expiry_s,
-			    LABELS(https.expiring));
+		samples_add(&s, METRIC_CERTIFICATE_EXPIRY, (double)https.expiry_s, NULL);
 	samples_add(&s, METRIC_RELOAD_REFUSED, start.has_refused_reload, NULL);
 	samples_add(&s, METRIC_START_WOULD_FAIL, start.problem[0] != '\0', NULL);
 	exposition_add(e, &s, slice_str(""), NULL);

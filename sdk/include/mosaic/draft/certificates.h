@@ -10,8 +10,10 @@
 
 #define MOSAIC_EXT_CERTIFICATES "mosaic.certificates.draft/1"
 
-/* A plugin reports its status as these gauges. The label has `expiring` or `problem`. */
+/* A plugin reports its status as these gauges. The first has no label. The second repeats its
+ * value with the label `expiring`, and the third has `problem`. */
 #define MOSAIC_CERTIFICATE_EXPIRY_METRIC "tls_certificate_expiry_timestamp_seconds"
+#define MOSAIC_CERTIFICATE_CHAIN_METRIC "tls_chain_expiry_timestamp_seconds"
 #define MOSAIC_CERTIFICATE_UNFIT_METRIC "tls_certificate_unfit"
 
 /* One use of a certificate file. It applies to every listener that loads the same file. */
@@ -20,7 +22,7 @@ struct mosaic_certificate_use {
 	const char *trust;       /* the path of the peers' authorities; NULL: the system's */
 	const char *host;        /* the name or IP address that peers expect, or NULL */
 	const char *node_names;  /* the accepted common names, separated by commas; NULL: any */
-	uint32_t is_verified;    /* peers verify the chain against `trust` */
+	uint32_t is_verified;    /* peers verify its usage, and its chain against `trust` */
 	uint32_t is_client;      /* it is also presented on outgoing connections */
 };
 
