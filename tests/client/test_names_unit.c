@@ -13,6 +13,7 @@
 #include "rpc/dialer_names.h"
 #include <arpa/inet.h>
 #include <netdb.h>
+#include <poll.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <string.h>
@@ -358,6 +359,52 @@ static void a_slave_is_known_before_it_is_dialled(void **state)
 	json_decref(group);
 }
 
+static int32_t refuse_dial(struct mosaic_transport *scene, struct mosaic_connect *req)
+{
+	struct scene *s = (struct scene *)(void *)scene;
+	assert_string_equal(req->address, s->address);
+	s->n_dials++;
+	return MOSAIC_E_CLOSED;
+}
+
+/* Another transport may complete the attempt. */
+static void a_lookup_uses_the_port_of_the_route(void **state)
+{
+	static const struct mosaic_transport_ops ops = { .connect = refuse_dial };
+	struct scene *s = *state;
+	struct dialer dialer;
+	json_t *group =
+		json_pack("{s:{s:s, s:s}}", "brokerAddrs", "0", FIRST ":1", "1", s->address);
+	dialer_init(&dialer, &s->rig.host.api, &ops, *state, NULL);
+	dialer_look_up_replicas(&dialer, group);
+	assert_int_equal(s->n_dials, 1);
+	dialer_close(&dialer);
+	dialer_free(&dialer);
+	json_decref(group);
+}
+
+static void start_no_timer(const struct mosaic_host *host, struct mosaic_timer *timer,
+			   uint64_t delay_ns)
+{
+	(void)host, (void)timer, (void)delay_ns;
+}
+
+/* The lookup ends before the timer fires. The second dial waits for the same lookup. */
+static void an_expired_dial_contacts_no_address(void **state)
+{
+	struct scene *s = *state;
+	struct pollfd listener = { .fd = s->fds[0], .events = POLLIN };
+	s->rig.host.api.timer_start = start_no_timer;
+	set_dns(FIRST, NULL, 0, true);
+	dial(&s->rig, &s->dials[0], s->address, 1);
+	dial(&s->rig, &s->dials[1], s->address, 30 * SECOND_NS);
+	set_dns(FIRST, NULL, 0, false);
+	run_until(&s->rig, &s->dials[1].is_done);
+	assert_false(s->dials[0].is_done);
+	close(accept(s->fds[0], NULL, NULL));
+	assert_int_equal(poll(&listener, 1, 0), 0);
+}
+
 static void resolve(struct name_cache *cache, uint32_t number, struct name_result *out)
 {
 	char name[32];
@@ -404,6 +451,8 @@ int main(void)
 		SCENE(a_confirmed_address_keeps_its_connection),
 		SCENE(a_deleted_name_loses_its_address),
 		SCENE(a_silent_address_does_not_hide_the_next),
+		SCENE(a_lookup_uses_the_port_of_the_route),
+		SCENE(an_expired_dial_contacts_no_address),
 		cmocka_unit_test(a_full_cache_forgets_its_least_recently_used_name),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

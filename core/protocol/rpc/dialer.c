@@ -265,7 +265,7 @@ static void look_up(struct dialer *d, const char *address)
 	if (l->peer || host_now_ns(d->host) < l->next_lookup_ns)
 		return;
 	l->next_lookup_ns = host_now_ns(d->host) + LOOKUP_PERIOD_NS;
-	name_probe_start(d->ops, d->transport, host);
+	name_probe_start(d->ops, d->transport, address);
 }
 
 void dialer_look_up_replicas(struct dialer *d, const json_t *broker_data)

@@ -25,12 +25,12 @@ static void on_ended(struct mosaic_req *req)
 }
 
 void name_probe_start(const struct mosaic_transport_ops *ops, struct mosaic_transport *transport,
-		      const char *host)
+		      const char *address)
 {
 	static const struct mosaic_conn_events events = { .struct_size = sizeof(events),
 							  .closed = on_closed };
 	struct name_probe *p = mem_alloc(sizeof(*p));
-	(void)snprintf(p->address, sizeof(p->address), "%s:9", host);
+	(void)snprintf(p->address, sizeof(p->address), "%s", address);
 	p->ops = ops;
 	p->connect = (struct mosaic_connect){ .req = { .done = on_ended, .data = p },
 					      .address = p->address,

@@ -4,9 +4,9 @@
 
 #include <mosaic/transport.h>
 
-/* Starts an attempt to connect to the discard port that expires at once, and so leaves only the
- * name in the transport's cache. Copies `host`. The attempt frees itself. [core] */
+/* Starts an attempt to connect that expires at once. Mosaic's transports then only cache the name;
+ * another's connection is closed. Copies `address`. The attempt frees itself. [core] */
 void name_probe_start(const struct mosaic_transport_ops *ops, struct mosaic_transport *transport,
-		      const char *host);
+		      const char *address);
 
 #endif

@@ -22,6 +22,7 @@ struct tcp_dial {
 	uint32_t next;                                    /* the first address not yet tried */
 	struct tcp_conn_options options;
 	struct mosaic_timer timer, next_timer;
+	uint64_t began_ns; /* by uv_hrtime(), because timers count only milliseconds */
 };
 
 static void dial_free(struct tcp_dial *d)
@@ -185,10 +186,13 @@ static void on_timeout(struct mosaic_timer *timer)
 
 /* ---- host names ---- */
 
-/* Starts over with the result of the lookup, if that has ended. */
+/* Starts over with the result of the lookup, if that has ended. An expired dial contacts no
+ * address, so the core uses one to cache a name. */
 static void use_lookup(struct tcp_dial *d)
 {
 	struct name_result found;
+	if (d->api->timeout_ns > 0 && uv_hrtime() - d->began_ns >= d->api->timeout_ns)
+		return;
 	name_cache_get(d->transport->names, d->host, NAME_ANY_AGE, &found);
 	if (found.version <= d->found.version)
 		return;
@@ -279,6 +283,7 @@ int32_t tcp_connect_with(struct mosaic_transport *t, struct mosaic_connect *api,
 	d->timer = (struct mosaic_timer){ .fire = on_timeout, .data = d };
 	api->conn = NULL;
 	d->port = port;
+	d->began_ns = uv_hrtime();
 	memcpy(d->host, host, sizeof(host));
 	d->next_timer = (struct mosaic_timer){ .fire = on_next_due, .data = d };
 	link_init(&d->link);
