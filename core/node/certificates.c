@@ -25,62 +25,80 @@ static bool asks_for_certificates(const struct plugin_instance *transport)
 	return required || requested;
 }
 
-/* Fills in the use of a transport at which peers arrive by `host`, which may be NULL. Returns false
- * if the servers do not connect to each other with TLS. */
-static bool describe(const struct plugin_instance *transport, const char *host,
-		     struct mosaic_certificate_use *use)
+/* Fills in how peers with the options of `dialer` verify `listener`, at which they arrive by `host`
+ * or, if that is NULL, by an unknown name. Returns false if they do not use TLS. */
+static bool describe(const struct plugin_instance *listener, const struct plugin_instance *dialer,
+		     const char *host, struct mosaic_certificate_use *use)
 {
 	uint32_t dial = !DIAL_TLS, verify = VERIFY_NONE;
-	plugin_instance_read(transport, "dial", MOSAIC_T_CHOICE, &dial, sizeof(dial));
-	plugin_instance_read(transport, "verifyServer", MOSAIC_T_CHOICE, &verify, sizeof(verify));
-	if (dial != DIAL_TLS || !(use->certificate = copy_option(transport, "certificate")))
+	plugin_instance_read(dialer, "dial", MOSAIC_T_CHOICE, &dial, sizeof(dial));
+	plugin_instance_read(dialer, "verifyServer", MOSAIC_T_CHOICE, &verify, sizeof(verify));
+	use->certificate = copy_option(listener, "certificate");
+	if (dial != DIAL_TLS)
 		return false;
-	use->trust = copy_option(transport, "trust");
+	use->trust = copy_option(dialer, "trust");
 	use->is_verified = verify != VERIFY_NONE;
-	if (verify == VERIFY_NAME && !(use->host = copy_option(transport, "serverName")) && host)
+	if (verify == VERIFY_NAME && !(use->host = copy_option(dialer, "serverName")) && host)
 		use->host = mem_strdup(host);
 	return true;
 }
 
-static bool describe_broker(const struct config *c, const struct config_broker *b,
+static void clear_use(struct mosaic_certificate_use *use)
+{
+	const char *texts[] = { use->certificate, use->trust, use->host, use->node_names };
+	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
+		free((void *)(uintptr_t)texts[i]);
+	*use = (struct mosaic_certificate_use){ 0 };
+}
+
+/* A NameServer never dials. Without a broker, it may lack the trust file that its brokers have. */
+static void describe_namesrv(const struct config *c, struct mosaic_certificate_use *use)
+{
+	const struct plugin_instance *own = &c->namesrv.transport;
+	(void)describe(own, c->n_brokers > 0 ? &c->brokers[0].transport : own, NULL, use);
+	if (c->n_brokers == 0 && use->is_verified && !use->trust)
+		clear_use(use);
+}
+
+static void describe_broker(const struct config *c, const struct config_broker *b,
 			    struct mosaic_certificate_use *use)
 {
 	char host[HOST_NAME_BYTES];
 	struct buf names = BUF_INIT;
 	if (!config_advertised_name(b, host))
 		(void)!value_parse_address(b->address.text, host, sizeof(host), &(uint32_t){ 0 });
-	if (!describe(&b->transport, host, use))
-		return false;
-	for (uint32_t i = 0; b->replication.plugin && i < c->access.node_names.count; i++)
+	if (!describe(&b->transport, &b->transport, host, use))
+		return;
+	if (!b->replication.plugin) { /* its clients may expect another name or authority */
+		if (use->is_verified)
+			clear_use(use);
+		return;
+	}
+	for (uint32_t i = 0; i < c->access.node_names.count; i++)
 		buf_printf(&names, "%s,", c->access.node_names.items[i]);
 	use->node_names = names.len > 0 ? mem_strdup(buf_cstr(&names)) : NULL;
 	use->is_client = use->node_names || asks_for_certificates(&b->transport) ||
 			 asks_for_certificates(&c->namesrv.transport);
 	buf_free(&names);
-	return true;
 }
 
+/* A use without a certificate matches no listener. */
 struct mosaic_ext_certificates *certificate_uses_create(const struct config *c)
 {
 	struct mosaic_ext_certificates *ext = mem_alloc(sizeof(*ext));
 	struct mosaic_certificate_use *uses = mem_alloc((c->n_brokers + 1) * sizeof(*uses));
-	*ext = (struct mosaic_ext_certificates){ .struct_size = sizeof(*ext), .uses = uses };
-	/* A NameServer never dials, so it may lack the trust file that its brokers have. */
-	ext->n_uses = c->has_namesrv && describe(&c->namesrv.transport, NULL, &uses[0]);
-	uses[0].is_verified &= uses[0].trust != NULL;
+	*ext = (struct mosaic_ext_certificates){ sizeof(*ext), c->n_brokers + 1, uses };
 	for (uint32_t i = 0; i < c->n_brokers; i++)
-		ext->n_uses += describe_broker(c, &c->brokers[i], &uses[ext->n_uses]);
+		describe_broker(c, &c->brokers[i], &uses[i]);
+	if (c->has_namesrv)
+		describe_namesrv(c, &uses[c->n_brokers]);
 	return ext;
 }
 
 void certificate_uses_free(struct mosaic_ext_certificates *ext)
 {
-	for (uint32_t i = 0; ext && i < ext->n_uses; i++) {
-		const struct mosaic_certificate_use *use = &ext->uses[i];
-		const char *texts[] = { use->certificate, use->trust, use->host, use->node_names };
-		for (size_t k = 0; k < ARRAY_LEN(texts); k++)
-			free((void *)(uintptr_t)texts[k]);
-	}
+	for (uint32_t i = 0; ext && i < ext->n_uses; i++)
+		clear_use((struct mosaic_certificate_use *)(uintptr_t)&ext->uses[i]);
 	free(ext ? (void *)(uintptr_t)ext->uses : NULL);
 	free(ext);
 }

@@ -21,7 +21,9 @@ static int verify_node(int is_trusted, X509_STORE_CTX *chain)
 	char name[NAME_BYTES] = "", own[NAME_BYTES] = "";
 	tls_common_name(X509_STORE_CTX_get0_cert(chain), name, sizeof(name));
 	tls_common_name(SSL_get_certificate(session), own, sizeof(own));
-	if (name[0] != '\0' && (names ? tls_is_listed(names, name) : strcmp(name, own) == 0))
+	/* A name with a comma could match several items of the list together. */
+	bool is_listed = names && !strchr(name, ',') && tls_is_listed(names, name);
+	if (name[0] != '\0' && (names ? is_listed : strcmp(name, own) == 0))
 		return 1;
 	X509_STORE_CTX_set_error(chain, X509_V_ERR_APPLICATION_VERIFICATION);
 	return 0;
@@ -42,13 +44,13 @@ static const char *check_options(const struct link_tls_options *o)
 	return NULL;
 }
 
-/* Without the option nodeNames, peers expect the common name that is in use now. */
+/* Without the option nodeNames, any common name works if all peers get the same. */
 static void check_certificate(const struct link_tls *tls, SSL_CTX *context,
 			      struct mosaic_certificate_status *out)
 {
 	const struct link_tls_options *o = tls->options;
 	char name[NAME_BYTES] = "";
-	tls_common_name(SSL_CTX_get0_certificate(tls->context), name, sizeof(name));
+	tls_common_name(SSL_CTX_get0_certificate(context), name, sizeof(name));
 	const struct mosaic_certificate_use own = { .trust = o->settings.trust,
 						    .node_names =
 							    o->node_names ? o->node_names : name,
@@ -114,6 +116,18 @@ static const char *without_quotes(char *text)
 	return text;
 }
 
+static void warn_of_new_name(const struct link_tls *tls, const SSL_CTX *next)
+{
+	char old[NAME_BYTES] = "", name[NAME_BYTES] = "";
+	tls_common_name(SSL_CTX_get0_certificate(tls->context), old, sizeof(old));
+	tls_common_name(SSL_CTX_get0_certificate(next), name, sizeof(name));
+	if (!tls->options->node_names && strcmp(old, name) != 0)
+		tls->host->log(tls->host, MOSAIC_LOG_WARN, "raft_name_changed",
+			       "text=\"the TLS certificate has a new common name: give all "
+			       "NameServers the same one, or they refuse each other's new "
+			       "connections\"");
+}
+
 static void reload_if_changed(struct link_tls *tls)
 {
 	struct mosaic_error error = { .struct_size = sizeof(error) };
@@ -128,6 +142,7 @@ static void reload_if_changed(struct link_tls *tls)
 		(void)tls_watch_failed(&tls->watch, tls->host, &error);
 		return;
 	}
+	warn_of_new_name(tls, context);
 	SSL_CTX_free(tls->context);
 	tls->context = context;
 	tls->next_warning_s = 0;

@@ -1,5 +1,6 @@
 """A server checks its own certificate as its peers will. The simulator lacks OpenSSL and GnuTLS."""
 import re
+import socket
 import ssl
 import time
 import urllib.request
@@ -25,7 +26,8 @@ class Node:
         self.config = self.server.config
         self.config['namesrv'] |= {'transport': transport,
                                    'coordinator': {'plugin': 'coord-raft', 'dir': 'raft', 'address': self.raft, **tls}}
-        self.config['broker'] |= {'namesrv': [self.server.namesrv]}
+        self.config['broker'] |= {'namesrv': [self.server.namesrv], 'replication': {'plugin': 'repl-async'},
+                                  'haPort': int(self.server.new_address().split(':')[1])}
         self.config['broker']['transport'] |= transport
         self.config['http'] = {'listen': self.http, **files}
         lab.environment['MOSAIC_TLS_TRUST'] = str(self.ca.pem)
@@ -103,8 +105,46 @@ def test_a_reload_keeps_a_working_certificate(lab):
     assert [node.served(address) for address in listeners] == [working] * 3
     renewed = node.issue(common_name='other')
     renewed.install(node.file)
-    node.server.await_log('its common name is not that of a node')  # coord-raft
+    node.server.await_log('event=raft_name_changed')
     until('the renewal', lambda: all(node.served(address) == renewed.pem.read_text() for address in listeners))
+
+
+def test_certificates_that_no_server_refuses_are_fit(lab):
+    node = Node(lab)
+    del node.config['namesrv']['coordinator'], node.config['http']
+    transport, other = node.config['broker']['transport'], Certificate(lab.dir, 'Other CA')
+    node.config['namesrv']['transport'] |= {'trust': str(other.pem)}  # as for the certificates of clients
+    assert 'peers will refuse' not in node.check()
+    node.issue(usage='clientAuth', issuer=other).install(node.file)
+    for options in {'verifyServer': 'none'}, {'dial': 'plain'}:
+        node.config['broker']['transport'] = transport | options
+        assert 'peers will refuse' not in node.check(), options
+
+
+def test_a_broker_without_replicas_may_change_its_name_and_ca(lab):
+    node = Node(lab)
+    del node.config['broker']['replication'], node.config['broker']['haPort']
+    file = lab.dir / 'broker.pem'
+    node.config['broker']['transport'] |= {**node.issue().install(file), 'requestClientCertificate': True}
+    node.server.start()
+    renewed = node.issue(usage='serverAuth', hosts=['mq.example'], issuer=Certificate(lab.dir, 'Public CA'))
+    renewed.install(file)
+    node.server.await_log('event=tls_reloaded')
+    assert node.served(node.server.address) == renewed.pem.read_text()
+    node.issue(usage='clientAuth').install(file)
+    node.server.await_log('peers would refuse the certificate: it does not allow the usage serverAuth')
+
+
+def test_a_common_name_does_not_match_two_node_names(lab):
+    node = Node(lab)
+    node.config['namesrv']['coordinator']['nodeNames'] = 'node,second'
+    node.server.start()
+    stranger = node.issue(common_name='node,second')
+    context = ssl.create_default_context(cafile=node.ca.pem)
+    context.load_cert_chain(stranger.pem, stranger.key)
+    host, port = node.raft.split(':')
+    with context.wrap_socket(socket.create_connection((host, int(port))), server_hostname=host):
+        node.server.await_log('event=raft_link_refused')
 
 
 def test_a_request_for_a_client_certificate_shows_that_it_is_needed(lab):

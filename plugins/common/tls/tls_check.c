@@ -78,7 +78,9 @@ static void check_use(SSL_CTX *context, const struct tls_settings *settings,
 	X509 *certificate = SSL_CTX_get0_certificate(context);
 	bool is_verified = use->is_verified && is_same_path(use->trust, settings->trust);
 	char name[sizeof(s->expiring)] = "";
-	check_chain(context, "ssl_server", (struct chain_check){ s, "serverAuth", is_verified });
+	if (use->is_verified)
+		check_chain(context, "ssl_server",
+			    (struct chain_check){ s, "serverAuth", is_verified });
 	if (use->is_client)
 		check_chain(context, "ssl_client", (struct chain_check){ s, "clientAuth", false });
 	if (use->host && !has_host(certificate, use->host))
@@ -95,12 +97,17 @@ void tls_check_own(SSL_CTX *context, const struct tls_settings *settings,
 	*out = (struct mosaic_certificate_status){ 0 };
 	if (!SSL_CTX_get0_certificate(context))
 		return;
+	bool is_listed = false;
+	for (uint32_t i = 0; server && i < server->n_uses; i++) {
+		if (!is_same_path(server->uses[i].certificate, settings->certificate))
+			continue;
+		check_use(context, settings, &server->uses[i], out);
+		is_listed = true;
+	}
 	if (server)
 		check_use(context, settings, own, out);
-	else
-		check_chain(context, "default", (struct chain_check){ .status = out });
-	for (uint32_t i = 0; server && i < server->n_uses; i++)
-		if (is_same_path(server->uses[i].certificate, settings->certificate))
-			check_use(context, settings, &server->uses[i], out);
+	/* Finds the expiry. Unknown peers probably verify at least the usage. */
+	check_chain(context, "ssl_server",
+		    (struct chain_check){ out, server && !is_listed ? "serverAuth" : NULL, false });
 	ERR_clear_error();
 }

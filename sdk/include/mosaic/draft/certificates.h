@@ -18,7 +18,7 @@
 
 /* One use of a certificate file. It applies to every listener that loads the same file. */
 struct mosaic_certificate_use {
-	const char *certificate; /* the path */
+	const char *certificate; /* the path; NULL: this entry is unused */
 	const char *trust;       /* the path of the peers' authorities; NULL: the system's */
 	const char *host;        /* the name or IP address that peers expect, or NULL */
 	const char *node_names;  /* the accepted common names, separated by commas; NULL: any */
