@@ -1,5 +1,6 @@
 """A server reports what would break its next start. The simulator lacks files, signals and child processes."""
 import json
+import os
 import signal
 import urllib.request
 
@@ -92,3 +93,16 @@ def test_can_stop_finds_damage_that_no_reload_has_seen(lab):
         assert 'users.json' in objections(lab, address)[0]
     assert gauges(server) == (0, 1)
     assert 'users.json' in lab.run('run', server.dir / 'mosaic.json', '--dry-run', status=1)
+
+
+def test_a_secret_from_a_pipe_is_not_read_again(lab):
+    pipe = lab.dir / 'pipe'
+    os.mkfifo(pipe)
+    for flags, variables in ([f'--set-file=broker.cluster={pipe}'], {}), ([], {'MOSAIC_FILE__BROKER__CLUSTER': str(pipe)}):
+        server = lab.server()
+        server.prepare()
+        command = lab.spawn('run', server.dir / 'mosaic.json', *flags, env=variables)
+        pipe.write_text('Piped')
+        command.await_log('listening:')
+        assert lab.run('admin', 'can-stop', server.address, '--namesrv', server.namesrv, status=1).count('start') == 0
+        command.stop()

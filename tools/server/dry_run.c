@@ -10,17 +10,32 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/auxv.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 #define TIMEOUT_S 60
 #define CANCEL_POLL_MS 50
 
-/* Returns true for a path such as /dev/stdin, which only the server itself could read. */
-static bool names_descriptor(const char *word)
+/* Returns true if a PATH or NAME=PATH is a descriptor or a pipe, whose data the server has used. */
+static bool names_stream(const char *word)
 {
+	const char *path = strchr(word, '=') ? strrchr(word, '=') + 1 : word;
+	struct stat st;
 	return strstr(word, "/dev/stdin") || strstr(word, "/dev/fd/") ||
-	       strstr(word, "/proc/self/");
+	       strstr(word, "/proc/self/") || (stat(path, &st) == 0 && S_ISFIFO(st.st_mode));
+}
+
+static bool environment_names_stream(void)
+{
+	for (char **variable = environ; *variable; variable++) {
+		struct mosaic_slice text = slice_str(*variable);
+		bool is_option = slice_has_prefix(text, "MOSAIC__") ||
+				 slice_has_prefix(text, "MOSAIC_FILE__");
+		if (is_option && names_stream(*variable))
+			return true;
+	}
+	return false;
 }
 
 /* Returns this process's arguments with --dry-run after the command, or NULL if they cannot be
@@ -36,10 +51,10 @@ static char **arguments_for(const char *command, struct buf *text)
 	close(fd);
 	char **words = (char **)mem_alloc((text->len + 2) * sizeof(*words));
 	char *first = (char *)(uintptr_t)buf_cstr(text);
-	bool is_repeatable = true;
+	bool is_repeatable = !environment_names_stream();
 	size_t n = 0;
 	for (char *word = first; word < first + text->len; word += strlen(word) + 1) {
-		is_repeatable &= !names_descriptor(word);
+		is_repeatable &= !names_stream(word);
 		words[n++] = word;
 		if (n == 2)
 			words[n++] = (char *)(uintptr_t)option;
