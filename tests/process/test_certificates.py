@@ -92,6 +92,15 @@ def test_a_server_with_an_unfit_certificate_starts_and_reports_it(lab):
     until('the correction', lambda: 'tls_certificate_unfit{' not in node.metrics())
 
 
+def test_can_stop_refuses_a_namesrv_with_an_unfit_certificate(lab):
+    node = Node(lab)
+    transport = node.config.pop('broker')['transport'] | node.issue().install(lab.dir / 'broker.pem')
+    node.issue(usage='serverAuth').install(node.file)
+    node.server.start()
+    lab.start(namesrv=None, broker={'transport': transport})
+    until('the objection', lambda: 'the usage clientAuth' in lab.run('admin', 'can-stop', node.server.namesrv, status=1))
+
+
 def test_a_reload_keeps_a_working_certificate(lab):
     node = Node(lab)
     node.server.start()

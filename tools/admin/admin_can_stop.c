@@ -54,15 +54,21 @@ static void require(struct admin *a, struct stop_check *c, const char *subject, 
 	c->n_objections++;
 }
 
-static void check_restart(struct admin *a, struct stop_check *c, const char *address)
+/* Open connections hide a certificate that peers refuse. After a restart, the host has none.
+ * `values` are the server's runtime values, and may be NULL. */
+static void check_restart(struct admin *a, struct stop_check *c, const char *address,
+			  const json_t *values)
 {
+	const char *unfit = reported_certificate(values, "mosaicCertificate").problem;
 	const struct restart_risk risk = restart_risk_ask(a, address);
+	if (unfit)
+		admin_warnf(a, "peers would refuse the TLS certificate of %s: %s", address, unfit);
 	if (risk.problem[0] != '\0')
 		admin_warnf(a, "%s could not start again: %s", address, risk.problem);
 	else if (risk.has_refused_reload)
 		admin_warnf(a, "%s has refused to reload a file that a restart would use; first "
 			       "correct the file that its log names", address);
-	c->n_objections += risk.problem[0] != '\0' || risk.has_refused_reload;
+	c->n_objections += unfit || risk.problem[0] != '\0' || risk.has_refused_reload;
 }
 
 /* ---- replica groups ---- */
@@ -122,19 +128,6 @@ static void check_keys(struct admin *a, struct stop_check *c, const struct surve
 	}
 }
 
-/* Open connections hide a certificate that peers refuse. After a restart, the host has none. */
-static void check_certificates(struct admin *a, struct stop_check *c, const struct survey *s)
-{
-	SURVEY_EACH (s, r) {
-		const char *problem = reported_certificate(r->metrics, "mosaicCertificate").problem;
-		if (!problem || !is_on_host(c, r->address))
-			continue;
-		admin_warnf(a, "%s: peers would refuse the TLS certificate of %s: %s", s->name,
-			    r->address, problem);
-		c->n_objections++;
-	}
-}
-
 static void check_replicas(struct admin *a, struct stop_check *c, const struct survey *s)
 {
 	const struct surveyed_replica *master = NULL;
@@ -147,12 +140,11 @@ static void check_replicas(struct admin *a, struct stop_check *c, const struct s
 		count(&in_sync, is_stopping, r->responds ? is_in_sync(r) : is_stopping);
 		master = r->is_master ? r : master;
 		if (is_stopping && r->responds)
-			check_restart(a, c, r->address);
+			check_restart(a, c, r->address, r->metrics);
 	}
 	if (!is_affected)
 		return;
 	check_keys(a, c, s);
-	check_certificates(a, c, s);
 	if (!master) {
 		admin_warnf(a, "%s: no master responds%s%s", s->name,
 			    s->replicas[0].responds ? "" : ": ", s->replicas[0].problem);
@@ -229,8 +221,12 @@ static bool poll_namesrv(struct admin *a, const char *address, void *ctx)
 		json_decref(p->members);
 		p->members = json_incref(json_object_get(status, "members"));
 	}
-	if (is_stopping && accepts)
-		check_restart(a, p->check, address);
+	if (is_stopping && accepts) {
+		struct admin quiet = *a;
+		json_t *values = admin_ask_json(&quiet, address, REQ_MOSAIC_GET_FINDINGS, NULL);
+		check_restart(a, p->check, address, values);
+		json_decref(values);
+	}
 	json_decref(status);
 	return is_denied;
 }
