@@ -51,12 +51,30 @@ static void clear_use(struct mosaic_certificate_use *use)
 	*use = (struct mosaic_certificate_use){ 0 };
 }
 
-/* A NameServer never dials. Without a broker, it may lack the trust file that its brokers have. */
+static bool has_same_option(const struct plugin_instance *a, const struct plugin_instance *b,
+			    const char *name)
+{
+	const char *first = NULL, *second = NULL;
+	plugin_instance_read(a, name, MOSAIC_T_STRING, (void *)&first, sizeof(first));
+	plugin_instance_read(b, name, MOSAIC_T_STRING, (void *)&second, sizeof(second));
+	return first && second && strcmp(first, second) == 0;
+}
+
+/* Returns true if the other NameServers verify the transport's certificate with its trust file.
+ * Only a coordinator whose peers are NameServers has the option nodeNames. */
+static bool is_verified_by_peers(const struct config_namesrv *n)
+{
+	return has_same_option(&n->transport, &n->coordinator, "certificate") &&
+	       has_same_option(&n->transport, &n->coordinator, "trust") &&
+	       plugin_option(n->coordinator.plugin, "nodeNames");
+}
+
+/* A NameServer never dials, so its trust file may have only the authority of its clients. */
 static void describe_namesrv(const struct config *c, struct mosaic_certificate_use *use)
 {
 	const struct plugin_instance *own = &c->namesrv.transport;
 	(void)describe(own, c->n_brokers > 0 ? &c->brokers[0].transport : own, NULL, use);
-	if (c->n_brokers == 0 && use->is_verified && !use->trust)
+	if (c->n_brokers == 0 && use->is_verified && !is_verified_by_peers(&c->namesrv))
 		clear_use(use);
 }
 

@@ -130,6 +130,38 @@ def test_certificates_that_no_server_refuses_are_fit(lab):
         assert 'peers will refuse' not in node.check(), options
 
 
+def test_a_namesrv_without_a_broker_may_trust_only_its_clients(lab):
+    node = Node(lab)
+    del node.config['broker']
+    node.issue(issuer=Certificate(lab.dir, 'Server CA')).install(node.file)
+    assert 'namesrv.transport: peers will refuse' in node.check()  # coord-raft needs the same files to match
+    del node.config['namesrv']['coordinator']
+    assert 'peers will refuse' not in node.check()
+    node.issue(usage='clientAuth').install(node.file)
+    assert 'namesrv.transport: peers will refuse' in node.check()
+
+
+def test_superfluous_expired_certificates_in_the_file_do_not_count(lab):
+    node = Node(lab)
+    del node.config['namesrv']['coordinator'], node.config['namesrv']['transport']
+    old, issuer = Certificate(lab.dir, 'Old CA'), Certificate(lab.dir, 'Issuing CA', node.ca)
+    node.config['broker']['transport'] |= {'dial': 'plain', 'trust': str(Certificate(lab.dir, 'Client CA').pem)}
+    node.server.start()
+
+    def renew(extra, listeners, **options):
+        renewed = node.issue(**options)
+        leaf = renewed.pem.read_text()
+        renewed.pem.write_text(leaf + extra)
+        renewed.install(node.file)
+        until('the renewal', lambda: all(node.served(address) == leaf for address in listeners))
+        return re.findall(r'_certificate_expiry_timestamp_seconds\S* (\d+)', node.metrics())  # a client accepts the chain
+
+    for extra in node.ca.expired_copy(old), old.expired_copy(old), issuer.expired_copy(node.ca):
+        expiries = renew(issuer.pem.read_text() + extra, (node.http, node.server.address), issuer=issuer)
+        assert min(map(int, expiries)) > time.time() + 80 * 86400, expiries
+    renew(node.ca.expired_copy(old), [node.http])  # it looks like an expired intermediate, which is only reported
+
+
 def test_a_broker_without_replicas_may_change_its_name_and_ca(lab):
     node = Node(lab)
     del node.config['broker']['replication'], node.config['broker']['haPort']

@@ -26,3 +26,10 @@ class Certificate:
         staged.write_text(self.pem.read_text() + self.key.read_text())
         staged.replace(path)
         return {'certificate': str(path), 'key': str(path)}
+
+    def expired_copy(self, issuer):
+        """Returns the text of a copy that `issuer` has signed, and that has expired a day ago."""
+        request = subprocess.check_output(['openssl', 'x509', '-x509toreq', '-in', self.pem, '-key', self.key, '-copy_extensions', 'copy',
+                                           '-ext', 'basicConstraints,keyUsage'])
+        return subprocess.run(['openssl', 'x509', '-req', '-CA', issuer.pem, '-CAkey', issuer.key, '-set_serial', '1', '-days', '-1',
+                               '-copy_extensions', 'copy'], input=request, check=True, capture_output=True).stdout.decode()

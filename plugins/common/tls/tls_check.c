@@ -33,7 +33,30 @@ static int note_error(int is_ok, X509_STORE_CTX *chain)
 	return 1;
 }
 
+static int64_t seconds_of(const ASN1_TIME *time)
+{
+	struct tm utc;
+	return ASN1_TIME_to_tm(time, &utc) == 1 ? timegm(&utc) : 0;
+}
+
 /* Only the CA that the chain ends at counts for the expiry, not the others in the trust file. */
+static void note_expiry(X509_STORE_CTX *chain, struct mosaic_certificate_status *s)
+{
+	STACK_OF(X509) *path = X509_STORE_CTX_get0_chain(chain);
+	bool is_trusted = X509_STORE_CTX_get_num_untrusted(chain) < sk_X509_num(path);
+	for (int i = 0; i < sk_X509_num(path); i++) {
+		const X509 *certificate = sk_X509_value(path, i);
+		int64_t issued_s = seconds_of(X509_get0_notBefore(sk_X509_value(path, 0)));
+		int64_t expiry_s = seconds_of(X509_get0_notAfter(certificate));
+		char name[sizeof(s->expiring)] = "";
+		if (!is_trusted && !tls_issuer_counts(i, expiry_s, issued_s))
+			return;
+		tls_common_name(certificate, name, sizeof(name));
+		if (expiry_s != 0)
+			tls_status_add(s, expiry_s, name);
+	}
+}
+
 static void check_chain(SSL_CTX *context, const char *purpose, struct chain_check check)
 {
 	STACK_OF(X509) *issuers = NULL;
@@ -45,14 +68,7 @@ static void check_chain(SSL_CTX *context, const char *purpose, struct chain_chec
 		X509_STORE_CTX_set_app_data(chain, &check);
 		X509_STORE_CTX_set_verify_cb(chain, note_error);
 		(void)X509_verify_cert(chain);
-	}
-	for (int i = 0; chain && i < sk_X509_num(X509_STORE_CTX_get0_chain(chain)); i++) {
-		const X509 *certificate = sk_X509_value(X509_STORE_CTX_get0_chain(chain), i);
-		char name[sizeof(check.status->expiring)] = "";
-		struct tm time;
-		tls_common_name(certificate, name, sizeof(name));
-		if (ASN1_TIME_to_tm(X509_get0_notAfter(certificate), &time) == 1)
-			tls_status_add(check.status, timegm(&time), name);
+		note_expiry(chain, check.status);
 	}
 	X509_STORE_CTX_free(chain);
 }

@@ -24,6 +24,14 @@ static inline void tls_status_add(struct mosaic_certificate_status *s, int64_t e
 			*at = '_';
 }
 
+/* Returns true if an issuer in a certificate file counts although the clients' authorities are
+ * unknown. The direct issuer has the depth 1. A higher one that had expired when the certificate
+ * was issued is a leftover, such as a cross-signed copy of a root that clients trust directly. */
+static inline bool tls_issuer_counts(int depth, int64_t expiry_s, int64_t issued_s)
+{
+	return depth <= 1 || expiry_s >= issued_s;
+}
+
 static inline bool tls_status_works(const struct mosaic_certificate_status *s)
 {
 	return s->problem[0] == '\0' && (s->expiry_s == 0 || s->expiry_s > time(NULL));

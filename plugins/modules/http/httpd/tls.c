@@ -16,7 +16,7 @@
 /* The content of the two PEM files. */
 struct https_pair {
 	gnutls_datum_t certificate, key;
-	struct mosaic_certificate_status status;
+	struct mosaic_certificate_status status, leaf; /* with and without the issuers */
 };
 
 struct http_tls {
@@ -48,26 +48,59 @@ static bool allows_servers(gnutls_x509_crt_t certificate)
 	return n == 0;
 }
 
-/* The listener knows neither its clients' authorities nor the names that they use. */
-static void inspect_chain(const gnutls_datum_t *text, struct mosaic_certificate_status *out)
+static void note_expiry(gnutls_x509_crt_t certificate, struct mosaic_certificate_status *out)
+{
+	char name[sizeof(out->expiring)];
+	size_t size = sizeof(name);
+	int rc = gnutls_x509_crt_get_dn_by_oid(certificate, GNUTLS_OID_X520_COMMON_NAME, 0, 0, name,
+					       &size);
+	tls_status_add(out, gnutls_x509_crt_get_expiration_time(certificate), rc >= 0 ? name : "");
+}
+
+/* Returns the issuer in `chain` that expires last, or NULL. */
+static gnutls_x509_crt_t find_issuer(gnutls_x509_crt_t certificate, gnutls_x509_crt_t *chain, int n)
+{
+	gnutls_x509_crt_t best = NULL;
+	for (int i = 0; i < n; i++)
+		if (gnutls_x509_crt_check_issuer(certificate, chain[i]) &&
+		    (!best || gnutls_x509_crt_get_expiration_time(chain[i]) >
+				      gnutls_x509_crt_get_expiration_time(best)))
+			best = chain[i];
+	return best;
+}
+
+/* Follows the path from chain[0], as clients do. They ignore the file's other certificates. */
+static void note_issuers(gnutls_x509_crt_t *chain, int n, struct mosaic_certificate_status *out)
+{
+	gnutls_x509_crt_t issuer = chain[0];
+	for (int depth = 1; depth < n && (issuer = find_issuer(issuer, chain, n)); depth++) {
+		if (!tls_issuer_counts(depth, gnutls_x509_crt_get_expiration_time(issuer),
+				       gnutls_x509_crt_get_activation_time(chain[0])))
+			return;
+		note_expiry(issuer, out);
+	}
+}
+
+/* The listener knows neither its clients' authorities nor the names that they use. Clients may
+ * have their own copy of any issuer, so an issuer's expiry is reported, but refuses no reload. */
+static void inspect_chain(struct https_pair *pair)
 {
 	gnutls_x509_crt_t chain[CHAIN_MAX];
 	unsigned length = CHAIN_MAX;
-	*out = (struct mosaic_certificate_status){ 0 };
-	int n = gnutls_x509_crt_list_import(chain, &length, text, GNUTLS_X509_FMT_PEM, 0);
-	if (n > 0 && !allows_servers(chain[0]))
-		strcpy(out->problem, "it does not allow the usage serverAuth");
-	for (int i = 0; i < n; i++) {
-		char name[sizeof(out->expiring)];
-		size_t size = sizeof(name);
-		int rc = gnutls_x509_crt_get_dn_by_oid(chain[i], GNUTLS_OID_X520_COMMON_NAME, 0, 0,
-						       name, &size);
-		tls_status_add(out, gnutls_x509_crt_get_expiration_time(chain[i]),
-			       rc >= 0 ? name : "");
-		if (gnutls_x509_crt_get_activation_time(chain[i]) > time(NULL))
-			strcpy(out->problem, "it or an issuer is not yet valid");
+	int n = gnutls_x509_crt_list_import(chain, &length, &pair->certificate, GNUTLS_X509_FMT_PEM,
+					    0);
+	if (n <= 0)
+		return;
+	pair->leaf = (struct mosaic_certificate_status){ 0 };
+	if (!allows_servers(chain[0]))
+		strcpy(pair->leaf.problem, "it does not allow the usage serverAuth");
+	if (gnutls_x509_crt_get_activation_time(chain[0]) > time(NULL))
+		strcpy(pair->leaf.problem, "it is not yet valid");
+	note_expiry(chain[0], &pair->leaf);
+	pair->status = pair->leaf;
+	note_issuers(chain, n, &pair->status);
+	for (int i = 0; i < n; i++)
 		gnutls_x509_crt_deinit(chain[i]);
-	}
 }
 
 /* Checks that the key belongs to the certificate, and sets the status. Returns a GnuTLS code. */
@@ -79,7 +112,7 @@ static int pair_check(struct https_pair *pair)
 		rc = gnutls_certificate_set_x509_key_mem(credentials, &pair->certificate,
 							 &pair->key, GNUTLS_X509_FMT_PEM);
 	if (rc >= 0)
-		inspect_chain(&pair->certificate, &pair->status);
+		inspect_chain(pair);
 	if (credentials)
 		gnutls_certificate_free_credentials(credentials);
 	return rc;
@@ -121,7 +154,7 @@ static int replace_pair(struct http_server *server, const struct mosaic_certific
 {
 	struct https_pair pair = { 0 };
 	int rc = pair_load(&server->settings, &pair, err);
-	if (rc == 0 && current && !tls_status_may_replace(current, &pair.status, err))
+	if (rc == 0 && current && !tls_status_may_replace(current, &pair.leaf, err))
 		rc = MOSAIC_E_INVAL;
 	if (rc == 0) {
 		server->tls->next_warning_s = 0;
@@ -197,7 +230,7 @@ void https_certificate_status(struct http_server *server, struct mosaic_certific
 	pthread_mutex_lock(&server->tls->lock);
 	struct https_pair *pair = &server->tls->pair;
 	if (pair->status.problem[0] != '\0') /* the result depends on the time */
-		inspect_chain(&pair->certificate, &pair->status);
+		inspect_chain(pair);
 	*out = pair->status;
 	pthread_mutex_unlock(&server->tls->lock);
 }
