@@ -2,6 +2,7 @@
 import json
 import os
 import signal
+import sys
 import urllib.request
 
 from fixture import until
@@ -106,3 +107,27 @@ def test_a_secret_from_a_pipe_is_not_read_again(lab):
         command.await_log('listening:')
         assert lab.run('admin', 'can-stop', server.address, '--namesrv', server.namesrv, status=1).count('start') == 0
         command.stop()
+
+
+def test_a_pipe_in_the_configuration_is_not_read_again(lab):
+    server = lab.server(access={'plugin': 'auth-acl', 'anonymous': 'local'})
+    file = server.dir / 'mosaic.json'
+    os.mkfifo(server.dir / 'pipe')
+    for path in str(server.dir / 'pipe'), '@config/pipe', '/dev/fd/63':
+        server.config['access']['users'] = path
+        server.prepare()
+        assert 'names a pipe' in lab.run('run', file, '--dry-run')
+    assert 'misspelled' in lab.run('run', file, '--dry-run', '--set', 'broker.misspelled=1', status=1)
+    server.config['access']['users'] = 'missing.json'
+    server.config['broker']['hooks'] = [{'plugin': 'hook-audit', 'file': '/dev/fd/1'}]  # an output has no data to lose
+    server.prepare()
+    assert 'missing.json' in lab.run('run', file, '--dry-run', status=1)
+
+
+def test_a_server_that_inherits_an_ignored_sigchld_sees_a_failed_dry_run(lab):
+    server = lab.server()
+    ignore = 'import os, signal, sys; signal.signal(signal.SIGCHLD, signal.SIG_IGN); os.execv(sys.argv[1], sys.argv[1:])'
+    server.wrap = lambda command: [sys.executable, '-c', ignore, *command]
+    server.start()
+    (server.dir / 'mosaic.json').write_text('{,}')
+    assert 'mosaic.json' in ''.join(objections(lab, server.address))

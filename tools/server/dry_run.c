@@ -2,8 +2,10 @@
 #include "base/host.h"
 #include "base/mem.h"
 #include "common/progress.h"
+#include "wire/json.h"
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
@@ -17,13 +19,50 @@
 #define TIMEOUT_S 60
 #define CANCEL_POLL_MS 50
 
-/* Returns true if a PATH or NAME=PATH is a descriptor or a pipe, whose data the server has used. */
+/* Returns true for a descriptor or a pipe, whose data the server has used. */
+static bool is_stream(const char *path)
+{
+	static const char *const outputs[] = { "/dev/stdout", "/dev/fd/1", "/proc/self/fd/1",
+					       "/dev/stderr", "/dev/fd/2", "/proc/self/fd/2" };
+	struct stat st;
+	for (size_t i = 0; i < ARRAY_LEN(outputs); i++)
+		if (strcmp(path, outputs[i]) == 0)
+			return false;
+	return strstr(path, "/dev/stdin") || strstr(path, "/dev/fd/") ||
+	       strstr(path, "/proc/self/") || (stat(path, &st) == 0 && S_ISFIFO(st.st_mode));
+}
+
+/* `word` is PATH or NAME=PATH. */
 static bool names_stream(const char *word)
 {
-	const char *path = strchr(word, '=') ? strrchr(word, '=') + 1 : word;
-	struct stat st;
-	return strstr(word, "/dev/stdin") || strstr(word, "/dev/fd/") ||
-	       strstr(word, "/proc/self/") || (stat(path, &st) == 0 && S_ISFIFO(st.st_mode));
+	return is_stream(strchr(word, '=') ? strrchr(word, '=') + 1 : word);
+}
+
+static bool value_names_stream(const struct config *config, const char *value)
+{
+	static const char beside[] = "@config/";
+	const char *slash = strrchr(config->file, '/');
+	char path[PATH_MAX];
+	if (!slice_has_prefix(slice_str(value), beside))
+		return is_stream(value);
+	(void)snprintf(path, sizeof(path), "%.*s%s", slash ? (int)(slash + 1 - config->file) : 0,
+		       config->file, value + strlen(beside));
+	return is_stream(path);
+}
+
+bool dry_run_finds_stream(const struct config *config)
+{
+	const char *at = (const char *)config->text.data, *end = at + config->text.len;
+	json_error_t parsed;
+	bool is_found = false;
+	while (!is_found && (at = memchr(at, '"', (size_t)(end - at)))) {
+		json_t *string = json_loadb(at, (size_t)(end - at),
+					    JSON_DECODE_ANY | JSON_DISABLE_EOF_CHECK, &parsed);
+		is_found = string && value_names_stream(config, json_string_value(string));
+		at += string ? parsed.position : 1;
+		json_decref(string);
+	}
+	return is_found;
 }
 
 static bool environment_names_stream(void)
@@ -130,7 +169,7 @@ static int run_child(char **words, const _Atomic bool *is_canceled,
 		     char problem[START_PROBLEM_BYTES])
 {
 	struct buf output = BUF_INIT;
-	int ends[2], status = 0;
+	int ends[2], status = W_EXITCODE(2, 0); /* proves nothing, if waitpid() fails */
 	if (pipe2(ends, O_CLOEXEC) != 0)
 		return MOSAIC_E_IO;
 	pid_t pid = spawn(words, ends[1]);

@@ -13,5 +13,8 @@
 /* Implements node_hooks.check_start. `command` is the running one, such as "mosaic run". Blocks. */
 int dry_run_spawn(const char *command, const _Atomic bool *is_canceled,
 		  char problem[START_PROBLEM_BYTES]);
+/* Returns true if the configuration's text names a pipe or a descriptor. A dry run must then
+ * create no plugin, which would wait for the pipe or find the descriptor empty. */
+bool dry_run_finds_stream(const struct config *config);
 
 #endif

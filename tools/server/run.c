@@ -19,6 +19,7 @@
 #include "plugin/compose.h"
 #include "common/output.h"
 #include "console/server/console.h"
+#include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
 
@@ -175,7 +176,10 @@ static int run_dry(const struct run_plan *plan)
 {
 	struct problems problems = PROBLEMS_INIT;
 	struct config *config = NULL;
-	if (plan->load(plan->ctx, &config, &problems) == 0)
+	int rc = plan->load(plan->ctx, &config, &problems);
+	if (rc == 0 && dry_run_finds_stream(config))
+		printf("the configuration names a pipe, so the plugins' files were not checked\n");
+	else if (rc == 0)
 		trial_run_beside_server(config, &problems);
 	int status = problems.count == 0 ? 0 : 1;
 	output_lines(stderr, problems_text(&problems));
@@ -205,6 +209,7 @@ int run_process(const struct run_plan *plan)
 	logger_set_level(&logger, config->log_level);
 	log_warnings(plan, config, &logger);
 	bus_error_tell();
+	(void)signal(SIGCHLD, SIG_DFL); /* an inherited SIG_IGN would discard a dry run's status */
 	if (plan->starting)
 		plan->starting(plan->ctx, &logger);
 	struct run_source source = { plan, config, &logger,
