@@ -220,6 +220,14 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has refused a reload, or could not start again."
           description: "Run mosaic doctor, and correct the file that it names before the next restart."
+      - alert: MosaicCertificateUnfit
+        expr: mosaic_plugin_tls_certificate_unfit > 0
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Peers will refuse a certificate of {{ $labels.instance }}: {{ $labels.problem }}."
+          description: "Replace the certificate before the next restart or failover."
       - alert: MosaicCertificateExpires
         expr: >-
           {__name__=~"mosaic_(http|plugin_tls)_certificate_expiry_timestamp_seconds"} < time() + 7 * 86400
