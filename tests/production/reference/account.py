@@ -1,6 +1,6 @@
 """The applications' own account of their messages, and the limits that it must keep. It needs no cluster.
 
-The account is judged period by period. No rule limits a duration, so a slow machine passes."""
+The account is judged period by period. Only Limits.pause_seconds limits a duration, and needs a margin for slow machines."""
 import itertools
 import math
 import re
@@ -19,6 +19,7 @@ class Limits(NamedTuple):
     groups: tuple = ()  # The limits also apply to these consumer groups.
     outages: int = 0  # Series of consecutive failed sends, for each producer. A producer has one send in flight.
     endpoint_outages: int = 0  # Further ones for a producer that uses an endpoint.
+    pause_seconds: float = math.inf  # A producer may fail as many sends as it makes in this time, and no send may wait longer.
     has_handover: bool = False  # A series does not count if its first send has waited for a slow handover.
     repeats: int = 0  # For each member of a group, of each message that the group had not committed before the period.
     unsaved_seconds: int = 0  # Commits of this age can be lost, and so do not count.
@@ -65,8 +66,9 @@ def misordered(bodies):
 class Sends:
     """The sends of a topic's only producer. Another thread may call add()."""
 
-    def __init__(self, topic, brokers, uses_endpoint=False, is_judged=True):
+    def __init__(self, topic, brokers, uses_endpoint=False, is_judged=True, per_second=2):
         self.topic, self.brokers, self.uses_endpoint = topic, brokers, uses_endpoint
+        self.per_second = per_second  # messages, if no send waits
         self.is_judged = is_judged  # Java clients give up after 3 s and refresh routes every 30 s, so only their losses count
         self.all, self.judged = [], 0
         self.copies = {}  # the number of times that a body may be stored
@@ -97,6 +99,15 @@ class Sends:
         series = [first.line for first in outages(sends) if not (limits.has_handover and first.waited_ms >= HANDOVER_WAIT_MS)]
         if len(series) > (allowed := limits.outages + limits.endpoint_outages * self.uses_endpoint):
             yield f'sends to {self.topic} have failed in {len(series)} series, but the limit is {allowed}: {series[:4]}'
+        yield from self.judge_pause(sends, limits.pause_seconds)
+
+    def judge_pause(self, sends, seconds):
+        """Depending on its library and its attempts, a producer either fails or waits during a pause."""
+        failed = [send for send in sends if not send.is_acknowledged]
+        if len(failed) > (allowed := seconds * self.per_second):
+            yield f'{len(failed)} sends to {self.topic} have failed, but a pause of {seconds} s explains only {allowed:.0f}: {failed[0].line}'
+        if late := [send for send in sends if send.waited_ms > seconds * 1000]:
+            yield f'a send to {self.topic} has waited for more than {seconds} s: {late[0].line}'
 
     def compare_stored(self, stored, removed=frozenset()):
         """Yields the differences from `stored`: the broker, queue, offset and body of each message, in each queue's order.
@@ -182,11 +193,12 @@ class Account:
         """Returns a text with the counts and the failures since the last call, and the list of problems."""
         counts = Counter()
         firsts = [f'\n    {topic}: {first.line}' for topic, sends in self.sends.items() for first in outages(sends.all[sends.judged:])[:3]]
+        longest_ms = max((send.waited_ms for sends in self.sends.values() for send in sends.all[sends.judged:]), default=0)
         problems = [problem for sends in self.sends.values() for problem in sends.judge(limits, counts)]
         problems += [problem for deliveries in self.deliveries for problem in deliveries.judge(limits, self.began, counts)]
         self.began = time.monotonic()
         return (f'{counts["sends"]} sends, {counts["retried"]} retried, {counts["failed"]} failed in {counts["outages"]} series; '
-                f'{counts["deliveries"]} deliveries, {counts["repeats"]} repeats{"".join(firsts)}'), problems
+                f'longest wait {longest_ms} ms; {counts["deliveries"]} deliveries, {counts["repeats"]} repeats{"".join(firsts)}'), problems
 
 
 class Between(NamedTuple):

@@ -45,7 +45,8 @@ def produce():
         began = time.monotonic()
         has_failed = api.SendMessageSync(producer, message, (ctypes.c_int64 * SEND_RESULT_WORDS)())
         waited_ms = (time.monotonic() - began) * 1000
-        os.write(1, b'failed %s waited_ms=%d %s\n' % (body, waited_ms, api.GetLatestErrorMessage()) if has_failed else b'acked %s\n' % body)
+        kind, reason = (b'failed', api.GetLatestErrorMessage()) if has_failed else (b'acked', b'')
+        os.write(1, b'%s %s waited_ms=%d %s\n' % (kind, body, waited_ms, reason))
         if select.select([sys.stdin], [], [], 0.5)[0]:
             break
     call('DestroyProducer', producer)

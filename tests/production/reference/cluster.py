@@ -125,7 +125,8 @@ class Cluster(Site):
         yield
         self.await_whole()
         self.workload.await_recovery()
-        self.workload.end_period(name, limits)
+        slowness = 2 if self.is_sanitized or self.is_large else 1
+        self.workload.end_period(name, limits._replace(pause_seconds=limits.pause_seconds * slowness))
 
     def enable_archive(self):
         Path('archive').mkdir()

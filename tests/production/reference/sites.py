@@ -30,6 +30,17 @@ def lab(*words):
     subprocess.run(['bash', '-ec', '. "$0"; "$@"', ROOT / 'examples/clusters/lab.sh', *words], check=True)
 
 
+@contextlib.contextmanager
+def silent_dns():
+    """Suspends the lab's DNS server, so that each lookup waits for its timeout. That includes the test's own lookups."""
+    pid = int(Path('lab/dns.pid').read_text())
+    os.kill(pid, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        os.kill(pid, signal.SIGCONT)
+
+
 def require(condition, problem):
     if not condition:
         raise Failure(problem)
@@ -84,6 +95,7 @@ class Host(launcher.Server):
         self.file, self.store = self.dir / 'etc/mosaic.json', self.dir / f'mosaic-data/{name}/broker'
         self.command = ['mosaic', 'run', str(self.file)]
         self.kept = {}  # open connections, by port
+        self.intact = {}  # the content of each damaged file
         self.deploy(generated)
         Host.all += (self,)
 
@@ -101,7 +113,7 @@ class Host(launcher.Server):
         return self.kept[port]
 
     def config(self):
-        return json.loads(self.file.read_text())
+        return json.loads(self.intact.get(self.file) or self.file.read_text())
 
     @contextlib.contextmanager
     def editing(self):
@@ -111,6 +123,17 @@ class Host(launcher.Server):
 
     def reload(self):
         self.process.send_signal(signal.SIGHUP)
+
+    def damage_files(self):
+        """Overwrites the configuration, the users, the certificates and the keys."""
+        self.intact = {file: file.read_bytes() for file in self.file.parent.iterdir()}
+        for file in self.intact:
+            file.write_text(',')
+
+    def repair_files(self):
+        for file, content in self.intact.items():
+            file.write_bytes(content)
+        self.intact = {}
 
 
 class Connection(remoting.Client):

@@ -25,11 +25,14 @@ from last_release import last_release
 from launcher import stop_together
 from refusals import refusals
 from second_site import mirror_drill, restore_archive
-from sites import Host, eventually, in_parallel, lab, require
+from sites import Host, eventually, in_parallel, lab, require, silent_dns
+from workload import CLEAN_SENDS
 
 STEPS = {}
 REPLICATED = ('broker-a',)
-KILLED_REPLICA = Limits(REPLICATED, outages=1, repeats=1)
+# The manual states pauses of up to 6 s after a crash (docs/replication.md) and 2.5 s in a planned stop (docs/guarantees.md).
+MARGIN_SECONDS = 14  # for a loaded machine, and for the cluster's failover.timeout of 10 s
+KILLED_REPLICA = Limits(REPLICATED, outages=1, pause_seconds=6 + MARGIN_SECONDS, repeats=1)
 STOPPED_BROKERS = Limits(BROKERS, outages=len(BROKERS), repeats=1)  # they stop and return at different times
 
 
@@ -50,7 +53,7 @@ def restart(cluster):
     for host in cluster.replicas():
         eventually(cluster.mosaic, 'admin', 'can-stop', host.name)  # the coordinator may lack the previous host
         has_endpoint = host.name in ENDPOINTS
-        limits = Limits(REPLICATED, has_handover=True, endpoint_outages=int(has_endpoint), repeats=1)
+        limits = Limits(REPLICATED, has_handover=True, endpoint_outages=int(has_endpoint), pause_seconds=2.5 + MARGIN_SECONDS, repeats=1)
         with cluster.disturbed(f'planned stop of {"the master " * (host == cluster.master("broker-a"))}{host.name}', limits):
             host.stop()
             cluster.start(host)
@@ -62,13 +65,51 @@ def failover(cluster):
     master = cluster.master('broker-a')
     with cluster.disturbed(f'kill of the master {master.name}', KILLED_REPLICA):
         master.kill()
-        eventually(lambda: require(cluster.master('broker-a') != master, 'broker-a has no new master'))
-        eventually(cluster.audit.check_replicas)  # no client writes these offsets again
-        cluster.workload.await_progress(topics=('shop_orders', 'bank_ledger'))
-        for other in set(cluster.replicas()) - {master}:
-            cluster.mosaic('admin', 'can-stop', other.name, status=1, error='cannot be stopped safely')
-        eventually(lambda: require('replica_down' in {row['check'] for row in findings(cluster)}, 'the doctor misses the killed replica'))
+        check_without(cluster, master)
         cluster.start(master)
+
+
+def check_without(cluster, killed):
+    eventually(lambda: require(cluster.master('broker-a') != killed, 'broker-a has no new master'))
+    eventually(cluster.audit.check_replicas)  # no client writes these offsets again
+    cluster.workload.await_progress(topics=('shop_orders', 'bank_ledger'))
+    for other in set(cluster.replicas()) - {killed}:
+        cluster.mosaic('admin', 'can-stop', other.name, status=1, error='cannot be stopped safely')
+    eventually(lambda: require('replica_down' in {row['check'] for row in findings(cluster)}, 'the doctor misses the killed replica'))
+
+
+@step
+def damaged_failover(cluster):
+    """Damages the files of all hosts, silences DNS and kills the master. Includes the checks of the step failover."""
+    master, workload = cluster.master('broker-a'), cluster.workload
+    survivors = [host for host in cluster.hosts.values() if host != master]
+    with cluster.disturbed(f'kill of the master {master.name} without files and DNS', KILLED_REPLICA):
+        for host in cluster.hosts.values():
+            host.damage_files()
+        cluster.mosaic('admin', 'can-stop', master.name, status=1, error='could not start again')  # before any reload
+        for host in cluster.hosts.values():
+            host.reload()
+        eventually(require_restart_risks, cluster, cluster.hosts.values())
+        workload.end_period('damaged files')
+        with silent_dns():
+            master.kill()
+            workload.await_progress(CLEAN_SENDS, ('shop_orders', 'shop_reminders', 'bank_ledger', 'bank_batches'))
+            workload.await_deliveries(('shop_billing', 'shop_outside', 'shop_reminded'))
+        eventually(require_restart_risks, cluster, survivors)
+        for host in cluster.hosts.values():
+            host.repair_files()
+        for host in survivors:
+            host.reload()
+        eventually(require_restart_risks, cluster, ())  # so that can-stop now refuses only because of the missing replica
+        check_without(cluster, master)
+        cluster.start(master)
+
+
+def require_restart_risks(cluster, hosts):
+    """Requires that the doctor warns of the next start of exactly these hosts."""
+    rows = [row for row in findings(cluster) if row['check'] in ('start_would_fail', 'reload_refused')]
+    reported, expected = {row['text'].partition(':')[0] for row in rows}, {host.name for host in hosts}
+    require(reported == expected, f'the doctor should warn of the next start of {expected}, but reports {rows}')
 
 
 @step

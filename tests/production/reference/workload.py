@@ -61,6 +61,7 @@ CONSUMERS = [
 # With these settings, a consumer's offsets at the brokers do not follow the ends of the queues. Neither do those of RARE.
 COMMITS_OTHERWISE = {'assigned', 'offset_dir', 'job_ms'}
 RARE = 'refunded'
+INTERVAL_MS = 500  # between the sends of a producer without `interval_ms`
 CLEAN_SENDS = 4  # of each producer, after which it has recovered: one for each queue of a topic
 
 
@@ -131,7 +132,8 @@ class Workload:
         in_parallel(lambda group: cluster.create_group(group, '--start', 'first', *places[group]), places, threads=4)
         cluster.mosaic('admin', 'update-group', 'shop_own_offsets', '--workload', 'own-offsets', *places['shop_own_offsets'])
         for topic, settings in producers.items():
-            self.account.sends[topic] = Sends(topic, brokers_at(TOPICS[topic]), 'namesrv' in settings)
+            per_second = settings.get('batch', 1) * 1000 / settings.get('interval_ms', INTERVAL_MS)
+            self.account.sends[topic] = Sends(topic, brokers_at(TOPICS[topic]), 'namesrv' in settings, per_second=per_second)
         for group, role, topic, settings in consumers:
             self.join(group, role, topic, **settings)
         for topic, settings in producers.items():
@@ -207,12 +209,13 @@ class Workload:
         for sends, position in [(sends, len(sends.all)) for topic, sends in self.account.sends.items() if topic in topics]:
             eventually(check, sends, position)
 
-    def await_deliveries(self):
+    def await_deliveries(self, groups=None):
         def check(deliveries, bodies):
             missing = deliveries.missing(bodies)
             require(not missing, f'{deliveries} has not received {len(missing)} messages, such as {sorted(missing)[:5]}')
         for deliveries, bodies in [(deliveries, deliveries.sends.acknowledged()) for deliveries in self.account.deliveries]:
-            eventually(check, deliveries, bodies)
+            if not groups or deliveries.group in groups:
+                eventually(check, deliveries, bodies)
 
     def await_commits(self):
         """Waits until every replica has the offsets of all that was delivered so far. These messages must never arrive again.
