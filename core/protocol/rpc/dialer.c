@@ -254,7 +254,7 @@ void dialer_set_fallback(struct dialer *d, const char *address, const char *fall
 	l->fallback = mem_strdup(fallback);
 }
 
-static void look_up(struct dialer *d, const char *address)
+void dialer_look_up(struct dialer *d, const char *address)
 {
 	char host[HOST_NAME_BYTES];
 	uint32_t port;
@@ -274,7 +274,7 @@ void dialer_look_up_replicas(struct dialer *d, const json_t *broker_data)
 	const char *id;
 	if (json_object_size(addresses) > 1)
 		json_object_foreach (addresses, id, address)
-			look_up(d, json_string_value(address));
+			dialer_look_up(d, json_string_value(address));
 }
 
 void dialer_get(struct dialer *d, const char *address, uint64_t timeout_ns, struct dial_wait *wait)

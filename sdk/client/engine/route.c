@@ -108,6 +108,8 @@ static bool read_broker(struct engine *e, json_t *data)
 	b->may_stand_in = json_get_bool(data, "enableActingMaster", false);
 	b->seen_ns = host_now_ns(e->host);
 	dialer_look_up_replicas(&e->dialer, data);
+	for (uint32_t i = 0; i < e->n_namesrv; i++) /* the one in use may fail with the master */
+		dialer_look_up(&e->dialer, e->namesrv[i]);
 	json_object_foreach(addresses, key, address)
 		if (json_is_string(address))
 			add_address(e, b, strtoll(key, NULL, 10),

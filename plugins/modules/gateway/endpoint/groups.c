@@ -8,8 +8,10 @@
  * Requests wait for a master only if a slave can take over. A master without a slave leaves the
  * routes once it is neither listed nor responding.
  */
+#include "base/host_name.h"
 #include "base/mem.h"
 #include "endpoint/state.h"
+#include "rpc/name_probe.h"
 #include "wire/codes.h"
 #include "wire/route.h"
 #include <stdio.h>
@@ -18,6 +20,7 @@
 #define ABSENT_KEPT_NS (20 * SECOND_NS) /* as long as a NameServer remembers a departed group */
 #define HANDOVER_NS (3 * SECOND_NS)     /* replicas are not listed while they change roles */
 #define ABSENCE_STEP_NS (6 * SECOND_NS) /* a longer gap between two lists is an outage */
+#define LOOKUP_NS (20 * SECOND_NS)
 #define PROBE_NS SECOND_NS
 #define FOREIGN_PROBE_NS (30 * SECOND_NS) /* Apache RocketMQ logs each unknown request */
 
@@ -72,6 +75,25 @@ static void update_successors(struct ep_group *g, const json_t *data, const json
 				     (!g->has_failover && g->absent_ns >= HANDOVER_NS);
 }
 
+/* The links' transport has its own cache of names, and DNS may fail together with a master. */
+static void look_up_replicas(struct ep_group *g, json_t *addresses, uint64_t now_ns)
+{
+	size_t n = json_object_size(addresses);
+	if (n == g->n_looked_up && now_ns < g->lookup_due_ns)
+		return;
+	g->n_looked_up = n;
+	g->lookup_due_ns = now_ns + LOOKUP_NS;
+	for (void *it = json_object_iter(addresses); it;
+	     it = json_object_iter_next(addresses, it)) {
+		const char *address = json_string_value(json_object_iter_value(it));
+		char host[HOST_NAME_BYTES];
+		uint32_t port;
+		if (address && value_parse_address(address, host, sizeof(host), &port) == 0 &&
+		    host_name_is_valid(host))
+			name_probe_start(g->links.ops, g->links.transport, address);
+	}
+}
+
 static void update_home(struct client_endpoint *e, const json_t *table)
 {
 	struct map_entry *entry;
@@ -111,6 +133,7 @@ void ep_groups_update(struct client_endpoint *e, const json_t *cluster,
 		update_group(g, data, elapsed_ns);
 		update_successors(g, data, json_object_get(cluster, CLUSTER_FAILOVER_GROUPS),
 				  elapsed_ns);
+		look_up_replicas(g, json_object_get(data, "brokerAddrs"), now_ns);
 	}
 	update_home(e, table);
 }

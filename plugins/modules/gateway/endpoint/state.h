@@ -60,6 +60,8 @@ struct ep_group {
 	bool is_foreign;               /* the master runs Apache RocketMQ */
 	bool is_silent;                /* the master has not responded to the last probe */
 	bool is_probing;
+	size_t n_looked_up; /* replicas, at the last lookup of their names */
+	uint64_t lookup_due_ns;
 	uint64_t probe_due_ns;
 	struct question probe;
 	char probed[HOST_PORT_BYTES];
