@@ -228,6 +228,40 @@ static void throughput_counts_whole_records(void **state)
 	rig_close(&r);
 }
 
+/* Sends `n` messages with the body "x" in one request to queue 0. */
+static void send_batch(struct rig *r, struct mosaic_conn *c, size_t n)
+{
+	enum { BODY_LEN_AT = 16, BODY_AT = 20, MESSAGE_BYTES = 23 };
+	uint8_t batch[8][MESSAGE_BYTES] = { 0 };
+	assert_in_range(n, 1, ARRAY_LEN(batch));
+	for (size_t i = 0; i < n; i++) {
+		put_be32(batch[i], MESSAGE_BYTES);
+		put_be32(batch[i] + BODY_LEN_AT, 1);
+		batch[i][BODY_AT] = 'x';
+	}
+	fake_conn_request(c, REQ_SEND_BATCH_MESSAGE, slice(batch, n * MESSAGE_BYTES), "b", "T", "e",
+			  "0", "f", "0", "g", "1", "h", "0", "m", "true", NULL);
+	assert_int_equal(rig_wait(r, c).header.code, 0);
+}
+
+static void counters_count_messages_and_not_requests(void **state)
+{
+	struct rig r;
+	struct buf text = BUF_INIT;
+	(void)state;
+	struct mosaic_conn *c = open_with_messages(&r);
+	send_batch(&r, c, 5);
+	assert_int_equal(rig_pull(&r, c, "T", 0, 0, "*").header.code, 0);
+	scrape(&r, &text);
+	assert_has(&text, "rocketmq_messages_in_total{topic=\"T\",message_type=\"normal\","
+			  "is_system=\"false\"} 8\n");
+	assert_has(&text, "rocketmq_message_size_bucket{le=\"+Inf\"} 8\n");
+	assert_has(&text, "rocketmq_messages_out_total{topic=\"T\",consumer_group=\"G\","
+			  "is_system=\"false\"} 7\n");
+	buf_free(&text);
+	rig_close(&r);
+}
+
 static void send_to_numbered_topic(struct rig *r, struct mosaic_conn *c, char prefix, int number)
 {
 	char name[16];
@@ -565,6 +599,7 @@ int main(void)
 		cmocka_unit_test(a_scrape_does_not_wait_for_a_cold_store_time),
 		cmocka_unit_test(a_background_read_outlives_its_topic_and_the_broker),
 		cmocka_unit_test(throughput_counts_whole_records),
+		cmocka_unit_test(counters_count_messages_and_not_requests),
 		cmocka_unit_test(a_walk_misses_nothing_when_its_table_is_compacted),
 		cmocka_unit_test(label_values_are_escaped),
 		cmocka_unit_test(merged_counters_never_decrease),

@@ -91,6 +91,15 @@ def test_the_coordinator_would_lose_its_majority(lab):
     objects(c, c.slave.host, reason)
 
 
+def test_the_majority_of_each_number_of_voters(lab):
+    c = Cluster(lab)
+    members = c.namesrvs[0].coordinator['members']
+    for n_voters, majority in (2, 2), (4, 3), (5, 3):  # the voters after the third do not respond
+        voters = [{'id': str(i), 'address': f'127.0.0.{i + 1}:9878', 'voter': True} for i in range(n_voters)]
+        c.namesrvs[0].coordinator['members'] = voters + [member | {'voter': False} for member in members[n_voters:]]
+        objects(c, c.slave.host, f'working voters in --namesrv would remain: {majority - 1}, but the minimum is {majority}')
+
+
 def test_the_last_nameserver(lab):
     c = Cluster(lab)
     for namesrv in c.namesrvs:

@@ -1,5 +1,6 @@
 /* An acting master forwards delayed messages to a master that refuses them or responds late. */
 #include "sim/scene.h"
+#include <stdio.h>
 
 #define LEVEL_10_S "DELAY\0013\2"
 #define TIMER_10_S "TIMER_DELAY_SEC\00110\2"
@@ -195,6 +196,30 @@ static void a_slave_with_other_levels_keeps_the_delays_of_its_master(void **stat
 	}
 }
 
+/* A slave with old cursors reports delivered messages as pending, and has to search its log for
+ * their deliveries when it takes over. */
+static void a_slave_follows_the_deliveries_of_its_master(void **state)
+{
+	struct world *w = world_create(ASYNC);
+	char cursors[64];
+	(void)state;
+	for (int n = 1; n <= 2; n++) {
+		send_to(w, TOPIC, LEVEL_10_S, "level");
+		send_to(w, TOPIC, TIMER_10_S, "timer");
+		pass_ms(w, 40000); /* a broker reports only a cursor that it has saved */
+		assert_int_equal(count_in(w, B, TOPIC), 2 * n);
+		assert_int_equal(ask(w, B, REQ_GET_BROKER_RUNTIME_INFO, NULL, ""), RES_SUCCESS);
+		snprintf(cursors, sizeof(cursors), "\"scheduleMessageOffset_3\":\"%d,%d\"", n, n);
+		assert_true(answer_has(w, cursors));
+		assert_true(answer_has(w, "\"timerCongestNum\":\"0\""));
+	}
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	promote(w, B);
+	pass_ms(w, 15000);
+	assert_int_equal(count_in(w, B, TOPIC), 4);
+	world_destroy(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -205,6 +230,7 @@ int main(void)
 		cmocka_unit_test(a_message_whose_slave_is_late_is_not_sent_again),
 		cmocka_unit_test(a_suspended_or_isolated_master_repeats_nothing),
 		cmocka_unit_test(a_slave_with_other_levels_keeps_the_delays_of_its_master),
+		cmocka_unit_test(a_slave_follows_the_deliveries_of_its_master),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

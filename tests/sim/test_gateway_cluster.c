@@ -6,6 +6,8 @@
 #include "gateway/check.h"
 #include "gateway/link.h"
 #include "sim/gateway_scene.h"
+#include "wire/gateway_fields.h"
+#include "wire/receipt.h"
 #include "wire/sharding.h"
 #include <stdio.h>
 
@@ -20,6 +22,26 @@ static struct cost {
 	uint32_t n_wakeups;  /* runs of a call */
 } cost;
 
+/* Apache RocketMQ replaces the receipt at each renewal, and ignores the earlier ones. */
+static struct apache_receipts {
+	bool is_imitated;
+	uint32_t n_used; /* requests with a newer receipt than the one before */
+	int64_t pop_ms; /* of the last receipt that a gateway has used */
+} receipts;
+
+/* Counts the receipt, and makes a renewal unconditional, so that it gets a later pop time. */
+static void imitate_apache_receipts(struct header *h)
+{
+	struct receipt receipt;
+	if (receipt_parse(header_str(h, "extraInfo"), &receipt) != 0)
+		return;
+	receipts.n_used += receipt.pop_ms > receipts.pop_ms;
+	receipts.pop_ms = receipt.pop_ms;
+	for (uint32_t i = 0; i < h->n_fields; i++)
+		if (slice_is(h->fields[i].key, FIELD_IF_UNCHANGED))
+			h->fields[i].value = slice_str("false");
+}
+
 // NOLINTBEGIN(bugprone-reserved-identifier,cert-dcl37-c,cert-dcl51-cpp): the linker's names
 __typeof__(link_send) __real_link_send, __wrap_link_send;
 __typeof__(check_access) __real_check_access, __wrap_check_access;
@@ -27,6 +49,8 @@ __typeof__(check_access) __real_check_access, __wrap_check_access;
 void __wrap_link_send(struct gw_link *link, struct gw_job *job, struct outgoing *o)
 {
 	cost.n_requests++;
+	if (receipts.is_imitated)
+		imitate_apache_receipts(&o->req.header);
 	__real_link_send(link, job, o);
 }
 
@@ -574,6 +598,27 @@ static void a_subscription_that_ended_at_another_gateway_is_not_restored(void **
 	}
 }
 
+/* ---- renewals ---- */
+
+static void each_settlement_uses_the_receipt_of_the_last_renewal(void **state)
+{
+	(void)state;
+	start_cluster();
+	for (int gives_back = 0; gives_back <= 1; gives_back++) {
+		assert_int_equal(publish(A, OTHER, "slow"), OK);
+		assert_int_equal(receive(A, 1000, MOSAIC_RECEIVE_RENEW), 1);
+		receipts = (struct apache_receipts){ .is_imitated = true };
+		pass_ms(w, 75000); /* two renewals */
+		if (gives_back)
+			AT(A, api->client_close(client, 1));
+		else
+			assert_int_equal(ack(A, last), OK);
+		assert_int_equal(receive(OTHER, 1000, 0), gives_back);
+		receipts.is_imitated = false;
+		assert_int_equal(receipts.n_used, 3);
+	}
+}
+
 #define CLUSTER_CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -601,6 +646,7 @@ int main(void)
 		CLUSTER_CASE(a_subscription_does_not_wait_for_a_master_that_is_down),
 		CLUSTER_CASE(lite_topics_resume_after_a_handover_at_every_gateway),
 		CLUSTER_CASE(a_subscription_that_ended_at_another_gateway_is_not_restored),
+		CASE(each_settlement_uses_the_receipt_of_the_last_renewal),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

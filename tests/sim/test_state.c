@@ -237,11 +237,27 @@ static bool commit_in_a_pull_survives_after_a_second(struct world *w)
 	return committed(w, await_master(w)) == 12;
 }
 
+/* The slave still responds to polls, so the master can confirm its role, but not the offset. */
+static bool commit_waits_for_the_record_of_an_equal_one(struct world *w)
+{
+	const struct mosaic_stream *log = member_log(w->members[A]);
+	assert_int_equal(commit(w, A, "5"), RES_SUCCESS);
+	assert_int_equal(consume_at(w, A, "G", "12"), RES_SUCCESS);
+	simnet_break_port(w->cluster.sim.net, w->members[B]->node, w->members[A]->node,
+			  REPLICATION_PORT, PORT_DROPS_OUTBOUND);
+	uint64_t end = log->end;
+	for (int ms = 0; ms < 1100 && log->end == end; ms++)
+		pass_ms(w, 1);
+	assert_true(log->end > end);
+	return commit(w, A, "12") != RES_SUCCESS;
+}
+
 static void commits_reach_every_member_through_the_log(void **state)
 {
 	(void)state;
 	check(PAIR, confirmed_commit_survives, WRITES_NO_CHECKPOINT);
 	check(PAIR, commit_in_a_pull_survives_after_a_second, WRITES_NO_CHECKPOINT);
+	check(STRICT_PAIR, commit_waits_for_the_record_of_an_equal_one, NO_MUTANT);
 }
 
 static struct offsets *offsets_of(const struct world *w, enum who who)

@@ -128,6 +128,36 @@ static void write_permission_is_wiped_and_given_back_for_one_broker(void **state
 	teardown(&f);
 }
 
+static void change_write_permission(struct fixture *f, int32_t code)
+{
+	assert_int_equal(ASK(f, code, NO_BODY, "brokerName", "b1").header.code, 0);
+}
+
+/* The doctor reports a group that is down, but not one that was drained. The NameServer stops while
+ * it remembers the group, so that AddressSanitizer checks that it frees both tables. */
+static void a_group_that_leaves_is_drained_only_without_write_permission(void **state)
+{
+	(void)state;
+	for (int is_given_back = 0; is_given_back <= 1; is_given_back++) {
+		struct fixture f;
+		setup(&f);
+		struct mosaic_conn *c = fake_net_dial(f.net, "ns:9876");
+		assert_registered(REG(&f, .name = "b1", .addr = "h:1", .topics = "T1 T2",
+				      .conn = c));
+		change_write_permission(&f, REQ_WIPE_WRITE_PERM_OF_BROKER);
+		if (is_given_back)
+			change_write_permission(&f, REQ_ADD_WRITE_PERM_OF_BROKER);
+		fake_conn_close(c);
+		fake_host_run(&f.host);
+		struct mosaic_slice body =
+			ASK(&f, REQ_GET_BROKER_CLUSTER_INFO, NO_BODY, "mosaicDown", "true").body;
+		const char *entry =
+			is_given_back ? "\"mosaicDown\":{\"b1\"" : "\"mosaicDrained\":{\"b1\"";
+		assert_non_null(memmem(body.ptr, body.len, entry, strlen(entry)));
+		teardown(&f);
+	}
+}
+
 static void options_are_shown_changed_as_a_whole_and_guarded(void **state)
 {
 	struct fixture f;
@@ -177,6 +207,7 @@ int main(void)
 		cmocka_unit_test(a_topic_registered_for_an_unknown_broker_is_void),
 		cmocka_unit_test(deletion_with_a_cluster_keeps_the_queues_of_others),
 		cmocka_unit_test(write_permission_is_wiped_and_given_back_for_one_broker),
+		cmocka_unit_test(a_group_that_leaves_is_drained_only_without_write_permission),
 		cmocka_unit_test(options_are_shown_changed_as_a_whole_and_guarded),
 		cmocka_unit_test(a_code_that_is_not_served_is_3),
 	};
