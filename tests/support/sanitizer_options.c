@@ -12,6 +12,8 @@ const char *__asan_default_options(void)
 {
 	/* By default, a report ends in status 1, which tests expect from a failing command. */
 	return "abort_on_error=1"
+	       /* The defaults, 256 MB and 30 frames, cost the simulator a tenth of its time. */
+	       ":quarantine_size_mb=32:malloc_context_size=12"
 	       /* Tests preload libraries that inject faults. */
 	       ":verify_asan_link_order=0"
 	       /* GCC 12's LeakSanitizer crashes at exit if a plugin's thread-local block begins 16
