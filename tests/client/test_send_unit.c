@@ -31,6 +31,24 @@ static void a_message_goes_to_a_queue_of_its_topic(void **state)
 	rig_close(&r);
 }
 
+static void the_names_for_a_failover_are_resolved_beforehand(void **state)
+{
+	struct rig r;
+	struct outcome o;
+	(void)state;
+
+	rig_open(&r, NS_A ";" NS_B);
+	r.engine.namesrv_at = 0; /* instead of a random one */
+	rig_send(&r, "T", &o);
+	r.ns = rig_accept(&r, NS_A);
+	rig_route(&r, 0, TWO_BROKERS);
+	rig_accept(&r, BROKER_A);
+	assert_int_equal(fake_net_attempts(r.net, "lookup of " NS_B), 1);
+	assert_int_equal(fake_net_attempts(r.net, "lookup of a:2"), 1);
+	assert_int_equal(fake_net_attempts(r.net, NS_B) + fake_net_attempts(r.net, "a:2"), 0);
+	rig_close(&r);
+}
+
 static void a_dead_nameserver_is_followed_by_the_next(void **state)
 {
 	struct rig r;
@@ -1108,6 +1126,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_message_goes_to_a_queue_of_its_topic),
+		cmocka_unit_test(the_names_for_a_failover_are_resolved_beforehand),
 		cmocka_unit_test(a_dead_nameserver_is_followed_by_the_next),
 		cmocka_unit_test(no_nameserver_at_all_is_told),
 		cmocka_unit_test(a_new_topic_takes_queues_of_the_default_topic),

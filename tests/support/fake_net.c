@@ -196,11 +196,15 @@ static int32_t net_connect(struct mosaic_transport *t, struct mosaic_connect *re
 	struct attempt *a = mem_alloc(sizeof(*a));
 	a->net = net;
 	a->req = req;
-	snprintf(a->to, sizeof(a->to), "%s", req->address);
+	/* As in the real transports, an attempt that expires at once reaches no address. */
+	bool is_probe = req->timeout_ns == 1;
+	snprintf(a->to, sizeof(a->to), "%s%s", is_probe ? "lookup of " : "", req->address);
 	a->timer.fire = attempt_timed_out;
 	a->timer.data = a;
 	net->host->host.timer_start(&net->host->host, &a->timer, req->timeout_ns);
 	list_add_tail(&net->attempts, &a->link);
+	if (is_probe)
+		attempt_timed_out(&a->timer);
 	return MOSAIC_PENDING;
 }
 
