@@ -1,5 +1,6 @@
 # A suite selects tests across their labels. Each suite is a further ctest label; see CONTRIBUTING.md.
 # The lists hold regular expressions for the name of a test, or of a target that tests need.
+# CMake allows each list eight pairs of parentheses.
 
 # `default`: what `./dev test` and plain ctest run. These tests take three minutes on two cores,
 # compilation included, and need nothing outside a clone.
@@ -82,8 +83,11 @@ set(mosaic_exhaustive
 )
 if(MOSAIC_SANITIZE) # CI runs these only in the plain build
 	list(APPEND mosaic_exhaustive
-		# sim_scenarios runs the same scenarios with the sanitizer.
-		sim_same_seed_same_run sim_sweep
+		# sim_scenarios and sim_replicas_scenes run the same code with the sanitizer.
+		sim_same_seed_same_run sim_sweep sim_replicas_chaos
+		# The sanitizer makes these up to twenty times slower: they repeat an operation or start hundreds of processes.
+		broker_test_sliced broker_test_transaction_bounds cli_convert cli_init_cluster cli_why console_definitions
+		monitoring_advice
 		# The sanitizer sees the same cases with store-mmap, and store-uring in the contract and fault tests.
 		"robust_(disk|life|lost_files)_uring" fault_flips_uring
 	)
