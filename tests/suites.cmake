@@ -27,7 +27,7 @@ set(mosaic_slow
 # a container's restrictions.
 set(mosaic_platform_of_default kit_.* plugins_.* cli_.* bad_.* client_package archive_s3 monitoring_listener
 	monitoring_plugin librocketmq_fork)
-set(mosaic_platform released_b9136286 released_b9136286_abi released_b9136286_librocketmq)
+set(mosaic_platform released_b9136286 released_b9136286_abi released_b9136286_librocketmq.*)
 
 # `plain`: not run with AddressSanitizer. These start hundreds of processes, which it makes slow.
 set(mosaic_plain cli_command_lines cli_manual_.* cli_matrix bench_.*)
