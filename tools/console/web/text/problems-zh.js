@@ -18,10 +18,12 @@ export const problemsZh = {
 	certificate_unfit: '对端会拒绝 {0} 的 TLS 证书（{1}）。请替换证书，然后重新加载。',
 	users_locked_out:
 		'Broker {0} 无法解密以下用户的密码，因此他们无法在该 Broker 登录：{1}。请将 "access.keyFile" 设为集群的密钥文件，然后重启 Broker。如果密钥已丢失，请用 "mosaic admin update-user" 为每个用户设置新密码。',
-	'certificate_expires/past': '{0} 的 TLS 证书已过期（证书链中的 "{1}"），校验证书的客户端无法连接。请替换该证书，然后重新加载。',
+	'certificate_expires/past':
+		'{0} 的 TLS 证书已过期（证书链中的 "{1}"），校验证书的客户端无法连接。请替换该证书，然后重新加载。',
 	certificate_expires: '{0} 的 TLS 证书将在 {1} 小时内过期（证书链中的 "{2}"）。请替换该证书，然后重新加载。',
 	start_would_fail: '{0} 仍在使用之前读取的内容，无法再次启动（{1}）。请修正该文件，然后重新加载。',
-	reload_refused: '{0} 拒绝重新加载一个重启时会用到的文件（例如证书）。请在其日志中查找 "reload"，修正该文件，然后重新加载。',
+	reload_refused:
+		'{0} 拒绝重新加载一个重启时会用到的文件（例如证书）。请在其日志中查找 "reload"，修正该文件，然后重新加载。',
 	'not_inspected/skipped':
 		'控制台跳过了 Broker {0}，因为它未强制执行访问控制，或不接受当前登录。请在命令行中运行检查。',
 	'not_inspected/proxy': '无法检查该 Proxy（{0}）。请查看它的日志，并确认这是它的 Remoting 端口（默认 8080）。',
