@@ -67,9 +67,11 @@ function(mosaic_skip name label reason)
 	mosaic_run(${name} ${label} COMMAND sh -c "echo 'skipped: ${reason}' && exit 77")
 endfunction()
 
-# Hundreds of test programs contain the whole broker, and gold links them in half the time. CI tries it only on x86-64.
+# Hundreds of test programs contain the whole broker. gold links them in half the time, and mold in a quarter.
+# CI tries these linkers only on x86-64.
 if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT CMAKE_CROSSCOMPILING)
 	include(CheckLinkerFlag)
+	check_linker_flag(C -fuse-ld=mold MOSAIC_HAS_MOLD)
 	check_linker_flag(C -fuse-ld=gold MOSAIC_HAS_GOLD)
 endif()
 
@@ -82,7 +84,9 @@ function(mosaic_test name source label)
 	if(NOT label STREQUAL fault)
 		target_compile_options(${name} PRIVATE -O0) # optimizing takes longer than these tests run
 	endif()
-	if(MOSAIC_HAS_GOLD)
+	if(MOSAIC_HAS_MOLD) # the build already runs one job on each core
+		target_link_options(${name} PRIVATE -fuse-ld=mold -Wl,--build-id=none,--no-fork,--no-threads)
+	elseif(MOSAIC_HAS_GOLD)
 		target_link_options(${name} PRIVATE -fuse-ld=gold -Wl,--build-id=none)
 	endif()
 	target_link_libraries(${name} PRIVATE test_cases ${T_LIBS} lib::cmocka ${CMAKE_DL_LIBS})
