@@ -5,6 +5,7 @@
 #include "common/connect.h"
 #include "common/output.h"
 #include "common/response_text.h"
+#include "engine/extra_connections.h"
 #include "wire/json.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -128,8 +129,11 @@ static const struct option_row options[] = {
 	  "messages per second (default: unlimited; for e2e, 1000)", "1 or more",
 	  .only = "produce|e2e|transact" },
 	{ "in-flight N", "i", AT(in_flight), option_count,
-	  "maximum unacknowledged messages (default: 256)", "1 to 65536", 65536,
-	  .only = "produce|e2e|transact" },
+	  "maximum unacknowledged messages (default: 256, or one for each of --connections)",
+	  "1 to 65536", BENCH_IN_FLIGHT_MAX, .only = "produce|e2e|transact" },
+	{ "connections N", "c", AT(connections), option_count,
+	  "connections to each broker, which the sends use in turn (default: 1)", "1 to 16384",
+	  16384, .only = "produce|e2e" },
 	{ "batch", "b", AT(batches), option_flag,
 	  "send batches of up to 128 KiB, collected for at most 1 ms" },
 	{ "seconds DURATION", "S", AT(seconds), option_seconds,
@@ -146,7 +150,7 @@ static const struct option_row options[] = {
 
 const struct syntax bench_syntax = {
 	"usage: mosaic bench produce|consume|e2e|transact TOPIC [options]\n"
-	"Benchmarks a cluster with the C client, using one thread and one connection per broker.\n"
+	"Benchmarks a cluster with the C client, using one thread for all connections.\n"
 	"  produce   send messages; latency is from the scheduled send time to the response\n"
 	"  consume   receive the messages already in the topic; latency is not measured\n"
 	"  e2e       send and receive; latency is from the scheduled send time to delivery\n"
@@ -194,6 +198,10 @@ static int parse(int argc, char **argv, struct bench *b, bench_kind *kind)
 	b->topic = operands.words[1];
 	if (*kind == bench_e2e && b->rate == 0)
 		b->rate = 1000;
+	if (*kind != bench_produce && *kind != bench_e2e)
+		b->connections = 0; /* options_parse() has warned that it is ignored */
+	if (b->in_flight == 0 && b->connections == 0)
+		b->in_flight = 256;
 	return -1;
 }
 
@@ -216,6 +224,8 @@ static int bench_run(struct bench *b, bench_kind kind)
 	if (getrandom(&b->run, sizeof(b->run), 0) != sizeof(b->run))
 		b->run = bench_now_ns();
 	int rc = mosaic_client_create(&client, &b->client, &err);
+	if (rc == 0 && b->connections > 0)
+		mosaic_tool_add_connections(b->client, (uint32_t)b->connections - 1);
 	if (rc == 0)
 		rc = connect_start(b->client, &err);
 	uint32_t n_queues = 0;
@@ -226,6 +236,10 @@ static int bench_run(struct bench *b, bench_kind kind)
 		snprintf(b->error, sizeof(b->error), "%s", err.text);
 		return rc;
 	}
+	if (b->connections > 0)
+		rc = bench_open_connections(b);
+	if (rc != 0)
+		return rc;
 	bench_begin(b, (uint64_t)b->warmup * SECOND);
 	return kind(b);
 }
@@ -237,7 +251,6 @@ int cmd_bench(int argc, char **argv)
 	pthread_mutex_init(&b->lock, NULL);
 	b->group = "mosaic-bench";
 	b->size = 1024;
-	b->in_flight = 256;
 	b->seconds = 10;
 	b->warmup = 1;
 	int rc = parse(argc, argv, b, &kind);

@@ -11,11 +11,13 @@
 #include <stdbool.h>
 
 #define BENCH_THREADS_MAX 1024
+#define BENCH_IN_FLIGHT_MAX 65536
 #define BENCH_STAMP 32 /* first bytes of a body: run and due time in hex */
 
 struct bench {
 	const char *namesrv, *topic, *group;
 	int64_t size, rate, in_flight, seconds, warmup; /* rate 0: as fast as answers come */
+	int64_t connections; /* per broker; 0 without --connections */
 	bool as_json, quiet, batches;
 
 	struct mosaic_client *client;
@@ -43,6 +45,9 @@ void bench_show(const struct bench *b, const char *what, uint64_t took_ns);
 
 /* check: NULL without transactions. 0 or a negative status with b->error set. */
 int bench_producer(struct bench *b, mosaic_transaction_check check, struct mosaic_producer **out);
+/* Opens b->connections to each broker of the topic. If b->in_flight is 0, sets it to their total.
+ * Returns 0, or a negative status with b->error set. */
+int bench_open_connections(struct bench *b);
 /* Until message number n is due. False: that is when the time is over. */
 bool bench_await_due(const struct bench *b, uint64_t n, uint64_t *due_ns);
 /* Sends until the time is over; stamps every body. 0 or a negative status. */

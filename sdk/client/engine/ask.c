@@ -73,6 +73,8 @@ static void read_local_addresses(struct engine *e, struct mosaic_slice pairs)
 		text_copy(advertised, sizeof(advertised), slice_take_item(&pairs));
 		text_copy(local, sizeof(local), slice_take_item(&pairs));
 		dialer_set_fallback(&e->dialer, advertised, local);
+		for (uint32_t i = 0; i < e->n_extra_dialers; i++)
+			dialer_set_fallback(&e->extra_dialers[i], advertised, local);
 	}
 }
 
@@ -148,7 +150,7 @@ static void dialed(struct dial_wait *wait, struct peer *peer, const char *why)
 		peer->remade_ns != 0 && host_now_ns(a->engine->host) - peer->remade_ns < NEW_NS;
 	if (a->code == REQ_HEART_BEAT)
 		peer->is_greeted = true;
-	else if (!a->is_quiet)
+	else if (!a->is_quiet && a->connection == 0) /* a group member has one connection */
 		a->engine->greet(a->engine, peer);
 	size_t room = HEADER_ROOM + HEADER_FIELD_ROOM(2, 5) + a->room;
 	if (wants_local_addresses(a))
@@ -180,10 +182,16 @@ static void dialed(struct dial_wait *wait, struct peer *peer, const char *why)
 	call_end(&cw, a->body, &a->call, time_left(a));
 }
 
+static struct dialer *dialer_of(const struct ask *a)
+{
+	struct engine *e = a->engine;
+	return a->connection == 0 ? &e->dialer : &e->extra_dialers[a->connection - 1];
+}
+
 static void dial(struct ask *a)
 {
 	a->dial = (struct dial_wait){ .done = dialed, .data = a };
-	dialer_get(&a->engine->dialer, a->address, time_left(a), &a->dial);
+	dialer_get(dialer_of(a), a->address, time_left(a), &a->dial);
 }
 
 void engine_ask(struct engine *e, struct ask *a, const char *address, uint64_t timeout_ns)
@@ -211,7 +219,7 @@ void ask_cancel(struct ask *a)
 {
 	if (!ask_waits(a))
 		return;
-	dialer_cancel(&a->engine->dialer, &a->dial);
+	dialer_cancel(dialer_of(a), &a->dial);
 	if (a->call.peer)
 		call_cancel(&a->call); /* runs done() */
 	else

@@ -63,6 +63,8 @@ void engine_dial_with(struct engine *e, const struct mosaic_transport_ops *ops,
 	dialer_init(&e->dialer, e->host, ops, transport, &e->handler);
 	e->dialer.max_frame = TABLE_FRAME_MAX;
 	e->dialer.signer = e->signer;
+	for (uint32_t i = 0; i < e->n_extra_dialers; i++)
+		e->extra_dialers[i] = e->dialer; /* it has no links yet */
 	e->namesrv_at = (uint32_t)(e->host->random(e->host) % e->n_namesrv);
 	e->refresh = (struct mosaic_timer){ .fire = routes_refresh, .data = e };
 	e->beat = (struct mosaic_timer){ .fire = heartbeat_tick, .data = e };
@@ -84,6 +86,8 @@ void engine_close(struct engine *e)
 		ask_cancel(LIST_ENTRY(e->asks.next, struct ask, link));
 	routes_cancel(e);
 	dialer_close(&e->dialer);
+	for (uint32_t i = 0; i < e->n_extra_dialers; i++)
+		dialer_close(&e->extra_dialers[i]);
 }
 
 void engine_free(struct engine *e)
@@ -91,6 +95,9 @@ void engine_free(struct engine *e)
 	struct map_entry *m;
 	if (e->dialer.host)
 		dialer_free(&e->dialer);
+	for (uint32_t i = 0; i < e->n_extra_dialers; i++)
+		dialer_free(&e->extra_dialers[i]);
+	free(e->extra_dialers);
 	for (uint32_t pos = 0; (m = map_next(&e->routes, &pos));)
 		route_free(m->value);
 	for (uint32_t pos = 0; (m = map_next(&e->brokers, &pos));)

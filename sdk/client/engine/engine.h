@@ -53,6 +53,8 @@ static inline void number_add(_Atomic uint64_t *number, uint64_t n)
 struct engine {
 	const struct mosaic_host *host;
 	struct dialer dialer;
+	struct dialer *extra_dialers; /* share the sends with `dialer` (extra_connections.h) */
+	uint32_t n_extra_dialers;
 	struct peer_handler handler;
 	const struct signer *signer; /* NULL: requests are not signed */
 	uint64_t next_denial_ns;     /* no denied request is logged before this time */
@@ -110,6 +112,7 @@ struct known_broker {
 	bool may_stand_in; /* Apache RocketMQ's NameServer may list a slave with id 0, unmarked */
 	const char *zone;  /* owned by the engine; "" if the broker has none */
 	uint32_t n_asked;  /* messages under way to it */
+	uint32_t last_connection; /* the ask.connection of the last send */
 	uint64_t seen_ns;  /* in a route */
 	uint64_t avoid_ns; /* sends go elsewhere until then, where there is an elsewhere */
 };
@@ -197,6 +200,7 @@ struct ask {
 	bool is_quiet;  /* to a NameServer: the connection needs no heartbeat first */
 	bool may_repeat; /* breaks with E_CLOSED when its connection is left (call_leave) */
 	bool accepts_parts; /* rpc/parts.h; the timeout then applies to each part */
+	uint32_t connection; /* 0: the usual one; otherwise extra_dialers[connection - 1] */
 	size_t room;    /* for the fields: the sum of HEADER_FIELD_ROOM */
 	struct mosaic_slice body; /* borrowed until done() */
 	void (*fill)(struct ask *ask, struct header_writer *w); /* header_put...; may be NULL */

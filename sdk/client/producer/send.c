@@ -339,6 +339,10 @@ static void ask_broker(struct client_send *s, const struct route *r)
 	ask->room = HEADER_FIELD_ROOM(1, s->props.len) + HEADER_FIELD_ROOM(1, strlen(s->topic)) +
 		    HEADER_FIELD_ROOM(1, strlen(s->sender->group)) +
 		    HEADER_FIELD_ROOM(1, strlen(s->to->name)) + 11 * HEADER_FIELD_ROOM(1, 20);
+	if (e->n_extra_dialers > 0) {
+		s->to->last_connection = (s->to->last_connection + 1) % (e->n_extra_dialers + 1);
+		ask->connection = s->to->last_connection;
+	}
 	s->request.done = answered;
 	s->request.topic = s->topic;
 	s->request.broker = s->to;
