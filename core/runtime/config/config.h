@@ -78,6 +78,7 @@ struct config_broker {
 	uint32_t is_slave; /* role: 0 master, 1 slave */
 	int64_t id;        /* 0 for a master only */
 	const char *listen;
+	int64_t io_threads; /* 0: the core thread serves the sockets */
 	uint8_t vip_port;
 	bool has_failover; /* the file has the section "failover" */
 	bool is_vip_said; /* the file has "vipPort" */

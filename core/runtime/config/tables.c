@@ -119,6 +119,9 @@ static const struct mosaic_option broker[] = {
 	  "An Apache RocketMQ slave needs this port to copy its master's topics. Java clients "
 	  "older than 4.5 and the RocketMQ dashboard also use this port. Unless this option is set "
 	  "explicitly, the broker stops using the port once another broker has claimed it" },
+	{ "ioThreads", MOSAIC_T_INT, 0, BR(io_threads), "0", "0", "16", NULL,
+	  "Number of I/O threads, which take sockets, TLS and HTTP/2 off the broker's core thread. "
+	  "With 0, the core thread does that work" },
 	{ "namesrv", VALUE_LIST, VALUE_RELOAD, BR(namesrv), NULL, NULL, NULL, NULL,
 	  "NameServers to register with, or [] for none. By default, the NameServer in this "
 	  "process, or else 127.0.0.1:9876" },
