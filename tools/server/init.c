@@ -236,6 +236,9 @@ static const struct option_row options[] = {
 	{ "backend STORE", NULL, AT(init.backend), take_backend,
 	  "store-mmap (default), or store-uring, which falls back to store-mmap where io_uring is "
 	  "unavailable", "store-mmap or store-uring", .choices = "store-mmap|store-uring" },
+	{ "io-threads N", NULL, AT(init.io_threads), option_number,
+	  "threads that take sockets, TLS and HTTP/2 off each broker's core thread (default: 0)",
+	  "0 to 16", 16 },
 	{ "endpoint HOST:PORT", NULL, AT(init), take_endpoint,
 	  "serve remoting and gRPC clients on port 8080, which they reach at this address, such as "
 	  "that of a load balancer", "the HOST:PORT that clients connect to" },

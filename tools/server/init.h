@@ -40,6 +40,7 @@ struct init {
 	char dir[PATH_MAX]; /* absolute, because a service has another working directory */
 	const char *store;
 	const char *backend; /* the store plugin; NULL: the default */
+	int64_t io_threads;
 	const char *segment; /* NULL: the store plugin's default */
 	const char *address; /* that other machines connect to; NULL: loopback only */
 	const char *endpoint; /* the "HOST:PORT" that endpoints advertise; NULL: no endpoints */
@@ -94,6 +95,8 @@ json_t *init_gateways(json_t *listen);
 
 /* Selects the store plugin in a broker's section if --backend was given. */
 void init_add_backend(const struct init *init, json_t *broker);
+/* Sets "ioThreads" in a broker's section if --io-threads is above 0. */
+void init_add_io_threads(const struct init *init, json_t *broker);
 /* Adds an endpoint to a broker's section if --endpoint was given. Takes over `listen`. */
 void init_add_endpoint(const struct init *init, json_t *broker, json_t *listen);
 /* Adds a name for the certificates, unless they already have it. Returns 0 or an error. */

@@ -173,6 +173,7 @@ static json_t *broker_section(const struct machine_plan *p, uint32_t slot)
 		"flush", "plugin", c->has_async_flush ? "flush-async" : "flush-sync", "replication",
 		replication(c), "failover", failover(p));
 	init_add_backend(p->init, section);
+	init_add_io_threads(p->init, section);
 	if (slot == 0) { /* one gateway or endpoint reaches all groups */
 		json_object_set_new(section, "gateways",
 				    init_gateways(listen_at(p, INIT_GRPC_PORT)));

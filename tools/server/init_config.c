@@ -69,6 +69,12 @@ void init_add_backend(const struct init *init, json_t *broker)
 		json_object_set_new(store, "fallback", json_string("store-mmap"));
 }
 
+void init_add_io_threads(const struct init *init, json_t *broker)
+{
+	if (init->io_threads > 0)
+		json_object_set_new(broker, "ioThreads", json_integer(init->io_threads));
+}
+
 static json_t *broker_section(const struct init *init)
 {
 	json_t *listener = transport(init);
@@ -110,6 +116,7 @@ json_t *init_configuration(const struct init *init)
 	for (size_t i = 0; i < ARRAY_LEN(sections); i++)
 		json_object_set_new(root, sections[i].name, sections[i].create(init));
 	init_add_backend(init, json_object_get(root, "broker"));
+	init_add_io_threads(init, json_object_get(root, "broker"));
 	init_add_endpoint(init, json_object_get(root, "broker"),
 			  listen_at(init, INIT_ENDPOINT_PORT));
 	if (init->missing.auth) /* init_require_plugins() allows this only on loopback */

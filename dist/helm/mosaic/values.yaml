@@ -47,6 +47,8 @@ broker:
   replicas: 3
   # store-mmap or store-uring. The latter falls back to store-mmap if the pod's seccomp profile blocks io_uring.
   backend: store-mmap
+  # Threads that take sockets, TLS and HTTP/2 off the core thread, 0 to 16. Add a CPU to `resources` for each.
+  ioThreads: 0
   # Keys of the `broker` section. A section such as `replication: {acks: 2}` keeps the chart's other options,
   # and null removes one. These replace the chart's section instead: one with another plugin, one with both
   # `plugin` and `certificate`, and a gateway with `listen`. `flush` selects flush-async if it names no plugin.

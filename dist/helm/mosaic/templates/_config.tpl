@@ -121,6 +121,9 @@ store: {plugin: store-uring, fallback: store-mmap}
 {{- else }}
 store: {plugin: store-mmap}
 {{- end }}
+{{- with $values.broker.ioThreads }}
+ioThreads: {{ int . }}
+{{- end }}
 flush: {plugin: flush-sync}
 gateways: [{plugin: gateway-grpc, listen: "{{ include "mosaic.wildcard" $root }}:8081", autoCreate: true}]
 {{- with include "mosaic.endpoint" $root | fromJson }}
