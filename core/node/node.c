@@ -69,6 +69,13 @@ static void on_service_started(struct core_thread *t, const struct service *serv
 		roles_namesrv_bound(&n->roles);
 }
 
+static void name_core_thread(const struct core_thread *t, uint32_t number)
+{
+	char name[16];
+	snprintf(name, sizeof(name), "core-%u", number);
+	pthread_setname_np(t->thread, name);
+}
+
 /* The first thread has the NameServer, and each has one broker. */
 static int make_threads(struct node *n, struct mosaic_error *err)
 {
@@ -102,6 +109,8 @@ static int make_threads(struct node *n, struct mosaic_error *err)
 			rc = thread_spawn(t, err);
 		if (rc != 0)
 			return rc;
+		if (i > 0) /* the name of the first thread is that of the process */
+			name_core_thread(t, i + 1);
 	}
 	return 0;
 }

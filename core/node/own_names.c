@@ -43,6 +43,7 @@ static void *keep_resolving(void *arg)
 {
 	struct own_name *name = arg;
 	struct host_ip ip = { 0 };
+	pthread_setname_np(pthread_self(), "mosaic-resolver");
 	for (bool is_wanted = true; is_wanted;) {
 		const char *problem = host_name_resolve(name->text, name->is_listened_on, &ip);
 		uv_mutex_lock(&name->lock);

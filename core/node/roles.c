@@ -70,6 +70,7 @@ static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int6
 	put(to, "mosaicLoopP99Micros", (int64_t)(s.p99_ns / 1000));
 	put(to, "mosaicLoopMaxMicros", (int64_t)(s.max_ns / 1000));
 	put(to, "mosaicLoopBusyMillis", (int64_t)(s.busy_ns / MS_NS));
+	put(to, "mosaicLoopSustainedBusyPercent", busy_watch_percent(&t->busy));
 	put(to, "mosaicTailsSaved", times_logged(t->loop.logger, "tail_kept"));
 	put(to, "mosaicFilesRemoved", times_logged(t->loop.logger, "store_file_removed"));
 	files_info(t, put, to);

@@ -79,6 +79,7 @@ void thread_run(struct core_thread *t)
 	last_words_witness(&t->witness);
 	watchdog_start(&t->watchdog, t->loop.logger, &t->loop);
 	host_loop_run(&t->loop);
+	busy_watch_stop(&t->busy);
 	watchdog_stop(&t->watchdog);
 	last_words_witness(NULL);
 }
@@ -142,6 +143,7 @@ static void on_start(struct mosaic_req *req)
 {
 	struct core_thread *t = OBJECT_OF(req->data, core_thread, CORE_THREAD_MAGIC);
 	t->at = 0;
+	busy_watch_start(&t->busy, &t->core_host.api, &t->loop.watch.turns.sum);
 	start_next(t);
 }
 

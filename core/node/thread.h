@@ -6,6 +6,7 @@
 #define NODE_THREAD_H
 
 #include "loop/host.h"
+#include "node/busy_watch.h"
 #include "node/hosts.h"
 #include "node/service.h"
 #include "node/watchdog.h"
@@ -29,6 +30,7 @@ struct core_thread {
 	pthread_t thread;
 	struct witness witness;
 	struct watchdog watchdog;
+	struct busy_watch busy;
 	struct mosaic_error err;
 	/* start and stop are asked for from the main thread and answered there */
 	struct host_loop *main_loop;

@@ -150,6 +150,7 @@ static void *watch_loop(void *watchdog)
 {
 	struct watchdog *w = watchdog;
 	uint32_t last = 0;
+	pthread_setname_np(pthread_self(), "watchdog");
 	for (unsigned missed = 0; wait_for_next_check(w);) {
 		uint32_t now =
 			w->loop ? atomic_load_explicit(&w->loop->iterations, memory_order_relaxed)

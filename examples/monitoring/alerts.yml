@@ -170,13 +170,13 @@ groups:
           description: "Check the disk's load and health."
       - alert: MosaicCoreThreadBusy
         expr: >-
-          rate(mosaic_event_loop_busy_seconds_total[5m]) > 0.9
-        for: 10m
+          rate(mosaic_event_loop_busy_seconds_total[5m]) > 0.7
+        for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "The core thread of {{ $labels.node_id }} at {{ $labels.instance }} is more than 90% busy."
-          description: "Move topics to another broker."
+          summary: "The core thread of {{ $labels.node_id }} at {{ $labels.instance }} is more than 70% busy."
+          description: "Raise broker.ioThreads, or run more groups on each host (mosaic init --groups)."
       - alert: MosaicDamagedMessages
         expr: >-
           mosaic_damaged_messages > 0

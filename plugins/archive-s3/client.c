@@ -410,6 +410,7 @@ static void *run_thread(void *client)
 {
 	struct s3_client *c = client;
 	sigset_t all;
+	pthread_setname_np(pthread_self(), "archive-s3");
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, NULL);
 	c->sts = (struct s3_sts){

@@ -332,6 +332,7 @@ void *client_run(void *coordinator)
 	struct mosaic_req *close_req;
 	sigset_t broken_pipe;
 	int n;
+	pthread_setname_np(pthread_self(), "coord-etcd");
 	sigemptyset(&broken_pipe);
 	sigaddset(&broken_pipe, SIGPIPE);
 	pthread_sigmask(SIG_BLOCK, &broken_pipe, NULL);

@@ -155,6 +155,7 @@ static void *run(void *argument)
 {
 	struct mosaic_coordinator *c = argument;
 	sigset_t broken_pipe;
+	pthread_setname_np(pthread_self(), "coord-raft");
 	sigemptyset(&broken_pipe);
 	sigaddset(&broken_pipe, SIGPIPE);
 	pthread_sigmask(SIG_BLOCK, &broken_pipe, NULL);

@@ -65,7 +65,8 @@ class Replica(Mock):
             'mosaicVersion': '0.8.0', 'commitLogMinOffset': 0, 'commitLogMaxOffset': 1000, 'mosaicVisibleOffset': 1000,
             'mosaicReplicasConnected': 1, 'mosaicCaughtUp': 1, 'mosaicReplicasMinimum': 2, 'mosaicTableCopies': 0, 'mosaicDamagedRanges': 0,
             'mosaicRecordVersion': 7, 'mosaicIsElectable': 1, 'mosaicInSyncSetMinimum': 2, 'mosaicCoordinatorReachable': 1,
-            'mosaicPopUnacked': 0, 'timerCongestNum': 0, 'mosaicOpenTransactions': 0, 'sendThreadPoolQueueSize': 0}
+            'mosaicPopUnacked': 0, 'timerCongestNum': 0, 'mosaicOpenTransactions': 0, 'sendThreadPoolQueueSize': 0,
+            'mosaicLoopSustainedBusyPercent': 0}
         self.status = {'id': self.index, 'address': self.address, 'end': 1000, 'epoch': 0, 'term': 5, 'logTerm': 5, 'canHandOver': True,
                        'leader': self.cluster.replicas[0].address, 'members': {r.address: r.index for r in self.cluster.replicas}}
 

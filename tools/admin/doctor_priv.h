@@ -58,6 +58,9 @@ void doctor_check_users(struct doctor *d, const struct survey *s);
 /* Checks the limits among a server's reported values, which may be NULL (doctor_limits.c). */
 void doctor_check_limits(struct doctor *d, const char *subject, const char *address,
 			 json_t *values);
+/* Checks the core thread's utilization among such values (doctor_load.c). */
+void doctor_check_load(struct doctor *d, const char *subject, const char *address,
+		       const json_t *values);
 /* Checks the certificates among such values (doctor_certificates.c). */
 void doctor_check_certificates(struct doctor *d, const char *subject, const char *address,
 			       const json_t *values);

@@ -174,6 +174,7 @@ static void warn_of_failure(const struct users_copy *c, const char *why)
 static void *keep_copying(void *data)
 {
 	struct users_copy *c = data;
+	pthread_setname_np(pthread_self(), "users-copy");
 	int reported = start_client(c);
 	bool is_running = reported == 0;
 	if (!is_running)

@@ -197,6 +197,7 @@ void host_loop_timer_stop(struct host_loop *loop, struct mosaic_timer *timer)
 static void on_work(uv_work_t *uv)
 {
 	struct mosaic_work *work = CONTAINER_OF(uv, struct host_work, uv)->work;
+	pthread_setname_np(pthread_self(), "mosaic-worker"); /* libuv has no start callback */
 	work->run(work);
 }
 

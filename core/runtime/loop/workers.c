@@ -32,6 +32,7 @@ struct work_thread {
 static void *worker_main(void *arg)
 {
 	struct work_thread *w = arg;
+	pthread_setname_np(pthread_self(), "mosaic-worker");
 	for (;;) {
 		if (sem_wait(&w->assigned) != 0)
 			continue; /* a signal */

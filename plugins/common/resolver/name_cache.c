@@ -76,6 +76,7 @@ static void *look_up(void *argument)
 	struct cached_name *name = argument;
 	struct name_cache *cache = name->cache;
 	struct addrinfo *found = NULL;
+	pthread_setname_np(pthread_self(), "mosaic-resolver");
 	uint64_t began_ms = now_ms();
 	int error = getaddrinfo(name->text, NULL, &hints, &found);
 	pthread_mutex_lock(&cache->lock);

@@ -32,6 +32,7 @@ static void *run_lane(void *arg)
 {
 	struct http_worker_lane *lane = arg;
 	struct http_lanes *lanes = lane->lanes;
+	pthread_setname_np(pthread_self(), "http-worker");
 	/* The core thread wakes this thread after each slice of a scrape. With the default policy,
 	 * this thread would then preempt the core thread. Its share of the CPU stays the same. */
 	if (lane == &lanes->lane[HTTP_LANE_METRICS])

@@ -63,6 +63,7 @@ static int sleep_ms(struct http_server *server)
 static void *run_listener(void *arg)
 {
 	struct http_server *server = arg;
+	pthread_setname_np(pthread_self(), "http-listener");
 	struct pollfd fds[] = {
 		{ MHD_get_daemon_info(server->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd, POLLIN,
 		  0 },

@@ -280,6 +280,7 @@ export const en = {
 	'check.transaction_unanswered': 'No producer answers transaction checks',
 	'check.rollback_by_other_producer': 'Another producer rolled back',
 	'check.limit_reached': 'Limit reached',
+	'check.core_thread_busy': 'Core thread is busy',
 	'check.limit_near': 'Limit nearly reached',
 	'check.wrong_port': 'gRPC client at the wrong port',
 	'check.subscriptions_differ': 'Subscriptions differ',

@@ -175,6 +175,8 @@ export const problemsZh = {
 	limit_reached: '{0} 最近因达到上限（{1}）而拒绝了请求。请降低用量，或调大选项 "{2}"。',
 	'limit_reached/fixed': '{0} 最近因达到上限（{1}）而拒绝了请求。该上限不可配置，请降低用量。',
 	'limit_reached/merged': '{0} 已达到上限（{1}），超出的部分被合并统计。如需分别统计，请调大选项 "{2}"。',
+	core_thread_busy:
+		'{0} 的核心线程已连续三分钟繁忙度不低于 {1}%，而它只能使用一个处理器核心。请调大 "broker.ioThreads"，把网络工作移到其他核心，或在每台主机上运行更多副本组（"mosaic init --groups"）。',
 	limit_near: '{0} 的用量为 {1}（{2}），上限为 {3}。请降低用量，或调大选项 "{4}"。',
 	'limit_near/fixed': '{0} 的用量为 {1}（{2}），上限为 {3}。该上限不可配置，请降低用量。',
 	wrong_port:

@@ -281,6 +281,7 @@ export const zh = {
 	'check.transaction_unanswered': '没有生产者应答事务回查',
 	'check.rollback_by_other_producer': '事务被其他生产者回滚',
 	'check.limit_reached': '已达到上限',
+	'check.core_thread_busy': '核心线程繁忙',
 	'check.limit_near': '接近上限',
 	'check.wrong_port': 'gRPC 客户端连错了端口',
 	'check.subscriptions_differ': '订阅关系不一致',

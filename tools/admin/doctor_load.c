@@ -1,0 +1,19 @@
+/* Reports a broker whose core thread is near the limit of one processor core. */
+#include "admin/doctor_priv.h"
+#include <inttypes.h>
+
+#define BUSY_PERCENT 70 /* as in the alert MosaicCoreThreadBusy */
+
+void doctor_check_load(struct doctor *d, const char *subject, const char *address,
+		       const json_t *values)
+{
+	int64_t percent = json_get_i64(values, "mosaicLoopSustainedBusyPercent", 0);
+	if (percent < BUSY_PERCENT) /* the broker rounds down */
+		return;
+	doctor_report(d, SEVERITY_NOTICE, "core_thread_busy", subject,
+		      "The core thread of %s has been at least %" PRId64 " percent busy for three "
+		      "minutes, and can use only one processor core. Raise \"broker.ioThreads\" "
+		      "to move network work to other cores, or run more groups on each host "
+		      "(\"mosaic init --groups\").", address, percent);
+	doctor_fix_on(d, address, WORDS("top", "-H"));
+}
