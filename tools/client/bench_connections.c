@@ -12,16 +12,22 @@
 
 /* Sets *out to one queue of each broker that will get sends, even if the first send creates the
  * topic. The caller frees *out. */
-static int list_brokers(struct mosaic_producer *producer, const char *topic,
-			struct mosaic_queue **out, uint32_t *n_brokers, struct mosaic_error *err)
+static int list_brokers(const struct bench *b, struct mosaic_queue **out, uint32_t *n_brokers,
+			struct mosaic_error *err)
 {
+	const struct mosaic_producer_options options = { .struct_size = sizeof(options),
+							 .group = "mosaic-bench" };
+	struct mosaic_producer *producer = NULL;
 	uint32_t n = 0, capacity;
-	int rc;
+	int rc = mosaic_producer_create(b->client, &options, &producer, err);
+	if (rc != 0)
+		return rc;
 	do {
 		capacity = n;
 		*out = mem_resize(*out, (capacity + 1) * sizeof(**out));
-		rc = mosaic_producer_queues(producer, topic, *out, &n, err);
+		rc = mosaic_producer_queues(producer, b->topic, *out, &n, err);
 	} while (rc == 0 && n > capacity);
+	mosaic_producer_destroy(&producer);
 	for (uint32_t i = 0; rc == 0 && i < n; i++) /* the queues are sorted by broker */
 		if (i == 0 || strcmp((*out)[i].broker, (*out)[*n_brokers - 1].broker) != 0)
 			(*out)[(*n_brokers)++] = (*out)[i];
@@ -42,15 +48,10 @@ static int check_descriptors(int64_t n_connections, struct mosaic_error *err)
 
 int bench_open_connections(struct bench *b)
 {
-	struct mosaic_producer *producer = NULL;
 	struct mosaic_queue *brokers = NULL;
 	struct mosaic_error err = ERR_INIT;
 	uint32_t n_brokers = 0;
-	int rc = bench_producer(b, NULL, &producer);
-	if (rc != 0)
-		return rc;
-	rc = list_brokers(producer, b->topic, &brokers, &n_brokers, &err);
-	mosaic_producer_destroy(&producer);
+	int rc = list_brokers(b, &brokers, &n_brokers, &err);
 	int64_t total = b->connections * n_brokers;
 	if (rc == 0)
 		rc = check_descriptors(total, &err);

@@ -9,7 +9,7 @@
 /* A heartbeat without groups needs no permission and registers nothing. */
 #define PROBE "{\"clientID\":\"mosaic-bench\",\"consumerDataSet\":[],\"producerDataSet\":[]}"
 
-struct opening {
+struct connection_opening {
 	struct client_task task;
 	const char *broker, *address;
 	uint32_t n_started, n_pending;
@@ -28,7 +28,7 @@ void mosaic_tool_add_connections(struct mosaic_client *client, uint32_t n)
 static void probe_ended(struct ask *probe);
 
 /* Reuses `probe` for the next connection. The last probe to end completes the task. */
-static void open_next(struct opening *o, struct ask *probe)
+static void open_next(struct connection_opening *o, struct ask *probe)
 {
 	struct engine *e = &o->task.client->engine;
 	if (o->status != 0 || o->n_started == e->n_extra_dialers) {
@@ -43,7 +43,7 @@ static void open_next(struct opening *o, struct ask *probe)
 
 static void probe_ended(struct ask *probe)
 {
-	struct opening *o = probe->data;
+	struct connection_opening *o = probe->data;
 	if (probe->status != 0 && o->status == 0)
 		o->status = err_set(o->error, probe->status,
 				    "cannot open connection %u to %s (%s); check the broker's "
@@ -54,7 +54,7 @@ static void probe_ended(struct ask *probe)
 
 static void begin_opening(struct client_task *task)
 {
-	struct opening *o = task->data;
+	struct connection_opening *o = task->data;
 	const struct known_broker *broker = broker_find(&task->client->engine, o->broker);
 	o->address = broker ? broker_address(broker, 0) : NULL;
 	if (!o->address)
@@ -67,8 +67,8 @@ static void begin_opening(struct client_task *task)
 int mosaic_tool_open_connections(struct mosaic_client *client, const char *broker,
 				 struct mosaic_error *error)
 {
-	struct opening o = { .task = { .begin = begin_opening, .data = &o },
-			     .broker = broker,
-			     .error = error };
+	struct connection_opening o = { .task = { .begin = begin_opening, .data = &o },
+					.broker = broker,
+					.error = error };
 	return client_task_run(client, &o.task);
 }
