@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #define OTHER_DESCRIPTORS 32 /* standard streams, the event loop and NameServers */
 
@@ -55,6 +56,8 @@ int bench_open_connections(struct bench *b)
 	int64_t total = b->connections * n_brokers;
 	if (rc == 0)
 		rc = check_descriptors(total, &err);
+	if (rc == 0 && !b->quiet && !b->as_json && isatty(STDERR_FILENO))
+		fprintf(stderr, "opening %lld connections\n", (long long)total);
 	for (uint32_t i = 0; rc == 0 && i < n_brokers; i++)
 		rc = mosaic_tool_open_connections(b->client, brokers[i].broker, &err);
 	free(brokers);
