@@ -14,6 +14,7 @@
 #include <stdlib.h>
 
 #define REGISTRATIONS_NS (3500 * MS_NS) /* a broker dials a NameServer every 3 s at least */
+#define NO_ROUTE "No topic route info in name server for the topic"
 #define FAQ_SUFFIX "\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details."
 #define SYNC_MEMBER_PREFIX "rmq_sys_SYNC_BROKER_MEMBER_"
 
@@ -143,6 +144,11 @@ static uint32_t list_departed(struct json_writer *w, const struct route_query *q
 	return n;
 }
 
+static int64_t uptime_ms(const struct namesrv *n)
+{
+	return (int64_t)((host_now_ns(n->host) - n->started_ns) / MS_NS);
+}
+
 static void write_placement(struct json_writer *w, const struct route_query *q)
 {
 	jw_key(w, ROUTE_ABSENT_QUEUES);
@@ -156,8 +162,7 @@ static void write_placement(struct json_writer *w, const struct route_query *q)
 	}
 	list_departed(w, q);
 	jw_array_end(w);
-	jw_put_i64(w, ROUTE_UPTIME_MS,
-		   (int64_t)((host_now_ns(q->n->host) - q->n->started_ns) / MS_NS));
+	jw_put_i64(w, ROUTE_UPTIME_MS, uptime_ms(q->n));
 }
 
 /* Only a static topic has this member. */
@@ -246,6 +251,20 @@ static bool expects_master(const struct route_query *q)
 	return false;
 }
 
+static void respond_without_route(const struct route_query *q, const struct ticket *to)
+{
+	struct mosaic_slice name = or_null(q->name);
+	struct reply r;
+	if (!q->wants_placement) {
+		reply_remark(to, RES_TOPIC_NOT_EXIST, NO_ROUTE ": %.*s%s", SLICE_ARG(name),
+			     FAQ_SUFFIX);
+	} else if (reply_begin(&r, to, RES_TOPIC_NOT_EXIST, REPLY_ROOM, 0)) {
+		header_put_i64(&r.w, ROUTE_UPTIME_MS, uptime_ms(q->n));
+		header_put_remark(&r.w, slice_str(NO_ROUTE));
+		reply_end(&r);
+	}
+}
+
 /* Implements route_responder. A gateway gets the route at once, because it asks again soon. */
 static bool respond_with_route(void *service, struct request *req, bool may_wait)
 {
@@ -263,10 +282,7 @@ static bool respond_with_route(void *service, struct request *req, bool may_wait
 	if (may_wait && !q.wants_placement && expects_master(&q))
 		return false;
 	if (!q.topic) {
-		struct mosaic_slice name = or_null(q.name);
-		reply_remark(&req->ticket, RES_TOPIC_NOT_EXIST,
-			     "No topic route info in name server for the topic: %.*s%s",
-			     SLICE_ARG(name), FAQ_SUFFIX);
+		respond_without_route(&q, &req->ticket);
 		return true;
 	}
 	if (header_bool(h, "__ZONE_MODE", false) && header_str(h, "__ZONE_NAME").len > 0)
@@ -370,8 +386,10 @@ void on_get_cluster_info(void *service, struct request *req)
 		jw_array_end(&w);
 	}
 	jw_object_end(&w);
-	if (header_bool(&req->header, FIELD_PLACEMENT, false))
+	if (header_bool(&req->header, FIELD_PLACEMENT, false)) {
 		write_failover_groups(&w, n);
+		jw_put_i64(&w, ROUTE_UPTIME_MS, uptime_ms(n));
+	}
 	if (header_find(&req->header, "mosaicDown")) {
 		jw_key(&w, "mosaicDown");
 		down_groups_write(&n->routes.down, &w);
