@@ -149,6 +149,25 @@ static int64_t uptime_ms(const struct namesrv *n)
 	return (int64_t)((host_now_ns(n->host) - n->started_ns) / MS_NS);
 }
 
+/* Returns true if a group has been down since before a recent start, so its queues are unknown. */
+static bool awaits_brokers(const struct namesrv *n)
+{
+	struct map_entry *e;
+	if (host_now_ns(n->host) - n->started_ns >= DEPARTED_KEPT_NS)
+		return false;
+	for (uint32_t pos = 0; (e = map_next(&n->routes.down, &pos));)
+		if (!map_get(&n->routes.departed.groups, e->key))
+			return true;
+	return false;
+}
+
+static void write_start(struct json_writer *w, const struct namesrv *n)
+{
+	jw_put_i64(w, ROUTE_UPTIME_MS, uptime_ms(n));
+	if (awaits_brokers(n))
+		jw_put_bool(w, ROUTE_AWAITS_BROKERS, true);
+}
+
 static void write_placement(struct json_writer *w, const struct route_query *q)
 {
 	jw_key(w, ROUTE_ABSENT_QUEUES);
@@ -162,7 +181,7 @@ static void write_placement(struct json_writer *w, const struct route_query *q)
 	}
 	list_departed(w, q);
 	jw_array_end(w);
-	jw_put_i64(w, ROUTE_UPTIME_MS, uptime_ms(q->n));
+	write_start(w, q->n);
 }
 
 /* Only a static topic has this member. */
@@ -231,16 +250,20 @@ static const struct topic_route *find_topic(struct route_query q)
 	return list_departed(NULL, &q) > 0 ? q.topic : NULL;
 }
 
+static bool is_starting(const struct namesrv *n)
+{
+	return host_now_ns(n->host) - n->started_ns < REGISTRATIONS_NS;
+}
+
 static bool expects_master(const struct route_query *q)
 {
 	const struct namesrv *n = q->n;
 	uint64_t now_ns = host_now_ns(n->host);
-	bool is_starting = now_ns - n->started_ns < REGISTRATIONS_NS;
 	struct map_entry *e;
 	for (uint32_t i = 0; q->topic && i < q->topic->n; i++) {
 		const struct broker_group *g = q->topic->queues[i].group;
 		if (!group_master(g) &&
-		    watched_groups_expect_master(&n->watched, slice_str(g->name), is_starting))
+		    watched_groups_expect_master(&n->watched, slice_str(g->name), is_starting(n)))
 			return true;
 	}
 	/* Both replicas of a pair may be reopening. */
@@ -260,6 +283,7 @@ static void respond_without_route(const struct route_query *q, const struct tick
 			     FAQ_SUFFIX);
 	} else if (reply_begin(&r, to, RES_TOPIC_NOT_EXIST, REPLY_ROOM, 0)) {
 		header_put_i64(&r.w, ROUTE_UPTIME_MS, uptime_ms(q->n));
+		header_put_bool(&r.w, ROUTE_AWAITS_BROKERS, awaits_brokers(q->n));
 		header_put_remark(&r.w, slice_str(NO_ROUTE));
 		reply_end(&r);
 	}
@@ -272,15 +296,17 @@ static bool respond_with_route(void *service, struct request *req, bool may_wait
 	const struct header *h = &req->header;
 	struct route_query q = { .n = n, .name = header_str(h, "topic") };
 	struct json_writer w;
-	if (!is_ready(n)) {
-		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "name server not ready");
-		return true;
-	}
 	q.network = namesrv_network_of(req);
 	q.wants_placement = header_bool(h, FIELD_PLACEMENT, false);
 	q.topic = find_topic(q);
-	if (may_wait && !q.wants_placement && expects_master(&q))
+	/* A client would place keys by an incomplete route, or create a missing topic again. */
+	bool is_early = !q.wants_placement && is_starting(n) && awaits_brokers(n);
+	if (may_wait && is_ready(n) && !q.wants_placement && (is_early || expects_master(&q)))
 		return false;
+	if (is_early || !is_ready(n)) {
+		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "name server not ready");
+		return true;
+	}
 	if (!q.topic) {
 		respond_without_route(&q, &req->ticket);
 		return true;
@@ -388,7 +414,7 @@ void on_get_cluster_info(void *service, struct request *req)
 	jw_object_end(&w);
 	if (header_bool(&req->header, FIELD_PLACEMENT, false)) {
 		write_failover_groups(&w, n);
-		jw_put_i64(&w, ROUTE_UPTIME_MS, uptime_ms(n));
+		write_start(&w, n);
 	}
 	if (header_find(&req->header, "mosaicDown")) {
 		jw_key(&w, "mosaicDown");

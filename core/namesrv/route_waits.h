@@ -1,6 +1,7 @@
 /*
- * Route requests that wait for a group's next master. RocketMQ's clients keep a route for 30 s, so
- * one from the moment between two masters would keep them from sending for that long. All [core].
+ * Route requests that wait for a group's next master, or for the brokers after a restart.
+ * RocketMQ's clients keep a route for 30 s, so one from the moment between two masters would keep
+ * them from sending for that long. All [core].
  */
 #ifndef NAMESRV_ROUTE_WAITS_H
 #define NAMESRV_ROUTE_WAITS_H

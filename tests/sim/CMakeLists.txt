@@ -165,6 +165,10 @@ mosaic_test(sim_endpoint test_endpoint.c sim LIBS sim_endpoint_scene)
 mosaic_test(sim_endpoint_ports test_endpoint_ports.c sim LIBS sim_endpoint_scene)
 mosaic_test(sim_endpoint_serving test_endpoint_serving.c sim LIBS sim_endpoint_scene)
 
+# Every reader of routes while a NameServer fails.
+mosaic_test(sim_namesrv_query test_namesrv_query.c sim LIBS sim_endpoint_scene)
+mosaic_inside(sim_namesrv_query PRIVATE cluster)
+
 # Strangers, copies, backups and forced promotions, with mutants for the rules F11 to F14.
 mosaic_test(sim_identity test_identity.c sim LIBS sim_cluster)
 mosaic_inside(sim_identity PRIVATE namesrv)

@@ -1,6 +1,7 @@
 /*
  * Finds this broker's master while its store opens: asks the NameServers in turn for the address,
- * and then the master for the end of its log. It retries for as long as an election takes. [core]
+ * and then the master for the end of its log. It retries for as long as an election takes.
+ * It cannot use namesrv_query.h, because the broker has not registered yet. [core]
  */
 #ifndef CLUSTER_MASTER_SEARCH_H
 #define CLUSTER_MASTER_SEARCH_H

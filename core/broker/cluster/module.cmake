@@ -1,4 +1,4 @@
 mosaic_module(
 	USES metadata log records rpc wire base
-	PUBLIC failover_options.h master_search.h members.h neighbours.h question.h registrar.h
-		repair_options.h replica_requests.h start_survey.h topic_joins.h)
+	PUBLIC failover_options.h master_search.h members.h namesrv_query.h neighbours.h question.h
+		registrar.h repair_options.h replica_requests.h start_survey.h topic_joins.h)

@@ -1,6 +1,6 @@
 #include "cluster/neighbours.h"
 #include "base/mem.h"
-#include "wire/codes.h"
+#include "cluster/namesrv_query.h"
 #include "wire/route.h"
 #include <stdlib.h>
 
@@ -10,26 +10,22 @@
 struct neighbours {
 	const struct mosaic_host *host;
 	const struct identity *self;
-	struct registrar *registrar;
 	struct dialer dialer;
 	json_t *known; /* a ClusterInfo; NULL: nothing */
 	uint64_t stale_ns;
-	struct call call;
-	bool is_asking;
+	struct namesrv_query query;
 	struct list visits; /* that wait for the NameServer */
 };
 
-static void namesrv_answered(struct call *call)
+static void namesrv_answered(struct namesrv_query *q, const struct namesrv_result *result)
 {
-	struct neighbours *n = call->data;
-	bool has_body = call->status == 0 && call->response->code == RES_SUCCESS;
-	json_t *told = has_body ? json_read(call->body, NULL) : NULL;
-	if (told) {
+	struct neighbours *n = CONTAINER_OF(q, struct neighbours, query);
+	if (result->value && !(result->is_provisional && n->known)) {
 		json_decref(n->known);
-		n->known = told;
+		n->known = json_incref(result->value);
 	}
-	n->is_asking = false;
-	n->stale_ns = host_now_ns(n->host) + FRESH_NS;
+	if (!result->is_provisional && registrar_n_registered(q->registrar) > 0)
+		n->stale_ns = host_now_ns(n->host) + FRESH_NS;
 	while (!list_empty(&n->visits)) {
 		struct visit *v = LIST_ENTRY(n->visits.next, struct visit, link);
 		list_remove(&v->link);
@@ -37,22 +33,11 @@ static void namesrv_answered(struct call *call)
 	}
 }
 
-static void ask_namesrv(struct neighbours *n)
-{
-	struct peer *peer = registrar_peer(n->registrar);
-	struct call_writer cw;
-	if (!peer || !call_begin(&cw, peer, REQ_GET_BROKER_CLUSTER_INFO, false, CALL_ROOM, 0))
-		return;
-	n->is_asking = true;
-	n->call = (struct call){ .done = namesrv_answered, .data = n };
-	call_end(&cw, slice(NULL, 0), &n->call, NAMESRV_TIMEOUT_NS);
-}
-
 void visit_prepare(struct neighbours *n, struct visit *v)
 {
-	if (!n->is_asking && host_now_ns(n->host) >= n->stale_ns)
-		ask_namesrv(n);
-	if (n->is_asking)
+	if (!n->query.is_running && host_now_ns(n->host) >= n->stale_ns)
+		namesrv_query_start(&n->query);
+	if (n->query.is_running)
 		list_add_tail(&n->visits, &v->link);
 	else
 		v->ready(v);
@@ -100,7 +85,9 @@ struct neighbours *neighbours_create(const struct tables *tables, struct registr
 	struct neighbours *n = mem_alloc(sizeof(*n));
 	n->host = tables->host;
 	n->self = tables->self;
-	n->registrar = registrar;
+	n->query = (struct namesrv_query){ .registrar = registrar,
+					   .timeout_ns = NAMESRV_TIMEOUT_NS,
+					   .done = namesrv_answered };
 	list_init(&n->visits);
 	dialer_init(&n->dialer, n->host, config->transport_ops, config->transport, NULL);
 	return n;
@@ -114,7 +101,7 @@ struct dialer *neighbours_dialer(struct neighbours *n)
 void neighbours_stop(struct neighbours *n)
 {
 	ASSERT(list_empty(&n->visits));
-	call_cancel(&n->call);
+	namesrv_query_cancel(&n->query);
 	dialer_close(&n->dialer);
 }
 

@@ -167,9 +167,11 @@ static void registration_succeeded(struct nameserver *ns)
 	ns->retry_ms = 0;
 	buf_free(&ns->names);
 	silent_close(ns);
-	if (!ns->is_up)
+	if (!ns->is_up) {
+		ns->up_ns = host_now_ns(r->tables.host);
 		LOG_INFO(r->tables.host, "nameserver_registered", "address=%s topics=%u",
 			 ns->address, map_count(&r->tables.topics->table));
+	}
 	ns->is_up = true;
 	ns->has_failed = ns->was_foreign = false;
 	r->had_place = true;
@@ -308,6 +310,7 @@ void registrar_destroy(struct registrar *r)
 void registrar_start(struct registrar *r)
 {
 	r->is_started = true;
+	r->started_ns = host_now_ns(r->tables.host);
 	/* These have their ports by now. */
 	r->ha_address = registrar_ha_address(r->tables.self->address, r->config->ha_port);
 	for (uint32_t i = 0; i < r->n_servers; i++) {
@@ -364,24 +367,16 @@ void registrar_look_for_master(struct registrar *r)
 	}
 }
 
-static bool is_registered(const struct nameserver *ns)
+bool nameserver_is_registered(const struct nameserver *ns)
 {
 	return ns->is_up && ns->peer && peer_is_open(ns->peer);
-}
-
-struct peer *registrar_peer(const struct registrar *r)
-{
-	for (uint32_t i = 0; i < r->n_servers; i++)
-		if (is_registered(r->servers[i]))
-			return r->servers[i]->peer;
-	return NULL;
 }
 
 uint32_t registrar_n_registered(const struct registrar *r)
 {
 	uint32_t n = 0;
 	for (uint32_t i = 0; i < r->n_servers; i++)
-		n += is_registered(r->servers[i]);
+		n += nameserver_is_registered(r->servers[i]);
 	return n;
 }
 

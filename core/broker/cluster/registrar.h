@@ -60,7 +60,7 @@ void registrar_start(
 struct told_wait {
 	struct mosaic_req req; /* done() and data set by the caller; status is always 0 */
 	struct list link;
-	uint64_t change;
+	uint64_t change, n_registrations;
 	struct mosaic_timer timer;
 };
 void registrar_told(struct registrar *r, struct told_wait *wait);
@@ -70,8 +70,6 @@ char *registrar_ha_address(const char *address, uint32_t ha_port);
 void registrar_look_for_master(struct registrar *r);
 /* A NameServer asks whether we live, because another broker wants our place. */
 void registrar_on_contest(void *registrar, struct request *req);
-/* The connection to a NameServer that knows us, for a question; NULL: there is none now. */
-struct peer *registrar_peer(const struct registrar *r);
 /* Returns the number of NameServers with which the broker is registered. */
 uint32_t registrar_n_registered(const struct registrar *r);
 /* NameServers forget the id that the broker has now. With the next change of the topic table they

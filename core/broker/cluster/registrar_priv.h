@@ -43,6 +43,7 @@ struct nameserver {
 	uint64_t since;   /* topics changed later than this are in the parts */
 	struct data_version version; /* of the last part */
 	uint32_t part, n_parts;
+	uint64_t in_transit; /* the number of the registration without a response, or 0 */
 	struct buf names; /* of the topics in all parts, each with its NUL */
 	bool is_due;         /* everything is to be said again */
 	bool is_change;      /* the parts say something new */
@@ -53,6 +54,7 @@ struct nameserver {
 	char rival[HOST_PORT_BYTES]; /* address of the broker that has our name there */
 	void (*looked)(struct nameserver *ns, const char *why);
 	uint32_t retry_ms;
+	uint64_t up_ns;         /* when is_up last became true */
 	bool is_up, has_failed; /* for the log: one line for a change of state */
 	bool was_foreign;       /* the last registration failed with NS_FOREIGN */
 };
@@ -68,6 +70,8 @@ struct registrar {
 	void (*succeeded)(struct nameserver *ns);
 	void (*failed)(struct nameserver *ns, enum ns_failure kind, const char *why);
 	int64_t created_ms;
+	uint64_t started_ns;
+	uint64_t n_registrations; /* that were sent */
 	struct dialer dialer;
 	struct peer_handler handler;
 	struct nameserver **servers; /* in the order of config->namesrv */
@@ -104,6 +108,8 @@ bool rival_may_return(const struct registrar *r);
 /* Whether an answer to 901 names another address for our name and id. */
 bool rival_is_named(struct nameserver *ns, struct mosaic_slice body);
 
+/* Returns true if the NameServer has accepted the broker on a connection that is still open. */
+bool nameserver_is_registered(const struct nameserver *ns);
 /* Returns the code of the request that lists a replica group at this NameServer. */
 int32_t nameserver_members_code(const struct nameserver *ns);
 /* Unregisters from a NameServer that is no longer configured, and frees `ns`. */

@@ -148,6 +148,7 @@ static void send_body(struct nameserver *ns, const struct buf *body)
 	put_networks(&cw, &r->config->networks);
 	put_published_and_local(&cw, r);
 	ns->has_sent_topics = true;
+	ns->in_transit = ++ns->registrar->n_registrations;
 	ns->call.done = part_answered;
 	ns->call.data = ns;
 	call_end(&cw, buf_slice(body), &ns->call, CALL_TIMEOUT_NS);
@@ -203,6 +204,7 @@ static void part_answered(struct call *call)
 {
 	struct nameserver *ns = call->data;
 	const struct header *response = call->response;
+	ns->in_transit = 0;
 	if (call->status != 0) {
 		ns->registrar->failed(ns, NS_AWAY, status_text(call->status));
 	} else if (!ns->peer) {

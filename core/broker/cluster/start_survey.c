@@ -3,7 +3,6 @@
 #include "base/num.h"
 #include "cluster/question.h"
 #include "wire/codes.h"
-#include "wire/gateway_fields.h"
 #include <stdlib.h>
 
 #define BROKER_TIMEOUT_NS (2 * SECOND_NS) /* clients wait for an offset for at least 3 s */
@@ -90,38 +89,18 @@ static void query_broker(struct start_survey *s, const char *name)
 
 /* ---- the NameServer ---- */
 
-/* Returns false if no NameServer is connected. */
-static bool query_namesrv(struct start_survey *s, int32_t code, const char *flag,
-			  void (*done)(struct call *call))
+static bool is_provisional(struct namesrv_query *q, const struct namesrv_result *result)
 {
-	struct peer *peer = registrar_peer(s->registrar);
-	struct call_writer cw;
-	if (!peer || !call_begin(&cw, peer, code, false, header_bytes(s), 0)) {
-		s->has_gap = true;
-		return false;
-	}
-	header_put_str(&cw.w, "topic", s->topic);
-	header_put_bool(&cw.w, flag, true);
-	s->call = (struct call){ .done = done, .data = s };
-	call_end(&cw, slice(NULL, 0), &s->call, NAMESRV_TIMEOUT_NS);
-	return true;
+	(void)q;
+	return result->is_provisional;
 }
 
-static json_t *read_response(struct start_survey *s)
+static void route_received(struct namesrv_query *q, const struct namesrv_result *result)
 {
-	int32_t code = s->call.status == 0 ? s->call.response->code : RES_SYSTEM_ERROR;
-	json_t *root = code == RES_SUCCESS ? json_read(s->call.body, NULL) : NULL;
-	s->has_gap |= !root && code != RES_TOPIC_NOT_EXIST;
-	return root;
-}
-
-static void route_received(struct call *call)
-{
-	struct start_survey *s = call->data;
-	if (!s->done)
-		return;
-	json_t *route = read_response(s), *brokers = json_object_get(route, "brokerDatas"), *data;
+	struct start_survey *s = CONTAINER_OF(q, struct start_survey, query);
+	json_t *brokers = json_object_get(result->value, "brokerDatas"), *data;
 	size_t i;
+	s->has_gap |= result->outcome == NAMESRV_UNREACHABLE;
 	s->questions = mem_alloc((json_array_size(brokers) + 1) * sizeof(*s->questions));
 	s->asked_ms = (int64_t)host_wall_ms(s->dialer->host);
 	s->n_open = 1; /* a question can end inside the loop */
@@ -130,39 +109,45 @@ static void route_received(struct call *call)
 		if (name && strcmp(name, s->self->name) != 0)
 			query_broker(s, name);
 	}
-	json_decref(route);
 	close_question(s);
 }
 
-static void cluster_received(struct call *call)
+static void cluster_received(struct namesrv_query *q, const struct namesrv_result *result)
 {
-	struct start_survey *s = call->data;
+	struct start_survey *s = CONTAINER_OF(q, struct start_survey, query);
 	const char *name;
 	json_t *down;
-	if (!s->done)
-		return;
-	s->cluster = read_response(s);
+	s->cluster = json_incref(result->value);
+	s->has_gap |= result->outcome == NAMESRV_UNREACHABLE;
 	/* No route lists a broker that is down, so it may have any topic. */
 	json_object_foreach(json_object_get(s->cluster, "mosaicDown"), name, down)
 		s->has_gap |= slice_is(json_get_str(down, "cluster"), s->self->cluster);
-	/* With FIELD_PLACEMENT, the NameServer does not wait for a group's next master. */
-	if (json_object_size(json_object_get(s->cluster, "brokerAddrTable")) < 2 ||
-	    !query_namesrv(s, REQ_GET_ROUTEINFO_BY_TOPIC, FIELD_PLACEMENT, route_received))
+	if (json_object_size(json_object_get(s->cluster, "brokerAddrTable")) < 2) {
 		s->done(s);
+		return;
+	}
+	q->topic = slice_str(s->topic);
+	q->done = route_received;
+	namesrv_query_start(q);
 }
 
-bool start_survey_begin(struct start_survey *s)
+void start_survey_begin(struct start_survey *s)
 {
 	s->starts = json_object();
 	s->undated = json_object();
-	return registrar_config_of(s->registrar)->n_namesrv > 0 &&
-	       query_namesrv(s, REQ_GET_BROKER_CLUSTER_INFO, "mosaicDown", cluster_received);
+	s->query = (struct namesrv_query){ .registrar = s->registrar,
+					   .timeout_ns = NAMESRV_TIMEOUT_NS,
+					   .must_repeat = is_provisional,
+					   .done = cluster_received };
+	if (registrar_config_of(s->registrar)->n_namesrv > 0)
+		namesrv_query_start(&s->query);
+	else
+		s->done(s);
 }
 
 void start_survey_end(struct start_survey *s)
 {
-	s->done = NULL;
-	call_cancel(&s->call);
+	namesrv_query_cancel(&s->query);
 	for (size_t i = 0; i < s->n_questions; i++)
 		question_cancel(&s->questions[i]);
 	free(s->questions);

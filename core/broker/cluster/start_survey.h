@@ -7,6 +7,7 @@
 #ifndef CLUSTER_START_SURVEY_H
 #define CLUSTER_START_SURVEY_H
 
+#include "cluster/namesrv_query.h"
 #include "cluster/registrar.h"
 #include "wire/json.h"
 #include "wire/survey_fields.h"
@@ -24,15 +25,15 @@ struct start_survey {
 	bool has_gap;     /* a NameServer or a broker has not responded */
 	bool was_refused; /* a broker does not accept this one's credentials */
 
-	struct call call; /* private from here */
+	struct namesrv_query query; /* private from here */
 	json_t *cluster;
 	struct question *questions;
 	size_t n_questions, n_open;
 	int64_t asked_ms;
 };
 
-/* Returns true if done() is going to run, or false if the result is already final. */
-bool start_survey_begin(struct start_survey *s);
+/* Starts the survey. done() may run inside the call. */
+void start_survey_begin(struct start_survey *s);
 /* Frees the result, and cancels a running survey without calling done(). May be repeated. */
 void start_survey_end(struct start_survey *s);
 

@@ -1,11 +1,15 @@
 /* Who waits until the NameServers know the topic table as it is. */
 #include "cluster/registrar_priv.h"
 
-static bool is_told(const struct registrar *r, uint64_t change)
+/* An earlier registration in transit would restore the route of a topic that is being deleted. */
+static bool is_told(const struct registrar *r, const struct told_wait *wait)
 {
-	for (uint32_t i = 0; i < r->n_servers; i++)
-		if (r->servers[i]->is_up && r->servers[i]->told < change)
+	for (uint32_t i = 0; i < r->n_servers; i++) {
+		const struct nameserver *ns = r->servers[i];
+		bool is_in_transit = ns->in_transit > 0 && ns->in_transit <= wait->n_registrations;
+		if (is_in_transit || (ns->is_up && ns->told < wait->change))
 			return false;
+	}
 	return true;
 }
 
@@ -22,7 +26,7 @@ void registrar_check_told(struct registrar *r)
 	LIST_FOR_SAFE(it, &r->told_waits)
 	{
 		struct told_wait *wait = LIST_ENTRY(it, struct told_wait, link);
-		if (!is_told(r, wait->change) && !r->is_stopping)
+		if (!is_told(r, wait) && !r->is_stopping)
 			break; /* the others wait for the same change, or for later ones */
 		tell_wait(r, wait);
 	}
@@ -37,6 +41,7 @@ static void told_timed_out(struct mosaic_timer *timer)
 void registrar_told(struct registrar *r, struct told_wait *wait)
 {
 	wait->change = r->tables.topics->n_changes;
+	wait->n_registrations = r->n_registrations;
 	wait->timer.fire = told_timed_out;
 	wait->timer.data = r;
 	list_add_tail(&r->told_waits, &wait->link);

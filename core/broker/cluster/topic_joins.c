@@ -116,8 +116,7 @@ static void begin_surveys(struct mosaic_timer *timer)
 						      .topic = join->topic,
 						      .group = SURVEY_ALL_GROUPS,
 						      .done = surveyed };
-		if (!start_survey_begin(&join->survey))
-			surveyed(&join->survey);
+		start_survey_begin(&join->survey);
 	}
 }
 

@@ -10,8 +10,8 @@
  * Failure modes: {} for what is not known yet, a topic, a group or the member itself: the client
  * keeps the queues that it has and asks again. An error when no NameServer answers: the same.
  */
-#include "base/err.h"
 #include "base/mem.h"
+#include "cluster/namesrv_query.h"
 #include "handlers/control.h"
 #include "handlers/requests.h"
 #include "rpc/request_json.h"
@@ -26,7 +26,7 @@
 struct sharing {
 	struct control *control;
 	struct ticket ticket;
-	struct call call;
+	struct namesrv_query query;
 	json_t *question;
 	bool knows_logical; /* queues of static topics */
 };
@@ -246,41 +246,15 @@ static void answer_share(struct sharing *a, const json_t *route)
 	buf_free(&body);
 }
 
-static void nameserver_answered(struct call *call)
+static void nameserver_answered(struct namesrv_query *q, const struct namesrv_result *result)
 {
-	struct sharing *a = call->data;
-	struct mosaic_error err = ERR_INIT;
-	json_t *route = NULL;
-	if (call->status == 0 && call->response->code == RES_SUCCESS)
-		route = json_read(call->body, &err);
-	if (route || (call->status == 0 && call->response->code == RES_TOPIC_NOT_EXIST))
-		answer_share(a, route);
+	struct sharing *a = CONTAINER_OF(q, struct sharing, query);
+	if (result->outcome != NAMESRV_UNREACHABLE)
+		answer_share(a, result->value);
 	else
 		reply_remark(&a->ticket, RES_SYSTEM_ERROR,
-			     "cannot get the topic's route from the NameServer: %s",
-			     call->status != 0 ? status_text(call->status)
-			     : err.text[0]     ? err.text
-					       : "the request was rejected");
-	json_decref(route);
-	sharing_free(a);
-}
-
-static void ask_route(struct sharing *a, struct mosaic_slice topic)
-{
-	struct peer *peer = registrar_peer(a->control->registrar);
-	struct call_writer cw;
-	if (!peer || !call_begin(&cw, peer, REQ_GET_ROUTEINFO_BY_TOPIC, false,
-				 HEADER_ROOM + 64 + (uint32_t)HEADER_FIELD_ROOM(5, topic.len), 0)) {
-		reply_remark(&a->ticket, RES_SYSTEM_ERROR,
 			     "cannot get the topic's route: no NameServer is reachable");
-		sharing_free(a);
-		return;
-	}
-	header_put(&cw.w, "topic", topic);
-	header_put_bool(&cw.w, "acceptStandardJsonOnly", true);
-	a->call.done = nameserver_answered;
-	a->call.data = a;
-	call_end(&cw, slice(NULL, 0), &a->call, TIMEOUT_NS);
+	sharing_free(a);
 }
 
 void assignment_on_query(void *control, struct request *req)
@@ -300,5 +274,10 @@ void assignment_on_query(void *control, struct request *req)
 	a->ticket = ticket_keep(&req->ticket);
 	a->question = question;
 	a->knows_logical = header_bool(&req->header, "lo", true);
-	ask_route(a, topic);
+	a->query = (struct namesrv_query){ .registrar = a->control->registrar,
+					   .topic = topic,
+					   .timeout_ns = TIMEOUT_NS,
+					   .awaits_master = true,
+					   .done = nameserver_answered };
+	namesrv_query_start(&a->query);
 }

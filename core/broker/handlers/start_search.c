@@ -223,8 +223,10 @@ static void begin_survey(struct start_search *s)
 					   .topic = s->topic,
 					   .group = s->group,
 					   .done = surveyed };
-	if (first_start_precedes(s->local, 0) || !start_survey_begin(&s->survey))
+	if (first_start_precedes(s->local, 0))
 		surveyed(&s->survey);
+	else
+		start_survey_begin(&s->survey);
 }
 
 static void start_time_reached(struct mosaic_timer *timer)

@@ -45,12 +45,16 @@
 #define FIELD_IS_NOT_LITE "mosaicIsNotLite"
 /* HEART_BEAT: the client's namespace. The Java remoting client sends its namespaceV2 here too. */
 #define FIELD_NAMESPACE "ns"
-/* GET_ROUTEINFO_BY_TOPIC: add the following two members to the route. */
+/* GET_ROUTEINFO_BY_TOPIC: add the following three members to the route. The last two are also
+ * members of the cluster information, and header fields of TOPIC_NOT_EXIST. */
 #define FIELD_PLACEMENT "mosaicPlacement"
 /* Like queueDatas, for the broker groups that lack a master or have just departed. The permission
  * is the one that the queues have while there is a master. */
 #define ROUTE_ABSENT_QUEUES "mosaicAbsentQueues"
 #define ROUTE_UPTIME_MS "mosaicUptimeMs" /* of the NameServer */
+/* True if the NameServer has started recently, and a broker group from before that start has not
+ * registered again. */
+#define ROUTE_AWAITS_BROKERS "mosaicAwaitsBrokers"
 
 /* Begins the remark of NO_MESSAGE if the message's lite topic has expired. */
 #define REMARK_NOT_IN_LITE_TOPIC "lite topic \""

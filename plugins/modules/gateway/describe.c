@@ -150,7 +150,7 @@ static void run_describe_topic(struct gw_job *job)
 	const struct gw_route *route = route_find(job, call->topic);
 	if (!route)
 		return;
-	if (call->create && !job->port->proxy_for && route->n_brokers == 0 && route->is_complete) {
+	if (call->create && !job->port->proxy_for && route->is_missing) {
 		create_topic(job, call->topic);
 		return;
 	}

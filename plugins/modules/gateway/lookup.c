@@ -3,7 +3,6 @@
 #include "base/mem.h"
 #include "rpc/dialer_names.h"
 #include "wire/codes.h"
-#include "wire/gateway_fields.h"
 #include "wire/route.h"
 #include <stdlib.h>
 
@@ -17,14 +16,12 @@
 #define FETCH_TIMEOUT_NS SECOND_NS
 #define KEY_BYTES 512
 
+/* The kinds that a broker serves. */
 static const struct {
 	int32_t code;
 	const char *field; /* that takes the name; may be NULL */
 	int32_t absent;    /* the response code for "does not exist" */
 } requests[LOOKUP_KINDS] = {
-	[LOOKUP_MASTERS] = { REQ_GET_BROKER_CLUSTER_INFO, NULL, RES_SUCCESS },
-	[LOOKUP_ROUTE] = { REQ_GET_ROUTEINFO_BY_TOPIC, "topic", RES_TOPIC_NOT_EXIST },
-	[LOOKUP_RESTRICTED_ROUTE] = { REQ_GET_ROUTEINFO_BY_TOPIC, "topic", RES_TOPIC_NOT_EXIST },
 	[LOOKUP_TOPIC] = { REQ_GET_TOPIC_CONFIG, "topic", RES_TOPIC_NOT_EXIST },
 	[LOOKUP_GROUP] = { REQ_GET_SUBSCRIPTIONGROUP_CONFIG, "group",
 			   RES_SUBSCRIPTION_GROUP_NOT_EXIST },
@@ -34,7 +31,7 @@ static const struct {
 
 static bool is_route(const struct gw_lookup *l)
 {
-	return requests[l->kind].code == REQ_GET_ROUTEINFO_BY_TOPIC;
+	return l->kind == LOOKUP_ROUTE || l->kind == LOOKUP_RESTRICTED_ROUTE;
 }
 
 /* ---- fetching ---- */
@@ -69,14 +66,13 @@ static bool reports_absence(const struct gw_lookup *l, const struct header *h)
 	       (h->code == RES_SYSTEM_ERROR && slice_has_prefix(h->remark, "No "));
 }
 
-/* `h` is NULL if there was no response. */
-static void fetch_end(struct gw_lookup *l, const struct header *h, struct mosaic_slice body)
+/* Takes the reference to `value`, which is NULL after a failure or for a missing object. */
+static void fetch_end(struct gw_lookup *l, json_t *value, bool has_failed)
 {
-	json_t *value = h && h->code == RES_SUCCESS ? json_read(body, NULL) : NULL;
 	l->tried_ns = host_now_ns(l->port->host);
 	l->was_tried = true;
 	l->is_fetching = false;
-	l->has_failed = !value && !(h && h->code != RES_SUCCESS && reports_absence(l, h));
+	l->has_failed = has_failed;
 	bool has_new_masters = l->kind == LOOKUP_MASTERS && value && !json_equal(value, l->value);
 	if (!l->has_failed) {
 		json_decref(l->value);
@@ -92,33 +88,24 @@ static void fetch_end(struct gw_lookup *l, const struct header *h, struct mosaic
 	job_resume_all(&l->waiters);
 }
 
-static void on_namesrv_response(struct call *call)
+static void on_namesrv_result(struct namesrv_query *q, const struct namesrv_result *result)
 {
-	fetch_end(call->data, call->status == 0 ? call->response : NULL, call->body);
+	struct gw_lookup *l = CONTAINER_OF(q, struct gw_lookup, query);
+	if (result->outcome != NAMESRV_UNREACHABLE) {
+		l->is_provisional = result->is_provisional;
+		l->uptime_ms = result->uptime_ms;
+	}
+	fetch_end(l, json_incref(result->value), result->outcome == NAMESRV_UNREACHABLE);
 }
 
 static void on_broker_response(struct question *q, enum question_outcome outcome)
 {
 	struct gw_lookup *l = q->data;
-	if (outcome != QUESTION_ANSWERED)
+	const struct header *h = outcome == QUESTION_ANSWERED ? q->call.response : NULL;
+	json_t *value = question_json(q, outcome);
+	if (!h)
 		suspect_add(l->port, l->broker);
-	fetch_end(l, outcome == QUESTION_ANSWERED ? q->call.response : NULL, q->call.body);
-}
-
-static struct mosaic_slice proxy_namesrv(const struct mosaic_gateway_port *port)
-{
-	return slice(port->proxy_namesrv, strcspn(port->proxy_namesrv, ";"));
-}
-
-/* Several lookups can fail at one NameServer, but only the first of them selects the next one. */
-static void on_proxy_namesrv_response(struct question *q, enum question_outcome outcome)
-{
-	struct gw_lookup *l = q->data;
-	struct mosaic_gateway_port *port = l->port;
-	const char *separator = strchr(port->proxy_namesrv, ';');
-	if (outcome != QUESTION_ANSWERED && slice_is(proxy_namesrv(port), l->address))
-		port->proxy_namesrv = separator ? separator + 1 : port->proxy_for;
-	fetch_end(l, outcome == QUESTION_ANSWERED ? q->call.response : NULL, q->call.body);
+	fetch_end(l, value, !value && !(h && h->code != RES_SUCCESS && reports_absence(l, h)));
 }
 
 static void put_fields(struct question *q, struct call_writer *cw)
@@ -126,39 +113,42 @@ static void put_fields(struct question *q, struct call_writer *cw)
 	const struct gw_lookup *l = q->data;
 	if (requests[l->kind].field)
 		header_put_str(&cw->w, requests[l->kind].field, l->name);
-	if (is_route(l))
-		header_put_bool(&cw->w, FIELD_PLACEMENT, true);
+}
+
+static void fetch_from_namesrv(struct gw_lookup *l)
+{
+	l->query = (struct namesrv_query){ .registrar = l->port->broker.registrar,
+					   .foreign = &l->port->proxied,
+					   .topic = slice_str(l->name),
+					   .timeout_ns = FETCH_TIMEOUT_NS,
+					   .done = on_namesrv_result };
+	namesrv_query_start(&l->query);
+}
+
+static void fetch_from_broker(struct gw_lookup *l, struct mosaic_slice address)
+{
+	free(l->address);
+	l->address = slice_dup(address);
+	l->question = (struct question){ .dialer = &l->port->dialer,
+					 .address = l->address,
+					 .code = requests[l->kind].code,
+					 .room = CALL_ROOM + HEADER_FIELD_ROOM(0, KEY_BYTES),
+					 .put_fields = put_fields,
+					 .done = on_broker_response,
+					 .data = l };
+	question_ask(&l->question, FETCH_TIMEOUT_NS);
 }
 
 /* `address` has a NULL pointer for a NameServer, and is empty for a broker without a master. */
 static void fetch(struct gw_lookup *l, struct mosaic_slice address)
 {
-	struct question *q = &l->question;
-	bool dials_namesrv = !address.ptr && l->port->proxy_for;
-	if (dials_namesrv)
-		address = proxy_namesrv(l->port);
-	struct peer *namesrv = address.ptr ? NULL : registrar_peer(l->port->broker.registrar);
-	struct call_writer cw;
-	free(l->address);
-	l->address = slice_dup(address);
 	l->is_fetching = true;
-	*q = (struct question){ .dialer = &l->port->dialer,
-				.address = l->address,
-				.code = requests[l->kind].code,
-				.room = CALL_ROOM + HEADER_FIELD_ROOM(0, KEY_BYTES),
-				.put_fields = put_fields,
-				.done = dials_namesrv ? on_proxy_namesrv_response
-						      : on_broker_response,
-				.data = l };
-	if (address.len > 0) {
-		question_ask(q, FETCH_TIMEOUT_NS);
-	} else if (namesrv && call_begin(&cw, namesrv, q->code, false, q->room, 0)) {
-		put_fields(q, &cw);
-		q->call = (struct call){ .done = on_namesrv_response, .data = l };
-		call_end(&cw, slice(NULL, 0), &q->call, FETCH_TIMEOUT_NS);
-	} else {
-		fetch_end(l, NULL, slice(NULL, 0));
-	}
+	if (!address.ptr)
+		fetch_from_namesrv(l);
+	else if (address.len > 0)
+		fetch_from_broker(l, address);
+	else
+		fetch_end(l, NULL, true);
 }
 
 /* ---- the cache ---- */
@@ -214,7 +204,8 @@ static bool use_if_fresh(struct gw_lookup *l, const struct gw_job *job)
 {
 	if (l->used_ns < job->since_ns)
 		l->used_ns = job->since_ns;
-	uint64_t max_age_ns = job->has_failed ? 0 : l->value ? FRESH_NS : ABSENT_FRESH_NS;
+	bool is_lasting = l->value && !l->is_provisional;
+	uint64_t max_age_ns = job->has_failed ? 0 : is_lasting ? FRESH_NS : ABSENT_FRESH_NS;
 	return l->was_tried && l->tried_ns + max_age_ns >= job->since_ns;
 }
 
@@ -347,8 +338,8 @@ void lookups_abort(struct mosaic_gateway_port *port)
 	for (uint32_t kind = 0; kind < LOOKUP_KINDS; kind++)
 		for (uint32_t pos = 0; (e = map_next(&port->lookups[kind], &pos));) {
 			struct gw_lookup *l = e->value;
-			if (l->is_fetching)
-				question_cancel(&l->question);
+			question_cancel(&l->question);
+			namesrv_query_cancel(&l->query);
 			l->is_fetching = l->was_tried = l->has_failed = false;
 			l->tried_ns = 0;
 			job_resume_all(&l->waiters);

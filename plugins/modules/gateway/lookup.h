@@ -18,6 +18,8 @@ struct gw_lookup {
 	json_t *value;     /* the response body; NULL if there is none */
 	bool is_known;     /* a response has arrived, so a NULL value means "does not exist" */
 	uint64_t known_ns; /* when the last response arrived */
+	bool is_provisional; /* this and the next: see struct namesrv_result */
+	int64_t uptime_ms;
 	void *derived;     /* the user's; freed with free() together with the entry */
 
 	struct mosaic_gateway_port *port; /* private from here */
@@ -27,6 +29,7 @@ struct gw_lookup {
 	uint64_t tried_ns, used_ns;
 	struct list waiters;
 	struct question question;
+	struct namesrv_query query;
 };
 
 /* Returns the entry, or NULL after queueing or finishing the job. `broker` is empty for the kinds

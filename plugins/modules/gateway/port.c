@@ -314,9 +314,9 @@ struct mosaic_gateway_port *gateway_port_create(const struct gateway_port_config
 	port->magic = GATEWAY_PORT_MAGIC;
 	port->host = config->host;
 	port->key = config->key;
-	port->proxy_for = port->proxy_namesrv = config->proxy_for;
+	port->proxy_for = port->proxied.addresses = config->proxy_for;
+	port->proxied.dialer = &port->dialer;
 	port->endpoint_brokers = config->endpoint_brokers;
-	port->created_ns = host_now_ns(port->host);
 	port->api = api_of(port, config);
 	port->on_request = events_on_request;
 	port->on_link_lost = resubscribe_at;

@@ -7,7 +7,6 @@
 #include <stdlib.h>
 
 #define ABSENT_KEPT_NS (20 * SECOND_NS) /* as long as a NameServer remembers a departed group */
-#define REGISTERED_WITHIN_NS (3500 * MS_NS) /* a broker dials a NameServer every 3 s at least */
 #define LITE_WILDCARD "lite.sub.wildcard"
 #define LITE_BINDING "lite.bind.topic"
 #define TYPE_BIT(type) (1u << MOSAIC_TYPE_##type)
@@ -119,35 +118,33 @@ static void apply_local(struct gw_route *r, const char *own, struct local_queues
 }
 
 /* Substitutes for the memory of a NameServer that has restarted, or that remembers no departed
- * groups. */
-static void add_remembered(struct gw_route *r, const struct gw_route *old, const char *except)
+ * groups. `keeps_all` lets no broker expire. */
+static void add_remembered(struct gw_route *r, const struct gw_route *old, const char *except,
+			   bool keeps_all)
 {
 	for (uint32_t i = 0; i < old->n_brokers; i++) {
 		const struct gw_master *b = &old->brokers[i];
-		if (b->seen_ns == 0 || b->seen_ns + ABSENT_KEPT_NS <= r->known_ns ||
-		    strcmp(b->name, except) == 0 || find_broker(r, b->name))
+		bool has_expired = b->seen_ns == 0 || b->seen_ns + ABSENT_KEPT_NS <= r->known_ns;
+		if ((has_expired && !keeps_all) || strcmp(b->name, except) == 0 ||
+		    find_broker(r, b->name))
 			continue;
 		r->brokers[r->n_brokers] = *b;
 		r->brokers[r->n_brokers++].is_absent = true;
 	}
 }
 
-/* Returns the NameServer's uptime when it responded, or 0 if the NameServer does not report it. */
-static uint64_t uptime_ns(const struct gw_lookup *l)
-{
-	int64_t ms = json_get_i64(l->value, ROUTE_UPTIME_MS, -1);
-	return ms < 0 ? 0 : (uint64_t)num_min(ms, INT32_MAX) * MS_NS + 1;
-}
-
-/* A NameServer that is clearly younger than this broker has restarted in a running cluster. */
-static bool is_settled(const struct mosaic_gateway_port *port, const struct gw_lookup *l)
+/* A recent route can supply the brokers that a provisional result lacks. */
+static bool is_settled(const struct gw_lookup *l)
 {
 	const struct gw_route *old = l->derived;
-	uint64_t up_ns = uptime_ns(l);
-	return up_ns == 0 || up_ns >= REGISTERED_WITHIN_NS ||
-	       l->known_ns - port->created_ns < up_ns + SECOND_NS ||
-	       (old && old->is_settled && old->known_ns != 0 &&
+	return !l->is_provisional ||
+	       (old && old->is_settled && old->n_brokers > 0 && old->known_ns != 0 &&
 		old->known_ns + ABSENT_KEPT_NS > l->known_ns);
+}
+
+static bool has_namesrvs(const struct mosaic_gateway_port *port)
+{
+	return port->proxy_for || registrar_config_of(port->broker.registrar)->n_namesrv > 0;
 }
 
 static void drop_unexposed(struct gw_route *r, const struct mosaic_gateway_port *port)
@@ -174,14 +171,13 @@ static struct gw_route *build(const struct mosaic_gateway_port *port, const stru
 	struct gw_route *r = mem_alloc(sizeof(*r) + most * sizeof(r->brokers[0]));
 	r->known_ns = l->known_ns;
 	r->local = local;
-	r->is_complete = l->is_known || (!port->proxy_for &&
-			 registrar_config_of(port->broker.registrar)->n_namesrv == 0);
-	r->is_settled = is_settled(port, l);
+	r->is_complete = l->is_known || !has_namesrvs(port);
+	r->is_settled = is_settled(l);
 	r->n_picked = old ? old->n_picked : port->host->random(port->host) % UINT32_MAX;
 	add_reported(r, l);
 	apply_local(r, own, local);
-	if (old && uptime_ns(l) < ABSENT_KEPT_NS)
-		add_remembered(r, old, own);
+	if (old && (!l->value || l->uptime_ms < (int64_t)(ABSENT_KEPT_NS / MS_NS)))
+		add_remembered(r, old, own, l->is_provisional && r->is_settled);
 	if (l->kind == LOOKUP_RESTRICTED_ROUTE)
 		drop_unexposed(r, port);
 	qsort(r->brokers, r->n_brokers, sizeof(r->brokers[0]), compare_brokers);
@@ -208,7 +204,10 @@ static struct gw_route *route_of(const struct mosaic_gateway_port *port, struct 
 		free(l->derived);
 		l->derived = fresh;
 	}
-	return l->derived;
+	struct gw_route *r = l->derived;
+	r->is_missing = r->n_brokers == 0 && r->is_complete &&
+			(!(l->is_provisional || l->has_failed) || !has_namesrvs(port));
+	return r;
 }
 
 static enum lookup_kind kind_for(const struct gw_job *job)
@@ -234,7 +233,7 @@ struct gw_route *route_get(struct gw_job *job, struct mosaic_slice topic)
 	struct gw_route *r = route_find(job, topic);
 	if (!r || r->n_brokers > 0)
 		return r;
-	if (!r->is_complete)
+	if (!r->is_missing)
 		job_retry(job, "no NameServer has reported the route of topic \"%.*s\"",
 			  SLICE_ARG(topic));
 	else

@@ -25,6 +25,7 @@ struct gw_route {
 	bool is_complete; /* false: no NameServer has responded, so only this broker is listed */
 	/* False: the NameServer has just restarted, so the route may still lack brokers. */
 	bool is_settled;
+	bool is_missing; /* the last query has confirmed that no broker has the topic */
 	uint32_t n_write_queues;
 	uint64_t n_picked; /* queues that were selected in turn */
 	/* What the route was built from. */

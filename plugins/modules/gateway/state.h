@@ -3,6 +3,7 @@
 #define GATEWAY_STATE_H
 
 #include "access/access.h"
+#include "cluster/namesrv_query.h"
 #include "gateway/port.h"
 #include "rpc/listener.h"
 
@@ -31,12 +32,11 @@ struct mosaic_gateway_port {
 	uint32_t magic;
 	const struct mosaic_host *host;
 	const char *key; /* see GATEWAY_ADDRESSES_KEY */
-	const char *proxy_for;     /* see struct gateway_port_config */
-	const char *proxy_namesrv; /* the item of that list which is in use */
+	const char *proxy_for;           /* see struct gateway_port_config */
+	struct foreign_namesrvs proxied; /* the NameServers of that list */
 	const struct value_list *endpoint_brokers; /* see struct gateway_port_config */
 	struct mosaic_broker_api api;
 	struct gateway_status status;
-	uint64_t created_ns;
 
 	bool is_attached, has_dialer;
 	struct gateway_target broker;   /* these four are valid only while attached */

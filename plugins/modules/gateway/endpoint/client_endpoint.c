@@ -85,7 +85,8 @@ int client_endpoint_create(const struct node_hosts *hosts, const struct config_e
 	e->hosts = hosts;
 	e->host = hosts->core;
 	e->config = config;
-	e->proxy_namesrv = config->proxy_for;
+	e->proxied.addresses = config->proxy_for;
+	e->proxied.dialer = &e->dialer;
 	/* A certificate need not be valid for 127.0.0.1. */
 	e->has_loopback = (caps & MOSAIC_TRANSPORT_CAP_REMOTE) &&
 			  !(caps & MOSAIC_TRANSPORT_CAP_SECURE);

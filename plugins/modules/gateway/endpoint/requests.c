@@ -76,10 +76,10 @@ static void on_link_waiting(void *group, const struct header *refusal)
 		 g->name, g->address, host_log_quote(quoted, sizeof(quoted), reason));
 }
 
-static void on_masters(struct ep_query *q, const struct header *h, struct mosaic_slice body)
+static void on_masters(struct namesrv_query *q, const struct namesrv_result *result)
 {
-	struct client_endpoint *e = q->endpoint;
-	json_t *cluster = h && h->code == RES_SUCCESS ? json_read(body, NULL) : NULL;
+	struct client_endpoint *e = CONTAINER_OF(q, struct client_endpoint, masters);
+	json_t *cluster = result->value;
 	e->lacks_namesrv = !cluster;
 	ep_tools_list_groups(e, cluster);
 	if (!cluster)
@@ -101,7 +101,6 @@ static void on_masters(struct ep_query *q, const struct header *h, struct mosaic
 						.keeps_idle_links = true,
 						.not_open_remark = NOT_OPEN_REMARK });
 	ep_survey_learn(e, cluster);
-	json_decref(cluster);
 	struct map_entry *entry;
 	for (uint32_t pos = 0; (entry = map_next(&e->groups, &pos));) {
 		struct ep_group *g = entry->value;
@@ -283,7 +282,7 @@ void ep_requests_init(struct client_endpoint *e)
 	e->checked = (struct peer_handler){ .ctx = e, .request = on_checked };
 	e->events = peer_conn_events;
 	e->events.frame = on_frame;
-	e->masters = (struct ep_query){ .endpoint = e, .done = on_masters };
+	e->masters.done = on_masters;
 	list_init(&e->early);
 	list_init(&e->listings);
 }

@@ -19,14 +19,15 @@
 #define SWEEP_NS (60 * SECOND_NS)
 #define DEPARTED_NS (15 * SECOND_NS) /* a NameServer reports the queues of a group this long */
 #define MISSING_NS SECOND_NS         /* a topic counts as missing for this long */
-#define SETTLED_MS 3500 /* a broker dials a NameServer every 3 s at least */
 
 /* The queries share a connection with the broker's registrations, so their output stays below the
  * size at which a transport stops reading. */
 static const struct share_limit query_limit = { 512, UINT32_MAX, "route queries of the endpoint" };
 
 struct ep_route {
-	struct ep_query query;
+	struct client_endpoint *endpoint;
+	struct namesrv_query query;
+	bool has_awaited_masters; /* during the running query */
 	struct peer *asker; /* a reference to the client that has caused the running query */
 	bool is_attributed;
 	char *topic;
@@ -67,7 +68,7 @@ static void advertised_address(const struct client_endpoint *e, const char *grou
 /* A NameServer keeps the groups without a master in every zone. */
 static bool is_listed(const struct ep_route *r, const char *name, const struct header *h)
 {
-	const struct ep_group *g = group_named(r->query.endpoint, name);
+	const struct ep_group *g = group_named(r->endpoint, name);
 	const json_t *broker = json_object_get(json_object_get(r->groups, name), "broker");
 	struct mosaic_slice zone = header_str(h, "__ZONE_NAME");
 	return ep_group_is_served(g) &&
@@ -119,7 +120,7 @@ static uint32_t write_groups(struct json_writer *w, const struct ep_route *r,
 			continue;
 		n++;
 		if (as_brokers)
-			write_broker(w, name, json_object_get(group, "broker"), r->query.endpoint);
+			write_broker(w, name, json_object_get(group, "broker"), r->endpoint);
 		else
 			write_queues(w, name, json_object_get(group, "queues"));
 	}
@@ -175,7 +176,7 @@ static void add_elements(json_t *groups, const json_t *array, const char *member
 static void note_departed(struct ep_route *r, bool is_settled)
 {
 	struct map_entry *entry;
-	for (uint32_t pos = 0; (entry = map_next(&r->query.endpoint->groups, &pos));) {
+	for (uint32_t pos = 0; (entry = map_next(&r->endpoint->groups, &pos));) {
 		const struct ep_group *g = entry->value;
 		if (g->is_home && g->unlisted_ns > (is_settled ? DEPARTED_NS : 0))
 			json_object_set_new(r->listed, g->name, json_null());
@@ -184,9 +185,8 @@ static void note_departed(struct ep_route *r, bool is_settled)
 
 /* Takes the reference to `reported`, which is NULL if the NameServer does not know the topic. A
  * client would take a group that vanishes briefly for a change of the queues, and rebalance. */
-static void update(struct ep_route *r, json_t *reported)
+static void update(struct ep_route *r, json_t *reported, bool is_settled)
 {
-	bool is_settled = json_get_i64(reported, ROUTE_UPTIME_MS, SETTLED_MS) >= SETTLED_MS;
 	json_t *groups = json_object();
 	add_elements(groups, json_object_get(reported, "queueDatas"), "queues");
 	add_elements(groups, json_object_get(reported, ROUTE_ABSENT_QUEUES), "queues");
@@ -194,7 +194,7 @@ static void update(struct ep_route *r, json_t *reported)
 	for (void *it = json_object_iter(r->groups); it;
 	     it = json_object_iter_next(r->groups, it)) {
 		const char *name = json_object_iter_key(it);
-		const struct ep_group *g = group_named(r->query.endpoint, name);
+		const struct ep_group *g = group_named(r->endpoint, name);
 		if (ep_group_is_served(g) &&
 		    (g->is_absent || (!is_settled && !json_object_get(groups, name))))
 			json_object_set(groups, name, json_object_iter_value(it));
@@ -212,7 +212,7 @@ static void update(struct ep_route *r, json_t *reported)
 
 static void free_route(struct ep_route *r)
 {
-	map_remove(&r->query.endpoint->routes, slice_str(r->topic));
+	map_remove(&r->endpoint->routes, slice_str(r->topic));
 	json_decref(r->groups);
 	json_decref(r->reported);
 	json_decref(r->listed);
@@ -220,25 +220,50 @@ static void free_route(struct ep_route *r)
 	free(r);
 }
 
-/* May free the route, so that requests for missing topics do not fill the cache. */
-static void on_route(struct ep_query *q, const struct header *h, struct mosaic_slice body)
+static bool has_unknown_group(const struct client_endpoint *e, const json_t *route)
+{
+	const json_t *brokers = json_object_get(route, "brokerDatas");
+	for (size_t i = 0; i < json_array_size(brokers); i++) {
+		const json_t *data = json_array_get(brokers, i);
+		const char *name = json_string_value(json_object_get(data, "brokerName"));
+		if (name && ep_selects_group(e, name) && !group_named(e, name))
+			return true;
+	}
+	return false;
+}
+
+/* A client would place keys by an incomplete route, or create a missing topic again. A cached route
+ * completes a provisional one. A group is served only after the query of the masters lists it. */
+static bool must_repeat(struct namesrv_query *q, const struct namesrv_result *result)
 {
 	struct ep_route *r = CONTAINER_OF(q, struct ep_route, query);
-	json_t *reported = h && h->code == RES_SUCCESS ? json_read(body, NULL) : NULL;
-	peer_share_remove(&q->endpoint->route_queries, r->asker, 0, r->is_attributed);
+	if (result->is_provisional && json_object_size(r->groups) == 0)
+		return true;
+	if (r->has_awaited_masters || !has_unknown_group(r->endpoint, result->value))
+		return false;
+	r->has_awaited_masters = true;
+	ep_refresh_masters(r->endpoint, 0);
+	return true;
+}
+
+/* May free the route, so that requests for missing topics do not fill the cache. */
+static void on_route(struct namesrv_query *q, const struct namesrv_result *result)
+{
+	struct ep_route *r = CONTAINER_OF(q, struct ep_route, query);
+	peer_share_remove(&r->endpoint->route_queries, r->asker, 0, r->is_attributed);
 	peer_unref(r->asker);
-	r->answered_ns = host_now_ns(q->endpoint->host);
-	r->has_failed = !reported && !(h && h->code == RES_TOPIC_NOT_EXIST);
+	r->answered_ns = host_now_ns(r->endpoint->host);
+	r->has_failed = result->outcome == NAMESRV_UNREACHABLE;
 	if (!r->has_failed)
-		update(r, reported);
-	ep_release(q->endpoint, &r->waiting, UINT64_MAX, respond, r);
+		update(r, json_incref(result->value), !result->is_provisional);
+	ep_release(r->endpoint, &r->waiting, UINT64_MAX, respond, r);
 	LIST_FOR_SAFE (it, &r->clients) {
 		struct ep_client *c = LIST_ENTRY(it, struct ep_client, route_link);
 		list_remove(it);
-		q->endpoint->host->timer_start(q->endpoint->host, &c->resume, 0);
+		r->endpoint->host->timer_start(r->endpoint->host, &c->resume, 0);
 	}
 	if ((json_object_size(r->groups) == 0 && !r->is_searched) ||
-	    map_count(&q->endpoint->routes) > ROUTES_MAX)
+	    map_count(&r->endpoint->routes) > ROUTES_MAX)
 		free_route(r);
 }
 
@@ -249,7 +274,10 @@ static struct ep_route *route_of(struct client_endpoint *e, struct mosaic_slice 
 		return r;
 	r = mem_alloc(sizeof(*r));
 	r->topic = slice_dup(topic);
-	r->query = (struct ep_query){ .endpoint = e, .topic = r->topic, .done = on_route };
+	r->endpoint = e;
+	r->query = (struct namesrv_query){ .topic = slice_str(r->topic),
+					   .must_repeat = must_repeat,
+					   .done = on_route };
 	r->listed = json_object();
 	list_init(&r->clients);
 	list_init(&r->waiting);
@@ -269,8 +297,9 @@ static bool may_be_topic(struct mosaic_slice name)
 static void ask(struct ep_route *r, struct peer *asker)
 {
 	r->asker = peer_ref(asker);
-	r->is_attributed = peer_share_add(&r->query.endpoint->route_queries, asker, 0, query_limit);
-	ep_query_start(&r->query);
+	r->is_attributed = peer_share_add(&r->endpoint->route_queries, asker, 0, query_limit);
+	r->has_awaited_masters = false;
+	ep_query_start(r->endpoint, &r->query);
 }
 
 static bool add_listed(const struct ep_route *r, struct ep_set *set)
@@ -278,7 +307,7 @@ static bool add_listed(const struct ep_route *r, struct ep_set *set)
 	bool has_any = false;
 	for (void *it = json_object_iter(r->listed); it;
 	     it = json_object_iter_next(r->listed, it)) {
-		const struct ep_group *g = group_named(r->query.endpoint, json_object_iter_key(it));
+		const struct ep_group *g = group_named(r->endpoint, json_object_iter_key(it));
 		const json_t *at_ns = json_object_iter_value(it);
 		if (!g || !ep_group_is_counted(g))
 			continue;
@@ -294,7 +323,7 @@ static bool add_listed(const struct ep_route *r, struct ep_set *set)
 static bool is_older(const struct ep_route *r, uint64_t age_ns)
 {
 	return !r || r->answered_ns == 0 ||
-	       host_now_ns(r->query.endpoint->host) - r->answered_ns >= age_ns;
+	       host_now_ns(r->endpoint->host) - r->answered_ns >= age_ns;
 }
 
 bool ep_routes_search(struct ep_client *c, struct mosaic_slice topic, uint64_t age_ns,

@@ -4,7 +4,7 @@
 
 #include "access/access.h"
 #include "base/host_name.h"
-#include "cluster/question.h"
+#include "cluster/namesrv_query.h"
 #include "endpoint/client_endpoint.h"
 #include "endpoint/serving.h"
 #include "plugin/guard.h"
@@ -28,17 +28,6 @@ struct ep_transport {
 	const struct mosaic_transport_ops *ops;
 	struct mosaic_transport *instance;
 	struct mosaic_req close;
-};
-
-/* A request to a NameServer. */
-struct ep_query {
-	struct client_endpoint *endpoint;
-	const char *topic; /* NULL: the cluster information */
-	/* `h` is NULL if no NameServer has responded. */
-	void (*done)(struct ep_query *q, const struct header *h, struct mosaic_slice body);
-	bool is_running;
-	struct question question;
-	char address[HOST_PORT_BYTES];
 };
 
 /* A replica group. Its memory lasts as long as the endpoint, because links refer to it. */
@@ -130,10 +119,10 @@ struct client_endpoint {
 	struct access_front front;
 	struct dialer dialer; /* on the broker's transport, for queries and probes */
 	char own_address[HOST_PORT_BYTES], own_loopback[32]; /* the second may be empty */
-	const char *proxy_namesrv;                           /* the item of proxyFor in use */
+	struct foreign_namesrvs proxied;                     /* the NameServers of proxyFor */
 
 	struct map groups; /* name -> struct ep_group */
-	struct ep_query masters;
+	struct namesrv_query masters;
 	bool lacks_namesrv; /* the last such query has failed */
 	uint64_t masters_asked_ns, masters_known_ns;
 	struct list listings; /* struct ep_waiting: requests for the result of `masters` */
@@ -183,10 +172,10 @@ void ep_release(struct client_endpoint *e, struct list *list, uint64_t until_ns,
 
 /* ---- query.c ---- */
 
-/* Does nothing if the query is running. done() may run inside the call. Needs a broker. */
-void ep_query_start(struct ep_query *q);
+/* Starts a query whose topic and callbacks are set. Needs a broker. */
+void ep_query_start(struct client_endpoint *e, struct namesrv_query *q);
 /* Ends a running query as if no NameServer had responded. */
-void ep_query_abort(struct ep_query *q);
+void ep_query_abort(struct namesrv_query *q);
 /* Asks a NameServer for the masters, unless the last query is younger than `age_ns`. */
 void ep_refresh_masters(struct client_endpoint *e, uint64_t age_ns);
 

@@ -1,5 +1,6 @@
 #include "clients/stand_in.h"
 #include "base/mem.h"
+#include "cluster/namesrv_query.h"
 #include "metadata/names.h"
 #include "records/timer.h"
 #include "wire/codes.h"
@@ -19,6 +20,7 @@ struct delivery {
 	struct stand_in *all;
 	const struct message *m; /* NULL: none */
 	struct question question;
+	struct namesrv_query query;
 	struct mosaic_timer next;
 	struct buf topic, props;
 	char address[ROSTER_ADDRESS]; /* of a master that has `topic`; "": to be looked for */
@@ -165,10 +167,10 @@ static bool try_broker(struct delivery *d, const json_t *route, const json_t *br
 	return false;
 }
 
-static void routed(struct question *q, enum question_outcome outcome)
+static void routed(struct namesrv_query *q, const struct namesrv_result *result)
 {
-	struct delivery *d = q->data;
-	json_t *route = question_json(q, outcome);
+	struct delivery *d = CONTAINER_OF(q, struct delivery, query);
+	const json_t *route = result->value;
 	const json_t *brokers = json_object_get(route, "brokerDatas");
 	const json_t *broker;
 	size_t i;
@@ -179,16 +181,10 @@ static void routed(struct question *q, enum question_outcome outcome)
 	json_array_foreach (brokers, i, broker)
 		if (try_broker(d, route, broker) && n_before-- == 0)
 			break;
-	json_decref(route);
 	if (d->n_masters > 0)
 		d->all->host->timer_start(d->all->host, &d->next, 0);
 	else
 		delivery_failed(d, "no other known master has the topic");
-}
-
-static void put_topic(struct question *q, struct call_writer *cw)
-{
-	header_put(&cw->w, "topic", ((struct delivery *)q->data)->m->topic);
 }
 
 /* With these the other master would keep it back once more, or answer before it is safe. */
@@ -220,15 +216,18 @@ static void go_on(struct mosaic_timer *timer)
 		stand_in_end(d->all);
 		return;
 	}
+	if (!d->address[0]) {
+		d->query = (struct namesrv_query){ .registrar = d->all->rc->registrar,
+						   .topic = buf_slice(&d->topic),
+						   .timeout_ns = ANSWER_NS,
+						   .first = d->n_failed,
+						   .done = routed };
+		namesrv_query_start(&d->query);
+		return;
+	}
 	build_props(d);
-	if (d->address[0])
-		*q = (struct question){ .address = d->address, .code = REQ_SEND_MESSAGE_V2,
-					.body = d->m->body, .put_fields = put_message,
-					.done = sent };
-	else
-		*q = (struct question){ .address = c->namesrv[d->n_failed % c->n_namesrv],
-					.code = REQ_GET_ROUTEINFO_BY_TOPIC,
-					.put_fields = put_topic, .done = routed };
+	*q = (struct question){ .address = d->address, .code = REQ_SEND_MESSAGE_V2,
+				.body = d->m->body, .put_fields = put_message, .done = sent };
 	q->dialer = &d->all->rc->dialer;
 	q->room = 2 * CALL_ROOM + (uint32_t)HEADER_FIELD_ROOM(2, d->topic.len + d->props.len);
 	q->data = d;
@@ -317,6 +316,7 @@ void stand_in_end(struct stand_in *s)
 	for (struct delivery *d = s->deliveries; d <= s->deliveries + DELAY_LEVELS; d++) {
 		s->host->timer_stop(s->host, &d->next);
 		question_cancel(&d->question);
+		namesrv_query_cancel(&d->query);
 		d->address[0] = 0;
 		if (d->m)
 			delivery_end(d, MOSAIC_E_CANCELED);
