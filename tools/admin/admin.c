@@ -6,6 +6,7 @@
 #include "admin/admin_plan.h"
 #include "admin/command_line.h"
 #include "admin/down_groups.h"
+#include "admin/hung_servers.h"
 #include "common/command.h"
 #include "common/output.h"
 #include <stdlib.h>
@@ -27,6 +28,7 @@ static void print_json(struct admin *a)
 
 static int run(struct admin *a, const struct admin_command *command, const struct admin_input *in)
 {
+	a->hung = hung_servers_create(false);
 	int rc = connect_client(a->namesrv, NULL, NULL, &a->client, &a->err);
 	if (rc == 0)
 		rc = command->run(a, in);
@@ -35,6 +37,7 @@ static int run(struct admin *a, const struct admin_command *command, const struc
 		admin_show_plan(a);
 	json_decref(a->plan);
 	mosaic_client_destroy(&a->client);
+	hung_servers_destroy(a->hung);
 	free(a->brokers);
 	if (a->as_json)
 		print_json(a);

@@ -57,7 +57,8 @@ struct admin {
 	struct mosaic_error refusal; /* the first NO_PERMISSION response; code 0: there was none */
 	struct change_batch *batch;  /* change_batch.h; usually NULL */
 	struct prefetch *prefetch;   /* prefetch.h; NULL outside a listing */
-	struct hung_servers *hung;   /* hung_servers.h; NULL outside the console */
+	struct hung_servers *hung;   /* hung_servers.h; may be NULL */
+	uint32_t timeout_ms;         /* of each request; 0: CONNECT_TIMEOUT_MS */
 	bool is_collecting;          /* the listing collects its queries, and must not print */
 };
 

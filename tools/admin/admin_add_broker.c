@@ -239,7 +239,7 @@ static int open_to_producers(struct broker_addition *add)
 {
 	struct admin *a = add->cluster->admin;
 	struct admin fresh = { .client = a->client, .namesrv = a->namesrv, .err = ERR_INIT,
-			       .broker = add->target->broker->name };
+			       .hung = a->hung, .broker = add->target->broker->name };
 	struct defined_cluster c = { 0 };
 	const char *name;
 	json_t *topic;

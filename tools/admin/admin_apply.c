@@ -55,7 +55,7 @@ static int check_broker_names(struct defined_cluster *c, const json_t *file, boo
 		return 0;
 	}
 	struct admin all = { .client = a->client, .namesrv = a->namesrv, .cluster = a->cluster,
-			     .err = ERR_INIT, .warnings = json_array() };
+			     .err = ERR_INIT, .hung = a->hung, .warnings = json_array() };
 	int rc = admin_brokers(&all);
 	if (rc == 0)
 		check_brokers(c, &all, file);

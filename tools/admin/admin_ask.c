@@ -37,11 +37,12 @@ static int take_answer(void *data, const struct header *response, struct mosaic_
 
 bool admin_next_namesrv(const char **list, char address[ADMIN_ADDRESS_BYTES])
 {
+	*list += strspn(*list, ";");
 	size_t len = strcspn(*list, ";");
 	if (len == 0)
 		return false;
 	snprintf(address, ADMIN_ADDRESS_BYTES, "%.*s", (int)len, *list);
-	*list += len + ((*list)[len] == ';');
+	*list += len;
 	return true;
 }
 
@@ -67,7 +68,8 @@ int admin_ask(struct admin *a, const char *address, int32_t code, const char *co
 	      struct mosaic_slice body, struct admin_answer *answer)
 {
 	struct asking q = { .admin = a, .answer = answer, .address = address };
-	const struct client_request request = { .code = code, .timeout_ms = CONNECT_TIMEOUT_MS,
+	const uint32_t timeout_ms = a->timeout_ms > 0 ? a->timeout_ms : CONNECT_TIMEOUT_MS;
+	const struct client_request request = { .code = code, .timeout_ms = timeout_ms,
 						.fields = fields, .body = body, .take = take_answer,
 						.data = &q };
 	a->code = 0;
@@ -76,8 +78,9 @@ int admin_ask(struct admin *a, const char *address, int32_t code, const char *co
 			       "%s is not the address of a registered broker, or that broker does "
 			       "not respond; list the brokers with \"mosaic admin cluster\"",
 			       address);
-	int rc = a->hung ? hung_servers_request(a->hung, a->client, address, &request, &a->err)
-			 : mosaic_tool_request(a->client, address, &request, &a->err);
+	bool has_alternative = every_namesrv_serves(code) && a->namesrv && strchr(a->namesrv, ';');
+	int rc = hung_servers_request(a->hung, a->client, address, &request, has_alternative,
+				      &a->err);
 	if (a->code == RES_REQUEST_CODE_NOT_SUPPORTED && every_namesrv_serves(code))
 		return err_set(&a->err, rc, "%s is not a NameServer, but probably a broker or an "
 			       "endpoint; give --namesrv the address of a NameServer (default "

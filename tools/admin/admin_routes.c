@@ -1,13 +1,75 @@
 #include "admin/admin_routes.h"
+#include "base/num.h"
+#include "wire/endpoint_fields.h"
+#include "wire/gateway_fields.h"
 #include <stdlib.h>
+
+#define SETTLED_MS 3500 /* after this uptime, all brokers have registered with a NameServer */
+#define RANK_SETTLED INT64_MAX
+#define CLIENT_PROBE_MS 1000 /* libmosaic waits as long before it tries the next NameServer */
+
+/* The higher the rank, the more complete the NameServer's routes. A failure has the rank 0. */
+static int64_t rank_namesrv(const struct admin *a, const char *address)
+{
+	const char *const fields[] = { FIELD_PLACEMENT, "true", FIELD_ACCEPTS_ENDPOINT, "true",
+				       NULL };
+	struct admin quiet = *a;
+	json_t *root = admin_ask_json(&quiet, address, REQ_GET_BROKER_CLUSTER_INFO, fields);
+	if (!root)
+		return 0;
+	int64_t uptime_ms = json_get_i64(root, ROUTE_UPTIME_MS, -1);
+	size_t n_brokers = json_object_size(json_object_get(root, "brokerAddrTable"));
+	json_decref(root);
+	if (uptime_ms < 0) /* Apache RocketMQ and earlier releases report none */
+		return SETTLED_MS + (int64_t)n_brokers;
+	return uptime_ms < SETTLED_MS ? uptime_ms : RANK_SETTLED;
+}
+
+json_t *admin_order_namesrvs(const struct admin *a)
+{
+	char address[ADMIN_ADDRESS_BYTES];
+	json_t *order = json_array();
+	int64_t best = strchr(a->namesrv, ';') ? 0 : RANK_SETTLED;
+	for (const char *list = a->namesrv; admin_next_namesrv(&list, address);) {
+		int64_t rank = best == RANK_SETTLED ? 0 : rank_namesrv(a, address);
+		json_array_insert_new(order, rank > best ? 0 : json_array_size(order),
+				      json_string_nocheck(address));
+		best = num_max(best, rank);
+	}
+	return order;
+}
 
 json_t *admin_query_namesrv(struct admin *a, int32_t code, const char *const *fields)
 {
-	char address[ADMIN_ADDRESS_BYTES];
-	json_t *root = NULL;
-	for (const char *list = a->namesrv; !root && admin_next_namesrv(&list, address);)
-		root = admin_ask_json(a, address, code, fields);
+	json_t *order = admin_order_namesrvs(a), *root = NULL;
+	struct mosaic_error missing = ERR_INIT;
+	for (size_t i = 0; !root && i < json_array_size(order); i++) {
+		root = admin_ask_json(a, json_string_value(json_array_get(order, i)), code, fields);
+		if (a->code == RES_TOPIC_NOT_EXIST)
+			missing = a->err;
+	}
+	if (!root && missing.code != 0) {
+		a->code = RES_TOPIC_NOT_EXIST;
+		a->err = missing;
+	}
+	json_decref(order);
 	return root;
+}
+
+int admin_reorder_client(struct mosaic_client *client, const char *namesrv,
+			 struct mosaic_error *err)
+{
+	const struct admin a = { .client = client, .namesrv = namesrv, .err = ERR_INIT,
+				 .timeout_ms = CLIENT_PROBE_MS };
+	json_t *order = admin_order_namesrvs(&a), *address;
+	struct buf list = BUF_INIT;
+	size_t i;
+	json_array_foreach(order, i, address)
+		buf_printf(&list, "%s%s", i > 0 ? ";" : "", json_string_value(address));
+	int rc = mosaic_client_set_namesrv(client, buf_cstr(&list), err);
+	buf_free(&list);
+	json_decref(order);
+	return rc;
 }
 
 bool admin_route_omits(struct admin *a, const char *topic, const char *broker)

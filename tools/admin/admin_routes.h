@@ -1,11 +1,18 @@
-/* Subcommands that need only a NameServer, and access to a broker without one. */
+/* Queries and subcommands that need only a NameServer, and access to a broker without one. */
 #ifndef TOOLS_ADMIN_ROUTES_H
 #define TOOLS_ADMIN_ROUTES_H
 
 #include "admin/admin.h"
 
-/* Returns the first successful response of a NameServer, which the caller owns, or NULL. */
+/* Returns an array of the NameServers' addresses, which the caller owns. It begins with the most
+ * reliable one, because a NameServer that has just restarted lacks some brokers. */
+json_t *admin_order_namesrvs(const struct admin *a);
+/* Queries the NameServers in that order. Returns the first successful response, which the caller
+ * owns, or NULL. A response that the topic is missing takes precedence over other failures. */
 json_t *admin_query_namesrv(struct admin *a, int32_t code, const char *const *fields);
+/* Gives that order to a running client, whose producers and consumers read their own routes. */
+NODISCARD int admin_reorder_client(struct mosaic_client *client, const char *namesrv,
+				   struct mosaic_error *err);
 /* Like admin_brokers(), but --broker may also be an address that no NameServer lists, such as
  * "localhost:10911". */
 NODISCARD int admin_brokers_or_direct(struct admin *a);

@@ -223,7 +223,7 @@ static void remove_writable(struct admin *a, const struct defined_master *m, jso
 void definitions_warn_of_sole_topics(struct admin *a, const char *broker)
 {
 	struct admin quiet = { .client = a->client, .namesrv = a->namesrv, .err = ERR_INIT,
-			       .warnings = json_array() };
+			       .hung = a->hung, .warnings = json_array() };
 	struct name_list list = { 0 };
 	if (admin_brokers(&quiet) == 0) {
 		struct defined_cluster c = definitions_read(&quiet, NULL, 1u << DEFINED_TOPIC);

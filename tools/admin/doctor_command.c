@@ -1,5 +1,6 @@
 /* mosaic doctor: prints the findings of doctor.h. */
 #include "admin/doctor.h"
+#include "admin/hung_servers.h"
 #include "common/command.h"
 #include "common/output.h"
 #include <stdlib.h>
@@ -97,6 +98,7 @@ int cmd_doctor(int argc, char **argv)
 		mosaic_client_destroy(&a.client);
 		return 1;
 	}
+	a.hung = hung_servers_create(false);
 	json_t *findings = doctor_findings(&a, in.proxies);
 	const char *worst = member(json_array_get(findings, 0), "severity");
 	rc = worst && strcmp(worst, "notice") != 0;
@@ -110,6 +112,7 @@ int cmd_doctor(int argc, char **argv)
 		print_findings(&a, findings);
 	json_decref(findings);
 	mosaic_client_destroy(&a.client);
+	hung_servers_destroy(a.hung);
 	free(a.brokers);
 	return rc;
 }

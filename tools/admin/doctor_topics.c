@@ -1,4 +1,5 @@
 /* The checks of `mosaic doctor` that concern the topics of one broker. */
+#include "admin/admin_routes.h"
 #include "admin/doctor_priv.h"
 #include "wire/codes.h"
 
@@ -28,18 +29,11 @@ bool doctor_lacks_topic(struct doctor *d, const char *topic)
 {
 	const char *const fields[] = { "topic", topic, NULL };
 	const json_t *known = json_object_get(d->known_topics, topic);
-	char address[ADMIN_ADDRESS_BYTES];
-	bool is_lacking = false;
 	if (known)
 		return json_is_false(known);
-	for (const char *list = d->admin->namesrv; admin_next_namesrv(&list, address);) {
-		json_t *route =
-			admin_ask_json(d->admin, address, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
-		is_lacking = !route && (is_lacking || d->admin->code == RES_TOPIC_NOT_EXIST);
-		json_decref(route);
-		if (route)
-			break;
-	}
+	json_t *route = admin_query_namesrv(d->admin, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
+	bool is_lacking = d->admin->code == RES_TOPIC_NOT_EXIST;
+	json_decref(route);
 	json_object_set_new(d->known_topics, topic, json_boolean(!is_lacking));
 	return is_lacking;
 }

@@ -1,7 +1,7 @@
 /*
- * Remembers the servers whose requests have timed out, so that the console does not wait for them
- * on each screen. Such a server must respond to a short probe before it gets another request. One
- * slow query therefore hides no working server. All functions may be called from any thread.
+ * Remembers the servers that have failed, so that a command or the console does not wait for them
+ * again and again. After a timeout, a server must respond to a short probe before it gets another
+ * request. All functions may be called from any thread.
  */
 #ifndef TOOLS_ADMIN_HUNG_SERVERS_H
 #define TOOLS_ADMIN_HUNG_SERVERS_H
@@ -10,11 +10,17 @@
 
 struct hung_servers;
 
-struct hung_servers *hung_servers_create(void);
+/* A NameServer that has an alternative is skipped for some seconds after any failure. With
+ * `probes_all`, other servers are probed after a timeout too. They are skipped only if the probe
+ * fails, so one slow query hides no working server. */
+struct hung_servers *hung_servers_create(bool probes_all);
 void hung_servers_destroy(struct hung_servers *h);
-/* Works like mosaic_tool_request(), but returns MOSAIC_E_TIMEOUT without sending the request if the
- * server still hangs. */
+/* Returns true if the server's last request or probe has failed recently. `h` may be NULL. */
+bool hung_servers_has(struct hung_servers *h, const char *address);
+/* Works like mosaic_tool_request(), but fails without sending the request if the server is skipped.
+ * `has_alternative` means that another NameServer can serve the request. `h` may be NULL. */
 int hung_servers_request(struct hung_servers *h, struct mosaic_client *client, const char *address,
-			 const struct client_request *request, struct mosaic_error *err);
+			 const struct client_request *request, bool has_alternative,
+			 struct mosaic_error *err);
 
 #endif

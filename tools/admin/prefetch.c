@@ -1,4 +1,6 @@
 #include "admin/prefetch.h"
+#include "admin/admin_routes.h"
+#include "admin/hung_servers.h"
 #include "base/map.h"
 #include "base/mem.h"
 #include "engine/request.h"
@@ -19,6 +21,7 @@ struct prefetch_entry {
 
 struct prefetch {
 	struct map queries; /* of the current names */
+	json_t *namesrvs;   /* in the order in which to query them */
 	struct batched_request unsent[BATCH_REQUESTS];
 	size_t n_unsent;
 	bool has_new_query; /* for the current name */
@@ -78,7 +81,7 @@ static int32_t look_up(struct admin *a, const char *address, int32_t code,
 		buf_append_slice(&key, slice(fields[n], strlen(fields[n]) + 1));
 	buf_append_slice(&key, slice(&code, sizeof(code)));
 	const struct prefetch_entry *q = map_get(&a->prefetch->queries, buf_slice(&key));
-	if (!q && a->is_collecting && n <= FIELD_TEXTS_MAX)
+	if (!q && a->is_collecting && n <= FIELD_TEXTS_MAX && !hung_servers_has(a->hung, address))
 		add_query(a, key, code, n);
 	else
 		buf_free(&key);
@@ -103,9 +106,11 @@ json_t *prefetch_route(struct admin *a, const char *topic)
 {
 	const char *const fields[] = { "topic", topic, NULL };
 	const int32_t code = REQ_GET_ROUTEINFO_BY_TOPIC;
-	char address[ADMIN_ADDRESS_BYTES];
 	json_t *root = NULL;
-	for (const char *list = a->namesrv; !root && admin_next_namesrv(&list, address);) {
+	if (!a->prefetch)
+		return admin_query_namesrv(a, code, fields);
+	for (size_t i = 0; !root && i < json_array_size(a->prefetch->namesrvs); i++) {
+		const char *address = json_string_value(json_array_get(a->prefetch->namesrvs, i));
 		if (a->is_collecting && a->prefetch->has_new_query)
 			break; /* its response may make this query unnecessary */
 		int32_t result = look_up(a, address, code, fields, &root);
@@ -145,6 +150,7 @@ static void prefetch_destroy(struct prefetch *p)
 		free(q);
 	}
 	map_free(&p->queries);
+	json_decref(p->namesrvs);
 	free(p);
 }
 
@@ -152,6 +158,7 @@ void prefetch_each(struct admin *a, const json_t *names, prefetch_print_fn *prin
 {
 	for (size_t first = 0; first < json_array_size(names); first += BATCH_NAMES) {
 		a->prefetch = mem_alloc(sizeof(*a->prefetch));
+		a->prefetch->namesrvs = admin_order_namesrvs(a);
 		collect(a, names, first, print, data);
 		for (size_t i = first; i < first + BATCH_NAMES && i < json_array_size(names); i++)
 			print(data, json_string_value(json_array_get(names, i)));

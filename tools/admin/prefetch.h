@@ -17,7 +17,7 @@ void prefetch_each(struct admin *a, const json_t *names, prefetch_print_fn *prin
 /* Works like admin_hear(), also outside prefetch_each(). */
 json_t *prefetch_query(struct admin *a, struct admin_broker *b, int32_t code,
 		       const char *const *fields, int none);
-/* Returns the route from the first NameServer that has one, or NULL. */
+/* Returns the route like admin_query_namesrv(), or NULL. */
 json_t *prefetch_route(struct admin *a, const char *topic);
 
 #endif

@@ -1,5 +1,6 @@
 /* mosaic promote: parses the command line and supplies the I/O for promotion.h. */
 #include "admin/admin.h"
+#include "admin/hung_servers.h"
 #include "admin/spread.h"
 #include "base/host.h"
 #include "common/command.h"
@@ -131,10 +132,12 @@ int cmd_promote(int argc, char **argv)
 		return usage_error(argv[0], "expected exactly one BROKER name");
 	if (namesrv_complete(argv[0], &a.namesrv) >= 0)
 		return EXIT_USAGE;
+	a.hung = hung_servers_create(false);
 	int rc = connect_client(a.namesrv, NULL, NULL, &a.client, &a.err);
 	if (rc == 0)
 		rc = promote(&a, operands.words[0], o.is_forced);
 	mosaic_client_destroy(&a.client);
+	hung_servers_destroy(a.hung);
 	if (rc != 0)
 		output_error(argv[0], a.err.text);
 	return rc == 0 ? 0 : 1;

@@ -28,7 +28,7 @@ static void await_clients(const struct route_change *c, const char *clients, int
 static struct admin open_quietly(const struct admin *a)
 {
 	struct admin quiet = { .client = a->client, .namesrv = a->namesrv, .err = ERR_INIT,
-			       .warnings = json_array() };
+			       .hung = a->hung, .warnings = json_array() };
 	if (admin_brokers(&quiet) != 0)
 		quiet.n_brokers = 0;
 	return quiet;

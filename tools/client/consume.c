@@ -1,5 +1,6 @@
 /* mosaic consume TOPIC: its command line, and what is the same with a group and without. */
 #include "client/consume.h"
+#include "admin/admin_routes.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include "common/command.h"
@@ -155,6 +156,8 @@ static void print_start(const struct consume *c)
 static int run(struct consume *c)
 {
 	int rc = connect_client(c->namesrv, on_log, c, &c->client, &c->err);
+	if (rc == 0)
+		rc = admin_reorder_client(c->client, c->namesrv, &c->err);
 	if (rc == 0)
 		rc = find_queues(c);
 	if (rc != 0)

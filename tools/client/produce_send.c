@@ -6,6 +6,7 @@
  * shown, and without --keep-going no other one begins; a signal: what is under way is awaited, each
  * for --timeout at most.
  */
+#include "admin/admin_routes.h"
 #include "base/mem.h"
 #include "base/slice.h"
 #include "common/connect.h"
@@ -80,6 +81,8 @@ int produce_open(struct produce *p)
 	cond_init(&p->answered);
 	p->ring = mem_alloc((size_t)p->in_flight * sizeof(*p->ring));
 	int rc = connect_client(p->namesrv, NULL, NULL, &p->client, &p->err);
+	if (rc == 0)
+		rc = admin_reorder_client(p->client, p->namesrv, &p->err);
 	if (rc == 0)
 		rc = check_topic(p);
 	if (rc == 0)

@@ -1,4 +1,6 @@
 #include "mq/users_copy.h"
+#include "admin/admin_routes.h"
+#include "admin/hung_servers.h"
 #include "base/mem.h"
 #include "engine/request.h"
 #include "wire/codes.h"
@@ -25,6 +27,7 @@ struct users_copy {
 
 	/* The rest belongs to the thread. */
 	struct mosaic_client *client;
+	struct hung_servers *hung;
 	struct mosaic_error err;
 	json_t *response;
 	size_t n_users;
@@ -147,12 +150,12 @@ static bool copy_from_master(struct users_copy *c, struct mosaic_slice address)
 
 static bool copy_from_cluster(struct users_copy *c)
 {
-	json_t *cluster = NULL, *group;
+	struct admin a = { .client = c->client, .namesrv = c->namesrv, .hung = c->hung,
+			   .timeout_ms = REQUEST_TIMEOUT_MS, .err = ERR_INIT };
+	json_t *cluster = admin_query_namesrv(&a, REQ_GET_BROKER_CLUSTER_INFO, NULL), *group;
 	const char *name;
 	bool is_copied = false;
-	for (const char *at = c->namesrv; !cluster && *(at += strspn(at, ";"));
-	     at += strcspn(at, ";"))
-		cluster = query(c, slice(at, strcspn(at, ";")), REQ_GET_BROKER_CLUSTER_INFO);
+	c->err = a.err;
 	if (cluster)
 		(void)err_set(&c->err, MOSAIC_E_NOTFOUND, "the cluster %s has no master",
 			      c->proxy->cluster);
@@ -193,6 +196,7 @@ static void free_copy(struct users_copy *c)
 {
 	if (c->stop_fd >= 0)
 		close(c->stop_fd);
+	hung_servers_destroy(c->hung);
 	json_decref(c->own);
 	free(c);
 }
@@ -209,6 +213,7 @@ struct users_copy *users_copy_start(const struct config *config, const json_t *o
 				  .namesrv = text_option(&proxy->gateways[0].instance, "proxyFor"),
 				  .node_user = config->access.node_user,
 				  .own = index_users(own),
+				  .hung = hung_servers_create(false),
 				  .file = file,
 				  .warn = warn,
 				  .warn_ctx = warn_ctx,

@@ -1,6 +1,7 @@
 /* mosaic mqadmin: finds the command, takes its options, connects and runs it. */
 #include "mqadmin/mqadmin.h"
 #include "admin/down_groups.h"
+#include "admin/hung_servers.h"
 #include "base/nearest.h"
 #include "common/command.h"
 #include "common/credentials.h"
@@ -205,12 +206,14 @@ static int execute(struct invocation *run, const char *title)
 {
 	struct admin *a = &run->values.admin;
 	default_credentials();
+	a->hung = hung_servers_create(false);
 	int rc = connect_client(a->namesrv, NULL, NULL, &a->client, &a->err);
 	if (rc == 0)
 		rc = run->command->run(&run->values);
 	/* A broker that is named after its container leaves its name behind when recreated. */
 	admin_name_absent(a, a->revokes_access);
 	mosaic_client_destroy(&a->client);
+	hung_servers_destroy(a->hung);
 	if (rc != 0)
 		output_error(title, a->err.text);
 	free(a->brokers);

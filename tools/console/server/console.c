@@ -42,7 +42,7 @@ struct console *console_create(const struct config *config, struct logger *logge
 	console->admits_guests = config->http.guests && !console->has_access;
 	console->logger = logger;
 	console->sessions = sessions_create();
-	console->hung = hung_servers_create();
+	console->hung = hung_servers_create(true);
 	copy_path(&console->tls_certificate, config->http.client_certificate);
 	copy_path(&console->tls_key, config->http.client_key);
 	copy_tls_settings(console, config->n_brokers > 0 ? &config->brokers[0].transport
