@@ -194,14 +194,23 @@ void dead_letters_mark_resent(const struct admin *a, struct admin_broker *b, con
 	buf_free(&answer.body);
 }
 
-/* False: the broker has no such topic. */
-static bool walk_broker(struct dlq_walk *w)
+/* Returns each broker's offsets by its name. They are read before the first dead letter, so that a
+ * broker that does not respond is named here, and not found by a quiet search for a copy. */
+static json_t *query_offsets(struct admin *a, const char *topic)
 {
-	const char *const fields[] = { "topic", w->topic, NULL };
+	const char *const fields[] = { "topic", topic, NULL };
+	json_t *all = json_object();
+	ADMIN_EACH_BROKER(a, b)
+		json_object_set_new(all, b->name, admin_hear(a, b, REQ_GET_TOPIC_STATS_INFO, fields,
+							     RES_TOPIC_NOT_EXIST));
+	return all;
+}
+
+/* False: the broker has no such topic. */
+static bool walk_broker(struct dlq_walk *w, const json_t *root)
+{
 	const char *key;
 	json_t *offsets;
-	json_t *root = admin_hear(w->admin, w->broker, REQ_GET_TOPIC_STATS_INFO, fields,
-				  RES_TOPIC_NOT_EXIST);
 	if (!root)
 		return false;
 	json_object_foreach(json_object_get(root, "offsetTable"), key, offsets) {
@@ -211,7 +220,6 @@ static bool walk_broker(struct dlq_walk *w)
 			at = pull_letters(w, json_get_i64(queue, "queueId", 0), at, end);
 		json_decref(queue);
 	}
-	json_decref(root);
 	if (w->options->resend && !w->admin->is_dry)
 		dead_letters_mark_resent(w->admin, w->broker, w->group);
 	return true;
@@ -245,10 +253,13 @@ static int run_dlq(struct admin *a, const struct admin_input *in)
 		return rc;
 	snprintf(w.topic, sizeof(w.topic), "%s%s", DLQ_PREFIX, w.group);
 	table_init(&w.table, columns);
+	json_t *offsets = query_offsets(a, w.topic);
 	ADMIN_EACH_BROKER(a, b) {
 		w.broker = b;
-		is_known |= walk_broker(&w) || admin_has_group(a, b, w.group);
+		is_known |= walk_broker(&w, json_object_get(offsets, b->name)) ||
+			    admin_has_group(a, b, w.group);
 	}
+	json_decref(offsets);
 	if (is_known && !o->exports)
 		admin_show(a, &w.table);
 	else

@@ -21,7 +21,7 @@ void dead_letter_init(struct dead_letter *d, const char *group, struct admin_bro
 void dead_letter_fini(struct dead_letter *d);
 /* Returns the export format of a dead letter, or NULL after a warning. The caller owns it. */
 json_t *dead_letter_json(struct admin *a, const struct dead_letter *d);
-/* Whether its broker has a copy that dead_letter_resend() made. */
+/* Whether a broker has a copy that dead_letter_resend() made. */
 bool dead_letter_was_resent(struct admin *a, const struct dead_letter *d);
 /* Sends a copy to "group" or "topic". 0, or err says why it is not known to be there.
  * Returns MOSAIC_E_UNSUPPORTED if no retry topic reaches the group. */

@@ -1,12 +1,13 @@
 /*
- * A dead letter is sent again, to the broker that has it. The copy keeps its id and names the dead
- * letter in a property. So the broker's index tells what was resent, and a command that was
- * interrupted can be given again.
+ * A dead letter is sent again: to its original's queue, or to a retry topic on the broker that has
+ * it. The copy keeps its id and names the dead letter in a property. So the brokers' indexes tell
+ * what was resent, and a command that was interrupted can be given again.
  */
 #include "admin/admin_dlq.h"
+#include "admin/admin_send.h"
 #include "admin/admin_summary.h"
-#include "client/produce.h"
 #include "wire/props.h"
+#include "wire/props_names.h"
 #include "wire/remedy_requests.h"
 #include <inttypes.h>
 #include <stdlib.h>
@@ -74,11 +75,29 @@ static bool has_pop_retry(struct admin *a, const struct dead_letter *d)
 	return is_found;
 }
 
+/* An ordered consumer writes its dead letters to any broker, so the original may be on another.
+ * A failure of another broker does not keep this broker's dead letters from being resent. */
+static bool has_copy_elsewhere(const struct admin *a, const struct dead_letter *d)
+{
+	struct admin quiet = *a;
+	struct dead_letter moved = *d;
+	bool is_found = false;
+	quiet.warnings = json_array();
+	ADMIN_EACH_BROKER(a, b) {
+		moved.broker = b;
+		if (!is_found && b != d->broker)
+			is_found = find_copy(&quiet, &moved, "", d->origin).is_found;
+	}
+	json_decref(quiet.warnings);
+	return is_found;
+}
+
 bool dead_letter_was_resent(struct admin *a, const struct dead_letter *d)
 {
 	return has_useful_retry(a, d) || find_copy(a, d, DLQ_PREFIX, d->group).is_found ||
 	       (d->origin[0] != '\0' &&
-		(has_pop_retry(a, d) || find_copy(a, d, "", d->origin).is_found));
+		(has_pop_retry(a, d) || find_copy(a, d, "", d->origin).is_found ||
+		 has_copy_elsewhere(a, d)));
 }
 
 /* What the producer gave it, and nothing of its deliveries. False: they have a byte 0. */
@@ -88,35 +107,27 @@ static bool copy_props(const struct dead_letter *d, bool is_for_group, struct bu
 	struct mosaic_slice name, value;
 	if (d->m->props.len > 0 && memchr(d->m->props.ptr, '\0', d->m->props.len))
 		return false;
-	while (props_next(&it, &name, &value)) {
-		char *text = slice_dup(name);
-		if (slice_is(name, PROP_KEYS) || slice_is(name, PROP_TAGS) ||
-		    !produce_is_of_delivery(text))
-			buf_printf(out, "%s\1%.*s\2", text, SLICE_ARG(value));
-		free(text);
-	}
+	while (props_next(&it, &name, &value))
+		if (props_survives_copy(name))
+			props_append(out, name, value);
 	buf_printf(out, PROP_UNIQ_KEY "\1%s\2" PROP_RESENT_FROM "\1%s\2", d->id, d->offset_id);
 	if (is_for_group && d->origin[0] != '\0')
 		buf_printf(out, PROP_RETRY_TOPIC "\1%s\2", d->origin);
 	return true;
 }
 
-static int send_copy(struct admin *a, const struct dead_letter *d, const char *topic,
-		     const char *props)
+static int send_copy(struct admin *a, const struct dead_letter *d, struct admin_target to,
+		     const char *topic)
 {
 	struct admin_answer answer = { .body = BUF_INIT };
-	char sys_flag[16], flag[16], born[24];
-	int32_t of_record = SYS_TRANSACTION_MASK | SYS_BORN_HOST_V6 | SYS_STORE_HOST_V6;
-	snprintf(sys_flag, sizeof(sys_flag), "%d", d->m->sys_flag & ~of_record);
-	snprintf(flag, sizeof(flag), "%d", d->m->flag);
-	snprintf(born, sizeof(born), "%" PRId64, d->m->born_ms);
-	/* As its own default topic, one that was deleted is not made again. */
-	const char *const fields[] = { "producerGroup", "mosaic-admin", "topic", topic,
-				       "defaultTopic", topic, "defaultTopicQueueNums", "1",
-				       "queueId", "-1", "sysFlag", sys_flag, "flag", flag,
-				       "bornTimestamp", born, "properties", props,
-				       "reconsumeTimes", "0", NULL };
-	int rc = admin_ask(a, d->broker->address, REQ_SEND_MESSAGE, fields, d->m->body, &answer);
+	struct buf props = BUF_INIT;
+	int rc;
+	if (copy_props(d, strcmp(topic, d->origin) != 0, &props))
+		rc = admin_send(a, to, "mosaic-admin", topic, buf_cstr(&props), d->m, &answer);
+	else
+		rc = err_set(&a->err, MOSAIC_E_INVAL,
+			     "a message property contains a NUL character");
+	buf_free(&props);
 	buf_free(&answer.body);
 	return rc;
 }
@@ -137,8 +148,10 @@ static bool is_for_lite_group(struct admin *a, const struct dead_letter *d)
 }
 
 struct original {
+	const char *topic;
 	struct mosaic_slice id;
-	struct message m; /* only its flags, time, properties and body are valid */
+	struct admin_broker *broker; /* the last one that was searched */
+	struct message m;            /* only its numbers, properties and body are valid */
 	struct buf props, body;
 	bool is_found;
 };
@@ -146,7 +159,11 @@ struct original {
 static void keep_original(void *original, const struct message *m)
 {
 	struct original *o = original;
-	if (o->is_found || !slice_eq(props_find(m->props, PROP_UNIQ_KEY), o->id))
+	uint8_t text[MESSAGE_ID_MAX];
+	uint32_t len = message_offset_id(text, &m->store_host, m->phys_offset);
+	bool has_id = slice_eq(props_find(m->props, PROP_UNIQ_KEY), o->id) ||
+		      slice_eq(slice(text, len), o->id);
+	if (o->is_found || !has_id || !slice_is(m->topic, o->topic))
 		return;
 	buf_append_slice(&o->props, m->props);
 	buf_append_slice(&o->body, m->body);
@@ -156,40 +173,51 @@ static void keep_original(void *original, const struct message *m)
 	o->is_found = true;
 }
 
-/* Clients put the original's ID into ORIGIN_MESSAGE_ID, or keep it as the dead letter's own. */
-static void find_original(struct admin *a, const struct dead_letter *d, struct original *o)
+/* Brokers put the original's offset ID into ORIGIN_MESSAGE_ID. Clients put its ID there, or keep it
+ * as the dead letter's own. */
+static void find_original(const struct admin *a, const struct dead_letter *d, struct original *o)
 {
 	const struct mosaic_slice ids[] = { props_find(d->m->props, PROP_ORIGIN_MESSAGE_ID),
 					    slice_str(d->id) };
-	for (size_t i = 0; i < ARRAY_LEN(ids); i++) {
+	struct admin quiet = *a; /* the original may have expired */
+	/* With `warnings`, a search reads only the newest part of an archive. */
+	quiet.warnings = d->is_origin_claimed ? json_incref(a->warnings) : json_array();
+	for (size_t i = 0; i < ARRAY_LEN(ids) && !o->is_found; i++) {
 		char *key = slice_dup(o->id = ids[i]);
+		if (i == 0)
+			(void)!admin_view(&quiet, o->broker = d->broker, key, keep_original, o);
 		ADMIN_EACH_BROKER(a, b)
 			if (!o->is_found && key[0] != '\0')
-				admin_search(a, b, d->origin, key, keep_original, o);
+				admin_search(&quiet, o->broker = b, d->origin, key, keep_original,
+					     o);
 		free(key);
 	}
+	json_decref(quiet.warnings);
 }
 
-/* The user who wrote this dead letter may not publish to the topic, so its content must not get
- * there. Sends the message of that topic from which it claims to stem instead. */
-static int resend_original(struct admin *a, const struct dead_letter *d)
+/* Prefers the original's queue to that of its key, because clients hash keys differently. */
+static int resend_to_topic(struct admin *a, const struct dead_letter *d)
 {
-	struct original o = { .props = BUF_INIT, .body = BUF_INIT };
-	struct dead_letter verified = *d;
-	struct buf props = BUF_INIT;
+	struct original o = { .topic = d->origin, .props = BUF_INIT, .body = BUF_INIT };
+	struct admin_target to = { d->broker, -1 };
+	struct dead_letter copy = *d;
 	int rc;
 	find_original(a, d, &o);
-	verified.m = &o.m;
-	if (o.is_found && copy_props(&verified, false, &props))
-		rc = send_copy(a, &verified, d->origin, buf_cstr(&props));
-	else
+	if (o.is_found)
+		to = (struct admin_target){ o.broker, o.m.queue_id };
+	/* The user who wrote this dead letter may not publish to the topic, so its content must not
+	 * get there. The message from which it claims to stem is sent instead. */
+	if (d->is_origin_claimed)
+		copy.m = &o.m;
+	if (d->is_origin_claimed && !o.is_found)
 		rc = err_set(&a->err, MOSAIC_E_DENIED,
 			     "the dead letter was written by the user \"%.*s\", who may not "
 			     "publish to %s, and its original was not found in that topic; use "
 			     "--resend group, or --export",
 			     SLICE_ARG(props_find(d->m->props, PROP_RETRY_TOPIC_CLAIMED_BY)),
 			     d->origin);
-	buf_free(&props);
+	else if ((rc = admin_select_queue(a, d->origin, copy.m->props, &to)) == 0)
+		rc = send_copy(a, &copy, to, d->origin);
 	buf_free(&o.props);
 	buf_free(&o.body);
 	return rc;
@@ -216,28 +244,23 @@ static int resend_to_poppers(struct admin *a, const struct dead_letter *d)
 int dead_letter_resend(struct admin *a, const struct dead_letter *d, const char *to)
 {
 	bool is_for_group = strcmp(to, "group") == 0;
-	struct buf props = BUF_INIT;
 	char retry[TOPIC_BYTES];
 	if (!is_for_group && d->origin[0] == '\0')
 		return err_set(&a->err, MOSAIC_E_NOTFOUND,
 			       "the dead letter does not record its original topic; use --resend "
 			       "group to send the message to the group's retry topic instead");
-	if (!is_for_group && d->is_origin_claimed)
-		return resend_original(a, d);
-	if (is_for_group && is_for_lite_group(a, d))
+	if (!is_for_group)
+		return resend_to_topic(a, d);
+	if (is_for_lite_group(a, d))
 		return err_set(&a->err, MOSAIC_E_INVAL,
 			       "the group consumes lite topics and does not read its retry topic; "
 			       "use --resend topic");
-	if (is_for_group && admin_group_has_flag(a, d->broker, d->group, "ignoresRetryTopic"))
+	if (admin_group_has_flag(a, d->broker, d->group, "ignoresRetryTopic"))
 		return resend_to_poppers(a, d);
-	if (!copy_props(d, is_for_group, &props))
-		return err_set(&a->err, MOSAIC_E_INVAL,
-			       "a message property contains a NUL character");
 	snprintf(retry, sizeof(retry), "%s%s", RETRY_PREFIX, d->group);
-	int rc = send_copy(a, d, is_for_group ? retry : d->origin, buf_cstr(&props));
-	buf_free(&props);
+	int rc = send_copy(a, d, (struct admin_target){ d->broker, -1 }, retry);
 	/* Brokers make a dead letter of any retry for a group that holds locks, and answer 0. */
-	if (rc == 0 && is_for_group && find_copy(a, d, DLQ_PREFIX, d->group).is_found)
+	if (rc == 0 && find_copy(a, d, DLQ_PREFIX, d->group).is_found)
 		return err_set(&a->err, MOSAIC_E_IO,
 			       "the broker put the resent message straight back into the "
 			       "dead-letter queue. This happens if the group consumes in order; "

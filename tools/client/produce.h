@@ -47,6 +47,8 @@ struct produce {
 
 	struct mosaic_client *client;
 	struct mosaic_producer *producer;
+	struct mosaic_queue *queues; /* that were writable at the start */
+	uint32_t n_queues;
 	struct interrupt interrupt;
 	struct progress progress;
 	uint64_t line;  /* the last that was read; 0: none */
@@ -93,8 +95,5 @@ void produce_line(struct produce *p, struct mosaic_slice line);
 void show_sent(struct produce *p, const struct produced *s);
 void show_failed(struct produce *p, const struct produced *s);
 void show_summary(struct produce *p, uint64_t took_ns);
-
-/* A property that clients and brokers write about one delivery (MessageConst of 5.3.3). */
-bool produce_is_of_delivery(const char *name);
 
 #endif

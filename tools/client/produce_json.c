@@ -5,29 +5,10 @@
 #include "client/produce.h"
 #include "common/output.h"
 #include "wire/json.h"
+#include "wire/props_names.h"
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-
-bool produce_is_of_delivery(const char *name)
-{
-	static const char *const names[] = {
-		"KEYS", "TAGS", "WAIT", "DELAY", "RETRY_TOPIC", "REAL_TOPIC", "REAL_QID",
-		"TRAN_MSG", "PGROUP", "MIN_OFFSET", "MAX_OFFSET", "BUYER_ID", "ORIGIN_MESSAGE_ID",
-		"TRANSFER_FLAG", "CORRECTION_FLAG", "MQ2_FLAG", "RECONSUME_TIME", "MSG_REGION",
-		"TRACE_ON", "UNIQ_KEY", "EXTEND_UNIQ_INFO", "MAX_RECONSUME_TIMES",
-		"CONSUME_START_TIME", "CLUSTER", "INSTANCE_ID", "CORRELATION_ID", "REPLY_TO_CLIENT",
-		"TTL", "ARRIVE_TIME", "PUSH_REPLY_TIME", "MSG_TYPE", "POP_CK", "FIRST_POP_TIME",
-		"DLQ_ORIGIN_TOPIC", "DLQ_ORIGIN_MESSAGE_ID", "INNER_NUM", "INNER_BASE",
-		"__transactionId__", "TRAN_PREPARED_QUEUE_OFFSET", "TRANSACTION_CHECK_TIMES",
-		"CHECK_IMMUNITY_TIME_IN_SECONDS", "RESENT_FROM", "TRANSACTION_BEGAN_MS",
-		"TRANSACTION_RESUMES",
-	};
-	for (size_t i = 0; i < ARRAY_LEN(names); i++)
-		if (strcmp(name, names[i]) == 0)
-			return true;
-	return strncmp(name, "TIMER_", 6) == 0;
-}
 
 /* A line on its way: its texts live as long as `texts`. */
 struct json_line {
@@ -127,16 +108,20 @@ static bool read_properties(struct json_line *l, json_t *table, struct mosaic_pr
 	if (table && !json_is_object(table))
 		return refuse(l, "properties",
 			      "must be a JSON object such as {\"NAME\":\"VALUE\"}");
+	/* An exported message has inherited its key, and may have been edited since. A dead letter
+	 * has lost the delay or the transaction that its topic's type requires. */
+	if (l->is_export &&
+	    (json_object_get(table, "DEDUP_KEY") || json_object_get(table, "RETRY_TOPIC")))
+		out[(*n)++] = (struct mosaic_property){ "RESENT_FROM", "export" };
 	json_object_foreach(table, name, value) {
 		if (strcmp(name, "TAGS") == 0 || strcmp(name, "KEYS") == 0 ||
 		    is_hex_of_other(table, name) || is_on_command_line(l->produce, name))
 			continue;
-		/* An exported message has inherited its key, and may have been edited since. */
-		if (strcmp(name, "DEDUP_KEY") == 0 && l->is_export)
-			out[(*n)++] = (struct mosaic_property){ "RESENT_FROM", "export" };
-		if (produce_is_of_delivery(name) && l->is_export)
+		bool is_of_delivery = !props_survives_copy(slice_str(name));
+		if (is_of_delivery && l->is_export)
 			continue;
-		if (produce_is_of_delivery(name))
+		/* Earlier releases accept 1ST_POP_TIME. */
+		if (is_of_delivery && strcmp(name, "1ST_POP_TIME") != 0)
 			return refuse(l, name,
 				      "is a reserved property; remove it. To delay messages, use "
 				      "--delay or --delay-level");

@@ -12,6 +12,8 @@
 #include "common/connect.h"
 #include "client/produce.h"
 #include "common/response_text.h"
+#include "wire/props.h"
+#include "wire/sharding.h"
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -49,8 +51,7 @@ static int check_topic(struct produce *p)
 {
 	struct mosaic_queue *queues;
 	uint32_t n;
-	int rc = connect_await_queues(p->client, p->topic, true, &queues, &n, &p->err);
-	free(queues);
+	int rc = connect_await_queues(p->client, p->topic, true, &p->queues, &p->n_queues, &p->err);
 	if (rc != MOSAIC_E_NOTFOUND)
 		return rc;
 	const struct mosaic_error why = p->err;
@@ -101,6 +102,7 @@ void produce_close(struct produce *p)
 	interrupt_close(&p->interrupt);
 	pthread_cond_destroy(&p->answered);
 	pthread_mutex_destroy(&p->lock);
+	free(p->queues);
 	free(p->ring);
 }
 
@@ -272,6 +274,22 @@ static int begin(struct produce *p, const struct mosaic_message *m, struct produ
 	return mosaic_producer_send_async(p->producer, m, answered, s);
 }
 
+/* Returns the queue of the message's FIFO group. Returns NULL if it has none, or if --sharding-key
+ * or a lite topic selects the queue. */
+static const struct mosaic_queue *queue_of_group(const struct produce *p)
+{
+	const char *key = NULL;
+	for (uint32_t i = 0; i < p->n_properties; i++) {
+		if (strcmp(p->properties[i].name, PROP_LITE_TOPIC) == 0)
+			return NULL;
+		if (strcmp(p->properties[i].name, PROP_SHARDING_KEY) == 0)
+			key = p->properties[i].value;
+	}
+	if (!key || p->sharding_key || p->n_queues == 0)
+		return NULL;
+	return &p->queues[sharding_queue(slice_str(key), p->n_queues)];
+}
+
 bool produce_one(struct produce *p, struct mosaic_slice body)
 {
 	struct mosaic_message m = { .struct_size = sizeof(m), .topic = p->topic, .tag = p->tag,
@@ -283,6 +301,7 @@ bool produce_one(struct produce *p, struct mosaic_slice body)
 	if (produce_ends(p) || !keep_rate(p))
 		return false;
 	m.deliver_ms = deliver_ms(p);
+	m.queue = queue_of_group(p);
 	struct produced *s = next_place(p, body);
 	while ((rc = begin(p, &m, s)) == MOSAIC_E_AGAIN)
 		if (interrupt_wait(&p->interrupt, FULL_NS))

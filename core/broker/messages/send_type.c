@@ -6,6 +6,7 @@
 #include "messages/send_priv.h"
 #include "metadata/attributes.h"
 #include "wire/codes.h"
+#include "wire/remedy_requests.h"
 #include <stdio.h>
 
 struct send_result send_needs_feature(enum feature_id id)
@@ -60,6 +61,10 @@ static bool is_of_type(const struct send *s, struct mosaic_slice props, struct m
 {
 	const char *type = type_in_topic(s, props);
 	if (slice_is(wanted, type))
+		return true;
+	/* A copy is delivered at once, because its original's delay or transaction has ended. */
+	if ((slice_is(wanted, "DELAY") || slice_is(wanted, "TRANSACTION")) &&
+	    props_find(props, PROP_RESENT_FROM).ptr)
 		return true;
 	SEND_REFUSE(&s->req->ticket, RES_MESSAGE_ILLEGAL,
 		    "the message is illegal, its type is %s but topic[%s] accepts only %.*s "

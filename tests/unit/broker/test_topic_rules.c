@@ -25,6 +25,9 @@ static void a_topic_takes_its_type_alone_when_the_broker_checks(void **state)
 	assert_int_equal(send(&r, "Fifo", "__SHARDINGKEY\1k\2DELAY\0011"), 13);
 	assert_int_equal(send(&r, "Delay", "__SHARDINGKEY\1k\2DELAY\0011"), 0);
 	assert_int_equal(send(&r, "Delay", "DELAY\0011\2TRAN_MSG\1true"), 13);
+	assert_int_equal(send(&r, "Delay", ""), 13);
+	assert_int_equal(send(&r, "Delay", "RESENT_FROM\1x"), 0);
+	assert_int_equal(send(&r, "Fifo", "RESENT_FROM\1x"), 13);
 	assert_int_equal(send(&r, "Normal", "TIMER_DELAY_SEC\0015"), 13);
 	assert_int_equal(send(&r, "Normal", "DELAY\0010"), 0);
 	assert_int_equal(send(&r, "Any", "DELAY\0011"), 0);

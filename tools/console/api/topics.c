@@ -1,11 +1,11 @@
 /* Topics: the list, one topic's queues, changes, and a test message. */
+#include "admin/admin_send.h"
 #include "admin/admin_summary.h"
 #include "admin/settings.h"
 #include "console/api/api.h"
 #include "console/api/list.h"
 #include "metadata/topics.h"
 #include "wire/props.h"
-#include "wire/sharding.h"
 #include <inttypes.h>
 #include <sys/random.h>
 #include <time.h>
@@ -141,52 +141,12 @@ static void add_user_properties(struct api_call *c, struct buf *props)
 	}
 }
 
-/* Returns the number of queues of the route that a broker offers to producers. */
-static uint32_t write_queues_of(const json_t *route, const struct admin_broker *b)
-{
-	json_t *data;
-	size_t i;
-	json_array_foreach(json_object_get(route, "queueDatas"), i, data)
-		if (b->id == 0 && !b->is_silent &&
-		    slice_is(json_get_str(data, "brokerName"), b->name) &&
-		    (json_get_i64(data, "perm", 0) & PERM_WRITE) != 0)
-			return (uint32_t)json_get_i64(data, "writeQueueNums", 0);
-	return 0;
-}
-
-/* Returns a master that has the topic, because a send to any other broker might create the topic
- * there. If `lite_topic` is not NULL, returns the master to which producers send its messages. */
-static struct admin_broker *master_with_topic(struct admin *a, const char *topic,
-					      const char *lite_topic)
-{
-	const char *const fields[] = { "topic", topic, NULL };
-	json_t *route = NULL;
-	struct admin_broker *found = NULL;
-	char namesrv[ADMIN_ADDRESS_BYTES];
-	uint32_t n_queues = 0;
-	for (const char *list = a->namesrv; !route && admin_next_namesrv(&list, namesrv);)
-		route = admin_ask_json(a, namesrv, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
-	ADMIN_EACH_BROKER(a, b)
-		n_queues += write_queues_of(route, b);
-	int64_t rest = lite_topic && n_queues > 0 ? sharding_queue(slice_str(lite_topic), n_queues)
-						  : 0;
-	ADMIN_EACH_BROKER(a, b)
-		if (!found && (rest -= write_queues_of(route, b)) < 0)
-			found = b;
-	if (route && !found)
-		(void)err_set(&a->err, MOSAIC_E_NOTFOUND,
-			      "no master accepts messages for topic %s", topic);
-	json_decref(route);
-	return found;
-}
-
 json_t *api_send_message(struct api_call *c)
 {
 	struct admin_answer answer = { .body = BUF_INIT, .field = "msgId" };
 	const char *topic = api_name(c, "topic"), *body = api_required(c, "body");
 	struct buf props = BUF_INIT;
 	uint64_t id[2];
-	char born[24];
 	if (getrandom(id, sizeof(id), 0) != (ssize_t)sizeof(id))
 		return api_fail(c, API_UNAVAILABLE,
 				"the operating system's random number generator failed");
@@ -196,18 +156,15 @@ json_t *api_send_message(struct api_call *c)
 	add_property(c, &props, PROP_PRIORITY, "priority");
 	add_property(c, &props, PROP_LITE_TOPIC, "lite_topic");
 	add_user_properties(c, &props);
-	snprintf(born, sizeof(born), "%" PRId64, (int64_t)time(NULL) * 1000);
-	const char *const fields[] = { "producerGroup", "mosaic-console", "topic", topic,
-				       "defaultTopic", topic, "defaultTopicQueueNums", "1",
-				       "queueId", "-1", "sysFlag", "0", "flag", "0",
-				       "bornTimestamp", born, "properties", buf_cstr(&props),
-				       NULL };
-	struct admin_broker *b = NULL;
-	if (c->failure == API_NO_FAILURE)
-		b = master_with_topic(&c->admin, topic, api_text(c, "lite_topic"));
-	bool is_sent = b && admin_ask(&c->admin, b->address, REQ_SEND_MESSAGE, fields,
-				      slice_str(body), &answer) == 0;
+	const struct message m = { .body = slice_str(body ? body : ""),
+				   .born_ms = (int64_t)time(NULL) * 1000 };
+	struct admin_target to = { NULL, -1 };
+	bool is_sent = c->failure == API_NO_FAILURE &&
+		       admin_select_queue(&c->admin, topic, buf_slice(&props), &to) == 0 &&
+		       admin_send(&c->admin, to, "mosaic-console", topic, buf_cstr(&props), &m,
+				  &answer) == 0;
 	buf_free(&answer.body);
 	buf_free(&props);
-	return is_sent ? json_pack("{ss ss}", "broker", b->name, "offset_id", answer.value) : NULL;
+	return is_sent ? json_pack("{ss ss}", "broker", to.broker->name, "offset_id", answer.value)
+		       : NULL;
 }

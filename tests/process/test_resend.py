@@ -1,0 +1,139 @@
+"""The queues of resent dead letters, exports and test messages. The simulator lacks the command line and the console."""
+import json
+import os
+import urllib.request
+
+from fixture import until
+
+SEND, SEND_BACK, END_TRANSACTION = 10, 36, 37
+# The queues that RocketMQ's proxy selects for these keys among two queues on each of two brokers.
+HOMES = {'alice': ('broker-a', 0), 'session-4712': ('broker-b', 1)}
+
+
+class Cluster:
+    """Two masters that check message types. The first has the NameServer and the console."""
+
+    def __init__(self, lab):
+        self.lab = lab
+        first = lab.server(broker={'name': 'broker-a', 'checkMessageType': True})
+        self.http = first.new_address()
+        first.config['http'] = {'listen': self.http, 'changes': True}
+        first.start()
+        second = lab.start(namesrv=None, broker={'name': 'broker-b', 'checkMessageType': True})
+        self.clients = {'broker-a': lab.client(first.address), 'broker-b': lab.client(second.address)}
+        until('both brokers', lambda: lab.run('admin', 'cluster', status=(0, 1)).stdout.count('Cluster ') == 2)
+
+    def create(self, topic, kind):
+        self.lab.run('admin', 'create-topic', topic, '--queues', 2, '--type', kind)
+        until('the route', lambda: self.lab.run('admin', 'route', topic, status=(0, 1)).count('writeQueueNums') == 2)
+
+    def send(self, broker, topic, queue, body, sys_flag=0, **properties):
+        """Returns the fields of the response."""
+        text = ''.join(f'{name}\1{value}\2' for name, value in {'UNIQ_KEY': os.urandom(16).hex().upper(), **properties}.items())
+        code, fields, _ = self.clients[broker].ask(SEND, body.encode(), producerGroup='P', topic=topic, queueId=queue, sysFlag=sys_flag,
+                                                   defaultTopic='TBW102', defaultTopicQueueNums=1, bornTimestamp=1, flag=0, properties=text)
+        assert code == 0
+        return fields
+
+    def bury(self, broker, offset_id, group='G'):
+        assert self.clients[broker].ask(SEND_BACK, group=group, offset=int(offset_id[-16:], 16), delayLevel=-1)[0] == 0
+
+    def write_letter(self, broker, topic, body, **properties):
+        """Stores a dead letter as an ordered consumer does, on a broker of its choice."""
+        self.send(broker, '%DLQ%G', 0, body, RETRY_TOPIC=topic, **properties)
+
+    def messages(self, topic, count):
+        return [json.loads(line) for line in self.lab.run('consume', topic, '--from', 'first', '--count', count, '--json').stdout.splitlines()]
+
+    def queues(self, topic, count):
+        """Maps each queue to its bodies, in order."""
+        assert sum(row['messages'] for row in json.loads(self.lab.run('admin', 'topic', topic, '--json').stdout)) == count
+        found = {}
+        for message in self.messages(topic, count):
+            found.setdefault((message['broker'], message['queue']), []).append(message['body'])
+        return found
+
+    def api(self, path, body):
+        request = urllib.request.Request(f'http://{self.http}/api/{path}', json.dumps(body).encode(),
+                                         {'X-Mosaic-Console': '1', 'Content-Type': 'application/json', 'Host': 'localhost'})
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
+            return json.load(response)
+
+    def resend(self, group='G'):
+        output = self.lab.run('admin', 'dlq', group, '--resend', 'topic', '--json')
+        return [row['outcome'] for row in json.loads(output.stdout)]
+
+    def resend_in_console(self, group='G'):
+        letters = json.loads(self.lab.run('admin', 'dlq', group, '--json').stdout)
+        return [row['outcome'] for row in self.api('dead-letters/resend', {'group': group, 'to': 'topic', 'letters': letters})['rows']]
+
+
+def test_a_copy_returns_to_the_queue_of_its_original(lab):
+    cluster, steps = Cluster(lab), ['created', 'paid', 'shipped']
+    for topic, resend, repeated in ('A', cluster.resend, 'resent earlier'), ('B', cluster.resend_in_console, 'resent_earlier'):
+        cluster.create(topic, 'fifo')
+        for step in steps:  # neither queue is that of the key
+            cluster.bury('broker-b', cluster.send('broker-b', topic, 1, step, **{'__SHARDINGKEY': 'alice'})['msgId'], 'G' + topic)
+            key = {'__SHARDINGKEY': 'session-4712'}
+            cluster.send('broker-a', topic, 1, step, UNIQ_KEY=topic + step, **key)
+            cluster.send('broker-b', '%DLQ%G' + topic, 0, step, RETRY_TOPIC=topic, ORIGIN_MESSAGE_ID=topic + step, **key)
+        assert resend('G' + topic) == ['resent'] * 6
+        assert resend('G' + topic) == [repeated] * 6
+        assert cluster.queues(topic, 12) == {('broker-a', 1): steps * 2, ('broker-b', 1): steps * 2}
+
+
+def test_without_an_original_the_key_selects_the_queue(lab):
+    cluster = Cluster(lab)
+    for topic, kind, name in ('Orders', 'fifo', '__SHARDINGKEY'), ('Chats', 'lite', '__LITE_TOPIC'):
+        cluster.create(topic, kind)
+        for key in HOMES:
+            for broker in cluster.clients:
+                cluster.write_letter(broker, topic, key, **{name: key})
+            cluster.api('topic/send', {'topic': topic, 'body': key, 'properties': {name: key}})
+            lab.run('produce', topic, '--input', 'json', stdin=json.dumps({'body': key, 'properties': {name: key}}))
+        assert cluster.resend().count('resent') == 4
+        assert cluster.queues(topic, 8) == {home: [key] * 4 for key, home in HOMES.items()}
+
+
+def test_a_copy_leaves_a_queue_that_is_no_longer_writable(lab):
+    cluster = Cluster(lab)
+    cluster.create('Orders', 'fifo')
+    cluster.bury('broker-b', cluster.send('broker-b', 'Orders', 1, 'x', **{'__SHARDINGKEY': 'alice'})['msgId'])
+    lab.run('admin', 'update-topic', 'Orders', '--broker', 'broker-b', '--perm', 'r')
+    until('the new route', lambda: '"perm": 4' in lab.run('admin', 'route', 'Orders'))
+    assert cluster.resend() == ['resent']
+    assert cluster.queues('Orders', 2) == {('broker-b', 1): ['x'], HOMES['alice']: ['x']}
+
+
+def test_delay_and_transaction_topics_accept_their_dead_letters(lab):
+    cluster = Cluster(lab)
+
+    def resend_export(group):
+        lab.run('produce', group, '--input', 'json', stdin=lab.run('admin', 'dlq', group, '--export').stdout)
+        return ['resent']
+
+    for kind in 'delay', 'transaction':
+        for i, resend in enumerate((cluster.resend, cluster.resend_in_console, resend_export)):
+            cluster.create(name := f'{kind}{i}', kind)
+            if kind == 'delay':
+                cluster.send('broker-a', name, 0, 'x', TIMER_DELIVER_MS=1)
+            else:
+                half = cluster.send('broker-a', name, 0, 'x', sys_flag=4, TRAN_MSG='true', PGROUP='P')
+                cluster.clients['broker-a'].ask(END_TRANSACTION, producerGroup='P', tranStateTableOffset=half['queueOffset'],
+                                                commitLogOffset=int(half['msgId'][-16:], 16), commitOrRollback=8)
+            cluster.bury('broker-a', cluster.messages(name, 1)[0]['offset_id'], name)
+            assert 'accepts only' in lab.run('produce', name, 'plain', status=1)
+            assert resend(name) == ['resent']
+            assert [message['body'] for message in cluster.messages(name, 2)] == ['x', 'x']
+
+
+def test_a_copy_has_no_property_of_an_earlier_pop(lab):
+    cluster = Cluster(lab)
+    cluster.create('T', 'normal')
+    properties = {'1ST_POP_TIME': '5', 'table': '7'}
+    lab.run('produce', 'T', '--input', 'json', stdin=json.dumps({'body': 'own', 'properties': properties}))
+    lab.run('produce', 'T', '--input', 'json', stdin=json.dumps({'body': 'export', 'offset_id': '0', 'properties': properties}))
+    cluster.write_letter('broker-a', 'T', 'letter', **properties)
+    assert cluster.resend() == ['resent']
+    kept = {m['body']: sorted(properties.keys() & m['properties'].keys()) for m in cluster.messages('T', 3)}
+    assert kept == {'own': ['1ST_POP_TIME', 'table'], 'export': ['table'], 'letter': ['table']}

@@ -1,0 +1,21 @@
+/* Sends one message for the dead-letter commands and the console, and selects its queue. */
+#ifndef TOOLS_ADMIN_SEND_H
+#define TOOLS_ADMIN_SEND_H
+
+#include "admin/admin.h"
+
+struct admin_target {
+	struct admin_broker *broker; /* one of a->brokers, or NULL */
+	int32_t queue_id;            /* -1: the broker selects the queue */
+};
+
+/* Keeps a target that names a writable queue. Otherwise, selects the queue of the lite topic or
+ * sharding key in `props`. Without a key, keeps or selects only the broker. */
+NODISCARD int admin_select_queue(struct admin *a, const char *topic, struct mosaic_slice props,
+				 struct admin_target *to);
+/* Sends the body, the flags and the birth time of `m` as the producer group `group`. */
+NODISCARD int admin_send(struct admin *a, struct admin_target to, const char *group,
+			 const char *topic, const char *props, const struct message *m,
+			 struct admin_answer *answer);
+
+#endif
