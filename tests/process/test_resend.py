@@ -73,7 +73,7 @@ def test_a_copy_returns_to_the_queue_of_its_original(lab):
     for topic, resend, repeated in ('A', cluster.resend, 'resent earlier'), ('B', cluster.resend_in_console, 'resent_earlier'):
         cluster.create(topic, 'fifo')
         for step in steps:  # neither queue is that of the key
-            cluster.bury('broker-b', cluster.send('broker-b', topic, 1, step, **{'__SHARDINGKEY': 'alice'})['msgId'], 'G' + topic)
+            cluster.bury('broker-b', cluster.send('broker-b', topic, 1, step, __SHARDINGKEY='alice')['msgId'], 'G' + topic)
             key = {'__SHARDINGKEY': 'session-4712'}
             cluster.send('broker-a', topic, 1, step, UNIQ_KEY=topic + step, **key)
             cluster.send('broker-b', '%DLQ%G' + topic, 0, step, RETRY_TOPIC=topic, ORIGIN_MESSAGE_ID=topic + step, **key)
@@ -98,7 +98,7 @@ def test_without_an_original_the_key_selects_the_queue(lab):
 def test_a_copy_leaves_a_queue_that_is_no_longer_writable(lab):
     cluster = Cluster(lab)
     cluster.create('Orders', 'fifo')
-    cluster.bury('broker-b', cluster.send('broker-b', 'Orders', 1, 'x', **{'__SHARDINGKEY': 'alice'})['msgId'])
+    cluster.bury('broker-b', cluster.send('broker-b', 'Orders', 1, 'x', __SHARDINGKEY='alice')['msgId'])
     lab.run('admin', 'update-topic', 'Orders', '--broker', 'broker-b', '--perm', 'r')
     until('the new route', lambda: '"perm": 4' in lab.run('admin', 'route', 'Orders'))
     assert cluster.resend() == ['resent']

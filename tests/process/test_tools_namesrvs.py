@@ -16,8 +16,7 @@ class Router(NameServer):
 
     def reset(self):
         super().reset()
-        self.uptime_ms, self.topics, self.brokers, self.codes = SETTLED_MS, TOPICS, [NAME, 'broker-b'], []
-        self.before = self.codes.append
+        self.uptime_ms, self.topics, self.brokers = SETTLED_MS, TOPICS, [NAME, 'broker-b']
 
     def restart(self, uptime_ms):
         self.uptime_ms, self.topics, self.brokers = uptime_ms, TOPICS[:1], ['broker-b']
@@ -64,15 +63,17 @@ def test_a_restarted_namesrv_changes_no_result(lab):
             assert results(cluster) == healthy, (own_ms, others_ms, restarted.index)
 
 
-def test_produce_and_consume_avoid_a_restarted_namesrv(lab):
+def test_produce_and_consume_begin_at_a_settled_namesrv(lab):
+    cluster = start(lab)
     for words in ('produce', 'Orders0', 'x'), ('consume', 'Orders0'):
-        cluster = start(lab)
-        restarted, settled, _ = cluster.listed
-        restarted.restart(100)
-        for namesrv in cluster.listed:
-            namesrv.refusals = {ROUTE: NO_PERMISSION}  # ends the command
-        cluster.run(*words, status=1)
-        assert ROUTE in settled.codes and ROUTE not in restarted.codes, words
+        for settled in cluster.listed:
+            requests = []
+            for namesrv in cluster.listed:
+                namesrv.uptime_ms = SETTLED_MS if namesrv is settled else 100
+                namesrv.refusals = {ROUTE: NO_PERMISSION}  # ends the command
+                namesrv.before = lambda code, namesrv=namesrv, requests=requests: requests.append((code, namesrv))
+            cluster.run(*words, status=1)
+            assert next(namesrv for code, namesrv in requests if code == ROUTE) is settled, words
 
 
 def test_a_missing_topic_is_reported_although_a_namesrv_is_down(lab):

@@ -66,7 +66,11 @@ int admin_reorder_client(struct mosaic_client *client, const char *namesrv,
 	size_t i;
 	json_array_foreach(order, i, address)
 		buf_printf(&list, "%s%s", i > 0 ? ";" : "", json_string_value(address));
-	int rc = mosaic_client_set_namesrv(client, buf_cstr(&list), err);
+	/* A client starts at a random position. A list of one address resets that position. */
+	const char *best = json_string_value(json_array_get(order, 0));
+	int rc = mosaic_client_set_namesrv(client, best, err);
+	if (rc == 0)
+		rc = mosaic_client_set_namesrv(client, buf_cstr(&list), err);
 	buf_free(&list);
 	json_decref(order);
 	return rc;

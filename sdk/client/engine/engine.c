@@ -27,6 +27,7 @@ int engine_set_namesrv(struct engine *e, const char *namesrv, struct mosaic_erro
 		free(e->namesrv[--e->n_namesrv]);
 	for (; e->n_namesrv < n; e->n_namesrv++)
 		e->namesrv[e->n_namesrv] = slice_dup(addresses[e->n_namesrv]);
+	e->namesrv_at %= n; /* the new list may be shorter */
 	return 0;
 }
 
