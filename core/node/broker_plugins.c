@@ -45,6 +45,8 @@ static int create_balance(struct broker_plugins *p, struct broker_service_config
 	struct mosaic_balance *instance = NULL;
 	balance->ops = &c->balance.plugin->ops.balance;
 	balance->plugin = c->balance.plugin->desc.name;
+	balance->is_keyed = (c->balance.plugin->desc.caps & MOSAIC_BALANCE_CAP_KEYED) != 0;
+	balance->zone = c->settings.registrar.zone;
 	balance->host = hosts->make(hosts->ctx, balance->plugin, NULL, NULL);
 	int rc = balance->ops->create(balance->host, c->balance.options, &instance, err);
 	balance->instance = p->balance = rc == 0 ? instance : NULL;

@@ -345,6 +345,7 @@ static void attach_gateways(struct broker_service *n)
 		       &(struct gateway_target){ .tables = n->broker->tables,
 						 .limits = &n->broker->config.messages,
 						 .registrar = n->broker->registrar,
+						 .balance = &n->broker->config.balance,
 						 .access = n->endpoint.access,
 						 .handler = n->endpoint.listener.handler,
 						 .meter = n->endpoint.listener.meter,

@@ -16,6 +16,7 @@
 #include "node/hosts.h"
 
 struct access;
+struct chooser;
 struct dispatch;
 struct gateway_set;
 
@@ -30,6 +31,7 @@ struct gateway_target {
 	struct tables tables;
 	const struct message_limits *limits;
 	struct registrar *registrar;
+	struct chooser *balance;
 	struct access *access;              /* NULL: access control is off */
 	const struct peer_handler *handler; /* the one that receives requests from the network */
 	struct request_meter *meter;        /* may be NULL */

@@ -161,6 +161,7 @@ int roles_add_broker(struct roles *r, struct core_thread *t, uint32_t index,
 	bc.endpoint.n_hooks = c->hooks.count;
 	bc.endpoint.access = r->config->access;
 	settings->features = c->features;
+	settings->balance.is_configured = c->has_balance;
 	settings->self.cluster = c->cluster;
 	settings->self.name = c->name;
 	settings->self.broker_id = c->id;

@@ -5,6 +5,7 @@
 struct site sites[MEMBERS];
 struct world *w;
 bool has_access;
+const struct loaded_plugin *balance_plugin;
 const char *user, *secret, *eves_secret;
 struct result last;
 
@@ -126,6 +127,11 @@ void configure(struct member *m, struct broker_service_config *config)
 	*TRANSACTION_OPTIONS(&config->settings.features) = (struct transaction_options){
 		.is_enabled = true, .first_check_ms = 1000, .check_interval_ms = 2000,
 		.max_age_ms = 3600000, .max_checks = 1000, .max_open = 10000 };
+	if (balance_plugin) {
+		config->balance.plugin = balance_plugin;
+		config->settings.balance.is_configured = true;
+		config->settings.registrar.zone = m->index == OTHER ? "far" : "near";
+	}
 	if (has_access)
 		config->endpoint.access =
 			(struct config_access){ .auth = { &auth, s }, .node_user = "node" };
@@ -285,6 +291,7 @@ int stop_cluster(void **state)
 	world_destroy(w);
 	memset(sites, 0, sizeof(sites));
 	has_access = false;
+	balance_plugin = NULL;
 	user = secret = eves_secret = NULL;
 	return 0;
 }

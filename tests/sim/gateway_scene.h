@@ -28,6 +28,7 @@ struct result {
 extern struct site sites[MEMBERS];
 extern struct world *w;
 extern bool has_access;
+extern const struct loaded_plugin *balance_plugin; /* of all brokers; NULL: none */
 extern const char *user, *secret;
 extern const char *eves_secret; /* of the user "eve"; NULL until a case replaces it */
 extern struct result last;

@@ -43,7 +43,7 @@ struct produce {
 	int64_t in_flight, timeout_s, delay_level, delay_s, compress_above;
 	uint32_t compression;
 	enum produce_format format;
-	bool is_quiet, is_oneway, goes_on, reads_json;
+	bool is_quiet, is_oneway, goes_on, reads_json, broker_selects;
 
 	struct mosaic_client *client;
 	struct mosaic_producer *producer;

@@ -87,6 +87,8 @@ static const struct option_row options[] = {
 	  "NAME=VALUE, and neither may be empty" },
 	{ "sharding-key KEY", NULL, AT(sharding_key), option_text,
 	  "send all messages to the queue selected by this key" },
+	{ "broker-selects", NULL, AT(broker_selects), option_flag,
+	  "let the broker's balance plugin select the queue" },
 	{ "lite-topic NAME", NULL, AT(lite_topic), take_lite_topic,
 	  "send to this lite topic; TOPIC is its parent topic", LITE_TOPIC_VALID },
 	{ "priority N", NULL, AT(priority), take_priority,
@@ -225,6 +227,9 @@ static const char *check(const struct produce *p, bool has_messages)
 	if ((p->lite_topic != NULL) + (p->priority != NULL) + (p->sharding_key != NULL) > 1)
 		return "--lite-topic, --priority and --sharding-key cannot be combined, because "
 		       "each of them selects the queue";
+	if (p->broker_selects && (p->lite_topic || p->priority || p->sharding_key))
+		return "--broker-selects cannot be combined with --lite-topic, --priority or "
+		       "--sharding-key, because each of them selects the queue";
 	return NULL;
 }
 

@@ -151,6 +151,8 @@ void sends_destroy(struct sends *s)
 	buf_free(&s->light_props);
 	buf_free(&s->ids);
 	buf_free(&s->reply_address);
+	buf_free(&s->logical_ids);
+	queue_offer_free(&s->offer);
 	map_free(&s->sent_back[0]);
 	map_free(&s->sent_back[1]);
 	free(s);

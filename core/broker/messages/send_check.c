@@ -196,10 +196,8 @@ static bool send_check_queue(struct sends *sends, struct send *s)
 			to->peer->address.text);
 		return false;
 	}
-	if (s->queue_id < 0)
-		s->queue_id = s->to->write_queues > 0 ? sends_pick_queue(sends, s->to, s->props,
-									 s->to->write_queues)
-						      : 0;
+	if (s->queue_id < 0 && !send_select_queue(sends, s))
+		return false;
 	s->logical_queue = s->queue_id;
 	const struct queue *queue =
 		(uint32_t)s->queue_id < s->to->n_queues ? s->to->queues[s->queue_id] : NULL;
@@ -210,7 +208,9 @@ static bool send_check_queue(struct sends *sends, struct send *s)
 
 static bool send_check_static_queue(struct sends *sends, struct send *s)
 {
-	int32_t logical = s->queue_id < 0 ? mapping_any_queue(s->to) : s->queue_id;
+	if (s->queue_id < 0 && !send_select_logical_queue(sends, s))
+		return false;
+	int32_t logical = s->queue_id;
 	if (!mapping_is_served(s->to, logical, &s->req->ticket))
 		return false;
 	struct piece last = mapping_last_piece(s->to, logical);

@@ -50,6 +50,8 @@ struct sends {
 	struct props_edit edit; /* scratch: the same, while they are changed */
 	struct send_repeats *repeats;   /* NULL until it is needed */
 	struct repeat_windows *windows; /* NULL without feature-dedup */
+	struct queue_offer offer;       /* scratch of pick_queue.c */
+	struct buf logical_ids;         /* likewise */
 };
 
 /* What a send asked for. */
@@ -104,6 +106,13 @@ struct send_result sends_store_in(struct sends *s, struct topic *topic, struct m
 const char *send_parse(struct send *s, const struct header *h);
 /* Topic, permission and queue; unknown topics are made. False: answered with a refusal. */
 bool send_check(struct sends *sends, struct send *s);
+
+/* ---- pick_queue.c ---- */
+
+/* Sets queue_id for a send that names no queue. Returns false after responding with a refusal. */
+bool send_select_queue(struct sends *sends, struct send *s);
+/* Does the same for a static topic. Sets -1 if this broker serves none of its logical queues. */
+bool send_select_logical_queue(struct sends *sends, struct send *s);
 
 /* ---- send_props.c ---- */
 

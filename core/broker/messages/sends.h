@@ -104,8 +104,8 @@ void sends_answer_failed(const struct sends *s, const struct ticket *to, struct 
 int32_t sends_refusal(const struct sends *s, int error, char *remark, size_t cap);
 /* And for what was stored and has left the gate. */
 int32_t sends_gate_code(enum gate_result result);
-/* The broker's own choice among the first n queues of a topic (n is at least 1), for a message that
- * names none: a send, or one that a consumer has sent back. props: the message's. */
+/* The broker's own choice among the first n queues of a topic (n is at least 1), for a stored
+ * message that needs a new queue, such as a retry. props: the message's. */
 int32_t sends_pick_queue(struct sends *s, struct topic *topic, struct mosaic_slice props,
 			 int32_t n);
 /*

@@ -232,14 +232,21 @@ struct piece mapping_last_piece(const struct topic *topic, int32_t logical_queue
 	return last_piece(mapping_pieces(topic, logical_queue));
 }
 
-int32_t mapping_any_queue(const struct topic *topic)
+uint32_t mapping_own_queues(const struct topic *topic, uint32_t max, struct buf *ids)
 {
 	const char *key;
 	json_t *items;
-	json_object_foreach(hosted(topic->mapping), key, items)
-		if (own_queue(topic->mapping, items) >= 0)
-			return logical_id(key);
-	return -1;
+	uint32_t n = 0;
+	buf_clear(ids);
+	json_object_foreach(hosted(topic->mapping), key, items) {
+		int32_t id = logical_id(key);
+		if (own_queue(topic->mapping, items) < 0)
+			continue;
+		buf_append(ids, &id, sizeof(id));
+		if (++n == max)
+			break;
+	}
+	return n;
 }
 
 bool mapping_is_served(const struct topic *topic, int32_t logical_queue, const struct ticket *to)

@@ -39,8 +39,9 @@ int32_t mapping_total(const struct topic *topic); /* logical queues on all broke
 /* An array that never changes, the oldest first; NULL: the queue is not served here. */
 json_t *mapping_pieces(const struct topic *topic, int32_t logical_queue);
 struct piece mapping_last_piece(const struct topic *topic, int32_t logical_queue);
-/* One of the logical queues that are served here; -1: there is none. */
-int32_t mapping_any_queue(const struct topic *topic);
+/* Fills `ids` with the int32_t ids of at most `max` logical queues whose new messages this broker
+ * stores. Returns their number. */
+uint32_t mapping_own_queues(const struct topic *topic, uint32_t max, struct buf *ids);
 /* False: answered 501. */
 bool mapping_is_served(const struct topic *topic, int32_t logical_queue, const struct ticket *to);
 

@@ -55,6 +55,41 @@ int chooser_choose(struct chooser *c, const struct mosaic_choice *choice, uint32
 	return 0;
 }
 
+void chooser_offer(const struct chooser *c, struct queue_offer *offer, struct queue_range range)
+{
+	struct mosaic_balance_queue queue = { .struct_size = sizeof(queue),
+					      .id = range.first_id,
+					      .topic = range.topic,
+					      .broker = range.broker,
+					      .zone = range.zone ? range.zone : "",
+					      .waiting = MOSAIC_WAITING_UNKNOWN };
+	offer->n += range.n;
+	for (uint32_t i = 0; i < range.n && chooser_sees(c); i++, queue.id++)
+		buf_append(&offer->queues, &queue, sizeof(queue));
+}
+
+int chooser_select(struct chooser *c, struct queue_offer *offer, struct mosaic_slice key,
+		   uint64_t sequence, struct mosaic_error *err)
+{
+	uint32_t n = offer->n, index;
+	offer->n = 0;
+	if (!chooser_sees(c))
+		return (int)chooser_pick(c, key, sequence, n);
+	const struct mosaic_balance_queue *queues = (const void *)offer->queues.data;
+	const struct mosaic_balance_queue **pointers =
+		(void *)buf_room(&offer->pointers, n * sizeof(*pointers));
+	for (uint32_t i = 0; i < n; i++)
+		pointers[i] = &queues[i];
+	const struct mosaic_choice choice = { .struct_size = sizeof(choice),
+					      .n_queues = n,
+					      .queues = pointers,
+					      .key = key,
+					      .sequence = sequence };
+	int rc = chooser_choose(c, &choice, &index, err);
+	buf_clear(&offer->queues);
+	return rc < 0 ? rc : (int)index;
+}
+
 /* RocketMQ's average: ranges, of which the first are longer by one. */
 static void share_evenly(uint32_t n_queues, uint32_t n_members, uint32_t *owners)
 {

@@ -81,6 +81,7 @@ struct config_broker {
 	int64_t io_threads; /* 0: the core thread serves the sockets */
 	uint8_t vip_port;
 	bool has_failover; /* the file has the section "failover" */
+	bool has_balance;  /* the file has the section "balance" */
 	bool is_vip_said; /* the file has "vipPort" */
 	const char *address_option; /* as written; NULL: found out */
 	/* What clients dial and records carry. text is "ip:port"; port 0 when listen's port is 0:

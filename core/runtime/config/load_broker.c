@@ -146,6 +146,7 @@ void load_broker(struct load *l, struct config_broker *b, const json_t *object,
 				path);
 	b->is_vip_said = json_object_get(object, "vipPort") != NULL;
 	b->has_failover = json_object_get(object, "failover") != NULL;
+	b->has_balance = json_is_object(json_object_get(object, "balance"));
 	load_features(l, b, object, path);
 	load_slots(l, b, object, path);
 	load_listen(l, b, object, path);

@@ -139,7 +139,8 @@ static const struct mosaic_option broker[] = {
 	  "Plugin that keeps messages in an object store after they have left the local commit "
 	  "log. Configure the same archive on the master and on each slave" },
 	{ "balance", VALUE_OBJECT, 0, 0, NULL, NULL, NULL, NULL,
-	  "Plugin that selects a queue for messages that do not specify a queue" },
+	  "Plugin that selects a queue for messages that do not specify one, such as gRPC messages "
+	  "without a message group" },
 	{ "features", VALUE_LIST, 0, BR(feature_names), NULL, NULL, NULL, NULL,
 	  "Feature plugins to load, or [] for none. By default, the broker loads all features" },
 	{ "filters", VALUE_OBJECT, VALUE_ARRAY, 0, NULL, NULL, NULL, NULL,

@@ -353,6 +353,7 @@ void gateway_port_destroy(struct mosaic_gateway_port *port)
 	map_free(&port->leases);
 	job_free_spares(port);
 	buf_free(&port->scratch);
+	queue_offer_free(&port->offer);
 	buf_free(&port->spare_output);
 	port->magic = 0;
 	free(port);

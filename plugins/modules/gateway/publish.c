@@ -12,13 +12,12 @@
 #include "gateway/check.h"
 #include "gateway/handle.h"
 #include "gateway/key_line.h"
-#include "gateway/route.h"
+#include "gateway/placement.h"
 #include "messages/repeat_id.h"
 #include "wire/codes.h"
 #include "wire/gateway_fields.h"
 #include "wire/props.h"
 #include "wire/repeats.h"
-#include "wire/sharding.h"
 #include <stdlib.h>
 
 #define BATCH_ITEM_BYTES 22 /* of a batched message, without its body and properties */
@@ -41,12 +40,6 @@ struct publishing {
 	struct mosaic_published result; /* of a single message, which then needs no allocation */
 };
 
-struct target {
-	struct mosaic_slice broker;
-	uint32_t queue_id;
-	bool is_absent;
-};
-
 static const struct mosaic_gateway_message *message_at(const struct gw_job *job, uint32_t i)
 {
 	return JOB_CALL(job, mosaic_publish)->messages[i];
@@ -56,11 +49,6 @@ static struct mosaic_slice body_at(struct gw_job *job, uint32_t i)
 {
 	const struct mosaic_slice *bodies = JOB_STATE(job, publishing)->bodies;
 	return bodies && bodies[i].ptr ? bodies[i] : message_at(job, i)->body;
-}
-
-static struct mosaic_slice key_of(const struct mosaic_gateway_message *m)
-{
-	return m->order_key.len > 0 ? m->order_key : m->lite_topic;
 }
 
 /* ---- checks ---- */
@@ -163,7 +151,7 @@ static bool check_type(struct gw_job *job, const struct gw_route *route)
 		job_error(job, MOSAIC_OUTCOME_FORBIDDEN,
 			  "topic \"%.*s\" has no writable queue: check the topic's permission",
 			  SLICE_ARG(m->topic));
-	else if (!(route->is_complete && route->is_settled) && key_of(m).len > 0)
+	else if (!(route->is_complete && route->is_settled) && order_key_of(m).len > 0)
 		job_retry(job, "no NameServer has reported the route of topic \"%.*s\"",
 			  SLICE_ARG(m->topic));
 	else
@@ -187,90 +175,6 @@ static bool check_type_at(struct gw_job *job, struct mosaic_slice broker)
 			  "give the topic the same attribute \"message.type\" at all brokers",
 			  SLICE_ARG(m->topic), SLICE_ARG(broker));
 	return !job->is_finished;
-}
-
-/* ---- the queue ---- */
-
-static const struct gw_master *broker_of_queue(const struct gw_route *route, uint32_t *queue)
-{
-	const struct gw_master *b = route->brokers;
-	for (; *queue >= b->write_queues; b++)
-		*queue -= b->write_queues;
-	return b;
-}
-
-static bool is_preferred(const struct mosaic_gateway_port *port, const struct gw_master *b)
-{
-	return b->write_queues > 0 && master_is_healthy(port, b);
-}
-
-static bool is_direct(const struct mosaic_gateway_port *port)
-{
-	return port->status.advertised[0] != '\0';
-}
-
-/* With direct routes, the client has already chosen this broker. Otherwise the client has only one
- * connection, and the gateway spreads its messages over all masters. */
-static struct target target_in_turn(const struct mosaic_gateway_port *port, struct gw_route *route)
-{
-	uint64_t turn = route->n_picked++;
-	uint32_t queue = (uint32_t)(turn % route->n_write_queues);
-	const struct gw_master *chosen = broker_of_queue(route, &queue);
-	bool needs_other = !is_preferred(port, chosen);
-	for (uint32_t i = 0; i < route->n_brokers && (is_direct(port) || needs_other); i++) {
-		const struct gw_master *b = &route->brokers[(turn + i) % route->n_brokers];
-		if (is_preferred(port, b) &&
-		    (needs_other || (is_direct(port) && port_serves(port, slice_str(b->name))))) {
-			chosen = b;
-			queue = (uint32_t)(turn % b->write_queues);
-			needs_other = false;
-		}
-	}
-	return (struct target){ slice_str(chosen->name), queue, chosen->is_absent };
-}
-
-/* Returns the name that all attempts to send the message share. */
-static struct mosaic_slice lasting_id(const struct mosaic_gateway_message *m)
-{
-	for (uint32_t i = 0; i < m->n_properties; i++) {
-		const struct mosaic_gateway_property *p = &m->properties[i];
-		if (slice_is(p->name, PROP_DEDUP_KEY) && p->value.len > 0)
-			return p->value;
-	}
-	return m->id;
-}
-
-/* Only the master that has stored a message recognizes its repetition, so every gateway derives the
- * master from the id. If that master is unhealthy or has refused, the id selects another one. */
-static struct target target_of_id(struct gw_job *job, struct gw_route *route)
-{
-	struct publishing *p = JOB_STATE(job, publishing);
-	struct mosaic_slice id = lasting_id(message_at(job, 0));
-	uint64_t hash = hash_bytes(id.ptr, id.len);
-	uint32_t queue = (uint32_t)hash % route->n_write_queues, n = route->n_brokers;
-	const struct gw_master *home = broker_of_queue(route, &queue), *other = NULL;
-	for (uint32_t i = 0; i < n && !other; i++) {
-		const struct gw_master *b = &route->brokers[((hash >> 32) + p->n_refusals + i) % n];
-		other = b != home && is_preferred(job->port, b) ? b : NULL;
-	}
-	bool stays = !other || (p->n_refusals % n == 0 && is_preferred(job->port, home));
-	const struct gw_master *chosen = stays ? home : other;
-	p->has_choice = stays && other;
-	return (struct target){ slice_str(chosen->name),
-				(uint32_t)(route->n_picked++ % chosen->write_queues),
-				chosen->is_absent };
-}
-
-static struct target target_of(struct gw_job *job, struct gw_route *route)
-{
-	struct mosaic_slice key = key_of(message_at(job, 0));
-	if (key.len == 0)
-		return JOB_STATE(job, publishing)->may_repeat && !is_direct(job->port)
-			       ? target_of_id(job, route)
-			       : target_in_turn(job->port, route);
-	uint32_t queue = sharding_queue(key, route->n_write_queues);
-	const struct gw_master *b = broker_of_queue(route, &queue);
-	return (struct target){ slice_str(b->name), queue, b->is_absent };
 }
 
 /* ---- sending ---- */
@@ -323,7 +227,7 @@ static void send_messages(struct gw_job *job, struct gw_link *link, uint32_t que
 	struct buf batch = BUF_INIT;
 	struct outgoing o;
 	outgoing_begin(&o, is_batch ? REQ_SEND_BATCH_MESSAGE : REQ_SEND_MESSAGE_V2);
-	if (key_of(m).len == 0)
+	if (order_key_of(m).len == 0)
 		o.req.header.flag = HEADER_UNORDERED;
 	outgoing_put(&o, "a", m->topic);
 	outgoing_put(&o, "b", m->topic);
@@ -368,9 +272,11 @@ static void run_publish(struct gw_job *job)
 	    (!p->is_checked && !check_messages(job)))
 		return;
 	struct gw_route *route = route_get(job, m->topic);
-	if (!route || !check_type(job, route))
+	struct target target;
+	if (!route || !check_type(job, route) ||
+	    !placement_select(job, route, p->may_repeat, p->n_refusals, &target))
 		return;
-	struct target target = target_of(job, route);
+	p->has_choice = target.has_alternative;
 	struct gw_link *link = may_wait_for(job, target) ? lookup_link(job, target.broker) : NULL;
 	if (!link || !check_type_at(job, target.broker))
 		return;
@@ -496,9 +402,9 @@ void call_publish(struct mosaic_gateway_client *client, struct mosaic_publish *c
 	struct gw_job *job = job_admit(client, &kind, &call->call, JOB_TIMEOUT_NS);
 	if (!job)
 		return;
-	job->needs_recent_route = call->n_messages > 0 && key_of(call->messages[0]).len > 0;
+	job->needs_recent_route = call->n_messages > 0 && order_key_of(call->messages[0]).len > 0;
 	if (job->needs_recent_route)
-		JOB_STATE(job, publishing)->line =
-			key_line_join(job, call->messages[0]->topic, key_of(call->messages[0]));
+		JOB_STATE(job, publishing)->line = key_line_join(job, call->messages[0]->topic,
+								 order_key_of(call->messages[0]));
 	job_run(job);
 }

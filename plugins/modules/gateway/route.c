@@ -49,7 +49,7 @@ bool route_has_broker(const struct gw_route *route, struct mosaic_slice name)
 	return false;
 }
 
-/* Returns the set of the names that have a master. */
+/* Returns the elements of brokerDatas that have a master, by name. */
 static json_t *masters_of(const json_t *reported)
 {
 	json_t *names = json_object(), *data;
@@ -58,7 +58,7 @@ static json_t *masters_of(const json_t *reported)
 		const char *name = json_string_value(json_object_get(data, "brokerName"));
 		if (name && json_object_get(json_object_get(data, "brokerAddrs"), "0") &&
 		    !json_get_bool(data, "mosaicStandsIn", false))
-			json_object_set_new(names, name, json_true());
+			json_object_set(names, name, data);
 	}
 	return names;
 }
@@ -92,6 +92,8 @@ static void add_reported(struct gw_route *r, const struct gw_lookup *l)
 		bool has_master = name && json_object_get(masters, name);
 		if (!(b = add_queues(r, data, has_master ? 0 : PERM_WRITE)))
 			continue;
+		struct mosaic_slice zone = json_get_str(json_object_get(masters, name), "zoneName");
+		snprintf(b->zone, sizeof(b->zone), "%.*s", SLICE_ARG(zone));
 		b->is_absent = !has_master;
 		b->seen_ns = has_master ? l->known_ns : 0;
 	}

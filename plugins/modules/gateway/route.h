@@ -8,6 +8,7 @@
 
 struct gw_master {
 	char name[BROKER_NAME_MAX + 1];
+	char zone[BROKER_NAME_MAX + 1]; /* as a NameServer reports it; may be empty */
 	uint32_t read_queues, write_queues; /* 0 if the permission forbids that direction */
 	/* The broker group has no master at present. Its queues still count, so that keyed messages
 	 * keep their queues during a restart or a failover. */

@@ -4,6 +4,7 @@
 
 #include "access/access.h"
 #include "cluster/namesrv_query.h"
+#include "base/balance.h"
 #include "gateway/port.h"
 #include "rpc/listener.h"
 
@@ -68,6 +69,7 @@ struct mosaic_gateway_port {
 	struct list renewals;   /* struct gw_lease.by_due */
 	struct buf scratch;     /* for building one request */
 	struct buf spare_output; /* an empty buffer for the next local link that needs one */
+	struct queue_offer offer; /* scratch of placement.c */
 	struct peer_log log;
 	/* Handles a request that a broker sends to a client. */
 	void (*on_request)(struct gw_link *link, const struct header *h, struct mosaic_slice body);

@@ -238,6 +238,7 @@ void machine_init(struct replica_machine *m)
 	r->log = n->log;
 	r->tables = &n->broker->tables;
 	r->levels = n->broker->levels;
+	r->has_balance = n->broker->config.balance.is_configured;
 	r->timers = n->broker->timers;
 	r->registrar = n->broker->registrar;
 	r->registrar_config = &n->broker->config.registrar;

@@ -57,6 +57,7 @@ static void fill_sender(struct mosaic_producer *p)
 				     .default_queues = o->default_queues,
 				     .begins_anywhere = strcmp(o->balance, TURNS) == 0,
 				     .unchecked_names = o->unchecked_names != 0,
+				     .broker_selects_queue = o->broker_selects_queue != 0,
 				     .timeout_ns = o->timeout_ms * MS_NS,
 				     .max_message = p->client->options.max_message,
 				     .compress_above = o->compress_above,

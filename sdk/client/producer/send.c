@@ -448,7 +448,7 @@ static void send_to(struct client_send *s, struct route *r, const struct route_q
 	s->to = q->broker;
 	s->attempts_left--;
 	s->result.attempts++;
-	s->result.queue_id = q->id;
+	s->result.queue_id = s->sender->broker_selects_queue && !s->key && !s->broker ? -1 : q->id;
 	text_copy(s->result.broker, sizeof(s->result.broker), slice_str(s->to->name));
 	/* Heartbeats must reach every future master, or it cannot check an open transaction. */
 	if ((s->sys_flag & SYS_TRANSACTION_MASK) != 0)

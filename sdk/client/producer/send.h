@@ -20,7 +20,7 @@ struct sender {
 	struct balancer *by_key;  /* lb-hash */
 	uint32_t attempts, default_queues;
 	bool begins_anywhere; /* the plugin takes queues in turn: not every program at the first */
-	bool unchecked_names;
+	bool unchecked_names, broker_selects_queue;
 	_Atomic uint64_t timeout_ns;
 	_Atomic uint32_t compress_above, compress_level;
 	uint32_t max_message, compression;

@@ -94,7 +94,9 @@ struct mosaic_producer_options {
 	/* 1: accepts any characters in the group's name, and reserved names such as DELAY among a
 	 * message's properties. The caller must not set a property that the library also sets. */
 	uint32_t unchecked_names;
-	uint32_t reserved0;
+	/* 1: `balance` selects only the broker, and that broker selects the queue. Does not apply
+	 * to a message with a queue, a sharding key or a lite topic. */
+	uint32_t broker_selects_queue;
 };
 
 enum mosaic_compression {

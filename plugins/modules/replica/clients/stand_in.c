@@ -37,6 +37,7 @@ struct stand_in {
 	const struct mosaic_host *host;
 	uint64_t level_ns; /* when it last had all that the master had; 0: never */
 	bool is_on;
+	bool has_balance; /* the configuration names a balance plugin */
 	struct delivery deliveries[1 + DELAY_LEVELS];
 	struct forwarded timers; /* progress since is_on; end is 0 before the first timer */
 	int64_t slot_ms;         /* of the timer that is being sent */
@@ -104,11 +105,13 @@ static void put_message(struct question *q, struct call_writer *cw)
 {
 	const struct delivery *d = q->data;
 	const struct message *m = d->m;
+	/* If the other master lacks the message's queue, its balance plugin selects one. */
+	bool needs_queue = d->all->has_balance && m->queue_id >= d->n_queues;
 	header_put_str(&cw->w, "a", "CLIENT_INNER_PRODUCER");
 	header_put(&cw->w, "b", m->topic);
 	header_put_str(&cw->w, "c", "TBW102");
 	header_put_i64(&cw->w, "d", d->n_queues);
-	header_put_i64(&cw->w, "e", m->queue_id % d->n_queues);
+	header_put_i64(&cw->w, "e", needs_queue ? -1 : m->queue_id % d->n_queues);
 	header_put_i64(&cw->w, "f", m->sys_flag & ~SYS_TRANSACTION_MASK);
 	header_put_i64(&cw->w, "g", m->born_ms);
 	header_put_i64(&cw->w, "h", m->flag);
@@ -276,10 +279,11 @@ static void forward_timer(void *ctx, const struct message *m, int64_t slot_ms)
 
 /* ---- life ---- */
 
-struct stand_in *stand_in_create(struct roll_call *roll_call)
+struct stand_in *stand_in_create(struct roll_call *roll_call, bool has_balance)
 {
 	struct stand_in *s = mem_alloc(sizeof(*s));
 	s->rc = roll_call;
+	s->has_balance = has_balance;
 	s->host = roll_call->tables->host;
 	for (struct delivery *d = s->deliveries; d <= s->deliveries + DELAY_LEVELS; d++)
 		*d = (struct delivery){ .all = s, .next = { .fire = go_on, .data = d } };

@@ -18,7 +18,8 @@
 
 struct stand_in;
 
-struct stand_in *stand_in_create(struct roll_call *roll_call);
+/* has_balance: the configuration names a balance plugin. */
+struct stand_in *stand_in_create(struct roll_call *roll_call, bool has_balance);
 /* After each roll call: begins or ends. is_level: log and tables are the master's. */
 void stand_in_judge(struct stand_in *s, bool is_level);
 void stand_in_end(struct stand_in *s);

@@ -203,7 +203,7 @@ void following_start(struct replication *r)
 	r->look.repeats = lacks_features(r);
 	r->session->restored_to = 0;
 	following_copy_tables(r, false);
-	r->stand_in = stand_in_create(&r->roll_call);
+	r->stand_in = stand_in_create(&r->roll_call, r->has_balance);
 	if (!r->roster.was_slave && log_end(r->log) > 0 && !r->options->is_enabled)
 		r->roster.has_own_tail = true;
 	if (!failover_facts(r).is_seed) /* the manual rules judge a seed by its earlier role */

@@ -64,6 +64,7 @@ struct replication {
 	struct log *log;
 	struct tables *tables;
 	struct levels *levels;
+	bool has_balance; /* the configuration names a balance plugin */
 	const struct timer_port *timers;
 	struct registrar *registrar;
 	const struct registrar_config *registrar_config;
