@@ -45,6 +45,8 @@ mosaic_run(robust_endpoint_tenants robust
 
 # Every set of plugins that `mosaic check` takes.
 mosaic_run(robust_matrix_failures matrix COMMAND tests/robust/matrix_failures $<TARGET_FILE:mosaic>)
+mosaic_run(robust_matrix_broken_plugins matrix
+	COMMAND tests/robust/matrix_broken_plugins $<TARGET_FILE:mosaic>)
 mosaic_run(robust_matrix matrix COMMAND tests/robust/matrix $<TARGET_FILE:mosaic> ${CMAKE_BINARY_DIR}/matrix.xml)
 mosaic_run(robust_matrix_pairwise matrix
 	COMMAND tests/robust/matrix $<TARGET_FILE:mosaic> ${CMAKE_BINARY_DIR}/matrix-pairwise.xml --pairwise)

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# Part of `matrix`: makes the optional plugin of a combination do its job. Sends and pulls alone
-# exercise only the transport, store, flush, replication, balance and hook plugins.
-# shellcheck disable=SC2154 # `matrix` sets mosaic, address, seconds, broker_name and master_gateway
+# Part of `matrix`: makes each plugin of a combination do its job. Sends and pulls alone
+# exercise only the transport, store, flush and hook plugins.
+# shellcheck disable=SC2154 # `matrix` sets mosaic, address, seconds, broker_name, hint, plugin_dirs and master_gateway
 
 tool() { "$mosaic" "$@" --namesrv "${address[namesrv]}"; }
 
@@ -99,6 +99,38 @@ job_mirror() {
 
 # ---- the other kinds
 
+# The host replaces an invalid result of a plugin, and only the log shows that.
+keeps_contract() { ! grep -h event=bad_plugin ./*/log || fail "a plugin has violated its interface"; }
+
+job_balance() {
+	send_all selected 8 --broker-selects
+	if [ "$hint" ]; then : > keyed; else send_all keyed 8 --broker-selects --key matrix; fi # a hook may need its own key
+	keeps_contract
+}
+
+log_end() { "$mosaic" mqadmin brokerStatus -b "${address[$1]}" -n "${address[namesrv]}" | awk '$1 == "commitLogMaxOffset" { print $3 }'; }
+
+# Without this, nothing would show that an asynchronous slave receives any message.
+job_replication() {
+	local deadline=$((SECONDS + seconds)) end
+	end=$(log_end master)
+	[ "$end" -gt 0 ] || fail "the master does not report the end of its log"
+	until [ "$(log_end slave)" -ge "$end" ]; do
+		[ $SECONDS -lt $deadline ] || fail "the slave has not copied the master's messages"
+		sleep 0.1
+	done
+}
+
+# job_filter TYPE: only RocketMQ's own types have a known meaning.
+job_filter() {
+	local -A expression=([TAG]=paid [SQL92]="state = 'paid'")
+	[ "${expression[$1]:-}" ] || return 0
+	tool admin create-topic Job --queues 1
+	tool produce Job open --tag open --property state=open --quiet
+	tool produce Job paid --tag paid --property state=paid --quiet
+	receives Job paid --filter "$1:${expression[$1]}"
+}
+
 job_auth() {
 	local status=0
 	MOSAIC_SECRET_KEY=not-the-secret tool produce Orders intruder --timeout 1 || status=$?
@@ -107,15 +139,19 @@ job_auth() {
 }
 
 job_gateway() {
-	local session=${MOSAIC_MATRIX_SESSION:-}
+	local session=${MOSAIC_MATRIX_SESSION:-} dir
 	if [[ $1 == *'"gateway":"gateway-grpc"'* ]] && command -v python3 > /dev/null; then
 		session=grpc.session
 		"$grpc_session" > $session
 	fi
-	if [ -z "$session" ]; then
-		echo "without --session, the gateway only accepts a connection" > untested
+	if [[ -z $session && $1 == *'"gateway":"gateway-grpc"'* ]]; then
+		echo "without python3 or --session, the gateway only accepts a connection" > untested
 		return
 	fi
+	for dir in "${plugin_dirs[@]}"; do # as in a project of `mosaic plugins new`
+		[ "$session" ] || [ ! -e "$dir/../session.txt" ] || session=$dir/../session.txt
+	done
+	[ "$session" ] || fail "the gateway cannot be tested without a client's bytes: pass --session"
 	exec 9<> "/dev/tcp/${master_gateway%:*}/${master_gateway##*:}"
 	cat "$session" >&9
 	tool consume Orders --from first --count 1 --timeout "$seconds" || fail "the gateway has stored no message in the topic Orders"

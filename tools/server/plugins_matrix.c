@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 /* The places of a broker, as its section of the configuration names them: by their kinds. */
 static const struct place {
@@ -43,7 +44,8 @@ struct matrix {
 	const char *features; /* NULL: all; otherwise the only feature, or NO_FEATURES */
 	const struct matrix_request *request;
 	bool as_json;
-	struct buf out;
+	bool lists_valid_first; /* for a reader at a terminal */
+	struct buf out, postponed;
 };
 
 static void load_one(void *ctx, const char *name, const char *file)
@@ -335,8 +337,10 @@ static void try_set(struct matrix *m)
 	struct buf line = BUF_INIT;
 	if (probe_run("this set", judge, m, &line, &err) != 0)
 		write_set(m, "refused", err.text, &line);
-	m->n_valid += strstr(buf_cstr(&line), m->as_json ? "\"survives\":" : "survives: ") != NULL;
-	buf_append_slice(&m->out, buf_slice(&line));
+	bool is_valid = strstr(buf_cstr(&line), m->as_json ? "\"survives\":" : "survives: ");
+	m->n_valid += is_valid;
+	buf_append_slice(m->lists_valid_first && !is_valid ? &m->postponed : &m->out,
+			 buf_slice(&line));
 	buf_free(&line);
 }
 
@@ -473,7 +477,7 @@ int plugins_matrix(struct plugins *plugins, const struct matrix_request *request
 {
 	bool as_json = request->as_json || request->with_config;
 	struct matrix m = { .plugins = plugins, .request = request, .as_json = as_json,
-			    .out = BUF_INIT };
+			    .lists_valid_first = !as_json && isatty(STDOUT_FILENO) };
 	plugins_each(plugins, load_one, &m);
 	for (uint32_t i = 0; i < request->n_options; i++)
 		m.n_bad += !option_exists(&m, request->options[i]);
@@ -486,6 +490,8 @@ int plugins_matrix(struct plugins *plugins, const struct matrix_request *request
 	try_with_replication(&m, MOSAIC_ARCHIVE, &m.archive);
 	try_wrappers(&m);
 	try_features(&m);
+	buf_append_str(&m.out, buf_cstr(&m.postponed));
+	buf_free(&m.postponed);
 	if (as_json && m.out.len > 0)
 		m.out.len -= 2; /* the last comma */
 	printf(as_json ? "[\n%s\n]\n" : "%s", buf_cstr(&m.out));
