@@ -9,7 +9,7 @@ set(mosaic_not_default
 	# These test the manual, the benchmarks and the test tools.
 	cli_manual_.* cli_.*_runner bench_.* kit_mutants sim_sweep
 	# These compile projects against an installation.
-	client_cmake client_examples plugins_new plugins_hooks_.* plugins_wrappers.*
+	client_cmake client_examples plugins_new plugins_checkout plugins_hooks_.* plugins_wrappers.*
 	# tests/interop runs this one, with its Java peers.
 	client_codecs
 	# These take long.

@@ -42,6 +42,32 @@ install(FILES ${mosaic_SOURCE_DIR}/tests/support/launcher.sh DESTINATION share/m
 	COMPONENT plugin)
 mosaic_man(sdk/plugin/mosaic-plugin-matrix plugin mosaic-plugin-matrix.1)
 
+# The same layout in the build directory, so that plugins can be built without an installation.
+set(prefix ${mosaic_BINARY_DIR}/plugin-sdk)
+file(MAKE_DIRECTORY ${prefix}/bin ${prefix}/lib/mosaic ${prefix}/share/mosaic/matrix)
+foreach(file mosaic-plugin.pc mosaic-plugin-kit.pc mosaic-plugin-archive.pc)
+	configure_file(${file}.in ${prefix}/lib/pkgconfig/${file} @ONLY)
+endforeach()
+foreach(file MosaicPluginConfig.cmake MosaicAddPlugin.cmake)
+	configure_file(${file} ${prefix}/lib/cmake/MosaicPlugin/${file} COPYONLY)
+endforeach()
+file(COPY ${CMAKE_CURRENT_BINARY_DIR}/MosaicPluginConfigVersion.cmake
+	DESTINATION ${prefix}/lib/cmake/MosaicPlugin)
+configure_file(mosaic-plugin-matrix ${prefix}/bin/mosaic-plugin-matrix COPYONLY)
+function(link_in_prefix name target)
+	file(CREATE_LINK ${target} ${prefix}/${name} SYMBOLIC RESULT ignored) # not on every file system
+endfunction()
+link_in_prefix(include ${mosaic_SOURCE_DIR}/sdk/include)
+link_in_prefix(bin/mosaic ../../mosaic)
+link_in_prefix(bin/mosaic-plugin-kit ../../mosaic-plugin-kit)
+link_in_prefix(lib/mosaic/plugins ../../../plugins)
+link_in_prefix(lib/libmosaickit.a ../../sdk/kit/libmosaickit.a)
+link_in_prefix(lib/libmosaicarchive.a ../../sdk/plugin/libmosaicarchive.a)
+foreach(directory robust contract support)
+	link_in_prefix(share/mosaic/matrix/${directory} ${mosaic_SOURCE_DIR}/tests/${directory})
+endforeach()
+link_in_prefix(../mosaic-plugin-matrix plugin-sdk/bin/mosaic-plugin-matrix)
+
 # The same for a project that has this one by FetchContent.
 include(${CMAKE_CURRENT_SOURCE_DIR}/MosaicAddPlugin.cmake)
 add_library(plugin_headers INTERFACE)

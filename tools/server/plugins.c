@@ -244,8 +244,8 @@ static int begin_project(const char *kind, const char *name, const char *folder,
 		output_error("mosaic plugins new", err.text);
 		return 1;
 	}
-	printf("Created %s/%s.c, a working %s plugin. To build and check it, run:\n"
-	       "  cd %s && make && make check\n", folder, name, kind,
+	printf("Created %s/%s.c, a working %s plugin. To build, check and try it, run:\n"
+	       "  cd %s && make && make check && make demo\n", folder, name, kind,
 	       shell_operand(folder, "").text);
 	return 0;
 }

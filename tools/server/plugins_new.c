@@ -5,12 +5,16 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#define DEMOS "demos.txt"
 #define DIRECTORY "\"store\": { \"dir\": \"data/store\" }"
-#define ENGINE_FLAGS " $$(pkg-config --libs mosaic-plugin-archive)"
+#define ENGINE_FLAGS " $(call pkg_config,--libs mosaic-plugin-archive)"
 #define ACCESS_SECTION                                                                             \
 	"\n\t\"access\": { \"plugin\": \"@NAME@\", \"anonymous\": \"local\", "                     \
 	"\"secret\": \"replace-this-secret\" },"
@@ -114,6 +118,21 @@ static bool is_name(const char *name)
 	       strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-_") == len;
 }
 
+/* Appends the directory with this program's lib/pkgconfig and include: the plugin-sdk of a build
+ * directory, or else the installation. Appends nothing that make or CMake would misread. */
+static void append_prefix(struct buf *out)
+{
+	char program[PATH_MAX], path[PATH_MAX + 16], prefix[PATH_MAX];
+	if (!realpath("/proc/self/exe", program))
+		return;
+	*strrchr(program, '/') = '\0';
+	snprintf(path, sizeof(path), "%s/plugin-sdk", program);
+	if (access(path, F_OK) != 0)
+		snprintf(path, sizeof(path), "%s/..", program);
+	if (realpath(path, prefix) && !strpbrk(prefix, "\"$#\\`:;\n"))
+		buf_append_str(out, prefix);
+}
+
 /* The text with the words of the project in it. */
 static void fill_template(struct buf *out, const char *text, const struct kind *kind,
 			  const char *name)
@@ -157,6 +176,9 @@ static void fill_template(struct buf *out, const char *text, const struct kind *
 			buf_append_str(out,
 				       is_auth ? " --user app --option secret=kit-secret" : "");
 			at += strlen(kit_input);
+		} else if (slice_has_prefix(slice_str(at), "@PREFIX@")) {
+			append_prefix(out);
+			at += strlen("@PREFIX@");
 		} else if (inner_member(at, kind)) {
 			buf_append_str(out, inner_member(at, kind));
 			at = strchr(at + 1, '@') + 1;
@@ -165,6 +187,27 @@ static void fill_template(struct buf *out, const char *text, const struct kind *
 		}
 	}
 	buf_append_str(out, text);
+}
+
+/* Appends the section of DEMOS whose heading names the kind. */
+static void append_demo(struct buf *out, const struct kind *kind, const char *name)
+{
+	const struct template_file *t = template_files;
+	struct buf demos = BUF_INIT;
+	bool is_wanted = false;
+	while (strcmp(t->name, DEMOS) != 0)
+		t++;
+	fill_template(&demos, t->text, kind, name);
+	char *lines = slice_dup(buf_slice(&demos)), *rest = lines;
+	for (char *line; (line = strsep(&rest, "\n"));) {
+		if (strncmp(line, "== ", 3) == 0)
+			for (is_wanted = false; line;)
+				is_wanted |= strcmp(strsep(&line, " "), kind->name) == 0;
+		else if (is_wanted && line[0] != '\0')
+			buf_printf(out, "%s\n", line);
+	}
+	free(lines);
+	buf_free(&demos);
 }
 
 static int write_file(int folder, const char *name, struct mosaic_slice text)
@@ -222,9 +265,13 @@ static int write_files(int folder, const struct kind *kind, const char *name, co
 			continue;
 		if (strcmp(t->name, "session.txt") == 0 && strcmp(kind->name, "gateway") != 0)
 			continue;
+		if (strcmp(t->name, DEMOS) == 0)
+			continue;
 		buf_clear(&text);
 		buf_clear(&file);
 		fill_template(&text, t->text, kind, name);
+		if (strcmp(t->name, "demo.sh") == 0)
+			append_demo(&text, kind, name);
 		buf_printf(&file, "%s%s", is_source ? name : t->name, is_source ? ".c" : "");
 		rc = write_file(folder, buf_cstr(&file), buf_slice(&text));
 		if (rc != 0)

@@ -1,8 +1,8 @@
 # cmake -B build && cmake --build build && ctest --test-dir build
-# If Mosaic is installed under a custom prefix: -DCMAKE_PREFIX_PATH=/prefix
+# To use another Mosaic than the one that created this project: -DCMAKE_PREFIX_PATH=/prefix
 cmake_minimum_required(VERSION 3.18)
 project(@NAME@ LANGUAGES C)
-find_package(MosaicPlugin 1.0 REQUIRED)
+find_package(MosaicPlugin 1.0 REQUIRED HINTS "@PREFIX@")
 enable_testing()
 mosaic_add_plugin(@NAME@ SOURCES @NAME@.c LIBS@CMAKE_LIBRARY@)
 
@@ -17,4 +17,5 @@ add_test(NAME rules_sanitized COMMAND ${MOSAIC_KIT_PROGRAM} --seed 1 ${kit_flags
 set_tests_properties(rules_sanitized PROPERTIES ENVIRONMENT LD_PRELOAD=${sanitizer_libs})
 
 add_test(NAME configuration COMMAND ${MOSAIC_PROGRAM} check mosaic.json
+	--set namesrv.listen=127.0.0.1:0 --set broker.transport.listen=127.0.0.1:0
 	WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR})

@@ -1,9 +1,10 @@
 /*
- * @NAME@: messages go to the queue of the broker that has the fewest of ours to answer; members of
- * a consumer group get equal ranges of the queues. <mosaic/balance.h> says what each function must
- * keep (BAL-01 to 03).
+ * @NAME@: messages go to the queue of the broker that has the fewest of ours to answer, and those
+ * with the key "urgent" to the first queue; members of a consumer group get equal ranges of the
+ * queues. <mosaic/balance.h> says what each function must keep (BAL-01 to 03).
  */
 #include <mosaic/balance.h>
+#include <string.h>
 
 /* What the host fills from the section of the configuration, by the table at the end. */
 struct my_balance_options {
@@ -46,6 +47,8 @@ static int32_t choose(const struct mosaic_balance *b, const struct mosaic_choice
 		if (other < least && least - other > b->slack)
 			best = i;
 	}
+	if (choice->key.len == 6 && memcmp(choice->key.ptr, "urgent", 6) == 0)
+		best = 0;
 	*index = best;
 	return 0;
 }
