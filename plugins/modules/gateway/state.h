@@ -3,8 +3,8 @@
 #define GATEWAY_STATE_H
 
 #include "access/access.h"
-#include "cluster/namesrv_query.h"
 #include "base/balance.h"
+#include "cluster/namesrv_query.h"
 #include "gateway/port.h"
 #include "rpc/listener.h"
 
