@@ -13,6 +13,7 @@
 #include "broker/keep.h"
 #include "handlers/control.h"
 #include "handlers/user_saves.h"
+#include "messages/pulls.h"
 #include "metadata/users.h"
 #include "node/declined.h"
 #include "wire/codes.h"
@@ -525,6 +526,8 @@ static void stop_serving(struct mosaic_timer *timer)
 	endpoint_unlisten(&n->endpoint);
 	if (n->replication)
 		REPLICA(n)->stop_relaying(n);
+	if (n->is_open && n->is_final_stop)
+		pulls_expect_close(n->broker->pulls);
 	if (n->is_open && !broker_is_copy(n->broker))
 		broker_end_requests(n->broker);
 	watch_close(n);

@@ -27,6 +27,7 @@ enum init_cluster_option {
 	INIT_OPTION_LISTEN_ON_HOST,
 	INIT_OPTION_GROUP_ADDRESS,
 	INIT_OPTION_PORT_PER_GROUP,
+	INIT_OPTION_RESTART_PULLS,
 	INIT_OPTION_FROM,
 	INIT_OPTION_MIGRATE,
 	INIT_OPTION_STAGE
@@ -65,6 +66,7 @@ struct init_cluster {
 	uint32_t n_tenants;
 	struct init_group_address group_addresses[INIT_MACHINES_MAX];
 	uint32_t n_group_addresses;
+	bool restarts_pulls;
 	struct init_migration migration;
 };
 

@@ -45,6 +45,8 @@ void init_group_address_apply(const struct init_cluster *c, json_t *broker)
 		json_object_set_new(failover, "groupAddress",
 				    json_sprintf(strchr(a->host, ':') ? "[%s]:%u" : "%s:%u",
 						 a->host, a->port));
+	if (a && failover && c->restarts_pulls)
+		json_object_set_new(failover, "restartPulls", json_true());
 }
 
 static bool has_group(json_t *configs, struct mosaic_slice group)

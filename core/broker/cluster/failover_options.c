@@ -19,6 +19,10 @@ static const struct mosaic_option rows[] = {
 	  "Address (host:port) that clients receive in topic routes as the master's address, such "
 	  "as a virtual IP or a load balancer. The address may lead to any running replica. By "
 	  "default, topic routes contain the master's own address" },
+	{ "restartPulls", MOSAIC_T_BOOL, 0, AT(restarts_pulls), "false", NULL, NULL, NULL,
+	  "Makes a Go or Java 4.x consumer that has lost its connection release its queues and "
+	  "take them again, instead of waiting 30s for its pulls. The consumer receives its "
+	  "unfinished messages again" },
 };
 
 const struct option_table failover_option_table = OPTION_TABLE(rows);

@@ -10,6 +10,7 @@ struct failover_options {
 	uint64_t relay_on_stop_ns;
 	uint64_t slave_tolerance_ns; /* 0: slow slaves stay in the in-sync set */
 	const char *group_address; /* may be NULL */
+	bool restarts_pulls;
 };
 
 extern const struct option_table failover_option_table;

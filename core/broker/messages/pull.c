@@ -319,6 +319,12 @@ static void pull_again(struct pulls *pulls, const struct request *req, const str
 		       struct pull_turn turn)
 {
 	struct pull p;
+	/* After "nothing new", the client would pull again just as its connection closes. After an
+	 * error it waits for 3 s. */
+	if (pulls->expects_close && pull_outlives_connection(&req->header)) {
+		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, "the broker is stopping");
+		return;
+	}
 	pull_init(&p, pulls, req, turn);
 	p.args = *args;
 	if (pull_open(&p))
@@ -413,6 +419,11 @@ struct pulls *pulls_create(const struct tables *tables, const struct message_lim
 void pulls_stop(struct pulls *pulls)
 {
 	pulls->is_stopping = true;
+}
+
+void pulls_expect_close(struct pulls *pulls)
+{
+	pulls->expects_close = true;
 }
 
 void pulls_destroy(struct pulls *pulls)

@@ -67,6 +67,7 @@ struct pulls {
 	struct read_waiters waiters;
 	uint32_t group_hint; /* base/map_hint.h: the group of the last pull */
 	bool is_stopping;
+	bool expects_close; /* of all connections */
 	struct map light_waits; /* pull_light.c: by the name of the light queue */
 	struct topics_watch topics_watch;
 	/* Runs a pull that has waited there, and responds to it. */

@@ -16,10 +16,22 @@ enum pull_sys_flag {
 
 struct pulls;
 
+#define VERSION_V5_1_3 439
+
+/* Returns true if this client can wait 30 s for a pull whose connection has closed. The Go client
+ * always does. Java before 5.1.3 does unless the connection was reset. */
+static inline bool pull_outlives_connection(const struct header *h)
+{
+	return h->language == LANGUAGE_GO ||
+	       (h->language == LANGUAGE_JAVA && h->version > 0 && h->version < VERSION_V5_1_3);
+}
+
 struct pulls *pulls_create(const struct tables *tables, const struct message_limits *limits,
 			   struct holds *holds);
 /* What finds nothing is answered from now on, and not held. */
 void pulls_stop(struct pulls *p);
+/* Announces that the connections will close after the stop. */
+void pulls_expect_close(struct pulls *p);
 void pulls_destroy(struct pulls *p); /* after the transport has released every answer */
 
 void pull_on_message(void *pulls, struct request *req); /* 11, 361 */

@@ -72,6 +72,8 @@ broker:
   # Gives each group a Service, which routes list as the master's address. Clients inside Kubernetes
   # then pause for a few seconds after a crash, instead of up to 30. Needs `failover`.
   groupService: false
+  # Extends that to Go and Java 4.x consumers, which then receive their unfinished messages again.
+  restartPulls: false
   storage: {size: 50Gi, className: ""}
   resources:
     requests: {cpu: "1", memory: 1Gi}

@@ -194,8 +194,16 @@ static void set_reason(struct mosaic_conn *c, int32_t status, const char *why)
 	snprintf(c->why, sizeof(c->why), "%s", why ? why : "closed");
 }
 
+void tcp_conn_reset_at_exit(struct mosaic_conn *c, bool on)
+{
+	const struct linger linger = { .l_onoff = on, .l_linger = 0 };
+	if (c->fd >= 0)
+		(void)setsockopt(c->fd, SOL_SOCKET, SO_LINGER, &linger, sizeof(linger));
+}
+
 static void close_socket(struct mosaic_conn *c)
 {
+	tcp_conn_reset_at_exit(c, false); /* a reset would discard the kernel's unsent output */
 	c->transport->n_closes++;
 	link_remove(&c->deferred);
 	uv_close((uv_handle_t *)&c->tcp, on_closed);

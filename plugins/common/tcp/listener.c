@@ -81,6 +81,9 @@ static void admit(struct tcp_listener *l, int fd, const struct sockaddr *from)
 		close(fd);
 	else
 		rc = tcp_conn_begin(c);
+	/* After a FIN, Java 4.x waits 30 s for its pulls. A raw stream keeps its unsent bytes. */
+	if (c->frames.max_frame > 0)
+		tcp_conn_reset_at_exit(c, true);
 	if (rc != 0)
 		tcp_conn_end(c, MOSAIC_E_IO, uv_strerror(rc)); /* the core never knew it */
 	else if (c->frames.max_frame == 0 && !c->requires_layer && /* the peer may wait for us */

@@ -271,6 +271,8 @@ void tcp_conn_info(const struct mosaic_conn *c, struct mosaic_conn_info *info);
 struct mosaic_conn *tcp_conn_create(struct mosaic_transport *t, enum tcp_state state); /* or NULL */
 /* The stream is connected: options of the socket, idle watch, reading. 0 or libuv's error. */
 int tcp_conn_begin(struct mosaic_conn *c);
+/* Sets whether the end of the process resets the connection, instead of sending FIN. */
+void tcp_conn_reset_at_exit(struct mosaic_conn *c, bool on);
 /* Ends it now (no-op when ended): closed() comes from the loop later. */
 void tcp_conn_end(struct mosaic_conn *c, int32_t status, const char *why);
 /* Ends it when the output has left, or after FLUSH_NS. */

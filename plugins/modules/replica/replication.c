@@ -12,6 +12,7 @@
 #include "manual/manual.h"
 #include "peers/lock_sync.h"
 #include "repair/repair.h"
+#include "replica/pull_restart.h"
 #include "replica/relay.h"
 #include "replica/requests.h"
 #include <inttypes.h>
@@ -324,6 +325,12 @@ static void broker_opens(struct broker_service *n)
 	POLICY_NOTIFY(n->replication, broker_opens);
 }
 
+static void peer_closed(struct broker_service *n, struct peer *peer)
+{
+	relay_peer_closed(n, peer);
+	pull_restart_peer_closed(n, peer);
+}
+
 static const int64_t *log_term(const struct broker_service *n)
 {
 	return &n->replication->roster.log_term;
@@ -359,6 +366,7 @@ static void stop(struct broker_service *n, struct mosaic_req *req)
 	if (r->stand_in)
 		stand_in_end(r->stand_in);
 	machine_stop(m);
+	pull_restart_stop(n);
 	r->host->timer_stop(r->host, &r->beat);
 	handing_over_stop(r);
 	POLICY_NOTIFY(r, stop);
@@ -424,7 +432,7 @@ const struct replica_module mosaic_module_replica = {
 	.broker_opens = broker_opens,
 	.broker_opened = relay_start,
 	.takes_request = replication_takes_request,
-	.peer_closed = relay_peer_closed,
+	.peer_closed = peer_closed,
 	.info = replication_info,
 	.failover_info = replication_failover_info,
 	.summary = replication_summary,

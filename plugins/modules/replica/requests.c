@@ -3,6 +3,7 @@
 #include "clients/lock_grants.h"
 #include "election/lock_log.h"
 #include "repair/repair.h"
+#include "replica/pull_restart.h"
 #include "replica/relay.h"
 #include "wire/codes.h"
 #include <stdio.h>
@@ -27,6 +28,8 @@ bool replication_takes_request(struct broker_service *n, struct request *req, ui
 		     code == REQ_UNREGISTER_CLIENT))
 		client_port_note(n->config.endpoint.client_port, req,
 				 dispatch_row(&n->dispatch, code));
+	if (UNLIKELY(r->options->restarts_pulls) && pull_restart_takes(n, req))
+		return true;
 	if (UNLIKELY(r->part != PART_LEADS))
 		return r->part == PART_FOLLOWS &&
 		       (relay_takes(n, req, place) || replication_refuses_read(r, req));

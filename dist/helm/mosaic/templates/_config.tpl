@@ -152,6 +152,9 @@ failover:
   {{- if $values.broker.groupService }}
   groupAddress: {{ include "mosaic.name" $root }}-{{ $group }}.{{ include "mosaic.serviceDomain" $root }}:10911
   {{- end }}
+  {{- if $values.broker.restartPulls }}
+  restartPulls: true
+  {{- end }}
 {{- end }}
 {{- if and $values.external.enabled (eq $values.external.type "NodePort") }}
 networks: ["external={{ $values.external.host }}:{{ include "mosaic.nodePort" . }}"]

@@ -61,6 +61,7 @@ static void step(struct mosaic_timer *timer)
 		return; /* the broker is reopening */
 	if (r->part == PART_LEADS)
 		failover_complete_record(r);
+	failover_wake_consumers(r);
 	if (timer->due_ns == 0)
 		r->host->timer_start(r->host, timer,
 					      is_urgent ? FAILOVER_URGENT_NS : FAILOVER_STEP_NS);

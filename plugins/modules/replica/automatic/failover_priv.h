@@ -165,6 +165,11 @@ void failover_leave_as_master(struct replication *r, const struct in_sync_view *
 /* Replaces failover_slave_step() during a planned stop, and has the same result. */
 bool failover_leave_as_slave(struct replication *r, bool is_admitted);
 
+/* ---- failover_consumers.c ---- */
+
+/* Notifies the connected consumers a few times after the group has lost a replica. */
+void failover_wake_consumers(struct replication *r);
+
 /* ---- failover_status.c ---- */
 
 /* Returns this replica's own report. */

@@ -89,6 +89,15 @@ static inline bool failover_governs(const struct replication *r)
 	return failover_facts(r).has_record;
 }
 
+/* Returns true if this broker serves as the master, or copies from one. */
+static inline bool replication_has_master(const struct replication *r)
+{
+	struct mosaic_replica master;
+	return r->state == STATE_MASTER ||
+	       (r->state == STATE_SLAVE && log_replica_at(r->log, 0, &master) &&
+		replica_copies(&master));
+}
+
 /* Returns the store id. It is saved together with the first group record, and no configuration
  * changes it afterwards. Before that, it includes the configured broker id, so that a slave can
  * start from a copy of its master's files. */

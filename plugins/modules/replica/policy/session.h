@@ -21,6 +21,15 @@ struct adopted_epochs {
 	uint32_t n;
 };
 
+/* The notifications after the loss of a replica (automatic/failover_consumers.c). */
+struct consumer_wake {
+	int64_t term; /* of the last record, like n_in_sync */
+	uint32_t n_in_sync;
+	uint64_t lost_ns; /* when the term last rose or the in-sync set shrank, or 0 */
+	uint64_t due_ns;
+	uint64_t gap_ns; /* 0: no notification is left */
+};
+
 struct replica_session {
 	struct adopted_epochs adopted; /* the next opening saves them */
 	uint64_t restored_to;     /* an earlier opening has copied the log back up to this offset */
@@ -49,6 +58,7 @@ struct replica_session {
 	} copy_back;
 	bool has_copy_back_failed;
 	int64_t n_elections_won;
+	struct consumer_wake wake;
 	struct health_history health;
 	struct failed_term failed_term;
 	bool is_winner_opening; /* it has won an election, and is reopening as the master */

@@ -1,0 +1,40 @@
+/*
+ * Wakes the consumers of a group address after the loss of a replica.
+ *
+ * A consumer that waits for a pull sends little, and so does not notice that its connection led to
+ * a host that is gone. It is also connected to each slave. A notification there makes it request
+ * the member list at the group address, which uncovers the dead connection.
+ */
+#include "automatic/failover_priv.h"
+#include "metadata/clients.h"
+
+/* The address may need seconds to lead to another replica, so the gap doubles up to the last. */
+#define FIRST_GAP_NS (250 * MS_NS)
+#define LAST_GAP_NS (4 * SECOND_NS)
+
+static void watch_record(struct replication *r, struct consumer_wake *w)
+{
+	const struct group_record *record = failover_record(r);
+	if (w->term != 0 && (record->term > w->term || record->n_in_sync < w->n_in_sync)) {
+		w->lost_ns = w->due_ns = failover_now(r);
+		w->gap_ns = FIRST_GAP_NS;
+	}
+	w->term = record->term;
+	w->n_in_sync = record->n_in_sync;
+}
+
+void failover_wake_consumers(struct replication *r)
+{
+	struct consumer_wake *w = &r->session->wake;
+	struct clients *clients = r->tables->clients;
+	struct map_entry *e;
+	watch_record(r, w);
+	/* Without a master, the consumers could receive incomplete member lists. */
+	if (w->gap_ns == 0 || failover_now(r) < w->due_ns || !replication_has_master(r) ||
+	    !failover_facts(r).has_group_address)
+		return;
+	w->due_ns = failover_now(r) + w->gap_ns;
+	w->gap_ns = w->gap_ns < LAST_GAP_NS ? 2 * w->gap_ns : 0;
+	for (uint32_t pos = 0; (e = map_next(&clients->consumers, &pos));)
+		clients_group_changed(clients, e->value);
+}

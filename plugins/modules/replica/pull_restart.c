@@ -1,0 +1,215 @@
+#include "replica/pull_restart.h"
+#include "base/hash.h"
+#include "base/mem.h"
+#include "messages/pulls.h"
+#include "replica/machine.h"
+#include "wire/codes.h"
+#include <stdlib.h>
+
+#define LOST_PULL_NS (35 * SECOND_NS) /* then the client has given up by itself */
+#define RESTARTS_MAX 3                /* on one connection */
+#define RESTART_NS (30 * SECOND_NS)   /* the limit for one restart */
+#define NOTIFY_PERIOD_NS (100 * MS_NS)
+#define REMINDER_NS SECOND_NS /* for a client that has failed to lock a queue or get its offset */
+/* A restart can begin within a rebalance, and Go orders the topics differently each time. */
+#define REBALANCES 3
+/* Java waits 1 s for an orderly listener before it gives up a queue. If the listener takes longer
+ * and the next list has the client again, the queue stalls for two minutes. */
+#define LISTENER_WAIT_NS (900 * MS_NS)
+#define QUEUE_BITS 2048
+/* Java ignores an empty list. The clients only log the group that a notification names. */
+#define PLACEHOLDER "mosaic-restarts-pulls"
+
+#define CONNECTION_MAGIC OBJECT_WORD('p', 'l', 'r', 's')
+
+struct consumer_connection {
+	uint32_t magic;
+	struct peer *peer;
+	/* A bit for the hash of each queue that the client has opened or pulled here. */
+	uint8_t live_queues[QUEUE_BITS / 8];
+	uint32_t n_restarts;
+	bool is_restarting;
+	uint64_t began_ns, listed_ns;
+	uint64_t counted_group; /* the hash of the group whose lists measure the progress */
+	uint32_t n_lists;
+	struct mosaic_timer timer;
+};
+
+static struct map *connections_of(const struct broker_service *n)
+{
+	return &n->replication->machine->consumer_connections;
+}
+
+static uint64_t hash_field(const struct header *h, const char *name)
+{
+	struct mosaic_slice value = header_str(h, name);
+	return value.len > 0 ? hash_bytes(value.ptr, value.len) : 0;
+}
+
+/* ---- a restart ---- */
+
+static void notify(struct mosaic_timer *timer)
+{
+	struct consumer_connection *c =
+		OBJECT_OF(timer->data, consumer_connection, CONNECTION_MAGIC);
+	const struct mosaic_host *host = c->peer->host;
+	struct call_writer cw;
+	if (host_now_ns(host) - c->began_ns >= RESTART_NS)
+		c->is_restarting = false;
+	if (call_begin(&cw, c->peer, REQ_NOTIFY_CONSUMER_IDS_CHANGED, true, CALL_ROOM, 0)) {
+		header_put_str(&cw.w, "consumerGroup", PLACEHOLDER);
+		call_end_oneway(&cw, slice(NULL, 0));
+	}
+	if (c->is_restarting)
+		host->timer_start(host, timer, NOTIFY_PERIOD_NS);
+}
+
+static void begin_restart(const struct replication *r, struct consumer_connection *c)
+{
+	if (c->is_restarting || c->n_restarts == RESTARTS_MAX || !replication_has_master(r))
+		return;
+	c->is_restarting = true;
+	c->n_restarts++;
+	c->n_lists = 0;
+	c->began_ns = host_now_ns(r->host);
+	r->host->timer_start(r->host, &c->timer, 0);
+	if (peer_log_takes(c->peer->log, r->host))
+		LOG_INFO(r->host, "pulls_restarting", "peer=%s", c->peer->address.text);
+}
+
+/* A rebalance requests one list for each topic of each group. Counting one group's lists therefore
+ * covers the client's other groups too. Returns true if the client has given up all queues. */
+static bool count_list(const struct replication *r, struct consumer_connection *c,
+		       const struct header *h)
+{
+	uint64_t now_ns = host_now_ns(r->host), group = hash_field(h, "consumerGroup");
+	if (h->language == LANGUAGE_JAVA && now_ns - c->listed_ns >= LISTENER_WAIT_NS)
+		c->n_lists = 0;
+	c->listed_ns = now_ns;
+	if (c->n_lists == 0)
+		c->counted_group = group;
+	if (group != c->counted_group)
+		return false;
+	const struct consumer_group *g =
+		clients_subscribed(r->tables->clients, header_str(h, "consumerGroup"));
+	uint32_t n_topics = g ? map_count(&g->subscriptions) : 2; /* with the retry topic */
+	return ++c->n_lists >= REBALANCES * n_topics;
+}
+
+static void respond_without_client(const struct replication *r, struct consumer_connection *c,
+				   const struct request *req)
+{
+	reply_body(&req->ticket, RES_SUCCESS,
+		   slice_str("{\"consumerIdList\":[\"" PLACEHOLDER "\"]}"));
+	if (!count_list(r, c, &req->header))
+		return;
+	c->is_restarting = false;
+	notify(&c->timer);
+	r->host->timer_start(r->host, &c->timer, REMINDER_NS);
+}
+
+/* ---- signs of lost pulls ---- */
+
+static struct consumer_connection *connection_of(struct broker_service *n, struct peer *peer)
+{
+	struct consumer_connection *c = map_get(connections_of(n), peer_key(&peer));
+	if (c)
+		return c;
+	c = mem_alloc(sizeof(*c));
+	c->magic = CONNECTION_MAGIC;
+	c->peer = peer;
+	c->timer = (struct mosaic_timer){ .fire = notify, .data = c };
+	map_put(connections_of(n), peer_key(&c->peer), c);
+	return c;
+}
+
+/* A consumer queries a queue's offset before it pulls. If it begins with a commit instead, it has
+ * taken the queue on an earlier connection. Commits come every 5 s. */
+static void note_queue(const struct replication *r, struct consumer_connection *c,
+		       const struct header *h)
+{
+	const uint64_t names[] = { hash_field(h, "consumerGroup"), hash_field(h, "topic"),
+				   hash_field(h, "queueId") };
+	uint32_t bit = (uint32_t)(hash_bytes(names, sizeof(names)) % QUEUE_BITS);
+	if (h->code != REQ_UPDATE_CONSUMER_OFFSET)
+		c->live_queues[bit / 8] |= (uint8_t)(1u << bit % 8);
+	else if (!(c->live_queues[bit / 8] & 1u << bit % 8))
+		begin_restart(r, c);
+}
+
+/* The earlier sign: a starting consumer sends a heartbeat before it requests a list. One that has
+ * found a new replica group does not, so this counts only after the loss of a replica. */
+static bool has_reconnected(const struct broker_service *n, const struct consumer_connection *c)
+{
+	const struct replication *r = n->replication;
+	uint64_t lost_ns = r->session->wake.lost_ns;
+	return c->n_restarts == 0 && lost_ns != 0 &&
+	       host_now_ns(r->host) - lost_ns < LOST_PULL_NS &&
+	       !client_port_heartbeat(n->config.endpoint.client_port, c->peer);
+}
+
+static void inspect_new_connection(struct broker_service *n, const struct request *req)
+{
+	struct peer *peer = req->ticket.peer;
+	switch (req->header.code) {
+	case REQ_HEART_BEAT:
+		/* The client port replays it for a connection that has outlasted a role change. */
+		if (req->ticket.oneway)
+			connection_of(n, peer)->n_restarts = RESTARTS_MAX;
+		break;
+	case REQ_QUERY_CONSUMER_OFFSET:
+	case REQ_PULL_MESSAGE:
+	case REQ_LITE_PULL_MESSAGE:
+	case REQ_UPDATE_CONSUMER_OFFSET:
+		note_queue(n->replication, connection_of(n, peer), &req->header);
+		break;
+	case REQ_GET_CONSUMER_LIST_BY_GROUP:
+		if (has_reconnected(n, connection_of(n, peer)))
+			begin_restart(n->replication, connection_of(n, peer));
+		break;
+	default:
+		break;
+	}
+}
+
+/* ---- entry points ---- */
+
+bool pull_restart_takes(struct broker_service *n, const struct request *req)
+{
+	const struct replication *r = n->replication;
+	struct peer *peer = req->ticket.peer;
+	if (!pull_outlives_connection(&req->header) || peer->is_relayed || !peer->listener ||
+	    r->state == STATE_CLOSING)
+		return false;
+	if (host_now_ns(r->host) - peer->accepted_ns < LOST_PULL_NS)
+		inspect_new_connection(n, req);
+	if (req->header.code != REQ_GET_CONSUMER_LIST_BY_GROUP)
+		return false;
+	struct consumer_connection *c = map_get(connections_of(n), peer_key(&peer));
+	if (!c || !c->is_restarting)
+		return false;
+	respond_without_client(r, c, req);
+	return true;
+}
+
+static void connection_free(struct consumer_connection *c)
+{
+	c->peer->host->timer_stop(c->peer->host, &c->timer);
+	c->magic = 0;
+	free(c);
+}
+
+void pull_restart_peer_closed(struct broker_service *n, struct peer *peer)
+{
+	struct consumer_connection *c = map_remove(connections_of(n), peer_key(&peer));
+	if (c)
+		connection_free(c);
+}
+
+void pull_restart_stop(struct broker_service *n)
+{
+	struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(connections_of(n), &pos));)
+		connection_free(e->value);
+	map_free(connections_of(n));
+}

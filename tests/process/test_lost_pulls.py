@@ -1,0 +1,152 @@
+"""Consumers get over the pulls of a lost connection. The simulator lacks TCP's resets, and its clients have one version."""
+import json
+import socket
+
+import remoting
+from fixture import until
+from group import Group, Replica
+
+SEND, PULL, QUERY_OFFSET, COMMIT, HEARTBEAT, MEMBERS, NOTIFY = 10, 11, 14, 15, 34, 38, 40
+NOT_AVAILABLE, NOT_FOUND = 14, 19
+GO, JAVA_4, JAVA_5 = ('GO', 317), ('JAVA', 409), ('JAVA', 479)
+QUEUE = {'consumerGroup': 'readers', 'topic': 'Orders', 'queueId': '0'}
+NOBODY = ['mosaic-restarts-pulls']
+LISTS = 3 * 2  # rebalances, each of a topic and its retry topic
+
+
+class Consumer(remoting.Client):
+    def __init__(self, lab, address, kind, name='me'):
+        super().__init__(address, 30)
+        self.kind, self.name = kind, name
+        lab.clients.append(self.connect())
+
+    def write(self, code, fields=None, body=b''):
+        self.socket.sendall(remoting.request_frame(code, fields, body, opaque=code, language=self.kind[0], version=self.kind[1]))
+
+    def join(self):
+        topics = [{'topic': topic, 'subString': '*'} for topic in ('Orders', '%RETRY%readers')]
+        group = {'groupName': 'readers', 'messageModel': 'CLUSTERING', 'subscriptionDataSet': topics}
+        assert self.call(HEARTBEAT, {}, json.dumps({'clientID': self.name, 'consumerDataSet': [group]}).encode())['code'] == 0
+        return self
+
+    def members(self):
+        return sorted(json.loads(self.call(MEMBERS, {'consumerGroup': 'readers'})['body'])['consumerIdList'])
+
+    def commit(self):
+        assert self.call(COMMIT, QUEUE | {'commitOffset': '0'})['code'] == 0
+
+    def pull(self, offset=0):
+        self.write(PULL, QUEUE | remoting.as_strings({'queueOffset': offset, 'maxMsgNums': 1, 'sysFlag': 6, 'commitOffset': 0,
+                                                      'subscription': '*', 'subVersion': 0, 'suspendTimeoutMillis': 60000}))
+
+    def await_notification(self):
+        assert self.frame()['code'] == NOTIFY
+
+    def finish_restart(self):
+        """Returns the first real member list."""
+        n_lists = 0
+        while (members := self.members()) == NOBODY:
+            n_lists += 1
+        assert n_lists >= LISTS if self.kind == JAVA_4 else n_lists == LISTS, n_lists  # a slow Java client gets more
+        self.await_notification()
+        return members
+
+
+def start_with_held_pulls(lab, *kinds):
+    server = lab.start()
+    lab.run('admin', 'create-topic', 'Orders', '--queues', 1)
+    consumers = [Consumer(lab, server.address, kind) for kind in kinds]
+    for consumer in consumers:
+        consumer.pull()
+        assert consumer.call(QUERY_OFFSET, QUEUE)['opaque'] == QUERY_OFFSET
+    return server, consumers
+
+
+def start_with_group_address(lab, **failover):
+    """The address is that of the last replica, which stays a slave until a case changes that."""
+    lab.require_plugin('coord-raft')
+    lab.start_coordinator('raft', 1)
+    group = Group(lab, [Replica(lab, f'replica{i}', i) for i in range(3)])
+    for replica in group.replicas:
+        replica.config['broker']['failover'] = {'groupAddress': group.replicas[-1].address, **failover}
+        replica.start()
+    until('the topic', lambda: lab.run('admin', 'create-topic', 'Orders', '--queues', 1, status=(0, 1)).status == 0)
+    group.await_health()
+    return group
+
+
+def test_a_kill_resets_the_connection(lab):
+    server, (consumer,) = start_with_held_pulls(lab, JAVA_4)
+    server.kill()
+    try:
+        end = consumer.socket.recv(1)
+    except ConnectionResetError:
+        return
+    raise AssertionError(f'the connection ended with {end!r}')
+
+
+def test_a_stop_fails_the_pulls_of_older_clients_and_closes_in_order(lab):
+    server, consumers = start_with_held_pulls(lab, GO, JAVA_4, JAVA_5)
+    server.stop()
+    assert [consumer.read()['code'] for consumer in consumers] == [NOT_AVAILABLE, NOT_AVAILABLE, NOT_FOUND]
+    assert [consumer.stream.read() for consumer in consumers] == [b''] * 3
+
+
+def test_a_deliberate_close_delivers_the_kernels_unsent_output(lab):
+    server, (consumer,) = start_with_held_pulls(lab, JAVA_5)
+    consumer.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 4096)
+    body = bytes(200_000)
+    assert lab.client(server.address).ask(SEND, body, producerGroup='senders', topic='Orders', defaultTopic='TBW102',
+                                          defaultTopicQueueNums=1, queueId=0, sysFlag=0, bornTimestamp=0, flag=0)[0] == 0
+    consumer.socket.recv(1, socket.MSG_PEEK)
+    server.stop()
+    assert list(remoting.records(consumer.read()['body'])) == [(0, body)]
+
+
+def test_only_a_reconnected_older_client_is_restarted(lab):
+    group = start_with_group_address(lab, restartPulls=True)
+    master = group.master()
+    slave = next(replica for replica in group.replicas if replica is not master)
+    other = Consumer(lab, master.address, GO, 'other').join()
+    assert other.call(QUERY_OFFSET, QUEUE)['code'] == 0
+    other.commit()
+    for replica, kind in (master, GO), (slave, GO), (master, JAVA_4), (slave, JAVA_4):
+        me = Consumer(lab, replica.address, kind).join()
+        until('the master to know the client', lambda: other.members() == ['me', 'other'])
+        me.commit()
+        assert other.members() == ['me', 'other']
+        assert me.finish_restart() == ['me', 'other']
+        me.pull()
+        assert me.read()['code'] == 0
+        me.commit()
+        assert me.members() == ['me', 'other']
+    recent = Consumer(lab, master.address, JAVA_5).join()
+    recent.commit()
+    assert recent.members() == ['me', 'other']
+
+    stubborn = Consumer(lab, master.address, GO).join()
+    for _ in range(3):
+        stubborn.commit()
+        stubborn.finish_restart()
+    stubborn.commit()
+    assert stubborn.members() == ['me', 'other']
+
+    # A connection that outlasts a handover has lost no pull.
+    lab.run('promote', 'broker-a')
+    until('the new master', lambda: other.call(COMMIT, QUEUE | {'commitOffset': '0'})['code'] == 0)
+    assert 'other' in other.members()
+
+    # After the loss of a replica, a member list without a heartbeat is the sign.
+    group.await_health()
+    assert 'other' in Consumer(lab, group.master().address, GO).finish_restart()
+
+
+def test_replicas_wake_their_consumers_and_restart_none_by_default(lab):
+    group = start_with_group_address(lab)
+    victim = group.master()
+    consumer = Consumer(lab, next(replica for replica in group.replicas if replica is not victim).address, GO).join()
+    consumer.commit()
+    assert consumer.members() == ['me']
+    group.kill(victim)
+    for _ in range(5):  # a change of the membership causes at most two
+        consumer.await_notification()
