@@ -7,7 +7,7 @@ from fixture import until
 from group import Group, Replica
 
 SEND, PULL, QUERY_OFFSET, COMMIT, HEARTBEAT, MEMBERS, NOTIFY = 10, 11, 14, 15, 34, 38, 40
-NOT_AVAILABLE, NOT_FOUND = 14, 19
+NOT_AVAILABLE, NOT_FOUND, NO_SUBSCRIPTION, OLD_SUBSCRIPTION = 14, 19, 24, 25
 GO, JAVA_4, JAVA_5 = ('GO', 317), ('JAVA', 409), ('JAVA', 479)
 QUEUE = {'consumerGroup': 'readers', 'topic': 'Orders', 'queueId': '0'}
 NOBODY = ['mosaic-restarts-pulls']
@@ -23,8 +23,8 @@ class Consumer(remoting.Client):
     def write(self, code, fields=None, body=b''):
         self.socket.sendall(remoting.request_frame(code, fields, body, opaque=code, language=self.kind[0], version=self.kind[1]))
 
-    def join(self):
-        topics = [{'topic': topic, 'subString': '*'} for topic in ('Orders', '%RETRY%readers')]
+    def join(self, version=0):
+        topics = [{'topic': topic, 'subString': '*', 'subVersion': version} for topic in ('Orders', '%RETRY%readers')]
         group = {'groupName': 'readers', 'messageModel': 'CLUSTERING', 'subscriptionDataSet': topics}
         assert self.call(HEARTBEAT, {}, json.dumps({'clientID': self.name, 'consumerDataSet': [group]}).encode())['code'] == 0
         return self
@@ -101,6 +101,20 @@ def test_a_deliberate_close_delivers_the_kernels_unsent_output(lab):
     consumer.socket.recv(1, socket.MSG_PEEK)
     server.stop()
     assert list(remoting.records(consumer.read()['body'])) == [(0, body)]
+
+
+def test_java_4_pulls_by_tag_before_its_heartbeat(lab):
+    def pull(consumer, kind='TAG'):
+        fields = {'queueOffset': 0, 'maxMsgNums': 1, 'sysFlag': 0, 'commitOffset': 0, 'subVersion': 5, 'suspendTimeoutMillis': 0}
+        return consumer.call(PULL, QUEUE | remoting.as_strings(fields) | {'expressionType': kind})['code']
+    server = lab.start()
+    lab.run('admin', 'create-topic', 'Orders', '--queues', 1)
+    lab.run('produce', 'Orders', 'one pizza')
+    go, java_4, java_5 = (Consumer(lab, server.address, kind) for kind in (GO, JAVA_4, JAVA_5))
+    assert [pull(java_4), pull(java_4, 'SQL92'), pull(go), pull(java_5)] == [0, *[NO_SUBSCRIPTION] * 3]
+    other = Consumer(lab, server.address, JAVA_4, 'other')
+    other.join(version=4)
+    assert [pull(java_4), pull(other)] == [0, OLD_SUBSCRIPTION]
 
 
 def test_only_a_reconnected_older_client_is_restarted(lab):

@@ -233,17 +233,32 @@ static bool pull_check_broadcast_sub(struct pull *p, const struct consumer_group
 	return pull_check_own_sub(p, slice_str(own.expression), slice_str(own.type));
 }
 
+/* Returns true for the pull of an older Java client whose subscription a restart may have erased.
+ * It repeats that only with its next heartbeat, after up to 30 s. As it checks tags itself, it can
+ * get all messages until then. */
+static bool precedes_heartbeat(const struct pull *p)
+{
+	const struct tables *t = &p->pulls->tables;
+	const struct header *h = &p->req->header;
+	const struct peer *peer = p->req->ticket.peer;
+	return h->language == LANGUAGE_JAVA && pull_outlives_connection(h) &&
+	       p->args.sub_version > 0 && slice_is(field_value(h, p->args.type), "TAG") &&
+	       host_now_ns(t->host) - peer->accepted_ns < HEARTBEAT_WAIT_NS &&
+	       !clients_consumer_on(t->clients, peer, p->group);
+}
+
 static bool pull_check_group_sub(struct pull *p)
 {
 	const struct tables *t = &p->pulls->tables;
 	const struct ticket *to = &p->req->ticket;
 	const struct consumer_group *g = clients_subscribed(t->clients, p->group);
-	if (!g) {
+	if (!g && !precedes_heartbeat(p)) {
 		reply_remark(to, RES_SUBSCRIPTION_NOT_EXIST,
 			     "the consumer's group info not exist" FAQ_SUFFIX);
 		return false;
 	}
-	if (!p->group_config->consume_broadcast_enable && g->model == MODEL_BROADCASTING)
+	bool is_broadcast = g && g->model == MODEL_BROADCASTING;
+	if (!p->group_config->consume_broadcast_enable && is_broadcast)
 		return pull_forbid(p, FORBIDDEN_BROADCAST,
 				   "the consumer group[%.*s] can not consume by broadcast way",
 				   SLICE_ARG(p->group));
@@ -251,9 +266,11 @@ static bool pull_check_group_sub(struct pull *p)
 		return pull_forbid(p, FORBIDDEN_SUBSCRIPTION,
 				   "the consumer group[%.*s] is forbidden for topic[%.*s]",
 				   SLICE_ARG(p->group), SLICE_ARG(p->topic));
-	p->sub = consumer_group_subscription(g, p->topic);
-	if (g->model == MODEL_BROADCASTING && !slice_has_prefix(p->topic, RETRY_PREFIX))
+	p->sub = g ? consumer_group_subscription(g, p->topic) : NULL;
+	if (is_broadcast && !slice_has_prefix(p->topic, RETRY_PREFIX))
 		return pull_check_broadcast_sub(p, g);
+	if ((!p->sub || p->sub->version < p->args.sub_version) && precedes_heartbeat(p))
+		return pull_check_own_sub(p, slice_str("*"), slice_str("TAG"));
 	if (!p->sub)
 		return pull_refuse_unsubscribed(p);
 	return pull_check_version(p, p->sub->version) && pull_check_usable(p);
