@@ -1,4 +1,8 @@
-"""Apache RocketMQ's Java remoting, Java gRPC and Go clients, each sending to and consuming from its own topic."""
+"""Apache RocketMQ's Java remoting, Java gRPC and Go clients, each sending to and consuming from its own topic.
+
+An application's name is its topic: java, java4, go or grpc. A remoting client has two push consumers, and its name may
+end with -orderly or -broadcast. It gets that word as CONSUMER_MODE, and prints `position MEMBER QUEUE OFFSET` for each message."""
+import collections
 import itertools
 import os
 import subprocess
@@ -11,11 +15,16 @@ from waiting import until
 
 ROOT = Path(__file__).resolve().parents[2]
 TOPICS = 'java', 'grpc', 'go'
+LATE_SECONDS = 1
 
 
 class Application:
     def __init__(self, name: str, command: list[str], environment: dict[str, str]) -> None:
-        self.name = name
+        self.name, self.mode = name, name.partition('-')[2] or 'concurrent'
+        environment = environment | {'CONSUMER_MODE': self.mode}
+        self.positions: set[tuple[str, str, int]] = set()  # the member if it broadcasts, the queue and the offset
+        self.repeats: list[float] = []
+        self.overtakers: list[str] = []
         self.times: dict[str, dict[str, float]] = {'acked': {}, 'received': {}}  # by body
         self.failures: list[tuple[float, str]] = []
         with open(f'{name}.log', 'w') as log:
@@ -30,6 +39,16 @@ class Application:
                 self.failures.append((time.monotonic(), f'{time.strftime("%T")} {rest.strip()}'))
             elif kind in self.times:
                 self.times[kind].setdefault(rest.split()[0], time.monotonic())
+            elif kind == 'position':
+                self.note_position(*rest.split())
+
+    def note_position(self, member: str, queue: str, text: str) -> None:
+        reader, offset = member if self.mode == 'broadcast' else '', int(text)
+        if (reader, queue, offset) in self.positions:
+            self.repeats.append(time.monotonic())
+        if self.mode == 'orderly' and offset > 0 and (reader, queue, offset - 1) not in self.positions:
+            self.overtakers.append(f'offset {offset} of queue {queue}')
+        self.positions.add((reader, queue, offset))
 
     def await_service(self) -> None:
         """Waits for further acknowledgements, and then until every acknowledged message has been received."""
@@ -38,28 +57,51 @@ class Application:
         until(f'the {self.name} client to send', lambda: len(self.times['acked']) > count + 20)
         acked = set(self.times['acked'])
         until(f'the {self.name} client to receive all messages', lambda: acked <= set(self.times['received']), pause=0.5)
+        assert not self.overtakers, f'the {self.name} client has received messages too early: {self.overtakers}'
+        if self.mode == 'broadcast':
+            wanted = {position[1:] for position in self.positions.copy()}
+            until(f'both members of {self.name} to receive all messages', lambda: self.count_members_with(wanted) == 2, pause=0.5)
+
+    def count_members_with(self, wanted: set[tuple[str, int]]) -> int:
+        counts = collections.Counter(position[0] for position in self.positions.copy() if position[1:] in wanted)
+        return sum(count == len(wanted) for count in counts.values())
 
     def failed_since(self, began: float) -> list[str]:
         return [text for when, text in self.failures if when >= began]
 
-    def report(self, began: float) -> str:
+    def repeats_since(self, began: float) -> int:
+        return sum(when >= began for when in self.repeats)
+
+    def pauses(self, began: float) -> tuple[float, float]:
+        """Returns the longest time between acknowledgements, and the time from `began` until the last late message arrived.
+
+        A message is late if it arrives more than LATE_SECONDS after the acknowledgement of the one before."""
         acked = {body: when for body, when in self.times['acked'].copy().items() if when >= began}
-        pause = max(b - a for a, b in itertools.pairwise([began, *acked.values()]))
-        delay = max(self.times['received'].get(body, when) - when for body, when in acked.items())
-        return (f'  {self.name}: {len(acked)} sends acknowledged, {len(self.failed_since(began))} failed, '
-                f'longest pause {pause:.1f} s, slowest delivery {delay:.1f} s')
+        times = [began, *acked.values()]
+        arrivals = (self.times['received'].get(body, 0) for body in acked)
+        late = [arrival - began for before, arrival in zip(times, arrivals, strict=False) if arrival - before > LATE_SECONDS]
+        return max(b - a for a, b in itertools.pairwise(times)), max(late, default=0)
+
+    def report(self, began: float) -> str:
+        sending, receiving = self.pauses(began)
+        return (f'  {self.name}: {len(self.failed_since(began))} sends failed, longest pause {sending:.1f} s, '
+                f'last late delivery after {receiving:.1f} s, {self.repeats_since(began)} repeats')
 
 
-def start_applications(namesrv: str, gateway: str, credentials: str) -> list[Application]:
-    """Takes two host names and the text of a credentials file. The Go client needs ports that accept plain text."""
+def start_applications(namesrvs: str, gateway: str, credentials: str, names: tuple[str, ...] = TOPICS,
+                       interval_ms: int = 25) -> list[Application]:
+    """Takes host names, separated by commas, and the text of a credentials file. The Go client needs ports that accept plain text."""
     _, user, _, secret = credentials.split()[-4:]
-    environment = {'NAMESRV_ADDR': f'{namesrv}:9876', 'HOME': str(Path.cwd()), 'ACCESS_KEY': user, 'SECRET_KEY': secret,
-                   'SEND_INTERVAL_MS': '25', 'SECOND_CONSUMER_MS': '0'}
+    environment = {'NAMESRV_ADDR': ';'.join(f'{host}:9876' for host in namesrvs.split(',')), 'HOME': str(Path.cwd()),
+                   'ACCESS_KEY': user, 'SECRET_KEY': secret, 'SEND_INTERVAL_MS': str(interval_ms), 'SECOND_CONSUMER_MS': '0'}
     jvm, options = f'{ROOT}/tests/interop/jvm', ['-Xmx128m', f'-Duser.home={Path.cwd()}']
-    commands = {
-        'java': [jvm, 'java', *options, '-Dtls.enable=true', 'Shop', 'java', 'java_readers'],
-        'grpc': [jvm, 'grpc', *options, 'Bank', 'grpc', 'grpc_readers', f'{gateway}:8081'],
-        'go': [f'{ROOT}/build/interop/go/interop', 'ledger', 'go', 'go_readers']}
+    programs = {
+        'java': [jvm, 'java', *options, '-Dtls.enable=true', 'Shop'],
+        'java4': [jvm, 'apache4', *options, '-Dtls.enable=true', 'Shop'],
+        'grpc': [jvm, 'grpc', *options, 'Bank'],
+        'go': [f'{ROOT}/build/interop/go/interop', 'ledger']}
+    commands = {name: [*programs[name.partition('-')[0]], name, f'{name}_readers', *([f'{gateway}:8081'] if name == 'grpc' else [])]
+                for name in names}
     applications = [Application(name, command, environment) for name, command in commands.items()]
     for application in applications:
         application.await_service()

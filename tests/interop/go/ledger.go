@@ -54,12 +54,20 @@ func durationIn(variable string) time.Duration {
 }
 
 func (l ledger) consume(instance string) {
+	mode, model := os.Getenv("CONSUMER_MODE"), consumer.Clustering // see tests/support/applications.py
+	if mode == "broadcast" {
+		model = consumer.BroadCasting
+	}
 	c, err := rocketmq.NewPushConsumer(consumer.WithNsResolver(l.names), consumer.WithGroupName(l.group),
 		consumer.WithCredentials(l.keys), consumer.WithInstance(instance),
+		consumer.WithConsumerModel(model), consumer.WithConsumerOrder(mode == "orderly"),
 		consumer.WithConsumeFromWhere(consumer.ConsumeFromFirstOffset))
 	must(err)
 	must(c.Subscribe(l.topic, everything, func(_ context.Context, ms ...*primitive.MessageExt) (consumer.ConsumeResult, error) {
 		for _, m := range ms {
+			if mode != "" {
+				fmt.Println("position", instance, m.Queue.QueueId, m.QueueOffset)
+			}
 			fmt.Printf("arrived %s %d\nreceived %s %s\n", m.Body, time.Since(l.began).Milliseconds(), m.Body, m.MsgId)
 		}
 		return consumer.ConsumeSuccess, nil

@@ -1,10 +1,13 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.util.List;
 import org.apache.rocketmq.acl.common.AclClientRPCHook;
 import org.apache.rocketmq.acl.common.SessionCredentials;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
+import org.apache.rocketmq.client.consumer.listener.ConsumeOrderlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
+import org.apache.rocketmq.client.consumer.listener.MessageListenerOrderly;
 import org.apache.rocketmq.client.consumer.rebalance.AllocateMessageQueueAveragely;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendResult;
@@ -12,10 +15,13 @@ import org.apache.rocketmq.client.producer.SendStatus;
 import org.apache.rocketmq.client.producer.selector.SelectMessageQueueByHash;
 import org.apache.rocketmq.common.consumer.ConsumeFromWhere;
 import org.apache.rocketmq.common.message.Message;
+import org.apache.rocketmq.common.message.MessageExt;
 import org.apache.rocketmq.remoting.RPCHook;
 
 /** Shop TOPIC GROUP: a remoting producer and push consumer with default settings. ../clients describes the output. */
 public class Shop {
+	private static final String MODE = System.getenv("CONSUMER_MODE"); // see ../../support/applications.py
+
 	public static void main(String[] arguments) throws Exception {
 		String topic = arguments[0];
 		RPCHook keys = new AclClientRPCHook(new SessionCredentials(System.getenv("ACCESS_KEY"), System.getenv("SECRET_KEY")));
@@ -51,17 +57,37 @@ public class Shop {
 		}
 	}
 
+	private static void print(String member, List<MessageExt> messages) {
+		for (var message : messages) {
+			String body = new String(message.getBody(), UTF_8);
+			if (MODE != null) {
+				System.out.println("position " + member + " " + message.getQueueId() + " " + message.getQueueOffset());
+			}
+			System.out.println("arrived " + body + " " + System.nanoTime() / 1_000_000);
+			System.out.println("received " + body + " " + message.getMsgId());
+		}
+	}
+
 	private static boolean tryToConsume(String topic, String group, RPCHook keys) {
 		DefaultMQPushConsumer consumer = new DefaultMQPushConsumer(group, keys, new AllocateMessageQueueAveragely());
 		consumer.setConsumeFromWhere(ConsumeFromWhere.CONSUME_FROM_FIRST_OFFSET);
-		consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
-			for (var message : messages) {
-				String body = new String(message.getBody(), UTF_8);
-				System.out.println("arrived " + body + " " + System.nanoTime() / 1_000_000);
-				System.out.println("received " + body + " " + message.getMsgId());
-			}
-			return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
-		});
+		String member = "member" + System.nanoTime();
+		if ("broadcast".equals(MODE)) {
+			// The enum is in different packages in 4.x and 5.x.
+			consumer.setMessageModel(Enum.valueOf(consumer.getMessageModel().getDeclaringClass(), "BROADCASTING"));
+			consumer.setInstanceName(member);
+		}
+		if ("orderly".equals(MODE)) {
+			consumer.registerMessageListener((MessageListenerOrderly) (messages, context) -> {
+				print(member, messages);
+				return ConsumeOrderlyStatus.SUCCESS;
+			});
+		} else {
+			consumer.registerMessageListener((MessageListenerConcurrently) (messages, context) -> {
+				print(member, messages);
+				return ConsumeConcurrentlyStatus.CONSUME_SUCCESS;
+			});
+		}
 		try {
 			consumer.subscribe(topic, "*");
 			consumer.start();
