@@ -174,6 +174,7 @@ static void check_broker_name(struct doctor *d, const char *name)
 	}
 	doctor_check_replicas(d, s);
 	doctor_check_users(d, s);
+	doctor_check_address(d, s);
 	SURVEY_EACH(s, r) {
 		doctor_check_certificates(d, name, r->address, r->metrics);
 		doctor_check_restart(d, name, r->address, r->metrics);

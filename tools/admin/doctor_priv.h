@@ -45,6 +45,8 @@ void doctor_check_permissions(struct doctor *d, const struct survey *s,
 			      const struct surveyed_replica *r);
 /* Checks all replicas of one broker name (doctor_brokers.c). */
 void doctor_check_replicas(struct doctor *d, const struct survey *s);
+/* Checks a group's held address (doctor_address.c). */
+void doctor_check_address(struct doctor *d, const struct survey *s);
 /* Checks a replica's archive (doctor_archive.c). */
 void doctor_check_archive(struct doctor *d, const struct survey *s,
 			  const struct surveyed_replica *r);

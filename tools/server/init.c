@@ -201,8 +201,11 @@ static const struct option_row options[] = {
 	  "create a user who owns the topics and groups NAME_* (may be repeated)",
 	  .id = INIT_OPTION_TENANT },
 	{ "group-address GROUP=HOST:PORT", NULL, .take = take_for_cluster,
-	  "a load balancer for the group's replicas, which shortens the clients' pause after a "
-	  "crash (may be repeated)", .id = INIT_OPTION_GROUP_ADDRESS },
+	  "one address for the group's replicas, such as a load balancer's, which shortens the "
+	  "clients' pause after a crash (may be repeated)", .id = INIT_OPTION_GROUP_ADDRESS },
+	{ "hold-address", NULL, .take = take_for_cluster,
+	  "each master holds its --group-address itself, which must be an unused IPv4 address in "
+	  "the hosts' subnet", .id = INIT_OPTION_HOLD_ADDRESS },
 	{ "restart-pulls", NULL, .take = take_for_cluster,
 	  "with --group-address: shorten the pause of Go and Java 4.x consumers too, which then "
 	  "receive their unfinished messages again", .id = INIT_OPTION_RESTART_PULLS },

@@ -309,6 +309,8 @@ int init_cluster_write(struct init *init, const struct init_cluster *cluster)
 		rc = write_admin(&w);
 	if (rc == 0)
 		rc = write_tenants(&w);
+	if (rc == 0 && cluster->holds_address)
+		rc = init_group_address_write_unit(init);
 	json_decref(w.users);
 	json_decref(w.host_users);
 	json_decref(w.generated);
@@ -339,6 +341,9 @@ void init_cluster_print(const struct init *init, const struct init_cluster *clus
 	for (uint32_t i = 0; i < cluster->n_tenants; i++)
 		printf("  tenants/%-12s credentials for the topics and groups %s_*\n",
 		       cluster->tenants[i], cluster->tenants[i]);
+	if (cluster->holds_address)
+		puts("  systemd              for /etc/systemd/system/mosaic.service.d on each "
+		     "broker's host");
 	puts("  admin                the administrator's credentials, and a Prometheus "
 	     "configuration\n"
 	     "  authority            the certificate authority's key; keep it off the hosts, and "

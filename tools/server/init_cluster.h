@@ -26,6 +26,7 @@ enum init_cluster_option {
 	INIT_OPTION_TENANT,
 	INIT_OPTION_LISTEN_ON_HOST,
 	INIT_OPTION_GROUP_ADDRESS,
+	INIT_OPTION_HOLD_ADDRESS,
 	INIT_OPTION_PORT_PER_GROUP,
 	INIT_OPTION_RESTART_PULLS,
 	INIT_OPTION_FROM,
@@ -59,7 +60,7 @@ struct init_cluster {
 	json_t *options; /* for the record (init_earlier.h) */
 	uint32_t n_replicas;
 	uint32_t n_groups; /* on each host */
-	bool has_async_flush, listens_on_host, has_port_per_group;
+	bool has_async_flush, listens_on_host, has_port_per_group, holds_address;
 	struct init_machine machines[INIT_MACHINES_MAX];
 	uint32_t n_machines, n_brokers, n_namesrvs;
 	const char *tenants[INIT_TENANTS_MAX];
@@ -96,6 +97,8 @@ void init_group_address_apply(const struct init_cluster *c, json_t *broker);
 /* Checks the groups against the hosts' configurations, and adds the certificate names. */
 NODISCARD int init_group_addresses_complete(struct init *init, const struct init_cluster *c,
 					    json_t *configs);
+/* Writes the systemd drop-in for --hold-address. */
+NODISCARD int init_group_address_write_unit(struct init *init);
 
 /* ---- init_group_ports.c ---- */
 

@@ -166,6 +166,7 @@ static json_t *shareable(const json_t *broker)
 	json_object_del(copy, "networks");
 	json_object_del(copy, "haPort");
 	json_object_del(json_object_get(copy, "failover"), "groupAddress");
+	json_object_del(json_object_get(copy, "failover"), "holdAddress");
 	json_object_del(json_object_get(copy, "store"), "commitLog");
 	return copy;
 }
@@ -213,13 +214,11 @@ static json_t *without_addresses(const json_t *config, const json_t *generated, 
 		if (is_same_group)
 			continue;
 		json_t *failover = json_object_get(broker, "failover");
-		json_t *own = json_object_get(
-			json_object_get(init_broker_at(generated, slot), "failover"),
-			"groupAddress");
-		if (own)
-			json_object_set(failover, "groupAddress", own);
-		else
-			json_object_del(failover, "groupAddress");
+		json_t *own = json_object_get(init_broker_at(generated, slot), "failover");
+		json_object_del(failover, "groupAddress");
+		json_object_del(failover, "holdAddress");
+		json_object_set(failover, "groupAddress", json_object_get(own, "groupAddress"));
+		json_object_set(failover, "holdAddress", json_object_get(own, "holdAddress"));
 	}
 	return copy;
 }

@@ -1,7 +1,9 @@
-/* `mosaic init --group-address GROUP=HOST:PORT`, which sets the group's failover.groupAddress. */
+/* `mosaic init --group-address GROUP=HOST:PORT` and `--hold-address`, which set the group's
+ * failover.groupAddress and failover.holdAddress. */
 #include "base/value.h"
 #include "server/init_brokers.h"
 #include "server/init_cluster.h"
+#include <arpa/inet.h>
 #include <ctype.h>
 #include <string.h>
 
@@ -41,12 +43,56 @@ void init_group_address_apply(const struct init_cluster *c, json_t *broker)
 {
 	const struct init_group_address *a = find(c, slice_str(init_text(broker, "name")));
 	json_t *failover = json_object_get(broker, "failover");
-	if (a && failover)
-		json_object_set_new(failover, "groupAddress",
-				    json_sprintf(strchr(a->host, ':') ? "[%s]:%u" : "%s:%u",
-						 a->host, a->port));
-	if (a && failover && c->restarts_pulls)
+	if (!a || !failover)
+		return;
+	json_object_set_new(failover, "groupAddress",
+			    json_sprintf(strchr(a->host, ':') ? "[%s]:%u" : "%s:%u", a->host,
+					 a->port));
+	if (c->restarts_pulls || c->holds_address)
 		json_object_set_new(failover, "restartPulls", json_true());
+	if (!c->holds_address)
+		return;
+	/* A Java client has 3 s for all attempts of a send, so the election must be faster. */
+	json_object_set_new(failover, "timeout", json_string("1s"));
+	json_object_set_new(failover, "holdAddress", json_true());
+}
+
+static bool is_used_twice(const struct init_cluster *c, const struct init_group_address *a)
+{
+	bool is_used = false;
+	INIT_EACH_MACHINE(c)
+		is_used |= strcmp(m->host, a->host) == 0;
+	for (const struct init_group_address *other = c->group_addresses; other < a; other++)
+		is_used |= strcmp(other->host, a->host) == 0;
+	return is_used;
+}
+
+/* Only the host can check the subnet, with `mosaic check`. */
+static int check_held(const struct init_cluster *c, const json_t *broker, struct mosaic_error *err)
+{
+	const char *name = init_text(broker, "name");
+	const char *listen = init_text(json_object_get(broker, "transport"), "listen");
+	const struct init_group_address *a = find(c, slice_str(name));
+	char host[HOST_NAME_BYTES] = "";
+	uint32_t port = 0;
+	(void)!value_parse_address(listen, host, sizeof(host), &port);
+	if (!a || a->port != port)
+		return err_set(err, MOSAIC_E_INVAL,
+			       "--hold-address needs an address for each group, with the group's "
+			       "port; give --group-address %s=IP:%u", name, port);
+	if (inet_pton(AF_INET, a->host, &(struct in_addr){ 0 }) != 1)
+		return err_set(err, MOSAIC_E_INVAL,
+			       "--hold-address needs an IPv4 address, not %s; IPv6 and host names "
+			       "are not supported", a->host);
+	if (is_used_twice(c, a))
+		return err_set(err, MOSAIC_E_INVAL,
+			       "--hold-address: %s belongs to a host or to another group; give "
+			       "each group an unused IP address", a->host);
+	if (strcmp(host, "0.0.0.0") != 0 && strcmp(host, "::") != 0)
+		return err_set(err, MOSAIC_E_INVAL,
+			       "--hold-address needs brokers that listen on all interfaces; omit "
+			       "--listen-on-host, and use no loopback address in --hosts");
+	return 0;
 }
 
 static bool has_group(json_t *configs, struct mosaic_slice group)
@@ -71,5 +117,28 @@ int init_group_addresses_complete(struct init *init, const struct init_cluster *
 				       "automatic failover", SLICE_ARG(a->group));
 		rc = init_add_certificate_name(init, a->host);
 	}
+	const char *host;
+	json_t *config, *broker;
+	json_object_foreach(configs, host, config)
+		for (uint32_t slot = 0; (broker = init_broker_at(config, slot)); slot++)
+			if (rc == 0 && c->holds_address)
+				rc = check_held(c, broker, &init->err);
 	return rc;
+}
+
+int init_group_address_write_unit(struct init *init)
+{
+	static const char text[] =
+		"# For failover.holdAddress. Copy this file to "
+		"/etc/systemd/system/mosaic.service.d.\n"
+		"# Only the process address-holder keeps the network capabilities. The server\n"
+		"# uses CAP_SETPCAP to empty its bounding set, before it opens a port.\n"
+		"[Service]\n"
+		"CapabilityBoundingSet=CAP_NET_ADMIN CAP_NET_RAW CAP_SETPCAP\n"
+		"AmbientCapabilities=CAP_NET_ADMIN CAP_NET_RAW CAP_SETPCAP\n"
+		"RestrictAddressFamilies=AF_PACKET\n";
+	if (init_enter(init, "systemd", NULL, 0755) != 0 ||
+	    !init_create_file(init, "hold-address.conf", 0644, text))
+		return init->err.code;
+	return 0;
 }

@@ -202,6 +202,9 @@ int init_cluster_set_option(struct init_cluster *c, int option, const char *valu
 	case INIT_OPTION_RESTART_PULLS:
 		c->restarts_pulls = true;
 		return 0;
+	case INIT_OPTION_HOLD_ADDRESS:
+		c->holds_address = true;
+		return 0;
 	case INIT_OPTION_PORT_PER_GROUP:
 		c->has_port_per_group = true;
 		return 0;

@@ -1,6 +1,8 @@
 /*
  * mosaic run [FILE]: runs what the file says, or NameServer and broker in one process with no file.
  */
+#include "address/check.h"
+#include "address/holders.h"
 #include "base/err.h"
 #include "base/host_name.h"
 #include "base/log_format.h"
@@ -188,22 +190,39 @@ static int run_dry(const struct run_plan *plan)
 	return status;
 }
 
-int run_process(const struct run_plan *plan)
+/* Loads the configuration and starts its address holders, or prints the problems. */
+static int prepare(const struct run_plan *plan, struct config **config, struct holders *holders)
 {
-	if (plan->is_dry_run)
-		return run_dry(plan);
 	struct problems problems = PROBLEMS_INIT;
 	struct mosaic_error err = ERR_INIT;
-	struct config *config = NULL;
-	struct logger logger;
-	int rc = plan->load(plan->ctx, &config, &problems);
+	int rc = plan->load(plan->ctx, config, &problems);
+	if (rc == 0)
+		address_check(*config, ADDRESS_CHECK_START, &problems);
+	if (rc == 0 && (problems.count > 0 || holders_start(holders, *config, &err) != 0))
+		rc = MOSAIC_E_INVAL;
+	if (err.text[0] != '\0' && rc != 0)
+		problems_add(&problems, "failover.holdAddress", "%s", err.text);
 	if (rc != 0) {
 		output_lines(stderr, problems_text(&problems));
 		fprintf(stderr, "%s: %u problem%s, nothing was started\n", plan->command,
 			problems.count, problems.count == 1 ? "" : "s");
-		problems_free(&problems);
-		return 1;
+		holders_stop(holders);
+		config_free(config);
 	}
+	problems_free(&problems);
+	return rc;
+}
+
+int run_process(const struct run_plan *plan)
+{
+	if (plan->is_dry_run)
+		return run_dry(plan);
+	struct mosaic_error err = ERR_INIT;
+	struct config *config = NULL;
+	struct logger logger;
+	struct holders holders = { 0 };
+	if (prepare(plan, &config, &holders) != 0)
+		return 1;
 	logger_init(&logger, STDERR_FILENO);
 	logger.is_json = config->log_is_json != 0;
 	logger_set_level(&logger, config->log_level);
@@ -219,7 +238,8 @@ int run_process(const struct run_plan *plan)
 				    .finishes_stop = plan->finishes_stop };
 	if (source.console)
 		hooks.routes = console_routes(source.console);
-	rc = node_run(config, &logger, &hooks, &err);
+	int rc = node_run(config, &logger, &hooks, &err);
+	holders_stop(&holders);
 	console_destroy(source.console);
 	if (rc != 0) {
 		output_error(plan->command, err.text);
@@ -229,7 +249,6 @@ int run_process(const struct run_plan *plan)
 		plan->stopped(plan->ctx);
 	logger_fini(&logger);
 	config_free(&config);
-	problems_free(&problems);
 	return rc == 0 ? 0 : 1;
 }
 

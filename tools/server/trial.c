@@ -1,4 +1,5 @@
 #include "server/trial.h"
+#include "address/check.h"
 #include "base/host_name.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -251,6 +252,7 @@ static void try_all(const struct mosaic_host *host, const struct config *config,
 	trial_access(host, &config->access, problems, notes);
 	if (notes) {
 		trial_files(config, problems, notes);
+		address_check(config, ADDRESS_CHECK_USE, problems);
 		try_input_file(config->http.certificate, "http.certificate", problems);
 		try_input_file(config->http.key, "http.key", problems);
 		try_input_file(config->http.client_certificate, "http.clientCertificate", problems);
@@ -268,6 +270,7 @@ static void try_beside_server(const struct mosaic_host *host, const struct confi
 			      struct problems *problems, struct buf *notes)
 {
 	try_all(host, config, problems, notes);
+	address_check(config, ADDRESS_CHECK_SUBNET, problems);
 	try_input_file(config->http.certificate, "http.certificate", problems);
 	try_input_file(config->http.key, "http.key", problems);
 	if (config->has_namesrv && config->namesrv.kv_config)

@@ -23,6 +23,9 @@ static const struct mosaic_option rows[] = {
 	  "Makes a Go or Java 4.x consumer that has lost its connection release its queues and "
 	  "take them again, instead of waiting 30s for its pulls. The consumer receives its "
 	  "unfinished messages again" },
+	{ "holdAddress", MOSAIC_T_BOOL, 0, AT(holds_address), "false", NULL, NULL, NULL,
+	  "The master adds groupAddress to its network interface. Needs an unused IPv4 address in "
+	  "the replicas' subnet, CAP_NET_ADMIN and CAP_NET_RAW" },
 };
 
 const struct option_table failover_option_table = OPTION_TABLE(rows);

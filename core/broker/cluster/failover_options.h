@@ -11,6 +11,8 @@ struct failover_options {
 	uint64_t slave_tolerance_ns; /* 0: slow slaves stay in the in-sync set */
 	const char *group_address; /* may be NULL */
 	bool restarts_pulls;
+	bool holds_address;
+	struct address_holder *holder; /* address_holder.h; `mosaic run` sets it for that option */
 };
 
 extern const struct option_table failover_option_table;

@@ -57,6 +57,7 @@ static void step(struct mosaic_timer *timer)
 		is_urgent = failover_slave_step(r);
 	else if (failover_governs(r))
 		DECIDE(r, .link = REASON_NOT_ADMITTED);
+	failover_address_step(r);
 	if (!f->is_running)
 		return; /* the broker is reopening */
 	if (r->part == PART_LEADS)

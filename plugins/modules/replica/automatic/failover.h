@@ -104,6 +104,7 @@ struct failover {
 	struct opening_heartbeat opening;
 	struct leaving leaving;
 	struct mosaic_timer step;
+	struct mosaic_timer address_timer; /* also runs while the broker opens and closes */
 	bool is_running;
 	bool is_seed; /* it knows no record, and the manual rules would make it the master */
 	bool is_successor; /* its last candidacy was part of a handover */

@@ -91,7 +91,7 @@ void failover_put_options(const struct replication *r, struct group_record *reco
 	group_record_set_cluster(record, r->self->cluster);
 	record->timeout_ms = (int64_t)(o->timeout_ns / MS_NS);
 	snprintf(record->group_address, sizeof(record->group_address), "%s",
-		 o->group_address ? o->group_address : "");
+		 failover_address_to_list(r, r->failover->is_successor));
 }
 
 void failover_put_group_id(const struct replication *r, struct group_record *record)

@@ -72,7 +72,11 @@ void failover_complete_record(struct replication *r)
 	struct group_record next = *failover_record(r);
 	failover_put_group_id(r, &next);
 	group_record_set_cluster(&next, r->self->cluster);
+	if (r->options->holder && r->state == STATE_MASTER)
+		snprintf(next.group_address, sizeof(next.group_address), "%s",
+			 failover_address_to_list(r, false));
 	if (reclaim_entry(r, &next) || next.group_id != failover_record(r)->group_id ||
+	    strcmp(next.group_address, failover_record(r)->group_address) != 0 ||
 	    strcmp(next.cluster, failover_record(r)->cluster) != 0)
 		failover_swap(r, &next);
 }

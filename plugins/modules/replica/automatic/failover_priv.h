@@ -66,6 +66,16 @@ void failover_put_group_id(const struct replication *r, struct group_record *rec
 void failover_copy_back(struct replication *r, const char *address, uint32_t ha_port,
 			uint64_t end);
 
+/* ---- failover_address.c ---- */
+
+/* Updates the holder of the group address, if there is one, and repeats that until the stop. */
+void failover_address_step(struct replication *r);
+void failover_address_stop(struct replication *r);
+/* Returns the group address for the record of this master or candidate, or "". */
+const char *failover_address_to_list(const struct replication *r, bool is_successor);
+/* Adds the members that `mosaic doctor` reads. */
+void failover_address_write_status(const struct replication *r, struct json_writer *w);
+
 /* ---- failover_ailments.c ---- */
 
 /* Returns this replica's set of enum ailment. */
@@ -109,7 +119,8 @@ void failover_opening_begin(struct replication *r);
 
 /* Fixes the store id, and takes the group id from the known record, if there is one. */
 void failover_adopt_ids(struct replication *r);
-/* Lets a master add the group id and the cluster name to a record that lacks them. */
+/* Lets a master add the group id and the cluster name to a record that lacks them, and update a
+ * held group address. */
 void failover_complete_record(struct replication *r);
 /* Returns true, and fills *out, if `found` is the record of another group. */
 bool failover_is_foreign(const struct replication *r, const struct group_record *found,

@@ -85,6 +85,7 @@ void failover_write_status(const struct replication *r, const struct header *req
 			   struct json_writer *w)
 {
 	if (!header_find(request, PEER_POLL_FIELD)) {
+		failover_address_write_status(r, w);
 		if (failover_governs(r))
 			write_for_tools(r, w);
 		if (failover_governs(r) && header_bool(request, "mosaicMembers", false))

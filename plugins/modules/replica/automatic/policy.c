@@ -45,6 +45,18 @@ static bool awaits_group(const struct replication *r)
 	return r->roll_call.misses_server && r->failover->watch.state != MASTER_ALIVE;
 }
 
+static void broker_opens(struct replication *r)
+{
+	failover_opening_resume(r);
+	failover_address_step(r);
+}
+
+static void broker_closed(struct replication *r)
+{
+	failover_opening_stop(r);
+	failover_address_stop(r);
+}
+
 const struct replica_policy automatic_policy = {
 	.choose_part = failover_choose_part,
 	.start = failover_start,
@@ -53,7 +65,7 @@ const struct replica_policy automatic_policy = {
 	.why_not_ready = why_not_ready,
 	.awaits_group = awaits_group,
 	.create = failover_create,
-	.broker_opens = failover_opening_resume,
+	.broker_opens = broker_opens,
 	.choose_id = failover_choose_id,
 	.replay_locks = failover_replay_locks,
 	.facts = facts,
@@ -64,6 +76,6 @@ const struct replica_policy automatic_policy = {
 	.info = failover_info,
 	.is_slave_slow = failover_is_slave_slow,
 	.stop = failover_stop,
-	.broker_closed = failover_opening_stop,
+	.broker_closed = broker_closed,
 	.destroy = failover_destroy,
 };

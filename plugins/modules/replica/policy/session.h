@@ -30,6 +30,14 @@ struct consumer_wake {
 	uint64_t gap_ns; /* 0: no notification is left */
 };
 
+/* The state of failover_address.c. */
+struct held_address {
+	int64_t won_term;     /* the last; the next opening must load the record first */
+	uint64_t resigned_ns; /* when it handed over; 0 unless it keeps the address since then */
+	uint64_t relayed_ns;  /* when it last had clients and a master to relay to */
+	uint64_t logged_ns;
+};
+
 struct replica_session {
 	struct adopted_epochs adopted; /* the next opening saves them */
 	uint64_t restored_to;     /* an earlier opening has copied the log back up to this offset */
@@ -60,6 +68,7 @@ struct replica_session {
 	int64_t n_elections_won;
 	struct consumer_wake wake;
 	struct health_history health;
+	struct held_address address;
 	struct failed_term failed_term;
 	bool is_winner_opening; /* it has won an election, and is reopening as the master */
 	uint32_t n_stalls;      /* such openings in which the store stalled */

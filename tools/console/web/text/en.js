@@ -287,6 +287,8 @@ export const en = {
 	'check.group_without_members': 'Lag without consumers',
 	'check.ordered_acks_wait': 'Acknowledgements slow down an ordered group',
 	'check.group_behind': 'Group is falling behind',
+	'check.address_unavailable': 'A replica cannot hold the group address',
+	'check.address_unreachable': 'The group address is unreachable',
 	'check.endpoint_needs_names': 'Endpoint clients send no broker name',
 	'check.endpoint_omits_groups': 'An endpoint omits replica groups',
 	'check.dedup_unchecked': 'Messages bypass deduplication',

@@ -288,6 +288,8 @@ export const zh = {
 	'check.group_without_members': '有堆积但没有消费者',
 	'check.ordered_acks_wait': '确认等待拖慢了顺序消费',
 	'check.group_behind': '消费者组严重落后',
+	'check.address_unavailable': '副本无法持有副本组地址',
+	'check.address_unreachable': '副本组地址不可达',
 	'check.endpoint_needs_names': '接入点的客户端未发送 Broker 名称',
 	'check.endpoint_omits_groups': '接入点遗漏了副本组',
 	'check.dedup_unchecked': '部分消息未经去重',

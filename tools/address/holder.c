@@ -1,0 +1,162 @@
+/*
+ *   probe once a second, to report a stranger early -> the broker requests the address -> a quick
+ *   series of probes -> add the address -> renew and announce it twice a second -> release it
+ *
+ * Failure modes: the holder releases the address if the broker ends or falls silent, or if a
+ * replica with a higher rank has it too. The rank is the term, so the later master wins.
+ */
+#include "address/holder.h"
+#include "base/host.h"
+#include "cluster/address_holder.h"
+#include "common/progress.h"
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+#define WATCH_NS SECOND_NS
+#define RENEWAL_NS (500 * MS_NS)
+#define PROBE_NS (20 * MS_NS) /* the series delays every failover */
+#define PROBES 3
+
+struct holder {
+	int broker;
+	struct arp *arp;
+	struct address_request request;
+	struct address_status status, sent;
+	uint64_t requested_ns, renewed_ns, next_ns;
+	uint64_t series_ns; /* when the last series of probes began */
+	uint32_t n_probes;  /* of the running series */
+};
+
+static bool holds(const struct holder *h)
+{
+	return h->status.state == ADDRESS_HELD;
+}
+
+static struct arp_mark mark_of(const struct holder *h)
+{
+	bool keeps = h->request.action == ADDRESS_KEEP;
+	return (struct arp_mark){ h->request.group_id,
+				  keeps ? UINT64_MAX : (uint64_t)h->request.term + 1 };
+}
+
+static void enter(struct holder *h, enum address_state state, const char *problem)
+{
+	h->status = (struct address_status){ .state = state };
+	snprintf(h->status.problem, sizeof(h->status.problem), "%.255s", problem);
+	h->n_probes = 0;
+}
+
+static void remove_address(struct holder *h)
+{
+	interface_remove_address(&h->arp->interface);
+	arp_announce(h->arp, &(struct arp_mark){ .group_id = h->request.group_id }, false);
+	enter(h, ADDRESS_IDLE, "");
+}
+
+/* A reset reaches its client only while this host has the address. A client that reconnects at
+ * once can still arrive here, and the second pass frees the server's end of that connection. */
+static void release(struct holder *h)
+{
+	interface_reset_connections(&h->arp->interface);
+	remove_address(h);
+	interface_reset_connections(&h->arp->interface);
+}
+
+/* The following functions return the time until the next step. */
+
+static uint64_t renew(struct holder *h)
+{
+	struct mosaic_error err = ERR_INIT;
+	const struct arp_mark mark = mark_of(h);
+	if (interface_add_address(&h->arp->interface, &err) != 0) {
+		enter(h, ADDRESS_BLOCKED, err.text);
+		return WATCH_NS;
+	}
+	h->renewed_ns = progress_now_ns();
+	arp_announce(h->arp, &mark, h->request.may_announce);
+	enter(h, ADDRESS_HELD, "");
+	return RENEWAL_NS;
+}
+
+static uint64_t probe(struct holder *h)
+{
+	struct mosaic_error err = ERR_INIT;
+	const struct arp_mark mark = mark_of(h);
+	bool takes = h->request.action == ADDRESS_TAKE;
+	const uint64_t *group_id = takes || mark.group_id != 0 ? &mark.group_id : NULL;
+	int rc = interface_find(&h->arp->interface, &err);
+	if (rc == 0)
+		rc = arp_find_stranger(h->arp, group_id, &err);
+	if (rc != 0 || !takes) {
+		arp_probe(h->arp);
+		enter(h, rc != 0 ? ADDRESS_BLOCKED : ADDRESS_IDLE, err.text);
+		return WATCH_NS;
+	}
+	if (h->n_probes == 0)
+		h->series_ns = progress_now_ns();
+	if (h->n_probes++ < PROBES) {
+		arp_probe(h->arp);
+		return PROBE_NS;
+	}
+	if (!arp_is_outranked(h->arp, &mark, h->series_ns))
+		return renew(h);
+	enter(h, ADDRESS_AWAITED, "");
+	return WATCH_NS;
+}
+
+static uint64_t step(struct holder *h)
+{
+	const struct arp_mark mark = mark_of(h);
+	bool has_expired = progress_now_ns() - h->renewed_ns >= INTERFACE_LIFETIME_S * SECOND_NS;
+	if (holds(h) && (h->request.action == ADDRESS_RELEASE || has_expired ||
+			 arp_is_outranked(h->arp, &mark, h->renewed_ns)))
+		release(h);
+	return holds(h) ? renew(h) : probe(h);
+}
+
+/* Takes the latest request. Returns false if the broker's process has ended. */
+static bool receive_requests(struct holder *h)
+{
+	const struct address_request before = h->request;
+	struct address_request next;
+	ssize_t len;
+	while ((len = recv(h->broker, &next, sizeof(next), MSG_DONTWAIT)) == sizeof(next)) {
+		next.group_id = next.group_id != 0 ? next.group_id : h->request.group_id;
+		h->request = next;
+		h->requested_ns = progress_now_ns();
+	}
+	if (h->request.action != before.action ||
+	    (holds(h) && h->request.may_announce != before.may_announce))
+		h->next_ns = 0;
+	return len != 0;
+}
+
+static void send_status(struct holder *h)
+{
+	if (memcmp(&h->status, &h->sent, sizeof(h->sent)) != 0 &&
+	    send(h->broker, &h->status, sizeof(h->status), MSG_DONTWAIT | MSG_NOSIGNAL) > 0)
+		h->sent = h->status;
+}
+
+void holder_run(int broker, struct arp *arp, uint64_t lease_ns)
+{
+	struct holder h = { .broker = broker, .arp = arp };
+	struct pollfd inputs[] = { { .fd = broker, .events = POLLIN },
+				   { .fd = arp->fd, .events = POLLIN } };
+	while (receive_requests(&h)) {
+		const struct arp_mark mark = mark_of(&h);
+		if (arp_receive(arp, holds(&h) ? &mark : NULL) && h.n_probes == 0)
+			h.next_ns = 0;
+		uint64_t now_ns = progress_now_ns();
+		if (now_ns - h.requested_ns > lease_ns)
+			h.request.action = ADDRESS_RELEASE;
+		if (now_ns >= h.next_ns)
+			h.next_ns = now_ns + step(&h);
+		send_status(&h);
+		(void)poll(inputs, ARRAY_LEN(inputs), (int)((h.next_ns - now_ns) / MS_NS) + 1);
+	}
+	/* Without delay: a client waits for a silent address, but a refusal uses up its retries. */
+	if (holds(&h))
+		remove_address(&h);
+}
