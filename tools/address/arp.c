@@ -131,14 +131,16 @@ bool arp_receive(struct arp *a, const struct arp_mark *own)
 	return n->mark.rank == 0 || (own && arp_is_outranked(a, own, n->marked_ns));
 }
 
-int arp_find_stranger(const struct arp *a, const uint64_t *group_id, struct mosaic_error *err)
+int arp_find_stranger(const struct arp *a, uint64_t group_id, bool is_strict,
+		      struct mosaic_error *err)
 {
 	char ip[INET_ADDRSTRLEN];
 	for (size_t i = 0; i < ARRAY_LEN(a->neighbors); i++) {
 		const struct arp_neighbor *n = &a->neighbors[i];
 		bool is_holder = n->marked_ns != 0 && n->used_ns < n->marked_ns + MARK_NS;
+		bool may_match = !is_strict && (group_id == 0 || n->mark.group_id == 0);
 		if (n->used_ns == 0 || progress_now_ns() - n->used_ns > USE_NS ||
-		    (is_holder && (!group_id || n->mark.group_id == *group_id)))
+		    (is_holder && (may_match || n->mark.group_id == group_id)))
 			continue;
 		return err_set(err, MOSAIC_E_DENIED,
 			       "%s is already in use by %s (MAC address "

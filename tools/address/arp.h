@@ -33,9 +33,9 @@ void arp_announce(const struct arp *a, const struct arp_mark *mark, bool redirec
 /* Reads one packet. Responds to a probe with `own`, unless that is NULL. Returns true if another
  * holder has released the address, or outranks `own`. */
 bool arp_receive(struct arp *a, const struct arp_mark *own);
-/* Returns MOSAIC_E_DENIED if a host outside the group has recently used the address. If `group_id`
- * is NULL, the holders of all groups count as members. */
-NODISCARD int arp_find_stranger(const struct arp *a, const uint64_t *group_id,
+/* Returns MOSAIC_E_DENIED if a host outside the group has recently used the address. A new group
+ * has the id 0 at first, which matches every id unless `is_strict`. */
+NODISCARD int arp_find_stranger(const struct arp *a, uint64_t group_id, bool is_strict,
 				struct mosaic_error *err);
 /* Returns true if a holder of the same group with a higher rank was heard at or after since_ns. */
 bool arp_is_outranked(const struct arp *a, const struct arp_mark *own, uint64_t since_ns);

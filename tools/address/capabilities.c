@@ -22,7 +22,8 @@ int capabilities_limit(uint64_t kept, struct mosaic_error *err)
 {
 	struct __user_cap_data_struct halves[2] = { 0 };
 	struct stat tasks;
-	if (stat("/proc/self/task", &tasks) == 0 && tasks.st_nlink > 3) /* two, and one per thread */
+	/* The directory has two links, and one for each thread. */
+	if (stat("/proc/self/task", &tasks) == 0 && tasks.st_nlink > 3)
 		return err_set(err, MOSAIC_E_UNSUPPORTED,
 			       "cannot drop the network capabilities, because a library has "
 			       "started a thread while it was loaded; remove that plugin");

@@ -73,7 +73,7 @@ static int find_stranger(struct arp *arp, struct mosaic_error *err)
 			if (poll(&input, 1, 10) > 0)
 				(void)arp_receive(arp, NULL);
 	}
-	return arp_find_stranger(arp, NULL, err);
+	return arp_find_stranger(arp, 0, false, err);
 }
 
 int address_prepare(const struct config *config, const struct config_broker *b,
@@ -98,11 +98,10 @@ void address_check(const struct config *config, enum address_check level,
 		char where[64];
 		if (!address_options(b))
 			continue;
+		path_at(where, sizeof(where), "%s.failover.holdAddress", b->path);
 		if (address_prepare(config, b, level, &arp, &err) != 0 ||
 		    (level == ADDRESS_CHECK_USE && find_stranger(&arp, &err) != 0))
-			problems_add(problems,
-				     path_at(where, sizeof(where), "%s.failover.holdAddress", b->path),
-				     "%s", err.text);
+			problems_add(problems, where, "%s", err.text);
 		if (arp.fd >= 0)
 			close(arp.fd);
 	}

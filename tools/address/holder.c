@@ -84,10 +84,9 @@ static uint64_t probe(struct holder *h)
 	struct mosaic_error err = ERR_INIT;
 	const struct arp_mark mark = mark_of(h);
 	bool takes = h->request.action == ADDRESS_TAKE;
-	const uint64_t *group_id = takes || mark.group_id != 0 ? &mark.group_id : NULL;
 	int rc = interface_find(&h->arp->interface, &err);
 	if (rc == 0)
-		rc = arp_find_stranger(h->arp, group_id, &err);
+		rc = arp_find_stranger(h->arp, mark.group_id, takes, &err);
 	if (rc != 0 || !takes) {
 		arp_probe(h->arp);
 		enter(h, rc != 0 ? ADDRESS_BLOCKED : ADDRESS_IDLE, err.text);

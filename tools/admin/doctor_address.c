@@ -15,7 +15,8 @@ static void check_path(struct doctor *d, const struct survey *s,
 	const char *address = text_of(holder->status, "groupAddress");
 	/* The console must send a login only to registered brokers. A client network of its own
 	 * does not use the group address. */
-	if (d->admin->dials_listed_only || strcmp(holder->address, survey_default_address(holder)))
+	if (d->admin->dials_listed_only ||
+	    strcmp(holder->address, survey_default_address(holder)) != 0)
 		return;
 	json_t *status = survey_query_status(s, address, NULL);
 	const char *reached = text_of(status, "address");
@@ -50,7 +51,8 @@ void doctor_check_address(struct doctor *d, const struct survey *s)
 		} else if (*problem) {
 			doctor_report(d, SEVERITY_WARNING, "address_unavailable", s->name,
 				      "The replica %s cannot hold the group address, so clients "
-				      "pause for longer after a failure (%s).", r->address, problem);
+				      "pause for longer after a failure (%s).",
+				      r->address, problem);
 			doctor_fix_on(d, r->address, WORDS("journalctl", "-u", "mosaic"));
 		} else if (json_get_bool(r->status, "holdsAddress", false)) {
 			check_path(d, s, r);

@@ -121,7 +121,7 @@ class Cluster:
         return self.lab.run(*words, env={'NAMESRV_ADDR': ';'.join(f'{host}:9876' for host in HOSTS)}, **options)
 
     def retry(self, *words):
-        until(' '.join(words), lambda: self.run(*words, status=(0, 1)).status == 0, pause=0.5)
+        until(' '.join(words), lambda: self.run(*words, status=(0, 1)).status == 0, pause=1.5)
 
     def start(self):
         for server in self.servers.values():
@@ -153,7 +153,7 @@ class Cluster:
         def texts():
             found = self.findings()
             return [check for check, _ in found] == list(checks) and ['', *(text for _, text in found)]
-        return until(f'the findings {checks}', texts, pause=0.5)[-1]
+        return until(f'the findings {checks}', texts, pause=1)[-1]
 
     def send(self, client):
         body = b'message %d' % next(self.numbers)
@@ -170,8 +170,8 @@ class Cluster:
         """Sends like an ordered producer: it never retries, and uses a route for a while. Then checks that nothing is lost."""
         def produce():
             client = Client(until('a route', self.route), self.keys, timeout)
-            for n in itertools.takewhile(lambda _: not stop.wait(0.02), itertools.count()):
-                if n % 50 == 0 and (address := self.route()) and address != client.address:
+            for n in itertools.takewhile(lambda _: not stop.wait(0.05), itertools.count()):
+                if n % 20 == 0 and (address := self.route()) and address != client.address:
                     client.close()
                     client.address = address
                 self.send(client)
@@ -205,7 +205,7 @@ class Cluster:
         def settled():
             master = self.master()
             return master != other_than and holders() == [master] and self.route() == ADDRESS and master
-        return until('the master to be the only holder', settled, pause=0.1)
+        return until('the master to be the only holder', settled, pause=0.5)
 
     def await_replaceable_holder(self):
         self.retry('admin', 'can-stop', self.await_holder())
@@ -231,6 +231,7 @@ def test_failures_lose_nothing_and_end_with_one_holder(lab):
         assert capabilities(server.process.pid) == (0 if server is service else FILE_AND_MEMORY_CAPABILITIES)
         assert capabilities(holder_process(server)) == 1 << 12 | 1 << 13  # CAP_NET_ADMIN and CAP_NET_RAW
     cluster.await_holder()
+    assert not any('address_unavailable' in server.log.read_text() for server in cluster.servers.values())
     with cluster.producing(timeout=1):
         old = cluster.await_replaceable_holder()
         cluster.servers[old].kill()
@@ -249,7 +250,7 @@ def test_failures_lose_nothing_and_end_with_one_holder(lab):
 
         old = cluster.await_replaceable_holder()
         with changed(f'link set v{old} nomaster', f'link set v{old} master br0'):
-            until('two holders', lambda: len(holders()) == 2)
+            until('two holders', lambda: len(holders()) == 2, pause=0.5)
             cluster.await_acknowledgement()
 
         # The old master hears only the ARP packets of the others, and so does not learn of the election.
@@ -257,7 +258,7 @@ def test_failures_lose_nothing_and_end_with_one_holder(lab):
         with contextlib.ExitStack() as routes:
             for host in set(HOSTS) - {old}:
                 routes.enter_context(changed(f'-n {old} route add blackhole {host}', f'-n {old} route del blackhole {host}'))
-            until('the later master to win', lambda: len(found := holders()) == 1 and found != [old])
+            until('the later master to win', lambda: len(found := holders()) == 1 and found != [old], pause=0.5)
             cluster.await_acknowledgement()
         cluster.await_replaceable_holder()
     assert 'broker-a' in cluster.run('mqadmin', 'topicStatus', '-t', 'Orders')
@@ -312,7 +313,7 @@ def test_a_strangers_address_is_never_taken_and_groups_have_their_own(lab):
 
     os.kill(holder_process(cluster.servers[master]), signal.SIGKILL)
     assert 'address-holder has ended' in cluster.await_findings('address_unavailable')
-    until('the address to expire', lambda: holders() == [] and cluster.route() == f'{master}:10911')
+    until('the address to expire', lambda: holders() == [] and cluster.route() == f'{master}:10911', pause=0.5)
 
 
 def test_errors_name_their_cause(lab):
