@@ -18,7 +18,7 @@
 #define PROBE_NS (20 * MS_NS) /* the series delays every failover */
 #define PROBES 3
 
-struct holder {
+struct holder_state {
 	int broker;
 	struct arp *arp;
 	struct address_request request;
@@ -28,26 +28,26 @@ struct holder {
 	uint32_t n_probes;  /* of the running series */
 };
 
-static bool holds(const struct holder *h)
+static bool holds(const struct holder_state *h)
 {
 	return h->status.state == ADDRESS_HELD;
 }
 
-static struct arp_mark mark_of(const struct holder *h)
+static struct arp_mark mark_of(const struct holder_state *h)
 {
 	bool keeps = h->request.action == ADDRESS_KEEP;
 	return (struct arp_mark){ h->request.group_id,
 				  keeps ? UINT64_MAX : (uint64_t)h->request.term + 1 };
 }
 
-static void enter(struct holder *h, enum address_state state, const char *problem)
+static void enter(struct holder_state *h, enum address_state state, const char *problem)
 {
 	h->status = (struct address_status){ .state = state };
 	snprintf(h->status.problem, sizeof(h->status.problem), "%.255s", problem);
 	h->n_probes = 0;
 }
 
-static void remove_address(struct holder *h)
+static void remove_address(struct holder_state *h)
 {
 	interface_remove_address(&h->arp->interface);
 	arp_announce(h->arp, &(struct arp_mark){ .group_id = h->request.group_id }, false);
@@ -56,7 +56,7 @@ static void remove_address(struct holder *h)
 
 /* A reset reaches its client only while this host has the address. A client that reconnects at
  * once can still arrive here, and the second pass frees the server's end of that connection. */
-static void release(struct holder *h)
+static void release(struct holder_state *h)
 {
 	interface_reset_connections(&h->arp->interface);
 	remove_address(h);
@@ -65,7 +65,7 @@ static void release(struct holder *h)
 
 /* The following functions return the time until the next step. */
 
-static uint64_t renew(struct holder *h)
+static uint64_t renew(struct holder_state *h)
 {
 	struct mosaic_error err = ERR_INIT;
 	const struct arp_mark mark = mark_of(h);
@@ -79,7 +79,7 @@ static uint64_t renew(struct holder *h)
 	return RENEWAL_NS;
 }
 
-static uint64_t probe(struct holder *h)
+static uint64_t probe(struct holder_state *h)
 {
 	struct mosaic_error err = ERR_INIT;
 	const struct arp_mark mark = mark_of(h);
@@ -104,7 +104,7 @@ static uint64_t probe(struct holder *h)
 	return WATCH_NS;
 }
 
-static uint64_t step(struct holder *h)
+static uint64_t step(struct holder_state *h)
 {
 	const struct arp_mark mark = mark_of(h);
 	bool has_expired = progress_now_ns() - h->renewed_ns >= INTERFACE_LIFETIME_S * SECOND_NS;
@@ -115,7 +115,7 @@ static uint64_t step(struct holder *h)
 }
 
 /* Takes the latest request. Returns false if the broker's process has ended. */
-static bool receive_requests(struct holder *h)
+static bool receive_requests(struct holder_state *h)
 {
 	const struct address_request before = h->request;
 	struct address_request next;
@@ -131,7 +131,7 @@ static bool receive_requests(struct holder *h)
 	return len != 0;
 }
 
-static void send_status(struct holder *h)
+static void send_status(struct holder_state *h)
 {
 	if (memcmp(&h->status, &h->sent, sizeof(h->sent)) != 0 &&
 	    send(h->broker, &h->status, sizeof(h->status), MSG_DONTWAIT | MSG_NOSIGNAL) > 0)
@@ -140,7 +140,7 @@ static void send_status(struct holder *h)
 
 void holder_run(int broker, struct arp *arp, uint64_t lease_ns)
 {
-	struct holder h = { .broker = broker, .arp = arp };
+	struct holder_state h = { .broker = broker, .arp = arp };
 	struct pollfd inputs[] = { { .fd = broker, .events = POLLIN },
 				   { .fd = arp->fd, .events = POLLIN } };
 	while (receive_requests(&h)) {

@@ -16,7 +16,6 @@
 #include "automatic/failover_priv.h"
 #include "base/num.h"
 #include "cluster/address_holder.h"
-#include <string.h>
 
 #define GRACE_NS (5 * SECOND_NS) /* for the successor to serve, or for a client to connect */
 
@@ -107,18 +106,6 @@ void failover_address_step(struct replication *r)
 void failover_address_stop(struct replication *r)
 {
 	r->host->timer_stop(r->host, &r->failover->address_timer);
-}
-
-const char *failover_address_to_list(const struct replication *r, bool is_successor)
-{
-	const char *address = r->options->group_address ? r->options->group_address : "";
-	const struct address_holder *holder = r->options->holder;
-	if (!holder)
-		return address;
-	bool is_listed = strcmp(failover_record(r)->group_address, address) == 0;
-	if (holder->status.state == ADDRESS_IDLE) /* it is about to be taken */
-		return is_listed && !is_successor ? address : "";
-	return holder->status.state == ADDRESS_HELD ? address : "";
 }
 
 void failover_address_write_status(const struct replication *r, struct json_writer *w)

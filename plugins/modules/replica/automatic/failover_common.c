@@ -1,8 +1,10 @@
 /* Queries and actions that the other failover*.c files share. */
 #include "base/num.h"
+#include "cluster/address_holder.h"
 #include "log/epochs.h"
 #include "automatic/failover_priv.h"
 #include <stdio.h>
+#include <string.h>
 
 uint32_t failover_minimum(const struct replication *r)
 {
@@ -83,6 +85,18 @@ struct candidacy failover_draw_candidacy(const struct replication *r)
 	int64_t last_term = num_max(r->roster.term, failover_record(r)->term);
 	return (struct candidacy){ num_max((int64_t)host_wall_ms(host), last_term + 1),
 				   epochs_next(&known, host->random(host)) };
+}
+
+const char *failover_address_to_list(const struct replication *r, bool is_successor)
+{
+	const char *address = r->options->group_address ? r->options->group_address : "";
+	const struct address_holder *holder = r->options->holder;
+	if (!holder)
+		return address;
+	bool is_listed = strcmp(failover_record(r)->group_address, address) == 0;
+	if (holder->status.state == ADDRESS_IDLE) /* it is about to be taken */
+		return is_listed && !is_successor ? address : "";
+	return holder->status.state == ADDRESS_HELD ? address : "";
 }
 
 void failover_put_options(const struct replication *r, struct group_record *record)

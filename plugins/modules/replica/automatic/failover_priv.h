@@ -58,6 +58,9 @@ bool failover_has_served(const struct replication *r);
 struct group_replica failover_own_entry(const struct replication *r, int64_t id);
 /* Draws a term and an epoch above all that this replica knows. */
 struct candidacy failover_draw_candidacy(const struct replication *r);
+/* Returns the group address for the record of this master or candidate, or "" (see
+ * failover_address.c). */
+const char *failover_address_to_list(const struct replication *r, bool is_successor);
 /* Sets the members of a record that come from the master's configuration. */
 void failover_put_options(const struct replication *r, struct group_record *record);
 /* Gives a record that is about to be stored its group id, if it needs one. */
@@ -71,8 +74,6 @@ void failover_copy_back(struct replication *r, const char *address, uint32_t ha_
 /* Updates the holder of the group address, if there is one, and repeats that until the stop. */
 void failover_address_step(struct replication *r);
 void failover_address_stop(struct replication *r);
-/* Returns the group address for the record of this master or candidate, or "". */
-const char *failover_address_to_list(const struct replication *r, bool is_successor);
 /* Adds the members that `mosaic doctor` reads. */
 void failover_address_write_status(const struct replication *r, struct json_writer *w);
 
