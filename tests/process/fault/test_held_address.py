@@ -7,6 +7,7 @@ import re
 import signal
 import subprocess
 import threading
+import time
 from pathlib import Path
 
 import remoting
@@ -97,7 +98,7 @@ class Cluster:
         lab.require_plugin('coord-raft')
         self.lab, self.failover = lab, failover
         self.servers = {host: lab.server(host) for host in HOSTS}
-        self.acknowledged, self.n_failed, self.numbers = set(), 0, itertools.count()
+        self.acknowledged, self.failures, self.numbers = set(), [], itertools.count()
         lab.run('init', 'prod', '--hosts', ','.join(HOSTS), '--flush', 'async', *options)
         self.keys = re.findall(r': (\S+)', (lab.dir / 'prod/admin/admin.credentials').read_text())
         for host, server in self.servers.items():
@@ -162,7 +163,7 @@ class Cluster:
         if code == 0:
             self.acknowledged.add(body)
         else:
-            self.n_failed += 1
+            self.failures.append((time.strftime('%T', time.gmtime()), client.address, code))
         return code == 0
 
     @contextlib.contextmanager
@@ -291,7 +292,7 @@ def test_adoption_handover_stop_and_return_fail_no_send(lab):
         list(cluster.deploy('plain'))
         assert holders() == []
         until("the master's own address", lambda: cluster.route() == f'{cluster.master()}:10911')
-    assert cluster.n_failed == 0
+    assert cluster.failures == [], cluster.failures
 
 
 def test_a_strangers_address_is_never_taken_and_groups_have_their_own(lab):
