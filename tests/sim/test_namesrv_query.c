@@ -197,6 +197,21 @@ static void find_group_start(void)
 	assert_int_equal(w->offset, 2);
 }
 
+static void send_delayed(void)
+{
+	assert_int_equal(send_one(w, A, "DELAY\1" "4\2"), RES_SUCCESS); /* due in 30 s */
+	pass_ms(w, 2000);
+}
+
+/* This reader runs at the slave B. */
+static void forward_delayed(void)
+{
+	assert_int_equal(count_messages(w, OTHER), 0);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, 33000);
+	assert_int_equal(count_messages(w, OTHER), 1);
+}
+
 /* ---- the cases ---- */
 
 struct reader {
@@ -296,6 +311,7 @@ int main(void)
 		READER(another_nameserver_responds, ask_assignment, NULL),
 		READER(another_nameserver_responds, list_neighbours, NULL),
 		READER(another_nameserver_responds, find_group_start, start_group_elsewhere),
+		READER(another_nameserver_responds, forward_delayed, send_delayed),
 		READER(a_lasting_decision_waits, place_keys, NULL),
 		READER(a_lasting_decision_waits, describe_with_creation, NULL),
 		READER(a_lasting_decision_waits, ask_endpoint, NULL),
