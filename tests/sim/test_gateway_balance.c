@@ -193,6 +193,54 @@ static void the_plugin_sees_zones_and_may_refuse(void **state)
 	assert_int_equal(stored(A, QUEUES - 1), 27);
 }
 
+static void a_transaction_commits_to_the_selected_queue(void **state)
+{
+	(void)state;
+	start_with(&lb_last, NULL);
+	assert_int_equal(publish_message(B, message(MOSAIC_TYPE_TRANSACTION, NULL, "t")), OK);
+	const struct result half = last;
+	assert_string_equal(counts(), "0 0 0 0 0 0");
+	struct mosaic_end_transaction e = { .call = call_with(on_done), .topic = slice_str(TOPIC),
+					    .transaction_id = slice_str(half.text),
+					    .resolution = MOSAIC_RESOLUTION_COMMIT };
+	AT(A, api->end_transaction(client, &e));
+	assert_int_equal(await(), OK);
+	pass_ms(w, 1000);
+	assert_string_equal(counts(), "0 0 0 0 0 1");
+}
+
+/* The slave B forwards a delayed message of queue 2 to OTHER, which has only two queues. */
+static void forward_to_fewer_queues(const char *zone)
+{
+	start_with(&lb_last, zone);
+	assert_int_equal(ask(w, OTHER, REQ_UPDATE_AND_CREATE_TOPIC,
+			     FIELDS("topic", TOPIC, "readQueueNums", "3", "writeQueueNums", "2",
+				    "perm", "6", "topicFilterType", "SINGLE_TAG", "order", "false"),
+			     ""), RES_SUCCESS);
+	assert_int_equal(ask(w, A, REQ_SEND_MESSAGE_V2,
+			     FIELDS("a", "G", "b", TOPIC, "c", TOPIC, "d", "1", "e", "2", "f", "0",
+				    "g", "1", "h", "0", "i", "DELAY\1" "4\2"), "x"), RES_SUCCESS);
+	pass_ms(w, 5000);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, 35000);
+}
+
+static void the_plugin_selects_for_a_forwarded_message_without_a_queue(void **state)
+{
+	(void)state;
+	forward_to_fewer_queues(NULL);
+	assert_int_equal(stored(OTHER, 0), 0);
+	assert_int_equal(stored(OTHER, 1), 1);
+}
+
+static void a_refusal_does_not_hold_back_a_forwarded_message(void **state)
+{
+	(void)state;
+	forward_to_fewer_queues("near");
+	assert_int_equal(stored(OTHER, 0), 1);
+	assert_int_equal(stored(OTHER, 1), 0);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -203,6 +251,9 @@ int main(void)
 		CASE(a_keyed_plugin_keeps_a_key_in_one_queue_of_the_cluster),
 		CASE(a_dedup_key_selects_the_master_whatever_the_keys_are),
 		CASE(the_plugin_sees_zones_and_may_refuse),
+		CASE(a_transaction_commits_to_the_selected_queue),
+		CASE(the_plugin_selects_for_a_forwarded_message_without_a_queue),
+		CASE(a_refusal_does_not_hold_back_a_forwarded_message),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,6 +30,8 @@ struct delivery {
 	bool is_failing;
 	bool is_marked;      /* the message is sent as a timer message that is already due */
 	bool has_tried_both; /* with and without that mark, at this master */
+	bool needs_queue;    /* the master lacks the message's queue, and its plugin selects one */
+	bool was_refused;    /* by that plugin, which must not hold back an acknowledged message */
 };
 
 struct stand_in {
@@ -105,13 +107,11 @@ static void put_message(struct question *q, struct call_writer *cw)
 {
 	const struct delivery *d = q->data;
 	const struct message *m = d->m;
-	/* If the other master lacks the message's queue, its balance plugin selects one. */
-	bool needs_queue = d->all->has_balance && m->queue_id >= d->n_queues;
 	header_put_str(&cw->w, "a", "CLIENT_INNER_PRODUCER");
 	header_put(&cw->w, "b", m->topic);
 	header_put_str(&cw->w, "c", "TBW102");
 	header_put_i64(&cw->w, "d", d->n_queues);
-	header_put_i64(&cw->w, "e", needs_queue ? -1 : m->queue_id % d->n_queues);
+	header_put_i64(&cw->w, "e", d->needs_queue ? -1 : m->queue_id % d->n_queues);
 	header_put_i64(&cw->w, "f", m->sys_flag & ~SYS_TRANSACTION_MASK);
 	header_put_i64(&cw->w, "g", m->born_ms);
 	header_put_i64(&cw->w, "h", m->flag);
@@ -139,6 +139,9 @@ static void sent(struct question *q, enum question_outcome outcome)
 		/* Routes do not show whether the topic accepts only the message type DELAY. */
 		d->has_tried_both = true;
 		d->is_marked = !d->is_marked;
+		d->all->host->timer_start(d->all->host, &d->next, 0);
+	} else if (response && response->code == RES_NO_PERMISSION && d->needs_queue) {
+		d->was_refused = true;
 		d->all->host->timer_start(d->all->host, &d->next, 0);
 	} else {
 		char why[80];
@@ -229,6 +232,7 @@ static void go_on(struct mosaic_timer *timer)
 		return;
 	}
 	build_props(d);
+	d->needs_queue = d->all->has_balance && d->m->queue_id >= d->n_queues && !d->was_refused;
 	*q = (struct question){ .address = d->address, .code = REQ_SEND_MESSAGE_V2,
 				.body = d->m->body, .put_fields = put_message, .done = sent };
 	q->dialer = &d->all->rc->dialer;
@@ -245,7 +249,7 @@ static void forward(void *ctx, int32_t level, const struct message *m)
 		d->address[0] = 0;
 		d->is_marked = false;
 	}
-	d->has_tried_both = false;
+	d->has_tried_both = d->was_refused = false;
 	d->n_tries = 0;
 	buf_clear(&d->topic);
 	buf_append_slice(&d->topic, m->topic);
