@@ -48,6 +48,13 @@ def test_produce_leaves_the_choice_to_the_broker_only_on_request(lab):
     assert 'cannot be combined' in lab.run('produce', 'Orders', 'x', '--broker-selects', '--sharding-key', 'k', status=2)
 
 
+def test_the_broker_selects_on_request_also_for_a_fifo_group(lab):
+    start(lab, **HASH)
+    group = '--property', '__SHARDINGKEY=a'  # its hash code is 97
+    assert 97 % 8 not in produce(lab, *group)
+    assert produce(lab, *group, '--broker-selects') == [97 % 8] * 8
+
+
 def test_a_batch_follows_the_key_of_its_first_message(lab):
     client = lab.client(start(lab, **HASH).address)
     properties = b'KEYS\1key\2'

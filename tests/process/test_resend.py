@@ -137,3 +137,12 @@ def test_a_copy_has_no_property_of_an_earlier_pop(lab):
     assert cluster.resend() == ['resent']
     kept = {m['body']: sorted(properties.keys() & m['properties'].keys()) for m in cluster.messages('T', 3)}
     assert kept == {'own': ['1ST_POP_TIME', 'table'], 'export': ['table'], 'letter': ['table']}
+
+
+def test_a_sharding_key_is_the_group_in_a_fifo_topic_and_keeps_its_queue(lab):
+    cluster = Cluster(lab)
+    for topic, group in ('fifo', 'alice'), ('normal', None):
+        cluster.create(topic, topic)
+        lab.run('produce', topic, 'x', '--sharding-key', 'alice')
+        assert cluster.messages(topic, 1)[0]['properties'].get('__SHARDINGKEY') == group
+    assert cluster.queues('fifo', 1) == cluster.queues('normal', 1)

@@ -7,6 +7,7 @@
  * for --timeout at most.
  */
 #include "admin/admin_routes.h"
+#include "admin/settings.h"
 #include "base/mem.h"
 #include "base/slice.h"
 #include "common/connect.h"
@@ -23,6 +24,7 @@
 #define SECOND_NS UINT64_C(1000000000)
 #define LOOK_NS (50 * UINT64_C(1000000)) /* between two looks for signals and at the clock */
 #define FULL_NS UINT64_C(1000000)
+#define TYPE_TIMEOUT_MS 1000
 
 /* [client's thread] */
 static void answered(void *data, const struct mosaic_send_result *result)
@@ -69,6 +71,27 @@ static int check_topic(struct produce *p)
 	return rc;
 }
 
+/* Returns false also if no master tells the topic's type. */
+static bool is_fifo_topic(const struct produce *p)
+{
+	struct admin a = { .client = p->client, .namesrv = p->namesrv, .err = ERR_INIT,
+			   .timeout_ms = TYPE_TIMEOUT_MS };
+	const char *const fields[] = { "topic", p->topic, NULL };
+	json_t *route = admin_query_namesrv(&a, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
+	json_t *group, *config = NULL;
+	size_t i;
+	json_array_foreach(json_object_get(route, "brokerDatas"), i, group) {
+		const json_t *addresses = json_object_get(group, "brokerAddrs");
+		const char *master = json_string_value(json_object_get(addresses, "0"));
+		if (master && !config)
+			config = admin_ask_json(&a, master, REQ_GET_TOPIC_CONFIG, fields);
+	}
+	bool is_fifo = settings_topic_is(config, "FIFO");
+	json_decref(config);
+	json_decref(route);
+	return is_fifo;
+}
+
 int produce_open(struct produce *p)
 {
 	struct mosaic_producer_options options = {
@@ -87,6 +110,8 @@ int produce_open(struct produce *p)
 		rc = admin_reorder_client(p->client, p->namesrv, &p->err);
 	if (rc == 0)
 		rc = check_topic(p);
+	/* A topic of another type would refuse a message with a FIFO group. */
+	p->key_is_group = rc == 0 && p->sharding_key && is_fifo_topic(p);
 	if (rc == 0)
 		rc = mosaic_producer_create(p->client, &options, &p->producer, &p->err);
 	interrupt_open(&p->interrupt); /* nothing is begun so far: signals have ended it at once */
@@ -275,8 +300,8 @@ static int begin(struct produce *p, const struct mosaic_message *m, struct produ
 	return mosaic_producer_send_async(p->producer, m, answered, s);
 }
 
-/* Returns the queue of the message's FIFO group. Returns NULL if it has none, or if --sharding-key
- * or a lite topic selects the queue. */
+/* Returns the queue of the message's FIFO group. Returns NULL if it has none, or if --sharding-key,
+ * the broker or a lite topic selects the queue. */
 static const struct mosaic_queue *queue_of_group(const struct produce *p)
 {
 	const char *key = NULL;
@@ -286,9 +311,23 @@ static const struct mosaic_queue *queue_of_group(const struct produce *p)
 		if (strcmp(p->properties[i].name, PROP_SHARDING_KEY) == 0)
 			key = p->properties[i].value;
 	}
-	if (!key || p->sharding_key || p->n_queues == 0)
+	if (!key || p->sharding_key || p->broker_selects || p->n_queues == 0)
 		return NULL;
 	return &p->queues[sharding_queue(slice_str(key), p->n_queues)];
+}
+
+/* Makes --sharding-key the FIFO group of a message that has none. The caller frees the result. */
+static struct mosaic_property *add_group(struct mosaic_message *m)
+{
+	for (uint32_t i = 0; i < m->n_properties; i++)
+		if (strcmp(m->properties[i].name, PROP_SHARDING_KEY) == 0)
+			return NULL;
+	struct mosaic_property *all = mem_alloc((m->n_properties + 1) * sizeof(*all));
+	for (uint32_t i = 0; i < m->n_properties; i++)
+		all[i] = m->properties[i];
+	all[m->n_properties++] = (struct mosaic_property){ PROP_SHARDING_KEY, m->sharding_key };
+	m->properties = all;
+	return all;
 }
 
 bool produce_one(struct produce *p, struct mosaic_slice body)
@@ -303,10 +342,12 @@ bool produce_one(struct produce *p, struct mosaic_slice body)
 		return false;
 	m.deliver_ms = deliver_ms(p);
 	m.queue = queue_of_group(p);
+	struct mosaic_property *with_group = p->key_is_group ? add_group(&m) : NULL;
 	struct produced *s = next_place(p, body);
 	while ((rc = begin(p, &m, s)) == MOSAIC_E_AGAIN)
 		if (interrupt_wait(&p->interrupt, FULL_NS))
 			break;
+	free(with_group);
 	p->begun++;
 	if (rc != 0) {
 		explain(p, s, rc);
