@@ -23,17 +23,17 @@ class Consumer(remoting.Client):
     def write(self, code, fields=None, body=b''):
         self.socket.sendall(remoting.request_frame(code, fields, body, opaque=code, language=self.kind[0], version=self.kind[1]))
 
-    def join(self, version=0):
+    def join(self, version=0, kind='CONSUME_PASSIVELY'):
         topics = [{'topic': topic, 'subString': '*', 'subVersion': version} for topic in ('Orders', '%RETRY%readers')]
-        group = {'groupName': 'readers', 'messageModel': 'CLUSTERING', 'subscriptionDataSet': topics}
+        group = {'groupName': 'readers', 'messageModel': 'CLUSTERING', 'consumeType': kind, 'subscriptionDataSet': topics}
         assert self.call(HEARTBEAT, {}, json.dumps({'clientID': self.name, 'consumerDataSet': [group]}).encode())['code'] == 0
         return self
 
     def members(self):
         return sorted(json.loads(self.call(MEMBERS, {'consumerGroup': 'readers'})['body'])['consumerIdList'])
 
-    def commit(self):
-        assert self.call(COMMIT, QUEUE | {'commitOffset': '0'})['code'] == 0
+    def commit(self, topic='Orders'):
+        assert self.call(COMMIT, QUEUE | {'topic': topic, 'commitOffset': '0'})['code'] == 0
 
     def pull(self, offset=0):
         self.write(PULL, QUEUE | remoting.as_strings({'queueOffset': offset, 'maxMsgNums': 1, 'sysFlag': 6, 'commitOffset': 0,
@@ -70,9 +70,17 @@ def start_with_group_address(lab, **failover):
     for replica in group.replicas:
         replica.config['broker']['failover'] = {'groupAddress': group.replicas[-1].address, **failover}
         replica.start()
-    until('the topic', lambda: lab.run('admin', 'create-topic', 'Orders', '--queues', 1, status=(0, 1)).status == 0)
+    for topic in 'Orders', 'Other':
+        until(topic, lambda t=topic: lab.run('admin', 'create-topic', t, '--queues', 1, status=(0, 1)).status == 0)
     group.await_health()
     return group
+
+
+def is_restarted(lab, replica, kind='CONSUME_PASSIVELY'):
+    """Gives the sign of lost pulls on a new connection, without an offset in the topic."""
+    with Consumer(lab, replica.address, GO).join(kind=kind) as consumer:
+        consumer.commit('Other')
+        return consumer.members() == NOBODY
 
 
 def test_a_kill_resets_the_connection(lab):
@@ -124,6 +132,7 @@ def test_only_a_reconnected_older_client_is_restarted(lab):
     other = Consumer(lab, master.address, GO, 'other').join()
     assert other.call(QUERY_OFFSET, QUEUE)['code'] == 0
     other.commit()
+    until("the slave's copy of the offset", lambda: is_restarted(lab, slave), pause=0.5)
     for replica, kind in (master, GO), (slave, GO), (master, JAVA_4), (slave, JAVA_4):
         me = Consumer(lab, replica.address, kind).join()
         until('the master to know the client', lambda: other.members() == ['me', 'other'])
@@ -153,6 +162,29 @@ def test_only_a_reconnected_older_client_is_restarted(lab):
     # After the loss of a replica, a member list without a heartbeat is the sign.
     group.await_health()
     assert 'other' in Consumer(lab, group.master().address, GO).finish_restart()
+
+
+def test_a_group_without_a_known_position_keeps_its_queues(lab):
+    group = start_with_group_address(lab, restartPulls=True)
+    master = group.master()
+    assert not is_restarted(lab, master)
+    member = Consumer(lab, master.address, JAVA_5, 'other').join()
+    member.call(QUERY_OFFSET, QUEUE)
+    assert is_restarted(lab, master)
+    assert not is_restarted(lab, master, 'CONSUME_ACTIVELY')
+    member.commit()
+    assert is_restarted(lab, master, 'CONSUME_ACTIVELY')
+
+
+def test_the_next_master_knows_where_a_new_group_has_started(lab):
+    group = start_with_group_address(lab, restartPulls=True)
+    victim = group.master()
+    Consumer(lab, victim.address, JAVA_5).join().call(QUERY_OFFSET, QUEUE)
+    lab.run('produce', 'Orders', 'one pizza')
+    group.kill(victim)
+    until('the next master', lambda: group.master() is not victim)
+    until('the master to serve', lambda: lab.run('produce', 'Orders', 'one salad', status=(0, 1)).status == 0)
+    assert is_restarted(lab, group.master())
 
 
 def test_replicas_wake_their_consumers_and_restart_none_by_default(lab):

@@ -207,8 +207,8 @@ void offset_start_respond(const struct offset_query *query)
 		return;
 	}
 	if (s.members) /* a lite pull consumer commits nothing until it receives a message */
-		(void)first_start_record(t->offsets, s.topic_name, s.group,
-					 (int64_t)host_wall_ms(t->host));
+		first_start_replicate(t->offsets, s.topic_name, s.group,
+				      (int64_t)host_wall_ms(t->host));
 	if (rule == START_FIRST || is_new_and_unread(&s)) /* rows 2 and 3 */
 		start_at(&s, s.queue ? queue_first_offset(s.queue) : 0);
 	else if (rule == START_BY_CLIENT && !wants_end)

@@ -98,6 +98,16 @@ static void write_checkpoint(struct changes *changes, const struct offset_table 
 	changes_note_body(changes, &body);
 }
 
+void first_start_replicate(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+			   int64_t ms)
+{
+	struct offset_key key;
+	if (!first_start_record(o, topic, group, ms))
+		return;
+	offset_key_join(&key, topic, group);
+	write_checkpoint(o->topics->changes, map_get(&o->first_starts, key.text));
+}
+
 void first_start_inherit(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 			 int64_t ms)
 {

@@ -31,6 +31,9 @@ static inline bool first_start_precedes(struct first_start start, int32_t queue_
 /* Records a start on a master, unless the group has started before. Returns true if it did. */
 bool first_start_record(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 			int64_t ms);
+/* Like first_start_record(), but the next master has the entry if it has any later message. */
+void first_start_replicate(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
+			   int64_t ms);
 /* Records a start on another broker, from before this one had the topic. */
 void first_start_inherit(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
 			 int64_t ms);

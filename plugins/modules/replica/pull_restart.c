@@ -2,6 +2,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "messages/pulls.h"
+#include "metadata/first_starts.h"
 #include "replica/machine.h"
 #include "wire/codes.h"
 #include <stdlib.h>
@@ -96,16 +97,49 @@ static bool count_list(const struct replication *r, struct consumer_connection *
 	return ++c->n_lists >= REBALANCES * n_topics;
 }
 
-static void respond_without_client(const struct replication *r, struct consumer_connection *c,
+/* Returns true if the broker can tell the group where to continue in each queue of the topic.
+ * Without an offset, it knows that only for push consumers, from their first start. */
+static bool knows_positions(const struct tables *t, const struct consumer_group *g,
+			    struct mosaic_slice group, struct mosaic_slice name)
+{
+	const struct topic *topic = topics_find(t->topics, name);
+	if (!first_starts_cover(topic) ||
+	    (g->consume_type == CONSUME_PASSIVELY &&
+	     first_start_get(t->offsets, name, group).ms != NOT_STARTED))
+		return true;
+	for (int32_t id = 0; id < topic->read_queues; id++)
+		if (offsets_get(t->offsets, name, group, id) < 0)
+			return false;
+	return true;
+}
+
+/* A client forgets its position with the queue, and may then choose the queue's end. */
+static bool may_release_queues(const struct tables *t, struct mosaic_slice group)
+{
+	const struct consumer_group *g = clients_subscribed(t->clients, group);
+	struct map_entry *e;
+	if (!g)
+		return false;
+	for (uint32_t pos = 0; (e = map_next(&g->subscriptions, &pos));)
+		if (!knows_positions(t, g, group, e->key))
+			return false;
+	return true;
+}
+
+/* Returns false if the request must get the real list. */
+static bool respond_without_client(const struct replication *r, struct consumer_connection *c,
 				   const struct request *req)
 {
-	reply_body(&req->ticket, RES_SUCCESS,
-		   slice_str("{\"consumerIdList\":[\"" PLACEHOLDER "\"]}"));
-	if (!count_list(r, c, &req->header))
-		return;
-	c->is_restarting = false;
-	notify(&c->timer);
-	r->host->timer_start(r->host, &c->timer, REMINDER_NS);
+	bool releases = may_release_queues(r->tables, header_str(&req->header, "consumerGroup"));
+	if (releases)
+		reply_body(&req->ticket, RES_SUCCESS,
+			   slice_str("{\"consumerIdList\":[\"" PLACEHOLDER "\"]}"));
+	if (count_list(r, c, &req->header)) {
+		c->is_restarting = false;
+		notify(&c->timer);
+		r->host->timer_start(r->host, &c->timer, REMINDER_NS);
+	}
+	return releases;
 }
 
 /* ---- signs of lost pulls ---- */
@@ -186,10 +220,7 @@ bool pull_restart_takes(struct broker_service *n, const struct request *req)
 	if (req->header.code != REQ_GET_CONSUMER_LIST_BY_GROUP)
 		return false;
 	struct consumer_connection *c = map_get(connections_of(n), peer_key(&peer));
-	if (!c || !c->is_restarting)
-		return false;
-	respond_without_client(r, c, req);
-	return true;
+	return c && c->is_restarting && respond_without_client(r, c, req);
 }
 
 static void connection_free(struct consumer_connection *c)
