@@ -14,6 +14,7 @@
 #include "messages/limits.h"
 #include "metrics/samples.h"
 #include "node/hosts.h"
+#include <mosaic/gateway.h>
 
 struct access;
 struct chooser;
@@ -24,6 +25,13 @@ struct gateway_set_config {
 	const struct config_gateway *gateways; /* outlive the set */
 	uint32_t count;
 	const struct config_endpoint *endpoint; /* outlives the set; NULL: none */
+};
+
+/* For client_open(): a client whose connection is on another thread. */
+#define DESCRIBED_CLIENT_MARK UINT32_C(0x696f636c)
+struct described_client {
+	struct mosaic_gateway_client_info info; /* reserved0 is DESCRIBED_CLIENT_MARK */
+	struct mosaic_conn_info conn_info;      /* in place of info.conn */
 };
 
 /* An open broker. Pointers are borrowed until release(). */

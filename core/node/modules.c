@@ -36,6 +36,8 @@ int modules_load(struct config *config, struct plugins *plugins, struct problems
 				load(&l, b, b->n_gateways > 0 ? "gateways" : "endpoint", "gateway");
 		if (b->archive.plugin)
 			modules->archive = load(&l, b, "archive", "archive");
+		if (b->io_threads > 0)
+			modules->threads = load(&l, b, "ioThreads", "threads");
 	}
 	return problems->count == before ? 0 : MOSAIC_E_INVAL;
 }

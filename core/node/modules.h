@@ -12,6 +12,7 @@ struct broker_modules {
 	const struct replica_module *replica; /* needed by a replication plugin */
 	const struct gateway_module *gateway; /* needed by "gateways" */
 	const struct archive_module *archive;
+	const struct threads_module *threads; /* needed by "ioThreads" */
 };
 
 /* Loads the modules of the NameServer and of each broker into their parts of the configuration.

@@ -8,6 +8,7 @@
 #include "node/namesrv_list.h"
 #include "node/options.h"
 #include "node/start_check.h"
+#include "node/threads_module.h"
 #include "node/web.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -129,6 +130,24 @@ static void use_namesrv_list(struct roles *r, uint32_t index, struct registrar_c
 	registrar->n_namesrv = (*list)->count;
 }
 
+static int create_broker(struct roles *r, struct core_thread *t, uint32_t index,
+			 struct broker_service_config *config, struct mosaic_error *err)
+{
+	const struct threads_module *io = config->modules.threads;
+	uint32_t n_threads = (uint32_t)r->config->brokers[index].io_threads;
+	int rc = io ? io->create(t, n_threads, config, &r->io_threads[index], err) : 0;
+	struct broker_life *life = mem_alloc(sizeof(*life));
+	if (rc == 0)
+		rc = broker_life_create(life, config, err);
+	if (rc != 0) {
+		free(life);
+		return rc;
+	}
+	r->brokers[index] = &life->service;
+	thread_add(t, &broker_life_kind, life);
+	return io ? io->start(r->io_threads[index], err) : 0;
+}
+
 int roles_add_broker(struct roles *r, struct core_thread *t, uint32_t index,
 		     struct mosaic_error *err)
 {
@@ -179,15 +198,7 @@ int roles_add_broker(struct roles *r, struct core_thread *t, uint32_t index,
 		bc.index.slots = 0;
 	if (c->store_note[0] != '\0')
 		LOG_WARN(t->hosts.core, "store_fallback", "%s", c->store_note);
-	struct broker_life *life = mem_alloc(sizeof(*life));
-	int rc = broker_life_create(life, &bc, err);
-	if (rc != 0) {
-		free(life);
-		return rc;
-	}
-	r->brokers[index] = &life->service;
-	thread_add(t, &broker_life_kind, life);
-	return 0;
+	return create_broker(r, t, index, &bc, err);
 }
 
 const char *roles_gateway_address(const struct roles *r, uint32_t index, uint32_t gateway)
@@ -237,6 +248,9 @@ void roles_namesrv_bound(struct roles *r)
 void roles_fini(struct roles *r)
 {
 	for (uint32_t i = 0; i < r->config->n_brokers; i++) {
+		const struct broker_parts *parts = r->config->brokers[i].parts;
+		if (r->io_threads[i])
+			parts->modules.threads->destroy(r->io_threads[i]);
 		namesrv_list_free(r->namesrv_lists[i]);
 		free(r->compositions[i]);
 	}

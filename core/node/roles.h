@@ -14,6 +14,7 @@ struct roles {
 	struct broker_service **brokers; /* config->n_brokers */
 	char *compositions[CONFIG_BROKERS_MAX]; /* composition.h */
 	struct namesrv_list *namesrv_lists[CONFIG_BROKERS_MAX];
+	struct broker_threads *io_threads[CONFIG_BROKERS_MAX]; /* NULL without that option */
 };
 
 void roles_init(struct roles *r, const struct config *config);

@@ -119,15 +119,16 @@ static void describe_stack(void *const *frames, int n, char *out, size_t cap)
 
 static void report(struct watchdog *w, unsigned seconds)
 {
-	char stack[400], line[LOG_FIELDS_BYTES];
+	char stack[400], line[LOG_FIELDS_BYTES], name[16] = "";
+	(void)pthread_getname_np(w->watched, name, sizeof(name));
 	int n = sample_stack(w);
 	describe_stack(w->frames, n, stack, sizeof(stack));
 	log_format(line,
-		   "blocked_in=%s seconds=%u stack=\"%s\" text=\"the event loop thread is blocked: "
-		   "the thread serves no requests and cannot shut down until the blocking call "
-		   "returns. 'blocked_in' names the plugin or component that made the call; if "
-		   "that is a store plugin or unknown, check the disk\"",
-		   find_owner(w->frames, n), seconds, stack);
+		   "blocked_in=%s seconds=%u stack=\"%s\" thread=%s text=\"the event loop "
+		   "thread is blocked: the thread serves no requests and cannot shut down until "
+		   "the blocking call returns. 'blocked_in' names the plugin or component that "
+		   "made the call; if that is a store plugin or unknown, check the disk\"",
+		   find_owner(w->frames, n), seconds, stack, name);
 	logger_write(w->logger, host_loop_wall_ms(), MOSAIC_LOG_ERROR, NULL, "core_thread_blocked",
 		     line);
 }

@@ -27,16 +27,19 @@ struct watchdog {
 	void *frames[WATCHDOG_FRAMES];
 	_Atomic int n_frames;
 	_Atomic bool is_blocked; /* relaxed */
+	const struct watchdog *next; /* of a thread that the watched one depends on; may be NULL */
 };
 
 /* Starts watching the calling thread, which is about to run `loop`. If `loop` is NULL, the thread
  * is expected to call watchdog_stop() within five seconds. If the watchdog cannot start, this
  * logs a warning. */
 void watchdog_start(struct watchdog *w, struct logger *logger, const struct host_loop *loop);
-/* Returns true if the loop has not run an iteration for five seconds. [any] */
+/* Returns true if the loop, or a `next` one, has not run an iteration for five seconds. [any] */
 static inline bool watchdog_is_blocked(const struct watchdog *w)
 {
-	return atomic_load_explicit(&w->is_blocked, memory_order_relaxed);
+	while (w && !atomic_load_explicit(&w->is_blocked, memory_order_relaxed))
+		w = w->next;
+	return w != NULL;
 }
 /* Stops the watchdog and waits for its thread. Call it from the watched thread. */
 void watchdog_stop(struct watchdog *w);

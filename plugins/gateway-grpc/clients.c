@@ -63,7 +63,7 @@ static struct grpc_client *create(struct grpc_stream *s, struct mosaic_slice id)
 {
 	struct mosaic_gateway *g = s->gateway;
 	struct grpc_connection *c = s->connection;
-	if (g->n_clients >= MAX_CLIENTS || c->n_clients >= MAX_CLIENTS_PER_CONNECTION)
+	if (g->n_clients >= MAX_CLIENTS / g->n_shares || c->n_clients >= MAX_CLIENTS_PER_CONNECTION)
 		return NULL;
 	struct grpc_client *client = g->host->alloc(g->host, sizeof(*client) + id.len);
 	if (!client)
@@ -157,7 +157,7 @@ static void leave_opener(struct grpc_client *client)
 	link_remove(&client->in_opener);
 }
 
-void grpc_client_close(struct grpc_client *client, bool gives_back)
+void grpc_client_close(struct grpc_client *client, int32_t give_back)
 {
 	struct mosaic_gateway *g = client->gateway;
 	if (!client->handle)
@@ -171,7 +171,7 @@ void grpc_client_close(struct grpc_client *client, bool gives_back)
 	leave_opener(client);
 	link_remove(&client->idle);
 	link_remove(&client->deaf);
-	g->api->client_close(client->handle, gives_back);
+	g->api->client_close(client->handle, give_back);
 	client->handle = NULL;
 	if (client->n_streams == 0)
 		g->host->free(g->host, client);

@@ -125,6 +125,16 @@ static void destroy(struct mosaic_gateway *g)
 	g->host->free(g->host, g);
 }
 
+static void join_group(struct mosaic_gateway *g)
+{
+	const struct mosaic_ext_threads *threads = g->host->extension(g->host, MOSAIC_EXT_THREADS);
+	if (threads && threads->index == 0)
+		threads->group->first = g;
+	g->first = threads ? threads->group->first : g;
+	g->n_shares = threads ? threads->n_threads : 1;
+	g->options.max_request_memory /= g->n_shares;
+}
+
 static int32_t create(const struct mosaic_host *host, const void *opts,
 		      struct mosaic_gateway **out, struct mosaic_error *error)
 {
@@ -139,6 +149,7 @@ static int32_t create(const struct mosaic_host *host, const void *opts,
 	memset(g, 0, sizeof(*g));
 	g->host = host;
 	g->options = *o;
+	join_group(g);
 	g->client_events = &grpc_client_events;
 	g->housekeeping = (struct mosaic_timer){ .fire = on_housekeeping, .data = g };
 	link_init(&g->connections);
@@ -213,4 +224,4 @@ MOSAIC_PLUGIN(MOSAIC_KIND_GATEWAY, MOSAIC_OPTIONS(struct grpc_options, options),
 	      .name = "gateway-grpc", .version = MOSAIC_VERSION, .vendor = "Mosaic",
 	      .license = "Apache-2.0",
 	      .summary = "Serves the gRPC protocol of RocketMQ's 5.x SDKs, without a proxy",
-	      .ops = &ops);
+	      .caps = MOSAIC_CAP_IO_THREADS, .ops = &ops);

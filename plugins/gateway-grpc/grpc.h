@@ -11,6 +11,7 @@
 #include "../common/transport/link.h"
 #include "text.h"
 
+#include <mosaic/draft/threads.h>
 #include <mosaic/gateway.h>
 #include <nghttp2/nghttp2.h>
 #include <protobuf-c/protobuf-c.h>
@@ -52,7 +53,10 @@ struct mosaic_gateway {
 	nghttp2_session_callbacks *callbacks;
 	nghttp2_option *session_options;
 	struct mosaic_timer housekeeping, keepalive;
-	uint64_t next_warning_ns;
+	/* With I/O threads, each instance has an equal share of the limits. */
+	uint32_t n_shares;
+	struct mosaic_gateway *first; /* of its group, or itself; has next_warning_ns for all */
+	_Atomic uint64_t next_warning_ns;
 
 	struct link connections;
 	uint64_t n_accepted;
@@ -237,9 +241,9 @@ static inline void grpc_wake(struct mosaic_gateway *g)
 static inline bool grpc_may_warn(struct mosaic_gateway *g)
 {
 	uint64_t now_ns = grpc_now_ns(g);
-	if (now_ns < g->next_warning_ns)
+	if (now_ns < g->first->next_warning_ns)
 		return false;
-	g->next_warning_ns = now_ns + 10 * GRPC_SECOND_NS;
+	g->first->next_warning_ns = now_ns + 10 * GRPC_SECOND_NS;
 	return true;
 }
 
@@ -317,8 +321,9 @@ void grpc_metadata_free(struct grpc_metadata *m);
 /* Sets s->client, and opens the client if necessary. Returns false if a limit is reached. */
 bool grpc_client_attach(struct grpc_stream *s, struct mosaic_slice id);
 void grpc_client_detach(struct grpc_stream *s);
-/* Closes the client at the broker. Its next request opens a new one. */
-void grpc_client_close(struct grpc_client *client, bool gives_back);
+/* Closes the client at the broker. Its next request opens a new one. `give_back` is that of
+ * the broker API's client_close(). */
+void grpc_client_close(struct grpc_client *client, int32_t give_back);
 /* Notes that `client` is about to make a call. NULL ends the burst of the previous client. */
 void grpc_clients_burst(struct mosaic_gateway *g, struct grpc_client *client);
 /* Notes the kind of a consumer. A lite consumer never becomes an ordinary one. */

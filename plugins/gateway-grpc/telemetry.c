@@ -270,6 +270,6 @@ void grpc_notify_termination(struct grpc_request *r)
 {
 	struct grpc_stream *s = r->stream;
 	if (s->client->trusted_serial == s->connection_serial)
-		grpc_client_close(s->client, true);
+		grpc_client_close(s->client, MOSAIC_CLIENT_TERMINATED);
 	grpc_respond_status(r, GRPC_OK, "OK");
 }

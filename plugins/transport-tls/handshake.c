@@ -74,7 +74,7 @@ static void leave_handshake(struct tls_session *s)
 	host->timer_stop(host, &s->deadline);
 	link_remove(&s->link);
 	if (!s->is_outgoing)
-		s->tls->n_handshakes--;
+		s->tls->first->n_handshakes--;
 }
 
 /* The caller of an outgoing connection gets the reason as an error; the others are logged. */
@@ -211,18 +211,19 @@ static void apply_listener_options(struct mosaic_conn *c)
 void tls_accept(struct mosaic_conn *c)
 {
 	struct tls *tls = c->transport->layer_state;
-	if (tls->n_handshakes >= tls->options.max_handshakes) {
+	if (tls->first->n_handshakes++ >= tls->options.max_handshakes) {
 		tcp_log_limited(c->transport, MOSAIC_LOG_WARN, "tls_handshakes_full",
 				"peer=%s maxHandshakes=%lld text=\"connection rejected: too many "
 				"TLS handshakes are in progress\"",
 				c->peer.text, (long long)tls->options.max_handshakes);
 		tcp_conn_end(c, MOSAIC_E_LIMIT, "too many TLS handshakes");
 	} else if (begin(c, NULL)) {
-		tls->n_handshakes++;
 		apply_listener_options(c);
+		return;
 	} else {
 		tcp_conn_end(c, MOSAIC_E_NOMEM, "out of memory for a TLS session");
 	}
+	tls->first->n_handshakes--;
 }
 
 void tls_dial(struct mosaic_conn *c, const char *address, const struct tcp_conn_options *options)

@@ -42,7 +42,7 @@ void tls_decrypt(struct tls_session *s, struct mosaic_slice ciphertext)
 	s->input = (struct mosaic_slice){ 0 };
 	/* Finishing would drop the frames of a held connection. It ends when the socket does. */
 	if (result == SSL_ERROR_ZERO_RETURN && !c->held)
-		tcp_conn_finish(c, MOSAIC_E_CLOSED, "closed by the peer");
+		tcp_conn_input_ended(c);
 	else if (result == SSL_ERROR_SSL || result == SSL_ERROR_SYSCALL)
 		tcp_conn_end(c, MOSAIC_E_CORRUPT, s->why);
 	else if (s->output.len > 0 && c->state == TCP_OPEN)

@@ -28,8 +28,8 @@ static void load_if_changed(struct mosaic_work *work)
 static void schedule(struct tls *tls)
 {
 	const struct mosaic_host *host = tls->transport->host;
-	if (tls_loads_on_demand(&tls->options))
-		return; /* there are no files */
+	if (tls_loads_on_demand(&tls->options) || tls != tls->first)
+		return; /* it has no files */
 	tls_status_warn(&tls->credentials.status, host, &tls->reload.next_warning_s);
 	host->timer_start(host, &tls->reload.timer,
 			  tls->reload.is_requested ? 0 : tls->options.reload_interval_ns);
@@ -44,8 +44,10 @@ static void on_checked(struct mosaic_req *req)
 	if (req->status != 0)
 		(void)tls_watch_failed(&r->watch, tls->transport->host, &r->error);
 	if (r->loaded.context) {
+		pthread_mutex_lock(&tls->lock);
 		SSL_CTX_free(tls->credentials.context);
 		tls->credentials = r->loaded;
+		pthread_mutex_unlock(&tls->lock);
 		r->loaded.context = NULL;
 		r->next_warning_s = 0;
 		tls_watch_loaded(&r->watch, tls->transport->host);

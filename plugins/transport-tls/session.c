@@ -118,7 +118,7 @@ static bool set_up(struct tls_session *s, const char *host)
 	BIO_set_init(bio, 1);
 	SSL_set_bio(s->ssl, bio, bio);
 	if (host) {
-		SSL_set_cert_cb(s->ssl, note_certificate_request, s->tls);
+		SSL_set_cert_cb(s->ssl, note_certificate_request, s->tls->first);
 		return expect_server(s->ssl, host, s->tls->options.verify_server);
 	}
 	SSL_set_accept_state(s->ssl);
@@ -127,6 +127,18 @@ static bool set_up(struct tls_session *s, const char *host)
 	else if (s->tls->options.requests_client_certificate)
 		SSL_set_verify(s->ssl, SSL_VERIFY_PEER, NULL);
 	return true;
+}
+
+/* Makes an instance on an I/O thread use the context that the first instance has loaded last. */
+static void follow_first(struct tls *tls)
+{
+	pthread_mutex_lock(&tls->first->lock);
+	SSL_CTX *latest = tls->first->credentials.context;
+	if (latest && latest != tls->credentials.context && SSL_CTX_up_ref(latest) == 1) {
+		SSL_CTX_free(tls->credentials.context);
+		tls->credentials.context = latest;
+	}
+	pthread_mutex_unlock(&tls->first->lock);
 }
 
 struct tls_session *tls_session_create(struct mosaic_conn *c, const char *host)
@@ -138,6 +150,7 @@ struct tls_session *tls_session_create(struct mosaic_conn *c, const char *host)
 	s->conn = c;
 	s->is_outgoing = host != NULL;
 	link_init(&s->link);
+	follow_first(s->tls);
 	if (!host && !s->tls->credentials.context)
 		return s;
 	bool is_ready = set_up(s, host);

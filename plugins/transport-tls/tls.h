@@ -73,13 +73,17 @@ struct tls_first_load {
 struct tls {
 	struct mosaic_transport *transport;
 	struct tls_options options;
+	/* The first instance of the group, or this one. It loads the files for all, and has their
+	 * is_client and n_handshakes. It replaces credentials.context while holding the lock. */
+	struct tls *first;
+	pthread_mutex_t lock;
 	struct tls_credentials credentials;
 	const struct mosaic_ext_certificates *uses; /* NULL outside a server */
 	_Atomic bool is_client;                     /* a server has asked for the certificate */
 	struct tls_reload reload;
 	struct tls_first_load first_load;
 	BIO_METHOD *bio_method;
-	uint32_t n_handshakes; /* incoming handshakes in progress */
+	_Atomic uint32_t n_handshakes; /* incoming handshakes in progress */
 	uint32_t n_steps;      /* handshake steps on worker threads */
 	struct link runnable;  /* sessions whose next handshake step waits for a worker */
 	/* All connections share these buffers. One read can complete one earlier record. */

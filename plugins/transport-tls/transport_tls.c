@@ -123,9 +123,11 @@ static int32_t add_layer(struct mosaic_transport *t, const struct tls_options *o
 	t->dials_with_layer = o->dial == TLS_DIAL_TLS;
 	tls->transport = t;
 	tls->options = *o;
+	tls->first = t->first->layer_state;
+	pthread_mutex_init(&tls->lock, NULL);
 	tls->uses = t->host->extension(t->host, MOSAIC_EXT_CERTIFICATES);
 	link_init(&tls->runnable);
-	if (tls_loads_on_demand(o))
+	if (tls_loads_on_demand(o) || tls != tls->first)
 		return 0;
 	tls_watch_init(&tls->reload.watch, o->settings.certificate, o->settings.key,
 		       o->settings.trust);

@@ -11,6 +11,7 @@
 #include <ctype.h>
 #include <dirent.h>
 #include <fnmatch.h>
+#include <mosaic/draft/threads.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -208,6 +209,17 @@ static void check_namesrv(const struct warner *w, const struct config_broker *b)
 	}
 }
 
+static void check_io_threads(void *warner, const char *place, const struct plugin_instance *p)
+{
+	const struct mosaic_plugin *desc = p->plugin ? &p->plugin->desc : NULL;
+	(void)place;
+	if (desc && (desc->kind == MOSAIC_TRANSPORT || desc->kind == MOSAIC_GATEWAY) &&
+	    !(desc->caps & MOSAIC_CAP_IO_THREADS))
+		warn_of(warner, "ioThreads",
+			"%s cannot run on I/O threads, so it stays on the core thread%s", desc->name,
+			desc->kind == MOSAIC_TRANSPORT ? ", as do this broker's gateways" : "");
+}
+
 static void check_broker(const struct warner *w, const struct config_broker *b)
 {
 	const struct broker_parts *parts = b->parts;
@@ -225,6 +237,8 @@ static void check_broker(const struct warner *w, const struct config_broker *b)
 		warn_of(w, "features",
 			"consumers at a gateway receive no messages from this broker; add \"%s\"",
 			known_features[FEATURE_POP].name);
+	if (b->io_threads > 0)
+		config_each_plugin(b, check_io_threads, (void *)(uintptr_t)w);
 	if (b->has_failover && parts->failover.relay_on_stop_ns == 0)
 		warn_of(w, "failover.relayOnStop",
 			"is 0, so sends of RocketMQ's clients can fail for 30 s after you stop a "

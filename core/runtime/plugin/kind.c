@@ -1,5 +1,6 @@
 #include "plugin/kind.h"
 #include "plugin/loaded.h"
+#include <mosaic/draft/threads.h>
 
 #define STORE(m) { #m, offsetof(struct mosaic_store_ops, m) }
 #define FLUSH(m) { #m, offsetof(struct mosaic_flush_ops, m) }
@@ -155,11 +156,14 @@ static const struct kind_cap *find_cap(uint32_t kind, uint64_t bit)
 {
 	static const struct kind_cap threads = { MOSAIC_CAP_THREADS, "THREADS",
 						 "runs its own threads" };
+	static const struct kind_cap io_threads = { MOSAIC_CAP_IO_THREADS, "IO_THREADS",
+						    "can run on a broker's I/O threads" };
 	const struct kind *k = kind_of(kind);
 	for (uint32_t i = 0; k && i < k->n_caps; i++)
 		if (k->caps[i].bit == bit)
 			return &k->caps[i];
-	return bit == MOSAIC_CAP_THREADS ? &threads : NULL;
+	return bit == MOSAIC_CAP_THREADS ? &threads
+	       : bit == MOSAIC_CAP_IO_THREADS ? &io_threads : NULL;
 }
 
 const char *plugin_cap_name(uint32_t kind, uint64_t bit)

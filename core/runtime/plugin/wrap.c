@@ -3,6 +3,7 @@
 #include "base/mem.h"
 #include "plugin/kind.h"
 #include "plugin/wrap_layer.h"
+#include <mosaic/draft/threads.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -186,7 +187,8 @@ static uint64_t compose_caps(const struct loaded_plugin *wrapper, const struct l
 	uint64_t kept = MOSAIC_CAP_THREADS | (kind == MOSAIC_AUTH ? MOSAIC_AUTH_CAP_WAITS : 0);
 	if (kind == MOSAIC_STORE && wrapper->wrapper.format)
 		removed |= MOSAIC_STORE_CAP_ROCKETMQ;
-	return (inner->desc.caps & (kept | ~removed)) | wrapper->desc.caps;
+	return ((inner->desc.caps & (kept | ~removed)) | wrapper->desc.caps) &
+	       ~MOSAIC_CAP_IO_THREADS;
 }
 
 static void compose_needs(struct loaded_plugin *out)

@@ -19,7 +19,6 @@ struct mosaic_conn *tcp_conn_create(struct mosaic_transport *t, enum tcp_state s
 	link_init(&c->reachability.link);
 	uv_tcp_init(t->loop, &c->tcp); /* makes no socket yet, cannot fail */
 	t->n_handles++;
-	t->n_conns++;
 	return c;
 }
 
@@ -32,6 +31,7 @@ static void give_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 	/* Once a turn, though libuv would read up to 32 times, and once a round. */
 	bool waits = c->turn == t->turn || (t->goes_on && c->round == t->round);
 	(void)suggested;
+	waits |= tcp_host_is_full(t);
 	if (!waits && t->turn_bytes >= TURN_BYTES)
 		waits = t->is_short = true;
 	/* Without a buffer libuv reads nothing now and comes again in the next turn. */
@@ -42,7 +42,8 @@ static void give_buffer(uv_handle_t *handle, size_t suggested, uv_buf_t *buf)
 static void defer_read(struct mosaic_conn *c)
 {
 	struct mosaic_transport *t = c->transport;
-	if (c->was_parked || (t->n_waiting < WAITING_MAX && link_alone(&t->parked))) {
+	if (!tcp_host_is_full(t) &&
+	    (c->was_parked || (t->n_waiting < WAITING_MAX && link_alone(&t->parked)))) {
 		t->n_waiting++;
 		return;
 	}
@@ -66,8 +67,7 @@ static void on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *buf)
 		tcp_conn_active(c);
 		tcp_input(c, (uint8_t *)buf->base, (uint32_t)n);
 	} else if (n == UV_EOF) {
-		/* Half-closed too: answers that are written already still leave. */
-		tcp_conn_finish(c, MOSAIC_E_CLOSED, "closed by the peer");
+		tcp_conn_input_ended(c);
 	} else if (n < 0) {
 		tcp_conn_end(c, MOSAIC_E_IO, uv_strerror((int)n));
 	}
@@ -84,7 +84,7 @@ __attribute__((noinline)) static void resume_parked(struct mosaic_transport *t)
 
 void tcp_input_turn(struct mosaic_transport *t)
 {
-	if (!link_alone(&t->parked))
+	if (!link_alone(&t->parked) && !tcp_host_is_full(t))
 		resume_parked(t);
 	t->n_waiting = t->n_closes = 0;
 	if (!link_alone(&t->closing))
@@ -258,6 +258,18 @@ void tcp_conn_finish(struct mosaic_conn *c, int32_t status, const char *why)
 	if (link_alone(&t->flushing))
 		t->host->timer_start(t->host, &t->flush_timer, FLUSH_NS);
 	link_move(&t->flushing, &c->link);
+}
+
+/* A half-closed peer still gets the responses that have been written. */
+void tcp_conn_input_ended(struct mosaic_conn *c)
+{
+	if (!c->transport->threads || c->state != TCP_OPEN) {
+		tcp_conn_finish(c, MOSAIC_E_CLOSED, "closed by the peer");
+		return;
+	}
+	c->held = c->paused = true;
+	tcp_conn_set_reading(c, false);
+	c->transport->threads->input_ended(c->user);
 }
 
 void tcp_flush_expired(struct mosaic_timer *timer)

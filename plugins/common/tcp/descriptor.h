@@ -4,7 +4,9 @@
 
 #include "tcp.h"
 
-#define TCP_CAPS (MOSAIC_TRANSPORT_CAP_REMOTE | MOSAIC_TRANSPORT_CAP_BYTES | MOSAIC_CAP_THREADS)
+#define TCP_CAPS \
+	(MOSAIC_TRANSPORT_CAP_REMOTE | MOSAIC_TRANSPORT_CAP_BYTES | MOSAIC_CAP_THREADS | \
+	 MOSAIC_CAP_IO_THREADS)
 
 /* All members of struct mosaic_transport_ops except create and destroy. */
 #define TCP_OPS \

@@ -147,6 +147,7 @@ static int attempt(struct tcp_dial *d, uint32_t index)
 	struct mosaic_conn *c = tcp_conn_create(d->transport, TCP_CONNECTING);
 	if (!c)
 		return UV_ENOMEM;
+	d->transport->n_conns++;
 	tcp_address_set(&c->peer, address);
 	int rc = uv_tcp_connect(&c->req.connect, &c->tcp, address, on_connected);
 	c->req.connect.data = NULL;
@@ -271,7 +272,7 @@ int32_t tcp_connect_with(struct mosaic_transport *t, struct mosaic_connect *api,
 	if (tcp_address_split(api->address, host, sizeof(host), &port) != 0)
 		return tcp_error(api->error, MOSAIC_E_INVAL, 0, "\"%s\" is not a valid host:port",
 				 api->address ? api->address : "");
-	if (t->n_conns >= (uint64_t)t->options.max_connections)
+	if (tcp_group_n_conns(t) >= (uint64_t)t->options.max_connections)
 		return tcp_error(api->error, MOSAIC_E_LIMIT, 0,
 				 "the connection limit is reached (option 'maxConnections')");
 	struct tcp_dial *d = tcp_alloc(t, sizeof(*d));

@@ -40,7 +40,7 @@ static void out_of_memory(struct mosaic_conn *c)
 	tcp_log_limited(t, MOSAIC_LOG_WARN, "frame_memory_full",
 			"peer=%s bytes=%llu text=\"connection closed: the memory for partially "
 			"received frames is exhausted (option 'maxFrameMemory')\"", c->peer.text,
-			(unsigned long long)t->frame_room.used);
+			(unsigned long long)frames_room_used(&t->frame_room));
 	tcp_conn_end(c, MOSAIC_E_LIMIT, "out of memory for partial frames");
 }
 

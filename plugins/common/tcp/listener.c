@@ -42,33 +42,20 @@ static void tell_out(struct mosaic_transport *t)
 			"connections=%u text=\"the process is out of file descriptors, so new "
 			"connections are rejected: raise the open file limit ('LimitNOFILE' in "
 			"systemd)\"",
-			t->n_conns);
+			tcp_group_n_conns(t));
 }
 
-static void admit(struct tcp_listener *l, int fd, const struct sockaddr *from)
+/* The socket has been counted in n_conns. */
+static void serve(struct tcp_listener *l, int fd, const struct sockaddr *from)
 {
 	struct mosaic_transport *t = l->transport;
-	struct mosaic_address peer;
-	tcp_address_set(&peer, from);
-	if (t->n_conns >= (uint64_t)t->options.max_connections) {
-		tcp_log_limited(t, MOSAIC_LOG_WARN, "connections_full",
-				"peer=%s maxConnections=%lld text=\"connection rejected: the "
-				"connection limit is reached\"", peer.text,
-				(long long)t->options.max_connections);
-		close(fd);
-		return;
-	}
-	if (tcp_descriptor_is_for_files(fd, false)) {
-		tell_out(t);
-		close(fd);
-		return;
-	}
 	struct mosaic_conn *c = tcp_conn_create(t, TCP_PROBING);
 	if (!c) {
+		t->n_conns--;
 		close(fd);
 		return;
 	}
-	c->peer = peer;
+	tcp_address_set(&c->peer, from);
 	memcpy(&c->socket, from, sizeof(c->socket));
 	c->listener = l->api;
 	c->requires_layer =
@@ -89,6 +76,40 @@ static void admit(struct tcp_listener *l, int fd, const struct sockaddr *from)
 	else if (c->frames.max_frame == 0 && !c->requires_layer && /* the peer may wait for us */
 		 !(l->options.flags & MOSAIC_OPTION_CLIENT_SPEAKS_FIRST))
 		c->is_undecided = tcp_input_introduce(c) && t->layer;
+}
+
+static void adopt(struct mosaic_transport *t, struct mosaic_listen *api, int fd)
+{
+	struct sockaddr_storage from = { 0 };
+	socklen_t len = sizeof(from);
+	if (api->reserved && getpeername(fd, (struct sockaddr *)&from, &len) == 0) {
+		serve(api->reserved, fd, (struct sockaddr *)&from);
+		return;
+	}
+	t->n_conns--;
+	close(fd);
+}
+
+static void admit(struct tcp_listener *l, int fd, const struct sockaddr *from)
+{
+	struct mosaic_transport *t = l->transport;
+	struct mosaic_address peer;
+	if (tcp_group_n_conns(t) >= (uint64_t)t->options.max_connections) {
+		tcp_address_set(&peer, from);
+		tcp_log_limited(t, MOSAIC_LOG_WARN, "connections_full",
+				"peer=%s maxConnections=%lld text=\"connection rejected: the "
+				"connection limit is reached\"", peer.text,
+				(long long)t->options.max_connections);
+		close(fd);
+	} else if (tcp_descriptor_is_for_files(fd, false)) {
+		tell_out(t);
+		close(fd);
+	} else if (t->threads) {
+		tcp_group_hand_over(l, fd, adopt);
+	} else {
+		t->n_conns++;
+		serve(l, fd, from);
+	}
 }
 
 /* It may have been lost while every descriptor was in use; it comes before new connections. */
@@ -245,6 +266,28 @@ static void start_following(struct tcp_listener *l, const char *host,
 	l->transport->host->timer_start(l->transport->host, &l->follow, FOLLOW_NS);
 }
 
+static void add_listener(struct mosaic_transport *t, struct tcp_listener *l,
+			 struct mosaic_listen *api, int fd)
+{
+	l->transport = t;
+	l->api = api;
+	l->fd = fd;
+	l->pause = (struct mosaic_timer){ .fire = resume, .data = l };
+	link_init(&l->link);
+	link_move(&t->listeners, &l->link);
+	api->reserved = l;
+}
+
+static int32_t listen_without_socket(struct mosaic_transport *t, struct mosaic_listen *api,
+				     struct mosaic_error *error)
+{
+	struct tcp_listener *l = tcp_alloc(t, sizeof(*l));
+	if (!l)
+		return tcp_error(error, MOSAIC_E_NOMEM, 0, "out of memory for a listener");
+	add_listener(t, l, api, -1);
+	return 0;
+}
+
 int32_t tcp_listen(struct mosaic_transport *t, struct mosaic_listen *api,
 		   struct mosaic_error *error)
 {
@@ -254,6 +297,8 @@ int32_t tcp_listen(struct mosaic_transport *t, struct mosaic_listen *api,
 	if (t->close_req)
 		return tcp_error(error, MOSAIC_E_CLOSED, 0, "the transport is closing");
 	tcp_start(t);
+	if (t != t->first)
+		return listen_without_socket(t, api, error);
 	bool is_valid = tcp_address_split(api->address, host, sizeof(host), &port) == 0;
 	bool is_name = is_valid &&
 		       tcp_address_numeric(strcmp(host, "localhost") == 0 ? "127.0.0.1" : host,
@@ -273,16 +318,10 @@ int32_t tcp_listen(struct mosaic_transport *t, struct mosaic_listen *api,
 		close(fd);
 		return tcp_error(error, MOSAIC_E_IO, -rc, "cannot listen on %s", api->address);
 	}
-	l->transport = t;
-	l->api = api;
-	l->fd = fd;
-	l->pause = (struct mosaic_timer){ .fire = resume, .data = l };
-	link_init(&l->link);
-	link_move(&t->listeners, &l->link);
+	add_listener(t, l, api, fd);
 	t->n_handles++;
 	uv_poll_start(&l->poll, UV_READABLE, on_acceptable);
 	api->port = bound_port(fd);
-	api->reserved = l;
 	if (is_name)
 		start_following(l, host, &address);
 	return 0;
@@ -334,6 +373,10 @@ void tcp_unlisten(struct mosaic_transport *t, struct mosaic_listen *api)
 	t->host->timer_stop(t->host, &l->pause);
 	t->host->timer_stop(t->host, &l->follow);
 	link_remove(&l->link);
+	if (l->fd < 0) {
+		tcp_free(t, l);
+		return;
+	}
 	uv_close((uv_handle_t *)&l->poll, on_poll_closed);
 	close(l->fd);
 }

@@ -380,8 +380,8 @@ void tcp_output_turn(uv_prepare_t *prepare)
 	tcp_input_turn(t);
 	if (!link_alone(&t->dirty))
 		flush_dirty(t);
-	bool has_work =
-		!link_alone(&t->dirty) || !link_alone(&t->parked) || !link_alone(&t->closing);
+	bool has_work = !link_alone(&t->dirty) || !link_alone(&t->closing) ||
+			(!link_alone(&t->parked) && !tcp_host_is_full(t));
 	if (has_work && !t->nudged) {
 		t->nudged = true;
 		t->n_handles++;

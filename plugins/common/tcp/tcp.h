@@ -5,8 +5,9 @@
 #include "../resolver/name_cache.h"
 #include "../transport/frames.h"
 #include "../transport/link.h"
-#include <mosaic/transport.h>
+#include <mosaic/draft/threads.h>
 #include <netdb.h>
+#include <pthread.h>
 #include <sys/socket.h>
 #include <uv.h>
 
@@ -42,6 +43,7 @@ struct tcp_conn_options {
 
 /* Log lines that strangers can cause: a burst, then a count once a second. */
 struct tcp_limiter {
+	pthread_mutex_t lock; /* a group of instances shares one limiter */
 	uint64_t window_ms;
 	uint32_t lines, suppressed;
 };
@@ -92,7 +94,7 @@ struct mosaic_transport {
 	struct link parked;  /* readable connections that wait outside the poll set, oldest first */
 	struct link closing; /* ended connections whose sockets a later iteration closes */
 	uint32_t n_handles; /* libuv's that are not closed yet, dials and work in progress */
-	uint32_t n_conns;   /* accepted or dialled */
+	_Atomic uint32_t n_conns; /* accepted or dialled */
 	struct frames_room frame_room; /* for partial and held frames of all connections */
 	struct link dirty;     /* connections with output of this turn */
 	struct link idle[IDLE_SLOTS]; /* every open connection, by when it may become idle */
@@ -115,7 +117,17 @@ struct mosaic_transport {
 	int spare_fd; /* given up for a moment to turn a connection away when descriptors are out */
 	struct tcp_limiter limiter;
 	struct mosaic_req *close_req;
+	const struct mosaic_ext_threads *threads; /* NULL without I/O threads */
+	struct mosaic_transport *first;           /* of its group; without a group, itself */
+	struct mosaic_transport *members[MOSAIC_IO_THREADS_MAX]; /* in the first: the others */
+	uint32_t n_members;
 };
+
+/* Returns true if the host accepts no input for now. Readable connections are then parked. */
+static inline bool tcp_host_is_full(const struct mosaic_transport *t)
+{
+	return t->threads && t->threads->is_full;
+}
 
 struct tcp_listener {
 	uv_poll_t poll;
@@ -123,7 +135,7 @@ struct tcp_listener {
 	struct mosaic_listen *api;
 	struct tcp_conn_options options;
 	struct link link;
-	int fd;
+	int fd; /* -1 on an I/O thread, which gets its sockets from the first instance */
 	struct mosaic_timer pause; /* accept() failed for lack of memory: try again later */
 	struct sockaddr_storage address; /* with the port that was bound */
 	char host[256];
@@ -235,6 +247,12 @@ void tcp_handle_closed(struct mosaic_transport *t); /* one of n_handles */
 int32_t tcp_error(struct mosaic_error *error, int32_t code, int os_errno, const char *format, ...)
 	__attribute__((format(printf, 4, 5)));
 
+/* group.c */
+void tcp_group_join(struct mosaic_transport *t);
+uint32_t tcp_group_n_conns(const struct mosaic_transport *t);
+/* Passes an accepted socket to a member of the group, and counts it there. */
+void tcp_group_hand_over(struct tcp_listener *l, int fd, mosaic_adopt_fn adopt);
+
 /* listener.c */
 int32_t tcp_listen(struct mosaic_transport *t, struct mosaic_listen *api,
 		   struct mosaic_error *error);
@@ -268,7 +286,8 @@ int32_t tcp_conn_options_copy(const struct mosaic_transport *t,
 void tcp_conn_info(const struct mosaic_conn *c, struct mosaic_conn_info *info);
 
 /* conn.c */
-struct mosaic_conn *tcp_conn_create(struct mosaic_transport *t, enum tcp_state state); /* or NULL */
+/* Returns NULL if memory runs out. Otherwise the caller adds the connection to n_conns. */
+struct mosaic_conn *tcp_conn_create(struct mosaic_transport *t, enum tcp_state state);
 /* The stream is connected: options of the socket, idle watch, reading. 0 or libuv's error. */
 int tcp_conn_begin(struct mosaic_conn *c);
 /* Sets whether the end of the process resets the connection, instead of sending FIN. */
@@ -277,6 +296,8 @@ void tcp_conn_reset_at_exit(struct mosaic_conn *c, bool on);
 void tcp_conn_end(struct mosaic_conn *c, int32_t status, const char *why);
 /* Ends it when the output has left, or after FLUSH_NS. */
 void tcp_conn_finish(struct mosaic_conn *c, int32_t status, const char *why);
+/* Handles the end of the peer's input. */
+void tcp_conn_input_ended(struct mosaic_conn *c);
 void tcp_conn_close(struct mosaic_conn *c, int32_t flush, const char *why);
 /* Closes the sockets of ended connections: CLOSES_PER_TURN, or all if the transport is closing. */
 void tcp_close_ended(struct mosaic_transport *t);

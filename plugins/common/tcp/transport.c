@@ -41,22 +41,33 @@ void tcp_log(struct mosaic_transport *t, uint32_t level, const char *event, cons
 	t->host->log(t->host, level, event, text);
 }
 
+/* Returns true if another line may be logged in this second. */
+static bool takes_line(struct mosaic_transport *t)
+{
+	struct tcp_limiter *l = &t->first->limiter;
+	uint32_t suppressed = 0;
+	pthread_mutex_lock(&l->lock);
+	if (uv_now(t->loop) >= l->window_ms + 1000) {
+		suppressed = l->suppressed;
+		l->window_ms = uv_now(t->loop);
+		l->lines = l->suppressed = 0;
+	}
+	bool is_taken = l->lines < LINES_PER_SECOND;
+	l->lines += is_taken;
+	l->suppressed += !is_taken;
+	pthread_mutex_unlock(&l->lock);
+	if (suppressed > 0)
+		tcp_log(t, MOSAIC_LOG_WARN, "lines_suppressed", "count=%u", suppressed);
+	return is_taken;
+}
+
 void tcp_log_limited(struct mosaic_transport *t, uint32_t level, const char *event,
 		     const char *format, ...)
 {
-	struct tcp_limiter *l = &t->limiter;
 	char text[512];
 	va_list args;
-	if (uv_now(t->loop) - l->window_ms >= 1000) {
-		if (l->suppressed > 0)
-			tcp_log(t, MOSAIC_LOG_WARN, "lines_suppressed", "count=%u", l->suppressed);
-		*l = (struct tcp_limiter){ .window_ms = uv_now(t->loop) };
-	}
-	if (l->lines >= LINES_PER_SECOND) {
-		l->suppressed++;
+	if (!takes_line(t))
 		return;
-	}
-	l->lines++;
 	va_start(args, format);
 	vsnprintf(text, sizeof(text), format, args);
 	va_end(args);
@@ -120,7 +131,8 @@ int32_t tcp_create(const struct mosaic_host *host, const void *opts, struct mosa
 	struct mosaic_transport *t = host->alloc(host, sizeof(*t));
 	if (!t)
 		return tcp_error(error, MOSAIC_E_NOMEM, 0, "out of memory for the transport");
-	*t = (struct mosaic_transport){ .host = host, .loop = ext->loop };
+	*t = (struct mosaic_transport){ .host = host, .loop = ext->loop,
+					.limiter.lock = PTHREAD_MUTEX_INITIALIZER };
 	t->options = *(const struct tcp_options *)opts;
 	t->frame_room = (struct frames_room){ .host = host, .limit = t->options.max_frame_memory };
 	t->read_buffer = host->alloc(host, READ_BYTES);
@@ -141,6 +153,7 @@ int32_t tcp_create(const struct mosaic_host *host, const void *opts, struct mosa
 	t->flush_timer = (struct mosaic_timer){ .fire = tcp_flush_expired, .data = t };
 	t->nudge = (struct mosaic_req){ .done = tcp_output_nudged, .data = t };
 	t->spare_fd = open("/dev/null", O_RDONLY | O_CLOEXEC);
+	tcp_group_join(t);
 	*out = t;
 	return 0;
 }

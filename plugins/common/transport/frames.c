@@ -16,11 +16,23 @@ static uint32_t least(uint32_t a, uint32_t b)
 
 /* ---- the copy of what cannot be delivered yet ---- */
 
+/* Adds `n`, which may be a negated number, to the memory in use. Returns the sum. */
+static uint64_t count(struct frames_room *room, uint64_t n)
+{
+	return room->group_used ? __atomic_add_fetch(room->group_used, n, __ATOMIC_RELAXED)
+				: (room->used += n);
+}
+
+uint64_t frames_room_used(struct frames_room *room)
+{
+	return count(room, 0);
+}
+
 static void free_bytes(struct frames_room *room, uint8_t *bytes, uint32_t size)
 {
 	if (!bytes)
 		return;
-	room->used -= size;
+	count(room, -(uint64_t)size);
 	room->host->free(room->host, bytes);
 }
 
@@ -36,16 +48,17 @@ static int grow(struct frames *f, uint32_t need, uint32_t limit)
 	if (size < need)
 		size = need;
 	uint8_t *part = NULL;
-	if (room->used + size <= room->limit)
+	if (count(room, size) <= room->limit)
 		part = room->host->alloc(room->host, size);
-	if (!part)
+	if (!part) {
+		count(room, -(uint64_t)size);
 		return MOSAIC_E_LIMIT;
+	}
 	if (f->part_len > 0)
 		memcpy(part, f->part, f->part_len);
 	free_bytes(room, f->part, f->part_size);
 	f->part = part;
 	f->part_size = size;
-	room->used += size;
 	return 0;
 }
 

@@ -25,7 +25,10 @@
 struct frames_room {
 	const struct mosaic_host *host;
 	uint64_t used, limit;
+	uint64_t *group_used; /* if not NULL, replaces `used`; other threads change it too */
 };
+
+uint64_t frames_room_used(struct frames_room *room);
 
 struct frames {
 	struct frames_room *room;

@@ -64,6 +64,19 @@ static void on_tick(struct mosaic_timer *timer)
 
 /* ---- clients ---- */
 
+static void describe_connection(struct mosaic_gateway_client *c,
+				const struct mosaic_gateway_client_info *info)
+{
+	const struct mosaic_transport_ops *ops = c->port->api.transport_ops;
+	bool is_described = info->reserved0 == DESCRIBED_CLIENT_MARK;
+	c->conn_info.struct_size = sizeof(c->conn_info);
+	c->has_conn_info = is_described || (info->conn && ops->conn_info);
+	if (is_described)
+		c->conn_info = ((const struct described_client *)(const void *)info)->conn_info;
+	else if (c->has_conn_info)
+		ops->conn_info(info->conn, &c->conn_info);
+}
+
 static int32_t client_open(struct mosaic_gateway_port *port,
 			   const struct mosaic_gateway_client_info *info,
 			   struct mosaic_gateway_client **out)
@@ -88,10 +101,7 @@ static int32_t client_open(struct mosaic_gateway_port *port,
 		memcpy(&c->events, info->events,
 		       info->events->struct_size < sizeof(c->events) ? info->events->struct_size
 								     : sizeof(c->events));
-	c->conn_info.struct_size = sizeof(c->conn_info);
-	c->has_conn_info = info->conn && port->api.transport_ops->conn_info;
-	if (c->has_conn_info)
-		port->api.transport_ops->conn_info(info->conn, &c->conn_info);
+	describe_connection(c, info);
 	c->is_restricted = port->endpoint_brokers && (c->conn_info.flags & MOSAIC_CONN_HTTP2);
 	list_init(&c->sessions);
 	list_init(&c->jobs);

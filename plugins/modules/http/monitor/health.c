@@ -109,8 +109,8 @@ static void run_check(struct monitored *s, enum health_check check, bool with_en
 	reason[0] = '\0';
 	if (watchdog_is_blocked(&s->thread->watchdog)) {
 		snprintf(reason, HEALTH_REASON_BYTES,
-			 "the core thread (the server's event loop) is blocked; the log event "
-			 "'core_thread_blocked' names the cause");
+			 "the core thread (the server's event loop) or an I/O thread is blocked; "
+			 "the log event 'core_thread_blocked' names the cause");
 	} else if (check == CHECK_LIVE) {
 		return;
 	} else if (atomic_load(&s->monitor->is_stopping)) {

@@ -1,0 +1,182 @@
+#include "threads/io_threads.h"
+#include "base/mem.h"
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* A thread opens this much of a proxy's letters in one iteration. TCP reads as much. */
+#define TURN_BYTES (128u << 10)
+
+/* ---- the threads ---- */
+
+int io_threads_create(struct host_loop *core, uint32_t count, struct io_threads **out,
+		      struct mosaic_error *err)
+{
+	struct io_threads *t = *out = mem_alloc(sizeof(*t));
+	t->threads = mem_alloc(count * sizeof(*t->threads));
+	t->count = count;
+	list_init(&t->proxies);
+	int rc = post_office_init(&t->office, core, err);
+	for (struct io_thread *io = t->threads; rc == 0 && io < t->threads + count; io++) {
+		rc = thread_init(&io->thread, core->logger, core, err);
+		io->thread.loop.names = core->names;
+		io->thread.loop.certificates = core->certificates;
+		if (rc == 0)
+			rc = post_office_init(&io->office, &io->thread.loop, err);
+	}
+	return rc;
+}
+
+int io_threads_start(struct io_threads *t, struct mosaic_error *err)
+{
+	if (list_empty(&t->office.inboxes))
+		return 0; /* no plugin can use the threads */
+	int rc = post_office_open(&t->office, err);
+	for (uint32_t i = 0; rc == 0 && i < t->count; i++) {
+		struct io_thread *io = &t->threads[i];
+		char name[16];
+		snprintf(name, sizeof(name), "io-%u", i + 1);
+		rc = post_office_open(&io->office, err);
+		if (rc == 0)
+			rc = thread_spawn(&io->thread, err);
+		if (rc == 0)
+			(void)pthread_setname_np(io->thread.thread, name);
+	}
+	return rc;
+}
+
+void io_threads_stop(struct io_threads *t)
+{
+	for (struct io_thread *io = t->threads; io < t->threads + t->count; io++) {
+		if (io->thread.has_thread) {
+			host_loop_stop(&io->thread.loop);
+			(void)pthread_join(io->thread.thread, NULL);
+		}
+		io->thread.has_thread = false;
+		post_office_close(&io->office);
+	}
+	post_office_close(&t->office);
+}
+
+/* ---- proxies ---- */
+
+struct proxy_plugin {
+	struct list link;
+	struct loaded_plugin plugin;
+	struct proxy_options *options;
+	struct mosaic_option rows[];
+};
+
+struct proxy_options {
+	struct io_threads *threads;
+	const struct loaded_plugin *plugin;
+	max_align_t real[]; /* a shallow copy */
+};
+
+struct plugin_instance io_threads_proxy(struct io_threads *t, const struct plugin_instance *real,
+					const union plugin_ops *ops)
+{
+	const struct mosaic_plugin *desc = &real->plugin->desc;
+	struct proxy_plugin *p = mem_alloc(sizeof(*p) + desc->n_options * sizeof(p->rows[0]));
+	p->plugin = (struct loaded_plugin){ .desc = *desc, .file = real->plugin->file, .ops = *ops };
+	p->plugin.desc.options = p->rows;
+	p->plugin.desc.options_size += (uint32_t)sizeof(*p->options);
+	for (uint32_t i = 0; i < desc->n_options; i++) {
+		p->rows[i] = desc->options[i];
+		p->rows[i].offset += offsetof(struct proxy_options, real);
+	}
+	p->options = mem_alloc(p->plugin.desc.options_size);
+	p->options->threads = t;
+	p->options->plugin = real->plugin;
+	memcpy(p->options->real, real->options, desc->options_size);
+	list_add_tail(&t->proxies, &p->link);
+	return (struct plugin_instance){ &p->plugin, p->options };
+}
+
+struct proxied proxied_of(const void *options)
+{
+	const struct proxy_options *o = options;
+	return (struct proxied){ o->threads, { o->plugin, (void *)(uintptr_t)o->real } };
+}
+
+void io_threads_destroy(struct io_threads *t)
+{
+	for (struct io_thread *io = t->threads; io < t->threads + t->count; io++) {
+		thread_fini(&io->thread);
+		post_office_fini(&io->office);
+	}
+	post_office_fini(&t->office);
+	LIST_FOR_SAFE (it, &t->proxies) {
+		struct proxy_plugin *p = LIST_ENTRY(it, struct proxy_plugin, link);
+		free(p->options);
+		free(p);
+	}
+	free(t->threads);
+	free(t);
+}
+
+/* ---- the hosts of a group ---- */
+
+static const struct member_host *member_of(const struct mosaic_host *api)
+{
+	return (const struct member_host *)(const void *)api;
+}
+
+static const void *member_extension(const struct mosaic_host *api, const char *id)
+{
+	const struct member_host *h = member_of(api);
+	return strcmp(id, MOSAIC_EXT_THREADS) == 0 ? &h->ext : h->base->extension(h->base, id);
+}
+
+/* `mosaic doctor` learns of a reached limit from the log lines of the core thread's hosts. */
+static void member_log(const struct mosaic_host *api, uint32_t level, const char *event,
+		       const char *text)
+{
+	member_of(api)->first->log(member_of(api)->first, level, event, text);
+}
+
+static void member_fail(const struct mosaic_host *api, const struct mosaic_error *error)
+{
+	member_of(api)->first->fail(member_of(api)->first, error);
+}
+
+static void member_host_init(struct member_host *h, const struct mosaic_host *base,
+			     const struct mosaic_host *first, struct mosaic_ext_threads ext)
+{
+	*h = (struct member_host){ *base, base, first, ext };
+	h->ext.struct_size = sizeof(ext);
+	h->api.extension = member_extension;
+	h->api.log = member_log;
+	h->api.fail = member_fail;
+}
+
+static const struct host *host_behind(const struct mosaic_host *api)
+{
+	return OBJECT_OF(api->ctx, host, HOST_MAGIC);
+}
+
+/* `given` may be the table of a guard, which works only at its own address. */
+void member_host_init_first(struct member_host *h, const struct mosaic_host *given,
+			    struct mosaic_ext_threads ext)
+{
+	member_host_init(h, &host_behind(given)->api, &host_behind(given)->api, ext);
+}
+
+void lane_init(struct lane *lane, struct io_threads *t, uint32_t thread,
+	       const struct member_host *first)
+{
+	struct io_thread *io = &t->threads[thread];
+	const struct node_hosts *hosts = &io->thread.hosts;
+	member_host_init(&lane->host,
+			 hosts->make(hosts->ctx, host_behind(first->base)->name, NULL, NULL),
+			 first->base, first->ext);
+	lane->host.ext.index = thread + 1;
+	mailbox_init(&lane->to_io, &t->office, &io->office, TURN_BYTES);
+	mailbox_init(&lane->to_core, &io->office, &t->office, TURN_BYTES / t->count);
+}
+
+void lane_fini(struct lane *lane)
+{
+	mailbox_fini(&lane->to_core);
+	mailbox_fini(&lane->to_io);
+}

@@ -1,0 +1,69 @@
+/* The I/O threads of one broker, and what the proxies of transports and gateways have in common.
+ * [main] */
+#ifndef THREADS_IO_THREADS_H
+#define THREADS_IO_THREADS_H
+
+#include "node/thread.h"
+#include "plugin/loaded.h"
+#include "threads/mailbox.h"
+#include <mosaic/draft/threads.h>
+
+struct io_thread {
+	struct core_thread thread; /* has a loop, hosts and a watchdog, but no services */
+	struct post_office office;
+};
+
+struct io_threads {
+	struct post_office office; /* the core thread's */
+	struct io_thread *threads;
+	uint32_t count;
+	struct list proxies;
+	struct io_conn *accepting; /* [core] the connection whose accepted() is running */
+};
+
+/* The host of one instance of a group. */
+struct member_host {
+	struct mosaic_host api;
+	const struct mosaic_host *base;  /* of the instance's thread */
+	const struct mosaic_host *first; /* of the core thread; receives log lines and failures */
+	struct mosaic_ext_threads ext;
+};
+
+/* Connects the proxy on the core thread to the instance on one I/O thread. */
+struct lane {
+	struct member_host host;
+	struct mailbox to_io, to_core;
+};
+
+/* What a proxy's create() finds in its options. */
+struct proxied {
+	struct io_threads *threads;
+	struct plugin_instance real;
+};
+
+/* Prepares `count` threads. Returns 0 or an error. Call io_threads_destroy() in either case. */
+NODISCARD int io_threads_create(struct host_loop *core, uint32_t count, struct io_threads **out,
+				struct mosaic_error *err);
+/* Call it after the instances have been created, and before they are used. */
+NODISCARD int io_threads_start(struct io_threads *t, struct mosaic_error *err);
+/* Ends the threads, so that their instances can be destroyed. May be repeated. */
+void io_threads_stop(struct io_threads *t);
+/* Call it after host_loop_fini() of the core thread. */
+void io_threads_destroy(struct io_threads *t);
+
+/* Returns an instance with the descriptor and the options of `real`, and the operations `ops`. It
+ * lives as long as the threads. */
+struct plugin_instance io_threads_proxy(struct io_threads *t, const struct plugin_instance *real,
+					const union plugin_ops *ops);
+/* Accepts the options of such an instance, or a copy of them. */
+struct proxied proxied_of(const void *options);
+
+/* Prepares the host of a group's first instance. `given` is the argument of the proxy's create(). */
+void member_host_init_first(struct member_host *h, const struct mosaic_host *given,
+			    struct mosaic_ext_threads ext);
+/* Prepares the lane to the thread number `thread`, counted from 0. */
+void lane_init(struct lane *lane, struct io_threads *t, uint32_t thread,
+	       const struct member_host *first);
+void lane_fini(struct lane *lane);
+
+#endif
