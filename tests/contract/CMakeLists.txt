@@ -1,7 +1,8 @@
 # Contracts of the plugin kinds (rules STORE-.., TRANS-.. of sdk/include/mosaic), label `contract`.
 foreach(name kit_transport kit_transport_tcp kit_transport_bytes)
-	mosaic_test(${name} ${name}.c contract LIBS plugin_transport_tcp module_node module_base)
+	mosaic_test(${name} ${name}.c contract LIBS plugin_transport_tcp module_threads module_node module_base)
 	target_sources(${name} PRIVATE kit_transport_kit.c)
+	mosaic_run(${name}_threads contract COMMAND ${name} ENV KIT_IO_THREADS=2)
 endforeach()
 
 # Stores: every rule against every plugin.

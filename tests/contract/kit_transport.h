@@ -2,6 +2,8 @@
  * A transport under test: the plugin on the real host, with one listener whose connections record
  * what they hear, and plain sockets as the other side. Checks in every call that closed() and
  * release() are not run inside it, and that closed() is the last callback.
+ *
+ * With KIT_IO_THREADS=N in the environment, the plugin runs on N I/O threads behind its proxy.
  */
 #ifndef KIT_TRANSPORT_H
 #define KIT_TRANSPORT_H
@@ -11,6 +13,7 @@
 #include "base/buf.h"
 #include "base/bytes.h"
 #include "base/err.h"
+#include "plugin/loaded.h"
 #include <mosaic/transport.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -37,6 +40,8 @@ struct kit {
 	struct logger logger; /* into a file in memory */
 	struct host_loop loop;
 	struct host host;
+	struct io_threads *threads; /* NULL without KIT_IO_THREADS */
+	struct loaded_plugin plugin;
 	const struct mosaic_transport_ops *ops;
 	struct mosaic_transport *transport;
 	struct mosaic_listen listener;
@@ -72,6 +77,10 @@ void kit_need_descriptors(uint32_t n);
 void kit_listen_for_bytes(struct kit *kit);
 void kit_turn(struct kit *kit); /* one turn that does not wait */
 bool kit_logged(struct kit *kit, const char *text);
+
+/* Runs the cases. With I/O threads, runs only the first `n_shared`. The others rely on one thread:
+ * they count its iterations or allocations, or act between two of its steps. */
+int kit_run(const struct CMUnitTest *tests, size_t n_shared, size_t n);
 
 extern const struct mosaic_conn_events kit_events; /* user: struct side */
 struct side *kit_side(struct kit *kit, uint32_t i);   /* the i-th accepted; waits for it */

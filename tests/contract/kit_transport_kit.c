@@ -1,6 +1,7 @@
 #include "contract/kit_transport.h"
 
 #include "support/cases.h"
+#include "threads/transport.h"
 #include <signal.h>
 #include <arpa/inet.h>
 #include <errno.h>
@@ -8,6 +9,7 @@
 #include <malloc.h>
 #include <mosaic/plugin.h>
 #include <netinet/in.h>
+#include <sched.h>
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/resource.h>
@@ -186,11 +188,32 @@ static void fill(uint8_t *out, const struct mosaic_plugin *plugin, const struct 
 	}
 }
 
+static void create_on_threads(struct kit *kit, const struct mosaic_plugin *plugin, void *options,
+			      uint32_t count)
+{
+	struct mosaic_error err = ERR_INIT;
+	assert_int_equal(plugin_adopt(plugin, "(built in)", NULL, &kit->plugin, &err), 0);
+	assert_int_equal(io_threads_create(&kit->loop, count, &kit->threads, &err), 0);
+	struct plugin_instance proxy =
+		transport_proxy_of(kit->threads, &(struct plugin_instance){ &kit->plugin, options });
+	kit->ops = &proxy.plugin->ops.transport;
+	assert_int_equal(kit->ops->create(&kit->host.api, proxy.options, &kit->transport, &err), 0);
+	assert_int_equal(io_threads_start(kit->threads, &err), 0);
+}
+
+int kit_run(const struct CMUnitTest *tests, size_t n_shared, size_t n)
+{
+	return _cmocka_run_group_tests("tests", tests,
+				       case_number("KIT_IO_THREADS", 0) > 0 ? n_shared : n, NULL,
+				       NULL);
+}
+
 void kit_start(struct kit *kit, const struct mosaic_plugin *plugin,
 	       const struct kit_option *options)
 {
 	struct mosaic_error err = ERR_INIT;
 	uint8_t filled[256] = { 0 };
+	uint32_t n_threads = case_number("KIT_IO_THREADS", 0);
 	memset(kit, 0, sizeof(*kit));
 	logger_init(&kit->logger, memfd_create("log", MFD_CLOEXEC));
 	signal(SIGPIPE, SIG_IGN);
@@ -201,7 +224,11 @@ void kit_start(struct kit *kit, const struct mosaic_plugin *plugin,
 	kit->ops = plugin->ops;
 	assert_true(plugin->options_size <= sizeof(filled));
 	fill(filled, plugin, options);
-	assert_int_equal(kit->ops->create(&kit->host.api, filled, &kit->transport, &err), 0);
+	if (n_threads > 0)
+		create_on_threads(kit, plugin, filled, n_threads);
+	else
+		assert_int_equal(kit->ops->create(&kit->host.api, filled, &kit->transport, &err),
+				 0);
 	kit->listener = (struct mosaic_listen){ .address = "127.0.0.1:0",
 						.max_frame = KIT_MAX_FRAME,
 						.user = kit,
@@ -238,12 +265,17 @@ void kit_stop(struct kit *kit)
 	kit->ops->destroy(kit->transport);
 	assert_int_equal(kit->allocated, 0);
 	host_loop_fini(&kit->loop);
+	if (kit->threads)
+		io_threads_destroy(kit->threads);
+	plugin_release(&kit->plugin);
 	close(kit->logger.fd);
 }
 
 void kit_turn(struct kit *kit)
 {
 	uv_run(&kit->loop.uv, UV_RUN_NOWAIT);
+	if (kit->threads)
+		sched_yield(); /* the callers spin */
 }
 
 bool kit_logged(struct kit *kit, const char *text)
@@ -346,7 +378,9 @@ void kit_tcp_stop(struct kit *kit)
 
 void side_echo(struct side *side, uint8_t *frame, uint32_t len)
 {
-	assert_true(side_send(side, frame - 4, len + 4));
+	uint8_t word[4];
+	put_be32(word, len);
+	assert_true(side_send(side, word, sizeof(word)) && side_send(side, frame, len));
 }
 
 void side_close_at_once(struct side *side, uint8_t *frame, uint32_t len)
