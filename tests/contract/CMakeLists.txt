@@ -1,9 +1,12 @@
 # Contracts of the plugin kinds (rules STORE-.., TRANS-.. of sdk/include/mosaic), label `contract`.
-foreach(name kit_transport kit_transport_tcp kit_transport_bytes)
+foreach(name kit_transport kit_transport_tcp kit_transport_bytes kit_transport_proxy)
 	mosaic_test(${name} ${name}.c contract LIBS plugin_transport_tcp module_threads module_node module_base)
 	target_sources(${name} PRIVATE kit_transport_kit.c)
-	mosaic_run(${name}_threads contract COMMAND ${name} ENV KIT_IO_THREADS=2)
+	if(NOT name STREQUAL kit_transport_proxy)
+		mosaic_run(${name}_threads contract COMMAND ${name} ENV TEST_IO_THREADS=2)
+	endif()
 endforeach()
+mosaic_test(kit_gateway_proxy kit_gateway_proxy.c contract LIBS module_threads module_node module_base)
 
 # Stores: every rule against every plugin.
 add_library(kit_support STATIC loop_host.c store_kit.c)

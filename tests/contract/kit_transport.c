@@ -534,8 +534,6 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		TEST(many_frames_in_one_segment_make_one_burst),
 		TEST(frames_cut_anywhere_arrive_whole),
-		TEST(a_flood_on_one_connection_does_not_hold_up_another),
-		TEST(a_turn_reads_a_bounded_number_of_bytes_and_all_connections_in_rounds),
 		TEST(no_frame_follows_a_close_by_the_core),
 		TEST(flush_lasts_at_most_a_second_when_the_peer_does_not_read),
 		TEST(a_half_closed_peer_gets_the_answers_that_are_written),
@@ -544,12 +542,15 @@ int main(void)
 		TEST(spans_are_released_before_closed_when_the_peer_resets),
 		TEST(spans_are_released_before_closed_when_the_core_closes),
 		TEST(a_peer_that_does_not_read_is_not_read_from_and_loses_nothing),
+		TEST(a_frame_beyond_the_memory_for_parts_closes_its_connection_only),
+		TEST(lengths_of_zero_negative_or_too_much_close),
+		/* Only without I/O threads: */
+		TEST(a_flood_on_one_connection_does_not_hold_up_another),
+		TEST(a_turn_reads_a_bounded_number_of_bytes_and_all_connections_in_rounds),
 		TEST(output_above_the_bound_is_refused_and_writable_comes_when_it_drained),
 		TEST(a_core_that_writes_whenever_it_may_does_not_stop_the_loop),
 		TEST(idle_connections_hold_less_than_1_kib),
 		TEST(parts_of_frames_cost_what_has_arrived),
-		TEST(a_frame_beyond_the_memory_for_parts_closes_its_connection_only),
-		TEST(lengths_of_zero_negative_or_too_much_close),
 	};
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return kit_run(tests, ARRAY_LEN(tests) - 6, ARRAY_LEN(tests));
 }

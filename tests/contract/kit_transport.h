@@ -3,7 +3,7 @@
  * what they hear, and plain sockets as the other side. Checks in every call that closed() and
  * release() are not run inside it, and that closed() is the last callback.
  *
- * With KIT_IO_THREADS=N in the environment, the plugin runs on N I/O threads behind its proxy.
+ * With TEST_IO_THREADS=N in the environment, the plugin runs on N I/O threads behind its proxy.
  */
 #ifndef KIT_TRANSPORT_H
 #define KIT_TRANSPORT_H
@@ -40,7 +40,7 @@ struct kit {
 	struct logger logger; /* into a file in memory */
 	struct host_loop loop;
 	struct host host;
-	struct io_threads *threads; /* NULL without KIT_IO_THREADS */
+	struct io_threads *threads; /* NULL without TEST_IO_THREADS */
 	struct loaded_plugin plugin;
 	const struct mosaic_transport_ops *ops;
 	struct mosaic_transport *transport;

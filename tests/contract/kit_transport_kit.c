@@ -204,7 +204,7 @@ static void create_on_threads(struct kit *kit, const struct mosaic_plugin *plugi
 int kit_run(const struct CMUnitTest *tests, size_t n_shared, size_t n)
 {
 	return _cmocka_run_group_tests("tests", tests,
-				       case_number("KIT_IO_THREADS", 0) > 0 ? n_shared : n, NULL,
+				       case_number("TEST_IO_THREADS", 0) > 0 ? n_shared : n, NULL,
 				       NULL);
 }
 
@@ -213,7 +213,7 @@ void kit_start(struct kit *kit, const struct mosaic_plugin *plugin,
 {
 	struct mosaic_error err = ERR_INIT;
 	uint8_t filled[256] = { 0 };
-	uint32_t n_threads = case_number("KIT_IO_THREADS", 0);
+	uint32_t n_threads = case_number("TEST_IO_THREADS", 0);
 	memset(kit, 0, sizeof(*kit));
 	logger_init(&kit->logger, memfd_create("log", MFD_CLOEXEC));
 	signal(SIGPIPE, SIG_IGN);

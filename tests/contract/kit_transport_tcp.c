@@ -636,10 +636,6 @@ int main(void)
 		TEST(a_tls_hello_closes_with_a_clear_line),
 		TEST(idle_connections_are_closed_and_busy_ones_are_not),
 		TEST(connections_above_the_bound_are_turned_away),
-		TEST(out_of_descriptors_turns_away_and_recovers),
-		TEST(connections_leave_descriptors_to_files),
-		TEST(outgoing_connections_leave_half_of_the_reserve_to_files),
-		TEST(out_of_memory_costs_a_connection_and_no_more),
 		TEST(anything_in_any_order_ends_clean),
 		TEST(a_taken_port_or_a_bad_address_is_an_error_with_a_text),
 		TEST(an_address_may_name_its_link),
@@ -647,6 +643,11 @@ int main(void)
 		TEST(a_dialled_connection_carries_frames_both_ways),
 		TEST(a_dial_fails_with_a_text),
 		TEST(a_dial_times_out_and_a_close_cancels_it),
+		/* Only without I/O threads: */
+		TEST(out_of_descriptors_turns_away_and_recovers),
+		TEST(connections_leave_descriptors_to_files),
+		TEST(outgoing_connections_leave_half_of_the_reserve_to_files),
+		TEST(out_of_memory_costs_a_connection_and_no_more),
 	};
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return kit_run(tests, ARRAY_LEN(tests) - 4, ARRAY_LEN(tests));
 }

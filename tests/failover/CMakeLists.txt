@@ -23,6 +23,11 @@ failover_test(etcd_faults system faults --engines etcd --faults kill_master,wipe
 failover_test(host_names system host_names)
 failover_test(disasters system disasters)
 failover_test(manual system manual)
+if(MOSAIC_SANITIZE STREQUAL "thread")
+	mosaic_label(thread mosaic_program)
+	mosaic_run(failover_secured_threads thread COMMAND tests/failover/secured $<TARGET_FILE:mosaic>
+		ENV TEST_IO_THREADS=2)
+endif()
 if(NOT MOSAIC_SANITIZE)
 	failover_test(networks_java interop networks java)
 	failover_test(dedup interop dedup)

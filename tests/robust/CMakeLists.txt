@@ -20,6 +20,9 @@ endforeach()
 mosaic_run(robust_replica_uring robust COMMAND robust_replica
 	ENV ROBUST_STORE=store-uring MOSAIC_CASE=a_killed_slave)
 
+# The same with I/O threads. Only a configuration with a broker can take the server's own variable.
+mosaic_run(robust_clients_threads robust COMMAND robust_clients ENV MOSAIC__BROKER__IO_THREADS=2)
+
 # Every deployment of examples/clusters, with clients at work while its processes die and return.
 file(GLOB modes CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/examples/clusters/*/broker-a.json)
 foreach(mode ${modes})
@@ -50,6 +53,10 @@ mosaic_run(robust_matrix_broken_plugins matrix
 mosaic_run(robust_matrix matrix COMMAND tests/robust/matrix $<TARGET_FILE:mosaic> ${CMAKE_BINARY_DIR}/matrix.xml)
 mosaic_run(robust_matrix_pairwise matrix
 	COMMAND tests/robust/matrix $<TARGET_FILE:mosaic> ${CMAKE_BINARY_DIR}/matrix-pairwise.xml --pairwise)
+mosaic_run(robust_matrix_threads matrix
+	COMMAND tests/robust/matrix $<TARGET_FILE:mosaic> ${CMAKE_BINARY_DIR}/matrix-threads.xml
+		"\"store\":\"store-mmap\",\"flush\":\"flush-async\",\"replication\":\"repl-sync\",\"balance\":\"lb-hash\""
+	ENV TEST_IO_THREADS=2)
 mosaic_label(matrix mosaic_program)
 
 # Only where races are seen: elsewhere it shows nothing that the programs above do not.

@@ -53,7 +53,11 @@ class Server:
         self.command = self.environment = self.process = None
 
     def use_config(self, program, config, file='mosaic.json'):
-        """Writes the configuration file, and sets the command to `program run file`."""
+        """Writes the configuration file, and sets the command to `program run file`.
+
+        The variable TEST_IO_THREADS gives the broker that number of I/O threads."""
+        if 'TEST_IO_THREADS' in os.environ and 'broker' in config:
+            config = {**config, 'broker': {'ioThreads': int(os.environ['TEST_IO_THREADS']), **config['broker']}}
         Path(self.dir, file).write_text(json.dumps(config))
         self.command = [program, 'run', file]
 

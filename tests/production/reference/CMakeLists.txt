@@ -11,6 +11,7 @@ function(reference_wrapper name source)
 endfunction()
 reference_wrapper(store-cipher tests/plugins/store_cipher.c)
 reference_wrapper(transport-allow examples/plugins/transport-allow.c)
+mosaic_label(robust reference_transport-allow) # for process_test_io_threads
 
 set(run tests/production/reference/run $<TARGET_FILE:mosaic> --application $<TARGET_FILE:reference_application>)
 if(MOSAIC_SANITIZE STREQUAL "address")

@@ -53,10 +53,11 @@ def shrink(broker):
 class Cluster(Site):
     """broker-a has three replicas with different stores. broker-z has no slave, and broker-o belongs to another cluster."""
 
-    def __init__(self, application, is_large, is_sanitized):
+    def __init__(self, application, is_large, is_sanitized, io_threads):
         super().__init__('east', ['mq1', 'mq2', 'mq3'], '--hosts', 'mq1,mq2,mq3', '--tenant', 'shop', '--tenant', 'bank',
                          '--listen-on-host')
         self.application, self.is_large, self.is_sanitized = application, is_large, is_sanitized
+        self.io_threads = io_threads
         self.past = self.workload = self.audit = None
         self.definitions = Definitions(self)
         self.refused = None  # the brokers' counts of refused requests at the previous check; None after a disturbance
@@ -80,8 +81,11 @@ class Cluster(Site):
             shrink(broker)
             broker.update(settings, namesrv=self.namesrv.split(';'), traceTopic=True, hooks=[{'plugin': 'hook-audit'}],
                           retention={'interval': '1s', 'pause': '0ms'})
-            broker['transport'] = {'plugin': 'transport-allow', 'from': '192.0.2.0/24,127.0.0.0/8',
-                                   'listen': broker['transport'].pop('listen'), 'inner': broker['transport']}
+            if self.io_threads and generated == 'east':  # a wrapper would keep the transport on the core thread
+                broker['ioThreads'] = self.io_threads
+            else:
+                broker['transport'] = {'plugin': 'transport-allow', 'from': '192.0.2.0/24,127.0.0.0/8',
+                                       'listen': broker['transport'].pop('listen'), 'inner': broker['transport']}
             if name in ENDPOINTS:
                 broker['endpoint'] = {'listen': '0.0.0.0:8080', 'advertise': f'{name}:8080'}
             if name == 'mq2':
