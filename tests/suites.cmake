@@ -93,6 +93,10 @@ if(MOSAIC_SANITIZE) # CI runs these only in the plain build
 	)
 endif()
 
+if(MOSAIC_SANITIZE STREQUAL "thread") # CI has kit_transport_proxy and failover_secured_threads
+	list(APPEND mosaic_exhaustive "kit_transport_(tcp_)?threads")
+endif()
+
 # mosaic_suites(RESULT NAME LABEL)   returns the suites of a test or target
 function(mosaic_suites result name label)
 	foreach(list not_default slow platform_of_default platform plain twice exhaustive apache)

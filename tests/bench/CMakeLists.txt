@@ -26,6 +26,13 @@ mosaic_run(bench_backlog unit COMMAND ${CMAKE_COMMAND} -E env MOSAIC_BUILD=${CMA
 if(TARGET gateway-grpc)
 	mosaic_run(bench_grpc_idle unit COMMAND ${CMAKE_COMMAND} -E env MOSAIC_BUILD=${CMAKE_BINARY_DIR}
 		tests/bench/grpc-idle --kinds lite --consumers 3 --messages 10 --poll-seconds 0.2)
+	# Also the cheapest way to send and receive through a gateway on I/O threads.
+	set(label unit)
+	if(MOSAIC_SANITIZE STREQUAL "thread")
+		set(label thread)
+	endif()
+	mosaic_run(bench_grpc_idle_threads ${label} ENV TEST_IO_THREADS=2 COMMAND tests/bench/grpc-idle
+		--kinds simple push lite --consumers 3 --messages 10 --poll-seconds 0.2)
 endif()
 mosaic_run(bench_compare unit COMMAND tests/bench/check-compare $<TARGET_FILE:mosaic>
 	$<TARGET_FILE:bench_load> $<TARGET_FILE:bench_floor> $<TARGET_FILE:bench_relay>

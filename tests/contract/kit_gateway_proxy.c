@@ -132,7 +132,8 @@ static struct mosaic_gateway_client *open_on(struct scene *s, int thread, const 
 								    NULL };
 	const struct mosaic_address address = { .ip = { 192, 0, 2, 1 }, .ip_len = 4,
 						.port = 1000 + thread };
-	const struct mosaic_gateway_client_info info = { .id = slice_str("app"), .address = &address,
+	const struct mosaic_gateway_client_info info = { .id = slice_str("app"),
+							 .address = &address,
 							 .conn = (const void *)certificate,
 							 .events = &events, .user = s };
 	const struct mosaic_broker_api *api = &s->lanes[thread].api;
@@ -169,7 +170,8 @@ static void join_topic(struct scene *s, struct mosaic_gateway_client *client, ui
 static void a_client_survives_a_reconnect_to_another_thread(void **state)
 {
 	struct scene *s = *state;
-	struct mosaic_gateway_client *before = open_on(s, 0, "shop"), *after = open_on(s, 1, "shop");
+	struct mosaic_gateway_client *before = open_on(s, 0, "shop");
+	struct mosaic_gateway_client *after = open_on(s, 1, "shop");
 	close_client(s, before, 1);
 	assert_int_equal(s->n_opened, 1);
 	assert_int_equal(s->n_closed, 0);

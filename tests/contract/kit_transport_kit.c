@@ -194,8 +194,8 @@ static void create_on_threads(struct kit *kit, const struct mosaic_plugin *plugi
 	struct mosaic_error err = ERR_INIT;
 	assert_int_equal(plugin_adopt(plugin, "(built in)", NULL, &kit->plugin, &err), 0);
 	assert_int_equal(io_threads_create(&kit->loop, count, &kit->threads, &err), 0);
-	struct plugin_instance proxy =
-		transport_proxy_of(kit->threads, &(struct plugin_instance){ &kit->plugin, options });
+	const struct plugin_instance real = { &kit->plugin, options };
+	struct plugin_instance proxy = transport_proxy_of(kit->threads, &real);
 	kit->ops = &proxy.plugin->ops.transport;
 	assert_int_equal(kit->ops->create(&kit->host.api, proxy.options, &kit->transport, &err), 0);
 	assert_int_equal(io_threads_start(kit->threads, &err), 0);

@@ -31,7 +31,7 @@ const struct syntax health_syntax = {
 	"usage: mosaic health [CHECK] [options]\n"
 	"Runs the health checks of one Mosaic process, and prints the reason for each failure.\n"
 	"The process needs an \"http\" section in its configuration. CHECK is one of:\n"
-	"  live      no core thread is blocked\n"
+	"  live      no core or I/O thread is blocked\n"
 	"  ready     the process serves clients, and each broker is registered with a NameServer\n"
 	"  writable  each broker accepts messages; a slave never does\n"
 	"  endpoint  the process has an endpoint, and each one can serve\n"

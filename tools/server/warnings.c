@@ -216,7 +216,8 @@ static void check_io_threads(void *warner, const char *place, const struct plugi
 	if (desc && (desc->kind == MOSAIC_TRANSPORT || desc->kind == MOSAIC_GATEWAY) &&
 	    !(desc->caps & MOSAIC_CAP_IO_THREADS))
 		warn_of(warner, "ioThreads",
-			"%s cannot run on I/O threads, so it stays on the core thread%s", desc->name,
+			"%s cannot run on I/O threads, so it stays on the core thread%s",
+			desc->name,
 			desc->kind == MOSAIC_TRANSPORT ? ", as do this broker's gateways" : "");
 }
 

@@ -75,8 +75,8 @@ static void notify(void *user, const struct mosaic_gateway_message *message,
 	pack_notification(&size, n);
 	LIST_FOR (it, &((struct shared_client *)user)->handles) {
 		struct client_handle *h = LIST_ENTRY(it, struct client_handle, core.in_client);
-		struct letter *l =
-			mailbox_reserve(&h->lane->lane.to_io, on_notification, h, (uint32_t)size.len);
+		struct letter *l = mailbox_reserve(&h->lane->lane.to_io, on_notification, h,
+						   (uint32_t)size.len);
 		if (l)
 			pack_notification(&(struct packer){ l->body, 0 }, n);
 	}
@@ -96,14 +96,14 @@ static const struct mosaic_gateway_client_events client_events = {
 /* ---- clients ---- */
 
 /* The id, and everything on which access rules can depend. Unused bytes are zero. */
-struct client_key {
+struct shared_client_key {
 	uint8_t ip[16], socket_ip[16];
 	uint32_t flags;
 	char certificate[sizeof(((struct mosaic_conn_info *)0)->identity)];
 	char id[CLIENT_ID_BYTES_MAX + 1];
 };
 
-static struct mosaic_slice key_of(const struct client_handle *h, struct client_key *key)
+static struct mosaic_slice key_of(const struct client_handle *h, struct shared_client_key *key)
 {
 	const struct mosaic_conn_info *info = &h->identity.conn_info;
 	memset(key, 0, sizeof(*key));
@@ -112,7 +112,7 @@ static struct mosaic_slice key_of(const struct client_handle *h, struct client_k
 	key->flags = info->flags;
 	memcpy(key->certificate, info->identity, strnlen(info->identity, sizeof(info->identity)));
 	memcpy(key->id, h->identity.id, sizeof(key->id));
-	return slice(key, offsetof(struct client_key, id) + strlen(key->id));
+	return slice(key, offsetof(struct shared_client_key, id) + strlen(key->id));
 }
 
 /* Returns NULL if the broker has too many clients. */
@@ -139,7 +139,7 @@ static struct mosaic_gateway_client *real_client(const struct client_handle *h)
 void client_open(const struct letter *l)
 {
 	struct client_handle *h = l->to;
-	struct client_key memory;
+	struct shared_client_key memory;
 	struct mosaic_slice key = key_of(h, &memory);
 	struct shared_client *c = map_get(&h->lane->table->clients, key);
 	if (!c) {
@@ -196,7 +196,7 @@ void client_close(const struct letter *l)
 	struct client_handle *h = l->to;
 	struct shared_client *c = h->core.client;
 	int32_t give_back = *(int32_t *)l->body;
-	struct client_key key;
+	struct shared_client_key key;
 	list_remove(&h->core.in_client);
 	bool ends = c->real && ends_client(h, give_back);
 	LIST_FOR_SAFE (it, &h->core.calls) {
@@ -245,7 +245,8 @@ static bool send_results(const struct forwarded_call *f)
 	if (size.len > LETTER_INLINE_BYTES && f->request.kind == CALL_RECEIVE &&
 	    atomic_load_explicit(&lane->result_bytes, memory_order_relaxed) > RESULT_BYTES_MAX)
 		return false;
-	struct letter *l = mailbox_reserve(&lane->lane.to_io, on_completion, lane, (uint32_t)size.len);
+	struct letter *l =
+		mailbox_reserve(&lane->lane.to_io, on_completion, lane, (uint32_t)size.len);
 	if (!l)
 		return false;
 	pack_completion(&(struct packer){ l->body, 0 }, f);
@@ -267,10 +268,13 @@ static struct mosaic_settle *pack_give_back(struct packer *p, const struct mosai
 					     .credentials = receive->call.credentials },
 				   .topic = receive->topic, .group = receive->group,
 				   .receipt = receipt, .settlement = MOSAIC_SETTLE_SUSPEND,
-				   .flags = MOSAIC_SETTLE_IF_UNCHANGED, .invisible_ms = GIVE_BACK_MS };
+				   .flags = MOSAIC_SETTLE_IF_UNCHANGED,
+				   .invisible_ms = GIVE_BACK_MS };
 	struct mosaic_gateway_credentials *who = &s.call.credentials;
-	struct mosaic_slice *const texts[] = { &s.topic,    &s.group,    &s.receipt,        &who->name,
-					       &who->proof, &who->token, &who->signed_bytes };
+	struct mosaic_slice *const texts[] = {
+		&s.topic, &s.group, &s.receipt, &who->name, &who->proof, &who->token,
+		&who->signed_bytes
+	};
 	for (size_t i = 0; i < ARRAY_LEN(texts); i++)
 		*texts[i] = pack_text(p, *texts[i]);
 	return pack_object(p, &s, sizeof(s));
@@ -293,7 +297,7 @@ static void refuse(struct forwarded_call *f, const char *remark)
 {
 	const struct mosaic_gateway_call *call = f->request.call;
 	memcpy(&f->copy, call, f->copy.call.struct_size);
-	f->copy.call.struct_size = (uint32_t)sizeof(*call);
+	f->copy.call.struct_size = (uint32_t)sizeof(*call); /* the other results stay zero */
 	f->copy.call.outcome = MOSAIC_OUTCOME_BUSY;
 	f->copy.call.remark = slice_str(remark);
 	(void)send_results(f);

@@ -19,8 +19,8 @@ struct client_table {
 };
 
 struct gateway_lane {
-	struct mosaic_broker_api api; /* first, because `port` points to the lane; the I/O thread's */
-	struct lane lane;
+	struct mosaic_broker_api api; /* the I/O thread's; its `port` points to the lane */
+	struct io_lane lane;
 	struct client_table *table;
 	_Atomic size_t result_bytes; /* relaxed: of the results in lane.to_io */
 };

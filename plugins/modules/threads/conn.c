@@ -53,7 +53,8 @@ static uint64_t unwritten(struct io_conn *c)
 /* Reads the other thread's counter only if its last value does not decide, to save a cache miss. */
 static bool exceeds(struct io_conn *c, uint32_t more, uint64_t limit)
 {
-	return c->core.n_sent - c->core.n_seen_written + more > limit && unwritten(c) + more > limit;
+	return c->core.n_sent - c->core.n_seen_written + more > limit &&
+	       unwritten(c) + more > limit;
 }
 
 /* A role change relies on this: if nothing is pending, every span has been released. */
@@ -194,7 +195,8 @@ static void hold(struct io_conn *c, const void *bytes, uint32_t len)
 	uint64_t used = __atomic_add_fetch(&p->group.frame_bytes, size, __ATOMIC_RELAXED);
 	struct held_input *held = used <= p->max_frame_memory ? malloc(size) : NULL;
 	if (!held) {
-		warn_of_memory(c, __atomic_sub_fetch(&p->group.frame_bytes, size, __ATOMIC_RELAXED));
+		used = __atomic_sub_fetch(&p->group.frame_bytes, size, __ATOMIC_RELAXED);
+		warn_of_memory(c, used);
 		end_with(c, MOSAIC_E_LIMIT, false, "out of memory for frames that wait");
 		return;
 	}

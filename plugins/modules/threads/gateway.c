@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #define LIMIT_CHECK_NS SECOND_NS /* the broker updates max_body as often */
-#define CALL_WEIGHT 16 /* a call stands for a request that is this many times as long as its letter */
+#define CALL_WEIGHT 16 /* a typical request is this many times as long as its letter */
 
 /* An instance on an I/O thread, which owns the members after `proxy`. */
 struct gateway_member {

@@ -78,7 +78,8 @@ struct plugin_instance io_threads_proxy(struct io_threads *t, const struct plugi
 {
 	const struct mosaic_plugin *desc = &real->plugin->desc;
 	struct proxy_plugin *p = mem_alloc(sizeof(*p) + desc->n_options * sizeof(p->rows[0]));
-	p->plugin = (struct loaded_plugin){ .desc = *desc, .file = real->plugin->file, .ops = *ops };
+	p->plugin = (struct loaded_plugin){ .desc = *desc, .ops = *ops };
+	p->plugin.file = real->plugin->file;
 	p->plugin.desc.options = p->rows;
 	p->plugin.desc.options_size += (uint32_t)sizeof(*p->options);
 	for (uint32_t i = 0; i < desc->n_options; i++) {
@@ -162,7 +163,7 @@ void member_host_init_first(struct member_host *h, const struct mosaic_host *giv
 	member_host_init(h, &host_behind(given)->api, &host_behind(given)->api, ext);
 }
 
-void lane_init(struct lane *lane, struct io_threads *t, uint32_t thread,
+void lane_init(struct io_lane *lane, struct io_threads *t, uint32_t thread,
 	       const struct member_host *first)
 {
 	struct io_thread *io = &t->threads[thread];
@@ -175,7 +176,7 @@ void lane_init(struct lane *lane, struct io_threads *t, uint32_t thread,
 	mailbox_init(&lane->to_core, &io->office, &t->office, TURN_BYTES / t->count);
 }
 
-void lane_fini(struct lane *lane)
+void lane_fini(struct io_lane *lane)
 {
 	mailbox_fini(&lane->to_core);
 	mailbox_fini(&lane->to_io);

@@ -30,7 +30,7 @@ struct member_host {
 };
 
 /* Connects the proxy on the core thread to the instance on one I/O thread. */
-struct lane {
+struct io_lane {
 	struct member_host host;
 	struct mailbox to_io, to_core;
 };
@@ -58,12 +58,12 @@ struct plugin_instance io_threads_proxy(struct io_threads *t, const struct plugi
 /* Accepts the options of such an instance, or a copy of them. */
 struct proxied proxied_of(const void *options);
 
-/* Prepares the host of a group's first instance. `given` is the argument of the proxy's create(). */
+/* Prepares the host of a group's first instance. `given` is the proxy's own host. */
 void member_host_init_first(struct member_host *h, const struct mosaic_host *given,
 			    struct mosaic_ext_threads ext);
 /* Prepares the lane to the thread number `thread`, counted from 0. */
-void lane_init(struct lane *lane, struct io_threads *t, uint32_t thread,
+void lane_init(struct io_lane *lane, struct io_threads *t, uint32_t thread,
 	       const struct member_host *first);
-void lane_fini(struct lane *lane);
+void lane_fini(struct io_lane *lane);
 
 #endif

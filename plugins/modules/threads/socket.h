@@ -26,7 +26,7 @@ struct socket_end {
 };
 
 struct transport_lane {
-	struct lane lane;
+	struct io_lane lane;
 	struct transport_proxy *proxy;
 	const struct mosaic_transport_ops *ops;
 	const struct socket_reports *reports;

@@ -114,7 +114,8 @@ static void adopt_socket(const struct letter *l)
 
 static void hand_over(struct mosaic_listen *first, uint32_t index, int fd, mosaic_adopt_fn adopt)
 {
-	struct lane_listener *part = &CONTAINER_OF(first, struct proxy_listener, api)->parts[index - 1];
+	struct proxy_listener *whole = CONTAINER_OF(first, struct proxy_listener, api);
+	struct lane_listener *part = &whole->parts[index - 1];
 	const struct adoption a = { adopt, fd };
 	mailbox_send(&part->lane->lane.to_io, adopt_socket, part, &a, sizeof(a));
 }
@@ -147,10 +148,11 @@ static int32_t listen_with(struct mosaic_transport *transport, struct mosaic_lis
 	list_add_tail(&p->listeners, &l->link);
 	for (; l->n_open < p->n_lanes; l->n_open++) {
 		struct lane_listener *part = &l->parts[l->n_open];
-		*part = (struct lane_listener){ .api = { .address = "", .max_frame = cores->max_frame,
-							 .port = cores->port, .user = part,
-							 .accepted = report_accepted },
-						.whole = l, .lane = &p->lanes[l->n_open] };
+		part->api = (struct mosaic_listen){ .address = "", .max_frame = cores->max_frame,
+						    .port = cores->port, .user = part,
+						    .accepted = report_accepted };
+		part->whole = l;
+		part->lane = &p->lanes[l->n_open];
 		mailbox_send(&part->lane->lane.to_io, listen_on_thread, part, NULL, 0);
 	}
 	return 0;
@@ -363,7 +365,8 @@ static void read_options(struct transport_proxy *p, const struct plugin_instance
 {
 	size_t size = real->plugin->desc.options_size;
 	const struct mosaic_option *max = plugin_option(real->plugin, "maxPending");
-	plugin_instance_read(real, "highPending", MOSAIC_T_SIZE, &p->high_pending, sizeof(uint64_t));
+	plugin_instance_read(real, "highPending", MOSAIC_T_SIZE, &p->high_pending,
+			     sizeof(uint64_t));
 	plugin_instance_read(real, "maxFrameMemory", MOSAIC_T_SIZE, &p->max_frame_memory,
 			     sizeof(uint64_t));
 	p->lane_options = memcpy(mem_alloc(size), real->options, size);
