@@ -127,6 +127,22 @@ static void a_pause_holds_the_frames_and_the_end_that_are_on_their_way(void **st
 	kit_tcp_stop(kit);
 }
 
+/* The broker would report a refusal as a peer that does not read. */
+static void output_is_not_refused_while_the_end_of_a_peer_is_on_its_way(void **state)
+{
+	struct kit *kit = kit_tcp_start(NULL);
+	int fd;
+	(void)state;
+	struct side *side = open_side(kit, &fd);
+	shutdown(fd, SHUT_WR);
+	KIT_UNTIL(kit, io_conn_of(side->conn)->core.has_input_ended);
+	assert_true(side_send(side, "late", 4));
+	KIT_UNTIL(kit, side->n_closed == 1);
+	assert_string_equal(side->why, "closed by the peer");
+	close(fd);
+	kit_tcp_stop(kit);
+}
+
 /* Each of the two would fit. The first connection holds a whole frame on the core thread, and the
  * second one a partial frame on another thread. */
 static void frames_on_all_threads_share_max_frame_memory(void **state)
@@ -270,6 +286,7 @@ int main(void)
 		TEST(connections_go_to_the_thread_with_the_fewest),
 		TEST(a_busy_core_stops_the_reading_and_takes_a_limited_amount_per_iteration),
 		TEST(a_pause_holds_the_frames_and_the_end_that_are_on_their_way),
+		TEST(output_is_not_refused_while_the_end_of_a_peer_is_on_its_way),
 		TEST(frames_on_all_threads_share_max_frame_memory),
 		TEST(held_frames_above_max_frame_memory_close_their_connection),
 		TEST(refused_output_continues_at_each_writable),

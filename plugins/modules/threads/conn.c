@@ -159,10 +159,13 @@ static void end_burst(struct io_conn *c)
 	c->core.is_in_burst = false;
 }
 
-static void end_with(struct io_conn *c, int32_t status, bool flushes, const char *why)
+/* Until closed(), further output is accepted and discarded. A refusal while output is pending would
+ * look like a peer that does not read. */
+static void close_after_input(struct io_conn *c)
 {
-	c->core.status = status;
-	conn_close(io_conn_handle(c), flushes, why);
+	const struct socket_end end = { .flushes = true, .why = "closed by the peer" };
+	c->core.status = MOSAIC_E_CLOSED;
+	command(c, socket_close, &end, sizeof(end));
 }
 
 /* Returns true if input must wait. It then waits until review() resumes the connection. */
@@ -197,7 +200,8 @@ static void hold(struct io_conn *c, const void *bytes, uint32_t len)
 	if (!held) {
 		used = __atomic_sub_fetch(&p->group.frame_bytes, size, __ATOMIC_RELAXED);
 		warn_of_memory(c, used);
-		end_with(c, MOSAIC_E_LIMIT, false, "out of memory for frames that wait");
+		c->core.status = MOSAIC_E_LIMIT;
+		conn_close(io_conn_handle(c), 0, "out of memory for frames that wait");
 		return;
 	}
 	held->len = len;
@@ -227,7 +231,7 @@ static void resume(struct io_conn *c)
 		return;
 	c->core.is_holding = false;
 	if (c->core.has_input_ended)
-		end_with(c, MOSAIC_E_CLOSED, true, "closed by the peer");
+		close_after_input(c);
 	else
 		command(c, socket_pause, &c->core.is_holding, sizeof(bool));
 }
@@ -295,7 +299,7 @@ static void on_input_ended(const struct letter *l)
 	struct io_conn *c = l->to;
 	c->core.has_input_ended = true;
 	if (is_open(c) && !must_hold(c))
-		end_with(c, MOSAIC_E_CLOSED, true, "closed by the peer");
+		close_after_input(c);
 }
 
 static void on_described(const struct letter *l)
