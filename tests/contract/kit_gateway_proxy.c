@@ -3,6 +3,7 @@
 #include "node/gateway_module.h"
 #include "support/cases.h"
 #include "threads/broker_api.h"
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -71,7 +72,7 @@ MOCK_CALL(settle)
 /* A connection is the name in its certificate. */
 static void mock_info(const struct mosaic_conn *conn, struct mosaic_conn_info *info)
 {
-	strcpy(info->identity, (const char *)(const void *)conn);
+	snprintf(info->identity, sizeof(info->identity), "%s", (const char *)(const void *)conn);
 }
 
 static void turn(struct scene *s)
@@ -258,11 +259,11 @@ static void deliver(struct mosaic_gateway_call *call, struct mosaic_slice body)
 							.properties = &property,
 							.n_properties = 1 };
 	const struct mosaic_gateway_message *messages[] = { &message };
-	strcpy(receipt, "r1");
+	memcpy(receipt, "r1", 3);
 	((struct mosaic_receive *)(void *)call)->messages = messages;
 	((struct mosaic_receive *)(void *)call)->n_messages = 1;
 	call->done(call);
-	strcpy(receipt, "??");
+	memcpy(receipt, "??", 3);
 }
 
 static void a_cancel_finds_only_a_call_in_progress(void **state)
