@@ -317,7 +317,7 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 		"NameServers in the broker's configuration" },
 	[METRIC_LIVE] = {
 		"mosaic_live", TYPE_GAUGE, "",
-		"0 if the core thread or an I/O thread has been blocked for 5 seconds, otherwise 1" },
+		"0 if a core or I/O thread has been blocked for 5 seconds, otherwise 1" },
 	[METRIC_IS_READY] = {
 		"mosaic_ready", TYPE_GAUGE, "",
 		"1 if the broker or NameServer passes the readiness check" },
