@@ -7,7 +7,7 @@
 
 #define IDLE_NS (30 * GRPC_SECOND_NS) /* three missed heartbeats */
 #define MAX_CLIENTS 65536u
-#define MAX_CLIENTS_PER_CONNECTION 1024u
+#define MAX_CLIENTS_PER_CONNECTION 2048u /* half of the smallest share of an I/O thread */
 
 static struct mosaic_slice id_of(const struct grpc_client *client)
 {
@@ -59,11 +59,32 @@ static int32_t open_at_broker(struct grpc_stream *s, struct grpc_client *client)
 	return api->client_open(api->port, &info, &client->handle);
 }
 
+static void leave_opener(struct grpc_client *client)
+{
+	if (client->opener)
+		client->opener->n_clients--;
+	client->opener = NULL;
+	link_remove(&client->in_opener);
+}
+
+/* A proxy's connection carries any number of clients, so the least recently used one makes room.
+ * If it has a stream, the limit on streams covers it. Otherwise its next call opens it again. */
+static void make_room(struct grpc_connection *c)
+{
+	struct grpc_client *oldest = CONTAINER(c->clients.next, struct grpc_client, in_opener);
+	if (oldest->n_streams > 0)
+		leave_opener(oldest);
+	else
+		grpc_client_close(oldest, MOSAIC_CLIENT_SILENT);
+}
+
 static struct grpc_client *create(struct grpc_stream *s, struct mosaic_slice id)
 {
 	struct mosaic_gateway *g = s->gateway;
 	struct grpc_connection *c = s->connection;
-	if (g->n_clients >= MAX_CLIENTS / g->n_shares || c->n_clients >= MAX_CLIENTS_PER_CONNECTION)
+	if (c->n_clients >= MAX_CLIENTS_PER_CONNECTION)
+		make_room(c);
+	if (g->n_clients >= MAX_CLIENTS / g->n_shares)
 		return NULL;
 	struct grpc_client *client = g->host->alloc(g->host, sizeof(*client) + id.len);
 	if (!client)
@@ -96,6 +117,8 @@ bool grpc_client_attach(struct grpc_stream *s, struct mosaic_slice id)
 		return false;
 	s->client = client;
 	client->n_streams++;
+	if (client->opener)
+		link_move(&client->opener->clients, &client->in_opener);
 	link_remove(&client->idle);
 	if (s->method->is_streaming) {
 		link_move(&client->telemetry, &s->telemetry);
@@ -149,14 +172,6 @@ void grpc_clients_burst(struct mosaic_gateway *g, struct grpc_client *client)
 		g->api->burst_end(previous->handle);
 }
 
-static void leave_opener(struct grpc_client *client)
-{
-	if (client->opener)
-		client->opener->n_clients--;
-	client->opener = NULL;
-	link_remove(&client->in_opener);
-}
-
 void grpc_client_close(struct grpc_client *client, int32_t give_back)
 {
 	struct mosaic_gateway *g = client->gateway;
@@ -196,6 +211,6 @@ void grpc_clients_expire(struct mosaic_gateway *g)
 			return;
 		next = l->next;
 		/* At a stop the consumer is still working, and can acknowledge elsewhere. */
-		grpc_client_close(client, !g->close_req);
+		grpc_client_close(client, g->close_req ? 0 : MOSAIC_CLIENT_SILENT);
 	}
 }

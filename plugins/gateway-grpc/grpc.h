@@ -111,7 +111,7 @@ struct grpc_connection {
 	struct grpc_window window;
 	struct link link, streams;
 	struct grpc_stream *newest; /* saves a lookup for each header; may be NULL */
-	struct link clients; /* the clients that this connection has opened */
+	struct link clients; /* that this connection has opened, the last used last */
 	uint32_t n_clients;
 	struct link sent;       /* its part of mosaic_gateway.sent */
 	uint32_t n_quiet_ticks; /* keepalive.c: since the last input */

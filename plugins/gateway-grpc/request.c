@@ -132,8 +132,8 @@ static bool identify_client(struct grpc_request *r)
 					   "bytes of printable text");
 	return grpc_client_attach(s, id) ||
 	       grpc_respond_status(r, GRPC_BUSY,
-				   "the gateway or this connection has reached its limit of "
-				   "clients (distinct client ids)");
+				   "the gateway has reached its limit of clients (distinct "
+				   "client ids)");
 }
 
 static struct grpc_request *create(struct grpc_stream *s, uint32_t len)

@@ -271,8 +271,13 @@ void add_topic(enum who who)
 
 void start_cluster(void)
 {
+	start_cluster_with(configure);
+}
+
+void start_cluster_with(void (*setup)(struct member *m, struct broker_service_config *config))
+{
 	w = world_create_stopped(
-		(struct cluster_config){ .copies = COPIES_RECEIVED, .configure = configure });
+		(struct cluster_config){ .copies = COPIES_RECEIVED, .configure = setup });
 	start(w, NAMESRV);
 	start(w, A);
 	start(w, B);

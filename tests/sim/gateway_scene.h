@@ -66,6 +66,7 @@ void configure(struct member *m, struct broker_service_config *config);
 void add_topic(enum who who);
 /* Starts A with its slave B, and the master OTHER. */
 void start_cluster(void);
+void start_cluster_with(void (*setup)(struct member *m, struct broker_service_config *config));
 int stop_cluster(void **state);
 
 #define CASE(name) cmocka_unit_test_teardown(name, stop_cluster)

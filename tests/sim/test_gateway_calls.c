@@ -1,5 +1,6 @@
 /* A consumer gets what it has subscribed to, and a call has one effect whichever gateways it
  * reaches. Each gateway's client has the same id, as behind a load balancer. */
+#include "base/err.h"
 #include "sim/gateway_scene.h"
 #include <stdio.h>
 
@@ -214,7 +215,130 @@ static void a_property_postpones_the_first_check_back(void **state)
 	assert_string_equal(sites[B].checked_id, last.text);
 }
 
+/* ---- filters ---- */
+
+extern const struct mosaic_plugin mosaic_plugin_filter_tag;
+
+static struct loaded_plugin tag_filter;
+
+static void configure_filter(struct member *m, struct broker_service_config *config)
+{
+	static uint64_t defaults[4];
+	static const struct plugin_instance filter = { &tag_filter, defaults };
+	configure(m, config);
+	config->filters = &filter;
+	config->n_filters = 1;
+}
+
+static int start_with_filter(void **state)
+{
+	struct mosaic_error err = ERR_INIT;
+	(void)state;
+	assert_int_equal(plugin_adopt(&mosaic_plugin_filter_tag, "", NULL, &tag_filter, &err), 0);
+	start_cluster_with(configure_filter);
+	return 0;
+}
+
+static int stop_with_filter(void **state)
+{
+	stop_cluster(state);
+	plugin_release(&tag_filter);
+	return 0;
+}
+
+#define FILTER_CASE(name) cmocka_unit_test_setup_teardown(name, start_with_filter, stop_with_filter)
+
+static uint32_t receive_tags(enum who who, const char *broker, const char *tags, uint64_t wait_ms,
+			     const char *arriving)
+{
+	struct mosaic_receive r = { .call = call_with(on_received), .topic = slice_str(TOPIC),
+				    .group = slice_str("G"), .broker = slice_str(broker),
+				    .filter = slice_str(tags), .wait_ms = wait_ms,
+				    .invisible_ms = 600000, .max_messages = 1 };
+	AT(who, api->receive(client, &r));
+	pass_ms(w, 500);
+	if (arriving)
+		assert_int_equal(send_one(w, OTHER, arriving), RES_SUCCESS);
+	assert_int_equal(await(), OK);
+	return last.n;
+}
+
+/* The wait is longer than one poll of the gateway at a master. */
+static void a_waiting_receive_leaves_messages_for_a_newer_filter(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 2; i++) {
+		const char *broker = i == 0 ? "" : "b3";
+		assert_int_equal(receive_tags(A, broker, "paid", 12000, "TAGS\1refunded\2"), 0);
+		assert_int_equal(receive_tags(B, broker, "paid || refunded", 1000, NULL), 1);
+	}
+}
+
+static void the_next_receive_passes_unwanted_messages_although_a_watch_waits(void **state)
+{
+	(void)state;
+	assert_int_equal(receive_tags(A, "", "paid", 2000, "TAGS\1refunded\2"), 0);
+	assert_int_equal(receive_tags(A, "", "paid", 2000, NULL), 0);
+	assert_int_equal(receive_tags(A, "", "*", 1000, NULL), 0);
+}
+
 /* ---- renewals ---- */
+
+static void fall_silent_as_a_member_elsewhere(enum consumption mode)
+{
+	(void)start_and_receive(mode, RENEW);
+	join_group(OTHER, 0);
+	join_group(B, 0);
+	pass_ms(w, 30000);
+	AT(OTHER, api->client_close(client, MOSAIC_CLIENT_SILENT));
+	for (int i = 0; i < 3; i++)
+		assert_int_equal(receive(A, 50000, 0), 0);
+	AT(B, api->client_close(client, MOSAIC_CLIENT_SILENT));
+	assert_int_equal(receive(A, 32000, 0), 1);
+	assert_int_equal(last.attempt, 2);
+}
+
+static void renewals_last_while_the_consumer_is_a_member_at_another_gateway(void **state)
+{
+	(void)state;
+	in_each_mode(fall_silent_as_a_member_elsewhere);
+}
+
+static void renewals_last_while_the_consumer_receives_at_another_gateway(void **state)
+{
+	(void)state;
+	(void)start_and_receive(PLAIN, RENEW);
+	for (int i = 0; i < 6; i++) {
+		assert_int_equal(receive(B, 20000, RENEW), 0);
+		if (i == 1)
+			AT(OTHER, api->client_close(client, MOSAIC_CLIENT_SILENT));
+	}
+	assert_int_equal(receive(A, 57000, 0), 1);
+}
+
+static void the_messages_of_a_consumer_that_is_silent_everywhere_return_at_once(void **state)
+{
+	(void)state;
+	(void)start_and_receive(PLAIN, RENEW);
+	join_group(OTHER, 0);
+	pass_ms(w, 30000);
+	AT(OTHER, api->client_close(client, MOSAIC_CLIENT_SILENT));
+	assert_int_equal(receive(A, 1000, 0), 1);
+}
+
+static void a_gateway_stops_while_it_renews_for_a_silent_client(void **state)
+{
+	(void)state;
+	struct result held = start_and_receive(PLAIN, RENEW);
+	join_group(B, 0);
+	pass_ms(w, 30000);
+	AT(OTHER, api->client_close(client, MOSAIC_CLIENT_SILENT));
+	pass_ms(w, 2000);
+	member_stop(w->members[OTHER]);
+	assert_int_equal(receive(A, 10000, 0), 0);
+	assert_int_equal(w->members[OTHER]->state, MEMBER_DOWN);
+	assert_int_equal(ack(B, held), OK);
+}
 
 static void retry_after_a_renewal(enum consumption mode)
 {
@@ -464,6 +588,12 @@ int main(void)
 		CASE(a_lite_consumer_resumes_once_at_an_offset_that_it_has_received),
 		CASE(lite_and_priority_messages_need_their_type_at_the_storing_master),
 		CASE(a_property_postpones_the_first_check_back),
+		FILTER_CASE(a_waiting_receive_leaves_messages_for_a_newer_filter),
+		FILTER_CASE(the_next_receive_passes_unwanted_messages_although_a_watch_waits),
+		CASE(renewals_last_while_the_consumer_is_a_member_at_another_gateway),
+		CASE(renewals_last_while_the_consumer_receives_at_another_gateway),
+		CASE(the_messages_of_a_consumer_that_is_silent_everywhere_return_at_once),
+		CASE(a_gateway_stops_while_it_renews_for_a_silent_client),
 		CASE(a_renewal_does_not_undo_a_retry_through_another_gateway),
 		CASE(a_new_master_knows_that_a_retry_has_superseded_the_renewals),
 		CASE(a_give_back_does_not_shorten_a_retry_delay),

@@ -30,8 +30,17 @@
 #define FIELD_MAY_REPEAT "mosaicMayRepeat"
 /* POP_LITE_MESSAGE: take nothing, and respond with SUCCESS as soon as a lite topic is ready. */
 #define FIELD_ONLY_NOTIFY "mosaicOnlyNotify"
-/* NOTIFICATION: after about a second, also report messages that the filter rejects. The pop that
- * follows moves the group's offset past them. */
+/* POP_MESSAGE: the pop continues a receive that has waited, so its filter may be outdated. */
+#define FIELD_HAS_WAITED "mosaicHasWaited"
+/* POP_MESSAGE and POP_LITE_MESSAGE: the id of a client whose messages gateways renew. */
+#define FIELD_RENEWS_FOR "mosaicRenewsFor"
+/* CHANGE_MESSAGE_INVISIBLETIME: a client id. If the client is still active through another
+ * connection, the invisible time is FIELD_ACTIVE_MS, and the response has FIELD_IS_ACTIVE. */
+#define FIELD_UNLESS_ACTIVE "mosaicUnlessActive"
+#define FIELD_ACTIVE_MS "mosaicActiveMs"
+#define FIELD_IS_ACTIVE "mosaicIsActive"
+/* NOTIFICATION, from release 0.7: after about a second, also report messages that the filter
+ * rejects. The pop that follows moves the group's offset past them. */
 #define FIELD_REPORTS_UNWANTED "mosaicReportsUnwanted"
 /* LITE_SUBSCRIPTION_CTL: the gateway keeps a copy of the subscriptions. The master reports later
  * removals to the gateway with NOTIFY_UNSUBSCRIBE_LITE and FIELD_ONLY_COPY. */

@@ -100,6 +100,6 @@ void lite_pop_on_change(void *service, struct request *req)
 	int64_t invisible_ms;
 	if (lite_check_service(p, req) && pop_read_invisible(req, &invisible_ms) &&
 	    read_receipt(p, req, &change, &receipt, &fit))
-		pop_change_lease(&p->journal, req, &change.entry, &receipt, fit.lease,
+		pop_change_lease(p->pops, &p->journal, req, &change.entry, &receipt, fit.lease,
 				 invisible_ms);
 }

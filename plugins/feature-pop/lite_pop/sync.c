@@ -16,6 +16,7 @@
 #include "lite_pop/lite_settings.h"
 #include "lite_pop/progress.h"
 #include "lite_pop/sync_entry.h"
+#include "pop/poppers.h"
 #include "rpc/call.h"
 #include "wire/codes.h"
 #include <inttypes.h>
@@ -218,14 +219,23 @@ static enum lite_step remove_some(struct sync_step *s)
 
 /* ---- adding ---- */
 
-static void notify_loss(struct lite_client *c, const struct lite_topic *t)
+/* Behind a load balancer, only the gateway that has announced the client can reach it. */
+static struct peer *peer_of(const struct lite_pops *p, const struct lite_client *c)
+{
+	if (c->peer && clients_consumer_on(p->tables.clients, c->peer, c->group->name))
+		return c->peer;
+	struct peer *member = poppers_find_member(&p->tables, c->group->name, c->id, NULL);
+	return member ? member : c->peer;
+}
+
+static void notify_loss(struct lite_client *c, struct peer *peer, const struct lite_topic *t)
 {
 	size_t names_len = c->id.len + c->group->name.len + t->name_len;
 	uint32_t room = CALL_ROOM + (uint32_t)HEADER_FIELD_ROOM(32, names_len);
 	struct call_writer cw;
-	lite_copies_forget(c, c->peer, lite_topic_name(t));
+	lite_copies_forget(c, peer, lite_topic_name(t));
 	/* A client that misses the notice gets another one for its next complete set. */
-	if (!c->peer || !call_begin(&cw, c->peer, REQ_NOTIFY_UNSUBSCRIBE_LITE, true, room, 0))
+	if (!peer || !call_begin(&cw, peer, REQ_NOTIFY_UNSUBSCRIBE_LITE, true, room, 0))
 		return;
 	header_put(&cw.w, "liteTopic", lite_topic_name(t));
 	header_put(&cw.w, "consumerGroup", c->group->name);
@@ -255,12 +265,13 @@ static bool take_over(const struct sync_step *s, struct lite_topic *t)
 	struct lite_pops *p = s->service;
 	for (struct lite_cursor *held; (held = find_holder(s, t));) {
 		struct lite_client *holder = lite_cursor_client(p, held);
-		if ((s->entry.action == SYNC_REPLACE || s->entry.is_restore) && holder->peer &&
-		    peer_is_open(holder->peer)) {
-			notify_loss(s->client, t);
+		struct peer *peer = peer_of(p, holder);
+		if ((s->entry.action == SYNC_REPLACE || s->entry.is_restore) && peer &&
+		    peer_is_open(peer)) {
+			notify_loss(s->client, peer_of(p, s->client), t);
 			return false;
 		}
-		notify_loss(holder, t);
+		notify_loss(holder, peer, t);
 		lite_unsubscribe(p, held);
 		if (s->settings.rewinds_on_takeover)
 			lite_progress_reset(p, s->client->group, t, 0);

@@ -296,6 +296,7 @@ struct change {
 	struct owed owed;
 	int64_t pop_ms, invisible_ms; /* of the new receipt */
 	int32_t revive_queue;
+	bool is_active; /* FIELD_IS_ACTIVE */
 };
 
 /* Also when disk or slave are late, as the answer to a pop. */
@@ -309,11 +310,13 @@ static void change_kept(struct owed *owed, int32_t code)
 	header_put_i64(&r.w, "popTime", c->pop_ms);
 	header_put_i64(&r.w, "invisibleTime", c->invisible_ms);
 	header_put_i64(&r.w, "reviveQid", c->revive_queue);
+	if (c->is_active)
+		header_put_bool(&r.w, FIELD_IS_ACTIVE, true);
 	reply_end(&r);
 }
 
-void pop_change_lease(struct journal *journal, const struct request *req, struct entry *e,
-		      const struct receipt *receipt, const struct lease *lease,
+void pop_change_lease(const struct pops *pops, struct journal *journal, const struct request *req,
+		      struct entry *e, const struct receipt *receipt, const struct lease *lease,
 		      int64_t invisible_ms)
 {
 	if (!lease) {
@@ -322,6 +325,11 @@ void pop_change_lease(struct journal *journal, const struct request *req, struct
 			     "or was popped again after its invisible time had expired");
 		return;
 	}
+	int32_t active_ms = 0;
+	bool is_active = poppers_keep_lease(&pops->poppers, &pops->tables, req) &&
+			 header_i32(&req->header, FIELD_ACTIVE_MS, &active_ms) == 0;
+	if (is_active)
+		invisible_ms = num_max(invisible_ms, active_ms);
 	/* The receipt of an ordered pop keeps its pop time, and its invisible time counts from
 	 * then. */
 	int64_t now_ms = num_max((int64_t)host_wall_ms(journal->tables->host), receipt->pop_ms);
@@ -338,7 +346,8 @@ void pop_change_lease(struct journal *journal, const struct request *req, struct
 	*c = (struct change){ .owed.answer = change_kept,
 			      .pop_ms = pop_ms,
 			      .invisible_ms = now_ms - pop_ms + invisible_ms,
-			      .revive_queue = receipt->revive_queue };
+			      .revive_queue = receipt->revive_queue,
+			      .is_active = is_active };
 	journal_add(journal, e);
 	journal_owe(journal, &req->ticket, &c->owed);
 }
@@ -352,5 +361,5 @@ void pop_on_change(void *service, struct request *req)
 	int64_t invisible_ms;
 	if (pops && pop_read_invisible(req, &invisible_ms) &&
 	    read_receipt(pops, req, &e, &receipt, &lease))
-		pop_change_lease(&pops->journal, req, &e, &receipt, lease, invisible_ms);
+		pop_change_lease(pops, &pops->journal, req, &e, &receipt, lease, invisible_ms);
 }

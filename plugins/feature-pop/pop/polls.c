@@ -9,10 +9,6 @@
 #define KEY_MAX (4 + TOPIC_NAME_LOADED_MAX)
 #define FIT_NS 500 /* estimates for the scheduler */
 #define ANNOUNCE_NS 20
-/* One lagging line is woken per PASS_NS, or as many as it takes to reach all in PASS_ALL_NS. */
-#define PASS_NS (2 * (int64_t)MS_NS)
-#define PASS_ALL_NS ((int64_t)SECOND_NS)
-#define PASS_STEP 64 /* lines that are woken together */
 
 struct source_watch {
 	struct queue_watch watch;
@@ -36,7 +32,7 @@ struct line {
 	struct interest interest; /* of the newest request */
 	uint64_t changed_queues;  /* poll_hint.queues */
 	bool is_due;              /* poll_hint.is_due */
-	struct list lagging;
+	bool is_unfinished;       /* poll_hint.is_unfinished */
 	int64_t mixed_until_ns; /* until then, requests with another filter may be in the line */
 	int64_t last_deadline_ns;
 	struct hold_line held;
@@ -61,27 +57,7 @@ static void line_wake(struct line *l, uint64_t changed_queues)
 	if (!l)
 		return;
 	l->changed_queues |= changed_queues;
-	list_remove(&l->lagging);
 	wake(l->source->polls, &l->source->polls->awake_lines, &l->awake);
-}
-
-/* ---- unwanted messages ---- */
-
-static void plan_pass(struct polls *p)
-{
-	if (list_empty(&p->lagging_lines) || p->pass_timer.due_ns != 0)
-		return;
-	int64_t line_ns = num_min(PASS_NS, PASS_ALL_NS / p->n_lines);
-	p->tables->host->timer_start(p->tables->host, &p->pass_timer,
-				     (uint64_t)(line_ns * num_min(p->n_lines, PASS_STEP)));
-}
-
-static void pass_due(struct mosaic_timer *timer)
-{
-	struct polls *p = timer->data;
-	for (int i = 0; i < PASS_STEP && !list_empty(&p->lagging_lines); i++)
-		line_wake(LIST_ENTRY(p->lagging_lines.next, struct line, lagging), 0);
-	plan_pass(p);
 }
 
 static bool line_is_mixed(struct line *l)
@@ -105,8 +81,6 @@ static void announce(struct source *s, struct arrivals *a, uint64_t *cost)
 		l->changed_queues |= queues;
 		if (line_is_mixed(l) || interest_screen(&l->interest, &screening))
 			line_wake(l, 0);
-		else if (list_empty(&l->lagging) && list_empty(&l->awake))
-			list_add_tail(&s->polls->lagging_lines, &l->lagging);
 	}
 	scheduler_charge(scheduler,
 			 screening.cost - *cost + ANNOUNCE_NS * (uint64_t)map_count(&s->lines));
@@ -271,6 +245,7 @@ static void line_due(struct mosaic_timer *timer)
 static void line_wake_at(struct line *l, int64_t at_ns)
 {
 	const struct mosaic_host *host = l->source->polls->tables->host;
+	l->is_unfinished |= at_ns == POLL_NEXT_TURN;
 	if (at_ns == POLL_NEXT_TURN)
 		line_wake(l, EVERY_QUEUE);
 	else if (at_ns != INT64_MAX && (l->timer.due_ns == 0 || at_ns < (int64_t)l->timer.due_ns))
@@ -286,8 +261,9 @@ static bool line_retry(struct hold_line *held, const struct request *req)
 	/* A search in vain holds for the whole line, but not for another filter or a repeat. */
 	bool is_special = line_is_mixed(l) || map_count(&p->repeats) > 0;
 	struct poll_hint hint = { is_special ? EVERY_QUEUE : l->changed_queues,
-				  is_special ? NULL : &l->interest, l->is_due };
-	l->is_due = false;
+				  is_special ? NULL : &l->interest, l->is_due,
+				  l->is_unfinished && !is_special };
+	l->is_due = l->is_unfinished = false;
 	l->changed_queues = 0; /* the try itself may change a lane */
 	bool is_served = p->retry(p->ctx, req, hint, &again_ns);
 	if (is_served || is_special)
@@ -323,13 +299,32 @@ static bool line_retry_in_time(struct hold_line *held, const struct request *req
 	return false;
 }
 
+/* One request of each filter searches in vain, because a message that it rejects stays there. */
+static bool line_retry_filter(struct hold_line *held, const struct request *req)
+{
+	struct polls *p = CONTAINER_OF(held, struct line, held)->source->polls;
+	struct mosaic_slice filter = header_str(&req->header, "exp");
+	uint64_t hash = hash_bytes(filter.ptr, filter.len);
+	if (map_get(&p->tried_filters, slice(&hash, sizeof(hash))))
+		return false;
+	bool is_first = map_count(&p->tried_filters) == 0; /* the others must get their turn */
+	if (is_first ? line_retry_in_time(held, req) : line_retry(held, req))
+		return true;
+	map_put(&p->tried_filters, slice(&hash, sizeof(hash)), p);
+	return false;
+}
+
 /* The line may be freed inside. */
 static void line_serve(struct line *l)
 {
 	struct polls *p = l->source->polls;
 	if (map_count(&l->repeats) == 0) {
 		list_remove(&l->awake);
-		hold_line_serve(&l->held, line_retry_in_time);
+		if (line_is_mixed(l))
+			hold_line_serve_any(&l->held, line_retry_filter);
+		else
+			hold_line_serve(&l->held, line_retry_in_time);
+		map_free(&p->tried_filters);
 		return;
 	}
 	p->repeats = l->repeats;
@@ -344,9 +339,7 @@ static void line_emptied(struct hold_line *held)
 	struct source *s = l->source;
 	s->polls->tables->host->timer_stop(s->polls->tables->host, &l->timer);
 	list_remove(&l->awake);
-	list_remove(&l->lagging);
 	interest_reset(&l->interest, NULL);
-	s->polls->n_lines--;
 	map_remove(&s->lines, slice_str(l->group));
 	map_free(&l->repeats);
 	free(l->group);
@@ -368,8 +361,6 @@ static struct line *line_get(struct polls *p, const struct poll_key *of)
 			    .group = slice_dup(of->group) };
 	list_init(&l->held.requests);
 	list_init(&l->awake);
-	list_init(&l->lagging);
-	p->n_lines++;
 	map_put(&s->lines, of->group, l);
 	return l;
 }
@@ -440,7 +431,6 @@ static void wake_lines(struct polls *p)
 			if (s->watches[i].arrivals.count > 0)
 				announce(s, &s->watches[i].arrivals, &cost);
 	}
-	plan_pass(p);
 }
 
 static void serve_lines(struct polls *p)
@@ -483,8 +473,6 @@ void polls_init(struct polls *p)
 	list_init(&p->all_sources);
 	list_init(&p->awake_sources);
 	list_init(&p->awake_lines);
-	list_init(&p->lagging_lines);
-	p->pass_timer = (struct mosaic_timer){ .fire = pass_due, .data = p };
 	p->sources_task = (struct scheduler_task){ .run = sources_take_turn, .data = p };
 	p->lines_task = (struct scheduler_task){ .run = lines_take_turn, .data = p };
 }
@@ -506,6 +494,5 @@ void polls_stop(struct polls *p)
 				line_end);
 	scheduler_remove(p->tables->scheduler, &p->sources_task);
 	scheduler_remove(p->tables->scheduler, &p->lines_task);
-	p->tables->host->timer_stop(p->tables->host, &p->pass_timer);
 	map_free(&p->sources);
 }

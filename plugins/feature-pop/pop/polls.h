@@ -2,8 +2,7 @@
  * Long polls of pops and notifications. Those of one group for the same queues stand in one line
  * (messages/hold.h). When something may be there the first one tries, and the next only if the
  * first was served: a message costs two tries for each group that wants it, however many consumers
- * wait. The lines of the other groups sleep on (interest.h). They try at a limited rate, only so
- * that their offsets pass the unwanted messages. All [core].
+ * wait. The lines of the other groups sleep on (interest.h). All [core].
  */
 #ifndef POP_POLLS_H
 #define POP_POLLS_H
@@ -28,6 +27,7 @@ struct poll_hint {
 	uint64_t queues;                 /* that have changed since the last try: queue_bit() */
 	const struct interest *interest; /* of all requests in the line; NULL: they may differ */
 	bool is_due;                     /* the again_ns of an earlier try has come */
+	bool is_unfinished;              /* the last try ended with POLL_NEXT_TURN */
 };
 
 struct polls {
@@ -49,9 +49,7 @@ struct polls {
 	uint32_t n_unfitted;
 	uint32_t n_topics;  /* at the last change of the topic table */
 	struct map repeats; /* the attempt ids that are being served */
-	struct list lagging_lines; /* that have unwanted messages to pass, oldest first */
-	struct mosaic_timer pass_timer;
-	uint32_t n_lines;
+	struct map tried_filters; /* hashes of those that the line being served has tried */
 };
 
 void polls_init(struct polls *p); /* the members above are set */

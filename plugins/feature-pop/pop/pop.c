@@ -229,6 +229,7 @@ bool pop_poll_retry(void *pops, const struct request *req, struct poll_hint hint
 	if (p.left_ms > 0 && hint.interest && hint.interest->selector == p.sub.selector)
 		p.hint = hint;
 	p.hint.is_due = hint.is_due;
+	p.has_waited |= p.left_ms > 0 && !hint.is_unfinished;
 	bool is_dealt_with = pop_try(&p);
 	if (!is_dealt_with && p.left_ms <= 0 && !p.is_unfinished) {
 		pop_answer_nothing(p.pops, req, false, p.n_left);

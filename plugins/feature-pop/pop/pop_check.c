@@ -96,6 +96,7 @@ static bool read_fields(struct pop *p)
 	p->only_looks = h->code != REQ_POP_MESSAGE;
 	p->is_ordered = header_bool(h, "order", false);
 	p->wants_whole_batch = !p->only_looks && header_bool(h, FIELD_WHOLE_BATCH, false);
+	p->has_waited = header_bool(h, FIELD_HAS_WAITED, false);
 	p->is_from_last = header_i32(h, "initMode", &init_mode) == 0 && init_mode != INIT_MODE_MIN;
 	p->attempt_id = polls_attempt_id(p->req);
 	p->max_count = 1;

@@ -1,6 +1,15 @@
 #include "pop/poppers.h"
 #include "base/mem.h"
+#include "wire/gateway_fields.h"
 #include <stdlib.h>
+
+/* Longer than a receive waits, and shorter than a gateway takes to call a client silent. */
+#define HEARD_NS (25 * SECOND_NS)
+
+static uint64_t client_hash(struct mosaic_slice group, struct mosaic_slice id)
+{
+	return hash_bytes(group.ptr, group.len) * 31 + hash_bytes(id.ptr, id.len);
+}
 
 static bool is_active(const struct pop_client *one, uint64_t now_ns)
 {
@@ -18,6 +27,9 @@ static void forget(struct poppers *p, struct map *peers, struct pop_client *one)
 static void sweep(struct poppers *p, bool forgets_all)
 {
 	struct map_entry *group, *e;
+	for (uint32_t pos = 0; (e = map_next(&p->heard, &pos));)
+		if (forgets_all || p->swept_ns - *(uint64_t *)e->value >= HEARD_NS)
+			free(map_remove(&p->heard, e->key));
 	for (uint32_t pos = 0; (group = map_next(&p->groups, &pos));) {
 		struct map *peers = group->value;
 		for (uint32_t at = 0; (e = map_next(peers, &at));)
@@ -47,6 +59,43 @@ static struct pop_client *add(struct poppers *p, struct mosaic_slice group,
 	return one;
 }
 
+static void note_heard(struct poppers *p, uint64_t client, uint64_t now_ns)
+{
+	uint64_t *heard_ns = map_get(&p->heard, slice(&client, sizeof(client)));
+	if (!heard_ns && map_count(&p->heard) < POPPERS_MAX) {
+		heard_ns = mem_alloc(sizeof(*heard_ns));
+		map_put(&p->heard, slice(&client, sizeof(client)), heard_ns);
+	}
+	if (heard_ns)
+		*heard_ns = now_ns;
+}
+
+struct peer *poppers_find_member(const struct tables *t, struct mosaic_slice group,
+				 struct mosaic_slice id, const struct peer *except)
+{
+	struct consumer_group *g = clients_consumers(t->clients, group);
+	if (!g)
+		return NULL;
+	LIST_FOR (it, &g->members) {
+		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
+		if (m->peer != except && slice_is(id, m->client_id))
+			return m->peer;
+	}
+	return NULL;
+}
+
+bool poppers_keep_lease(const struct poppers *p, const struct tables *t, const struct request *req)
+{
+	struct mosaic_slice group = header_str(&req->header, "consumerGroup");
+	struct mosaic_slice id = header_str(&req->header, FIELD_UNLESS_ACTIVE);
+	if (id.len == 0)
+		return false;
+	uint64_t client = client_hash(group, id);
+	const uint64_t *heard_ns = map_get(&p->heard, slice(&client, sizeof(client)));
+	return (heard_ns && host_now_ns(t->host) - *heard_ns < HEARD_NS) ||
+	       poppers_find_member(t, group, id, req->ticket.peer);
+}
+
 void poppers_note(struct poppers *p, const struct tables *t, struct mosaic_slice group,
 		  const struct request *req)
 {
@@ -55,6 +104,9 @@ void poppers_note(struct poppers *p, const struct tables *t, struct mosaic_slice
 		p->swept_ns = now_ns;
 		sweep(p, false);
 	}
+	struct mosaic_slice id = header_str(&req->header, FIELD_RENEWS_FOR);
+	if (id.len > 0)
+		note_heard(p, client_hash(group, id), now_ns);
 	struct map *peers = map_get(&p->groups, group);
 	struct pop_client *one = peers ? map_get(peers, peer_key(&req->ticket.peer)) : NULL;
 	/* A gateway's connection stays open after the members that it pops for have left. */
@@ -89,4 +141,5 @@ void poppers_free(struct poppers *p)
 {
 	sweep(p, true);
 	map_free(&p->groups);
+	map_free(&p->heard);
 }

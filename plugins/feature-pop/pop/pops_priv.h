@@ -84,6 +84,7 @@ struct pop {
 	int64_t left_ms; /* of its poll time; below 0: it is over since then */
 	uint64_t attempt_id;
 	bool only_looks, is_ordered, is_from_last;
+	bool has_waited;        /* so its consumer may have another filter by now */
 	bool wants_whole_batch; /* FIELD_WHOLE_BATCH */
 	/* pop_take */
 	struct pick picks[POP_COUNT_MAX]; /* those of a queue together, by offset */

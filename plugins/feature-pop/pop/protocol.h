@@ -36,8 +36,8 @@ void pop_refuse_late(const struct pops *pops, const struct request *req, int64_t
 bool pop_check_conditions(const struct tables *tables, const struct request *req,
 			  const struct receipt *receipt, const struct lease *lease);
 /* Changes the invisible time of the message in `e`, and responds. */
-void pop_change_lease(struct journal *journal, const struct request *req, struct entry *e,
-		      const struct receipt *receipt, const struct lease *lease,
+void pop_change_lease(const struct pops *pops, struct journal *journal, const struct request *req,
+		      struct entry *e, const struct receipt *receipt, const struct lease *lease,
 		      int64_t invisible_ms);
 
 struct outbox *pops_outbox(struct pops *p);

@@ -380,7 +380,7 @@ static void report_read(const struct take *t, int64_t from)
 }
 
 /* A notification must not pass messages: it can outlive the receives that had its filter, and the
- * group may want them by now. It makes its gateway pop instead, at a limited rate. */
+ * group may want them by now. A gateway of release 0.7 asks to be told, and pops instead. */
 static void notice_unwanted(const struct take *t)
 {
 	struct pop *p = t->pop;
@@ -388,6 +388,13 @@ static void notice_unwanted(const struct take *t)
 		return;
 	p->reports_unwanted = p->hint.is_due;
 	again_at(t, t->now_ns + LOOK_AGAIN_NS);
+}
+
+/* The consumer may have subscribed to the rejected messages while its pop was waiting, so they are
+ * left for its next pop. Only a search that is too long for one try must save its progress. */
+static bool may_pass(const struct take *t)
+{
+	return !t->pop->has_waited || t->fresh < t->queue->visible || t->pop->cost >= POP_COST_MOST;
 }
 
 static int take_fresh(struct take *t)
@@ -408,6 +415,8 @@ static int take_fresh(struct take *t)
 		notice_unwanted(t);
 		return rc;
 	}
+	if (p->n_picks == n_before && !may_pass(t))
+		return rc;
 	if (p->n_picks == n_before)
 		pass(t);
 	report_read(t, from);

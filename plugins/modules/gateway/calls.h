@@ -44,7 +44,8 @@ struct gw_job *settle_spawn(struct session *session, const struct mosaic_settle 
 			    struct gw_job *parent);
 /* Starts some of the renewals that are due. Returns true if more are due. */
 bool settle_renew_due(struct mosaic_gateway_port *port, uint64_t now_ns);
-/* Stops renewing the session's messages, and gives them back if the client has asked for that. */
+/* Stops renewing the session's messages, and gives them back if the client has asked for that. For
+ * a silent client, the master decides. */
 void settle_end_leases(struct session *session);
 
 /* ---- membership.c ---- */

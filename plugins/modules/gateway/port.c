@@ -35,6 +35,15 @@ static void announce_all(struct mosaic_gateway_port *port, uint64_t now_ns)
 			memberships_announce(LIST_ENTRY(at, struct session, link), now_ns);
 }
 
+static void recheck_silent_clients(struct mosaic_gateway_port *port)
+{
+	LIST_FOR_SAFE (it, &port->silent_clients) {
+		list_remove(it);
+		list_add_tail(&port->closed_clients, it);
+		port_wake(port);
+	}
+}
+
 static void on_tick(struct mosaic_timer *timer)
 {
 	struct mosaic_gateway_port *port =
@@ -57,6 +66,7 @@ static void on_tick(struct mosaic_timer *timer)
 		receives_check_routes(port, now_ns);
 	}
 	announce_all(port, now_ns);
+	recheck_silent_clients(port);
 	suspects_expire(port, now_ns);
 	if (lookups_expire(port, now_ns) + port->status.n_clients + map_count(&port->suspects) > 0)
 		start_tick(port, TICK_NS);
@@ -113,14 +123,8 @@ static int32_t client_open(struct mosaic_gateway_port *port,
 	return 0;
 }
 
-static void client_close(struct mosaic_gateway_client *c, int32_t give_back)
+static void end_work(struct mosaic_gateway_client *c)
 {
-	OBJECT_CHECK(c, mosaic_gateway_client, GATEWAY_CLIENT_MAGIC);
-	if (c->is_closed)
-		return;
-	c->is_closed = true;
-	c->gives_back = give_back != 0;
-	c->events = (struct mosaic_gateway_client_events){ 0 };
 	LIST_FOR (it, &c->jobs) {
 		struct gw_job *job = LIST_ENTRY(it, struct gw_job, in_client);
 		if (!job->is_finished && job->kind->abandoned)
@@ -128,6 +132,18 @@ static void client_close(struct mosaic_gateway_client *c, int32_t give_back)
 	}
 	LIST_FOR (it, &c->sessions)
 		settle_end_leases(LIST_ENTRY(it, struct session, link));
+}
+
+static void client_close(struct mosaic_gateway_client *c, int32_t give_back)
+{
+	OBJECT_CHECK(c, mosaic_gateway_client, GATEWAY_CLIENT_MAGIC);
+	if (c->is_closed)
+		return;
+	c->is_closed = true;
+	c->gives_back = give_back != 0;
+	c->is_silent = give_back == MOSAIC_CLIENT_SILENT && !c->port->is_stopping;
+	c->events = (struct mosaic_gateway_client_events){ 0 };
+	end_work(c);
 	list_remove(&c->link);
 	list_add_tail(&c->port->closed_clients, &c->link);
 	port_wake(c->port);
@@ -143,6 +159,14 @@ static void session_free(struct session *s)
 	memberships_free(s);
 	resubscribe_free(s);
 	free(s);
+}
+
+static bool is_in_use(const struct mosaic_gateway_client *c)
+{
+	for (const struct list *it = c->sessions.next; it != &c->sessions; it = it->next)
+		if (!list_empty(&LIST_ENTRY((uintptr_t)it, struct session, link)->leases))
+			return true;
+	return !list_empty(&c->jobs);
 }
 
 static void client_free(struct mosaic_gateway_client *c)
@@ -209,6 +233,21 @@ static bool has_work(const struct mosaic_gateway_port *port)
 	       !list_empty(&port->finished);
 }
 
+/* Silent clients can wait for hours, so only the tick makes the flush look at them again. */
+static void free_closed_clients(struct mosaic_gateway_port *port)
+{
+	LIST_FOR_SAFE (it, &port->closed_clients) {
+		struct mosaic_gateway_client *c =
+			LIST_ENTRY(it, struct mosaic_gateway_client, link);
+		if (!is_in_use(c)) {
+			client_free(c);
+		} else if (list_empty(&c->jobs)) {
+			list_remove(it);
+			list_add_tail(&port->silent_clients, it);
+		}
+	}
+}
+
 static void on_flush(struct mosaic_req *req)
 {
 	struct mosaic_gateway_port *port =
@@ -218,12 +257,7 @@ static void on_flush(struct mosaic_req *req)
 		drain(&port->runnable, run_job);
 		drain(&port->finished, complete_job);
 	}
-	LIST_FOR_SAFE (it, &port->closed_clients) {
-		struct mosaic_gateway_client *c =
-			LIST_ENTRY(it, struct mosaic_gateway_client, link);
-		if (list_empty(&c->jobs))
-			client_free(c);
-	}
+	free_closed_clients(port);
 	port->decompressed_since_flush = 0;
 	port->is_flush_posted = false;
 	if (has_work(port)) {
@@ -318,7 +352,8 @@ struct mosaic_gateway_port *gateway_port_create(const struct gateway_port_config
 				       &port->runnable,       &port->finished,
 				       &port->closed_clients, &port->clients,
 				       &port->links,          &port->spare_jobs,
-				       &port->renewals,       &port->receives };
+				       &port->renewals,       &port->receives,
+				       &port->silent_clients };
 	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
 		list_init(lists[i]);
 	port->magic = GATEWAY_PORT_MAGIC;
@@ -348,6 +383,15 @@ void gateway_port_close(struct mosaic_gateway_port *port, struct mosaic_req *req
 	while (!list_empty(&port->clients))
 		client_close(LIST_ENTRY(port->clients.next, struct mosaic_gateway_client, link),
 			     0);
+	recheck_silent_clients(port);
+	LIST_FOR (it, &port->closed_clients) {
+		struct mosaic_gateway_client *c =
+			LIST_ENTRY(it, struct mosaic_gateway_client, link);
+		if (!c->is_silent)
+			continue;
+		c->is_silent = c->gives_back = false; /* it can acknowledge elsewhere */
+		end_work(c);
+	}
 	port_wake(port);
 }
 

@@ -119,6 +119,10 @@ static void pop(struct gw_job *job, const char *broker, uint64_t poll_ns)
 		outgoing_put(&o, "attemptId", call->attempt_id);
 	if (is_ordered && (call->flags & MOSAIC_RECEIVE_WHOLE_BATCH))
 		outgoing_put_str(&o, FIELD_WHOLE_BATCH, "true");
+	if (r->is_sweeping ? r->member.pool != NULL : r->is_answered)
+		outgoing_put_str(&o, FIELD_HAS_WAITED, "true");
+	if (call->flags & MOSAIC_RECEIVE_RENEW)
+		outgoing_put_str(&o, FIELD_RENEWS_FOR, job->client->id);
 	if (is_lite) {
 		outgoing_put_str(&o, "clientId", job->client->id);
 	} else {
@@ -150,7 +154,8 @@ static void sweep_advance(struct gw_job *job)
 }
 
 /* Returns false if the sweep can pass over the master. Only a job with time left can rely on the
- * master's watch. A watch does not report the messages that a repeated attempt would get. */
+ * master's watch. A watch does not report the messages that a repeated attempt would get, and does
+ * not tell the master that a client with renewals is active. */
 static bool sweep_at(struct gw_job *job, const struct gw_master *b)
 {
 	struct reception *r = JOB_STATE(job, reception);
@@ -162,7 +167,8 @@ static bool sweep_at(struct gw_job *job, const struct gw_master *b)
 	bool may_pass =
 		!port_serves(job->port, slice_str(b->name)) && ns_left(job) > 2 * PATIENCE_NS;
 	set_impatient(job, may_pass);
-	if (may_pass && JOB_CALL(job, mosaic_receive)->attempt_id.len == 0) {
+	const struct mosaic_receive *call = JOB_CALL(job, mosaic_receive);
+	if (may_pass && call->attempt_id.len == 0 && !(call->flags & MOSAIC_RECEIVE_RENEW)) {
 		if (!read_rules(job, b->name))
 			return true;
 		if (pool_is_watching(job, b->name)) {

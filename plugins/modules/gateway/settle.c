@@ -30,6 +30,7 @@ struct settling {
 	struct gateway_receipt *receipt; /* the newest one; NULL before the first run */
 	int64_t delivery;                /* the pop time in the caller's receipt */
 	enum dead_letter_step step;
+	bool is_given_back; /* by the renewal for a silent client that is active nowhere */
 };
 
 /* A message that Apache RocketMQ redelivers lies in a retry topic. */
@@ -52,6 +53,12 @@ static bool is_at_step(struct gw_job *job, enum dead_letter_step step)
 {
 	return JOB_CALL(job, mosaic_settle)->settlement == MOSAIC_SETTLE_DEAD_LETTER &&
 	       JOB_STATE(job, settling)->step == step;
+}
+
+/* Such a renewal is sent as a give-back, and is one at a master without FIELD_UNLESS_ACTIVE. */
+static bool is_for_silent_client(struct gw_job *job)
+{
+	return JOB_STATE(job, settling)->renews && JOB_CALL(job, mosaic_settle)->invisible_ms == 0;
 }
 
 static void send_settlement(struct gw_job *job, struct gw_link *link)
@@ -77,6 +84,10 @@ static void send_settlement(struct gw_job *job, struct gw_link *link)
 	if (call->settlement != MOSAIC_SETTLE_DEAD_LETTER &&
 	    (call->flags & MOSAIC_SETTLE_IF_INVISIBLE))
 		outgoing_put_str(&o, FIELD_IF_INVISIBLE, "true");
+	if (is_for_silent_client(job)) {
+		outgoing_put_str(&o, FIELD_UNLESS_ACTIVE, job->client->id);
+		outgoing_put_i64(&o, FIELD_ACTIVE_MS, LEASE_INVISIBLE_MS);
+	}
 	if (call->settlement == MOSAIC_SETTLE_SUSPEND)
 		outgoing_put_str(&o, "suspend", "true");
 	link_send(link, job, &o);
@@ -208,6 +219,8 @@ static void on_response(struct gw_job *job, const struct header *h, struct mosai
 	} else {
 		if (changes_time(call))
 			take_new_receipt(job, h);
+		JOB_STATE(job, settling)->is_given_back =
+			is_for_silent_client(job) && !header_bool(h, FIELD_IS_ACTIVE, false);
 		job_finish(job, MOSAIC_OUTCOME_OK);
 	}
 }
@@ -255,10 +268,22 @@ static struct gw_job *settle_lease(const struct gw_lease *l, uint32_t settlement
 			    NULL);
 }
 
+static void renew(struct gw_lease *lease)
+{
+	uint64_t invisible_ms = lease->session->client->is_silent ? 0 : LEASE_INVISIBLE_MS;
+	struct gw_job *job = settle_lease(lease, MOSAIC_SETTLE_LATER, invisible_ms);
+	JOB_STATE(job, settling)->renews = lease;
+	job_set_deadline(job, RENEWAL_TIMEOUT_NS);
+	lease->is_renewing = true;
+	list_remove(&lease->by_due);
+}
+
 /* The consumer may have begun to process the message, so the attempt counts. */
 static void end_lease(struct gw_lease *lease)
 {
-	if (lease->session->client->gives_back) {
+	if (lease->session->client->is_silent) {
+		renew(lease);
+	} else if (lease->session->client->gives_back) {
 		struct gw_job *job = settle_lease(lease, MOSAIC_SETTLE_LATER, 0);
 		(void)prepare(job); /* takes over the newest receipt and removes the lease */
 	} else {
@@ -272,13 +297,13 @@ static void on_finished(struct gw_job *job)
 	struct gw_lease *lease = s->renews;
 	if (!lease)
 		return;
-	uint32_t outcome = job->call->outcome;
+	uint32_t outcome = s->is_given_back ? MOSAIC_OUTCOME_BAD_HANDLE : job->call->outcome;
 	bool is_awaited = !list_empty(&lease->waiters);
 	lease->is_renewing = false;
 	job_resume_all(&lease->waiters);
 	if (outcome == MOSAIC_OUTCOME_OK)
 		lease_set_receipt(lease, &s->receipt->pop);
-	if (job->client->is_closed) {
+	if (job->client->is_closed && !(job->client->is_silent && is_for_silent_client(job))) {
 		end_lease(lease);
 	} else if (outcome == MOSAIC_OUTCOME_OK || outcome == MOSAIC_OUTCOME_UNAVAILABLE ||
 		   outcome == MOSAIC_OUTCOME_BUSY || is_awaited) {
@@ -301,15 +326,10 @@ bool settle_renew_due(struct mosaic_gateway_port *port, uint64_t now_ns)
 		struct gw_lease *lease = LIST_ENTRY(port->renewals.next, struct gw_lease, by_due);
 		if (lease->due_ns > now_ns || n == RENEWALS_AT_ONCE)
 			return lease->due_ns <= now_ns;
-		if (lease->ends_ns <= now_ns) {
+		if (lease->ends_ns <= now_ns)
 			lease_remove(lease);
-			continue;
-		}
-		struct gw_job *job = settle_lease(lease, MOSAIC_SETTLE_LATER, LEASE_INVISIBLE_MS);
-		JOB_STATE(job, settling)->renews = lease;
-		job_set_deadline(job, RENEWAL_TIMEOUT_NS);
-		lease->is_renewing = true;
-		list_remove(&lease->by_due);
+		else
+			renew(lease);
 	}
 	return false;
 }

@@ -55,6 +55,7 @@ struct mosaic_gateway_port {
 	bool is_ticking;
 
 	struct list clients;
+	struct list silent_clients; /* closed, but they still have leases */
 	struct list links;      /* struct gw_link.in_port */
 	struct list spare_jobs; /* struct gw_job.queue */
 	uint32_t n_spare_jobs, n_calls;
@@ -83,7 +84,7 @@ struct mosaic_gateway_port {
 struct mosaic_gateway_client {
 	uint32_t magic;
 	struct mosaic_gateway_port *port;
-	struct list link; /* in port.clients or port.closed_clients */
+	struct list link; /* in port.clients, port.closed_clients or port.silent_clients */
 	char *id;
 	uint8_t language; /* enum language */
 	struct mosaic_address address;
@@ -92,6 +93,7 @@ struct mosaic_gateway_client {
 	struct mosaic_gateway_client_events events;
 	void *user;
 	bool is_closed, gives_back;
+	bool is_silent; /* closed with MOSAIC_CLIENT_SILENT: it lives until its last lease ends */
 	bool is_restricted; /* to port.endpoint_brokers */
 
 	struct gw_link *check_link; /* for access checks; may be NULL */

@@ -33,6 +33,7 @@ struct gw_watch {
 	uint32_t n_prompted; /* receives whose pop has not ended */
 	bool is_in_route;
 	uint64_t not_before_ns; /* of the next request, so that no master makes the pool spin */
+	uint64_t sweep_due_ns;  /* when a new receive must pop in spite of the watch */
 	char broker[];
 };
 
@@ -104,7 +105,6 @@ static void send_watch(struct gw_job *job, struct gw_link *link, struct group_ru
 		outgoing_put_str(&o, FIELD_ONLY_NOTIFY, "true");
 	} else {
 		poll_put_selection(&o, what, rules.is_fifo);
-		outgoing_put_str(&o, FIELD_REPORTS_UNWANTED, "true");
 	}
 	watch->not_before_ns = host_now_ns(job->port->host) + MISSED_PAUSE_NS;
 	job_set_deadline(job, o.wait_ns + LINK_SILENCE_NS + JOB_TIMEOUT_NS);
@@ -330,7 +330,13 @@ bool pool_is_watching(struct gw_job *job, const char *broker)
 	if (map_count(&job->port->pools) == 0)
 		return false;
 	const struct receive_pool *pool = map_get(&job->port->pools, key_of(job));
-	const struct gw_watch *watch = pool ? watch_find(pool, broker) : NULL;
+	struct gw_watch *watch = pool ? watch_find(pool, broker) : NULL;
+	/* Only the first pop of a receive moves the group's offset past unwanted messages. */
+	if (watch && pool->what.filter.len > 0 && !slice_is(pool->what.filter, "*") &&
+	    watch->sweep_due_ns <= job->since_ns) {
+		watch->sweep_due_ns = job->since_ns + SECOND_NS;
+		return false;
+	}
 	return watch && watch->job && watch->job->link &&
 	       (!job->port->broker.access || watch->job->session == job->session);
 }

@@ -28,7 +28,7 @@ enum prompt_result { PROMPT_FOUND_NOTHING, PROMPT_FOUND_ALL, PROMPT_FOUND_SOME }
 void pool_wait(struct gw_job *job, const struct gw_route *route);
 /* Removes a receive that has finished from its pool, if it has one. */
 void pool_leave(struct gw_job *job);
-/* Returns true if a watch waits at the master, which therefore has no message for the receive. */
+/* Returns true if the receive need not pop at the master, because a watch waits there. */
 bool pool_is_watching(struct gw_job *job, const char *broker);
 /* Returns the master at which the receive must pop, or NULL. */
 const char *pool_prompted_broker(struct gw_job *job);

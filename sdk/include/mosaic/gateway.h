@@ -234,6 +234,11 @@ struct mosaic_recall {
 	struct mosaic_slice id; /* out: the id of the recalled message */
 };
 
+/* For `give_back` of client_close(): the client has made no call for a while, but a load balancer
+ * may send its calls to other gateways. The host renews its messages as long as their master knows
+ * the client as active, and then gives them back. Hosts up to 0.7 give them back at once. */
+#define MOSAIC_CLIENT_SILENT 3
+
 enum mosaic_receive_flags {
 	/* The host extends the invisible time until the message is settled or the client closes. */
 	MOSAIC_RECEIVE_RENEW = 1u << 0,

@@ -26,7 +26,8 @@ struct mosaic_gateway_client {
 	struct mosaic_gateway_client *next;
 	const struct mosaic_gateway_client_events *events;
 	void *user;
-	bool is_closed, gave_back, is_bursting;
+	bool is_closed, is_bursting;
+	int32_t gave_back;
 };
 
 /* A call that the broker has not completed yet. */

@@ -101,7 +101,7 @@ static void the_entries_of_a_request_are_limited(void **state)
 	rig_stop(rig);
 }
 
-static void a_connection_can_open_only_its_share_of_clients(void **state)
+static void a_connection_carries_any_number_of_clients_but_keeps_only_its_share(void **state)
 {
 	struct rig *rig = rig_start(NULL);
 	struct mosaic_conn *conn = rig_connect(rig, 1);
@@ -109,10 +109,15 @@ static void a_connection_can_open_only_its_share_of_clients(void **state)
 	const char *const *headers = LIST("x-mq-client-id", id);
 	(void)state;
 	conn->headers = headers;
-	for (int i = 0; i <= 1024; i++) {
+	snprintf(id, sizeof(id), "streaming");
+	rig_send(rig_open(conn, "Telemetry"), "");
+	const struct mosaic_gateway_client *streaming = rig->clients;
+	for (int i = 0; i < 2500; i++) {
 		snprintf(id, sizeof(id), "client%d", i);
-		assert_code(rig_call(conn, "Heartbeat", ""), i < 1024 ? 20000 : 42900);
+		assert_code(rig_call(conn, "Heartbeat", ""), 20000);
 	}
+	assert_int_equal(rig->n_open_clients, 1 + 2048);
+	assert_false(streaming->is_closed);
 	assert_usable(rig_connect(rig, 1));
 	rig_advance_ms(rig, 31000);
 	assert_usable(conn);
@@ -402,7 +407,7 @@ static void a_client_survives_a_reconnect_and_expires_when_it_is_silent(void **s
 	stream->conn->is_closing = true;
 	rig_run(rig);
 	rig_advance_ms(rig, 32000);
-	assert_true(rig->clients->is_closed && rig->clients->gave_back);
+	assert_int_equal(rig->clients->gave_back, MOSAIC_CLIENT_SILENT);
 	assert_int_equal(fake_host_timers(&rig->host), 0);
 	rig_stop(rig);
 }
@@ -594,7 +599,7 @@ int main(void)
 		CASE(large_headers_reset_only_their_stream),
 		CASE(an_oversized_request_is_refused_by_its_length_alone),
 		CASE(the_entries_of_a_request_are_limited),
-		CASE(a_connection_can_open_only_its_share_of_clients),
+		CASE(a_connection_carries_any_number_of_clients_but_keeps_only_its_share),
 		CASE(a_large_request_waits_with_a_closed_window_until_memory_is_free),
 		CASE(a_connection_that_fills_the_memory_does_not_lock_out_others),
 		CASE(large_headers_count_towards_the_memory_limit),

@@ -401,6 +401,30 @@ static void only_a_subscribe_takes_a_lite_topic_from_a_connected_holder(void **s
 	assert_string_equal(pop(old), "a/0");
 }
 
+/* Behind a load balancer, another gateway than the subscribing one has the client's stream. */
+static void a_holder_is_reached_through_the_gateway_that_has_announced_it(void **state)
+{
+	struct consumer old = { "G", "old", rig_dial(&x.r) }, new = { "G", "new", rig_dial(&x.r) };
+	struct consumer announced = { "G", "old", rig_dial(&x.r) };
+	(void)state;
+	set_group("G", EXCLUSIVE);
+	fake_conn_request(announced.c, REQ_HEART_BEAT,
+			  slice_str("{\"clientID\":\"old\",\"consumerDataSet\":[{"
+				    "\"groupName\":\"G\",\"consumeType\":\"CONSUME_POP\","
+				    "\"messageModel\":\"CLUSTERING\"}]}"), NULL);
+	assert_int_equal(rig_wait(&x.r, announced.c).header.code, 0);
+	assert_int_equal(rig_answer(&x.r, announced.c).header.code,
+			 REQ_NOTIFY_CONSUMER_IDS_CHANGED);
+	subscribe(old, "a");
+	fake_conn_close(old.c);
+	fake_host_run(&x.r.host);
+	post_sync(new, "COMPLETE_ADD", "a", NULL);
+	assert_notice(new, "a");
+	assert_int_equal(rig_answer(&x.r, new.c).header.code, 0);
+	subscribe(new, "a");
+	assert_notice(announced, "a");
+}
+
 static void group_attributes_rewind_a_lite_topic(void **state)
 {
 	struct consumer old = { "G", "old", rig_dial(&x.r) };
@@ -962,6 +986,7 @@ int main(void)
 		CASE(an_unreadable_message_is_skipped_unless_the_whole_disk_fails),
 		CASE(shared_subscribers_continue_each_other),
 		CASE(only_a_subscribe_takes_a_lite_topic_from_a_connected_holder),
+		CASE(a_holder_is_reached_through_the_gateway_that_has_announced_it),
 		CASE(group_attributes_rewind_a_lite_topic),
 		CASE(a_start_position_moves_the_group),
 		CASE(a_wildcard_group_reads_old_and_new_lite_topics),

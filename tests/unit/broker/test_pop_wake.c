@@ -1,4 +1,4 @@
-/* Which waiting pops a message wakes, and how the other groups' offsets pass it. */
+/* Which waiting pops a message wakes, and which pops move an offset past it. */
 #include "pop_steps.h"
 #include "wire/gateway_fields.h"
 
@@ -20,10 +20,13 @@ static void only_the_wanting_group_searches(struct pop_rig *x, struct pop_ask ot
 	answer_has(x, c, "b");
 	assert_int_equal(figures(x).queues_searched - before, 1);
 	pass_ms(x, 1000);
-	for (int i = 0; i < GROUPS; i++)
-		assert_int_equal(pop_rig_offset(x, NUMBER(i), 1), 3);
-	assert_int_equal(figures(x).queues_searched - before, 1 + GROUPS);
+	assert_int_equal(figures(x).queues_searched - before, 1);
 	rig_no_answer(&x->r, others);
+	assert_int_equal(pop_rig_offset(x, other.group, 1), 0);
+	other.poll_ms = 0;
+	other.queue = 1;
+	pop_gives(x, other, "");
+	assert_int_equal(pop_rig_offset(x, other.group, 1), 3);
 }
 
 static void a_tag_wakes_only_its_groups(void **state)
@@ -78,6 +81,7 @@ static void a_redelivery_is_found_while_other_queues_grow(void **state)
 	pass_ms(x, 9001);
 	struct fake_frame f = answer_has(x, c, "b");
 	ack(x, 0, rig_i64(&f, "popTime"));
+	pop_gives(x, ASK(.tags = "b"), "");
 	assert_int_equal(pop_rig_offset(x, "G", 0), 2);
 }
 
@@ -103,6 +107,25 @@ static void members_with_different_filters_are_woken_in_turn(void **state)
 	answer_has(x, b, "b");
 }
 
+static void a_waiting_pop_leaves_messages_for_a_newer_filter(void **state)
+{
+	struct pop_rig *x = *state;
+	const struct pop_ask olds[] = { ASK(.tags = "a"), ASK(.tags = "TAGS = 'a'", .is_sql = true),
+					ASK(.tags = "a", .is_ordered = true) };
+	for (int i = 0; i < 3; i++) {
+		struct pop_ask newer = ASK(.tags = "a || b", .is_ordered = olds[i].is_ordered);
+		struct mosaic_conn *old = waiting(x, olds[i]);
+		send_to(x, 0, "b");
+		pass_ms(x, 3000);
+		ack(x, 2 * i, pop_gives(x, newer, "b"));
+		struct mosaic_conn *c = waiting(x, newer);
+		send_to(x, 0, "b");
+		struct fake_frame f = answer_has(x, c, "b");
+		ack(x, 2 * i + 1, rig_i64(&f, "popTime"));
+		rig_no_answer(&x->r, old);
+	}
+}
+
 static void a_notification_with_an_old_filter_passes_no_message(void **state)
 {
 	struct pop_rig *x = *state;
@@ -115,18 +138,17 @@ static void a_notification_with_an_old_filter_passes_no_message(void **state)
 	pop_gives(x, ASK(.tags = "b"), "b");
 }
 
-/* The message arrives during the first notification, and is still there for the second. */
+/* A gateway of release 0.7 asks for that. */
 static void a_gateway_is_notified_of_unwanted_messages_after_a_second(void **state)
 {
 	struct pop_rig *x = *state;
 	struct mosaic_conn *c = rig_dial(&x->r);
 	pop_gives(x, ASK(.tags = "a"), "");
+	send_to(x, 0, "b");
 	for (int i = 0; i < 2; i++) {
 		fake_conn_request(c, REQ_NOTIFICATION, NO_BODY, "consumerGroup", "G", "topic", "T",
 				  "queueId", "-1", "pollTime", "20000", "bornTime", "0", "exp", "a",
 				  "expType", "TAG", FIELD_REPORTS_UNWANTED, "true", NULL);
-		if (i == 0)
-			send_to(x, 0, "b");
 		pass_ms(x, 500);
 		rig_no_answer(&x->r, c);
 		pass_ms(x, 1000);
@@ -147,6 +169,7 @@ int main(void)
 		CASE(a_redelivery_is_found_while_other_queues_grow),
 		CASE(a_reset_returns_to_messages_before_rejected_ones),
 		CASE(members_with_different_filters_are_woken_in_turn),
+		CASE(a_waiting_pop_leaves_messages_for_a_newer_filter),
 		CASE(a_notification_with_an_old_filter_passes_no_message),
 		CASE(a_gateway_is_notified_of_unwanted_messages_after_a_second),
 	};
