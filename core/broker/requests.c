@@ -184,8 +184,9 @@ const struct request_row broker_rows[] = {
 	    ON_CLUSTER(MAY_UPDATE)),
 	/* What a slave copies from its master; tools read it too. */
 	ROW(GET_ALL_TOPIC_CONFIG, topic_on_get_all, OF_NODES, ANY, NULL, NULL, ON_CLUSTER(MAY_GET)),
-	ROW(GET_ALL_SUBSCRIPTIONGROUP_CONFIG, group_on_get_all, OF_NODES, ANY, NULL, NULL,
-	    ON_CLUSTER(MAY_GET)),
+	/* The handler omits what the caller may not see, unless the caller needs all or nothing. */
+	ROW(GET_ALL_SUBSCRIPTIONGROUP_CONFIG, group_on_get_all, OF_NODES, ANY, NULL, NULL, ANY_USER,
+	    ON_CLUSTER_WITH("needsWholeTable", MAY_GET)),
 	ROW(GET_ALL_CONSUMER_OFFSET, offset_on_get_all, OF_NODES, ANY, NULL, NULL,
 	    ON_CLUSTER(MAY_GET)),
 	ROW(GET_ALL_DELAY_OFFSET, offset_on_get_delays, OF_NODES, ANY, NULL, NULL,

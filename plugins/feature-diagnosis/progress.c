@@ -208,8 +208,13 @@ static void note_acks(const struct inspector *in, const struct topic_use *r,
 	uint64_t n_delivered = gets ? gets->messages : 0;
 	int64_t n_popped = num_min(tally->n_passed, (int64_t)(n_delivered - p->n_delivered));
 	p->n_delivered = n_delivered;
+	uint64_t now_ns = host_now_ns(in->tables->host);
 	if (tally->has_ended_lease || tally->n_leased < n_popped)
-		p->advanced_ns = host_now_ns(in->tables->host);
+		p->advanced_ns = now_ns;
+	if (p->advanced_ns == now_ns)
+		p->n_unanswered = 0;
+	else if (p->inspection > 0)
+		p->n_unanswered += tally->n_leased;
 }
 
 /* ---- sampling ---- */

@@ -19,6 +19,7 @@ struct group_progress {
 	uint64_t advanced_ns; /* when the group last committed or acknowledged a message */
 	uint64_t membership;  /* changes when a member joins or leaves */
 	uint64_t n_delivered; /* the counter of stats.h */
+	int64_t n_unanswered; /* new messages that were popped since the last acknowledgement */
 	int32_t n_queues;
 	struct queue_progress queues[];
 };

@@ -11,8 +11,17 @@
 #define LOCK_STALE_NS (45 * SECOND_NS) /* clients renew their locks every 20 seconds */
 #define PATIENCE_SECONDS 300           /* for long jobs and rare commits */
 #define TIMELINE_COST 256              /* of one search in its rings */
+#define LEASES_EXAMINED 64             /* for each queue and inspection */
+#define FAILURES_IN_A_ROW 8            /* so many retries without a success are not harmless */
 
-enum stuck_cause { STUCK_LOCKED, STUCK_UNREAD, STUCK_HELD, STUCK_POPPED, N_STUCK_CAUSES };
+enum stuck_cause {
+	STUCK_LOCKED,
+	STUCK_UNREAD,
+	STUCK_HELD,
+	STUCK_POPPED,  /* the group acknowledges nothing */
+	STUCK_BLOCKED, /* one message blocks the ordered pops of its queue */
+	N_STUCK_CAUSES
+};
 
 /* The queues that share a cause. The facts describe the one that has waited longest. */
 struct stuck_queues {
@@ -107,10 +116,62 @@ static uint32_t seconds_since(const struct inspector *in, uint64_t ns)
 	return (uint32_t)((host_now_ns(in->tables->host) - ns) / SECOND_NS);
 }
 
-/* Returns N_STUCK_CAUSES if the wait in this queue is normal. */
+/* Returns true if the message has been with a silent member, or due for its retry, for a minute. */
+static bool is_overdue(const struct inspector *in, const struct pop_position *at)
+{
+	const struct mosaic_host *host = in->tables->host;
+	int64_t waited_ms = at->is_changed
+				    ? ((int64_t)host_now_ns(host) - at->due_ns) / (int64_t)MS_NS
+				    : (int64_t)host_wall_ms(host) - at->popped_ms;
+	return waited_ms / 1000 >= SETTLE_SECONDS;
+}
+
+/* Sets *offset to an overdue message. Some clients retry by not acknowledging, so a message is no
+ * evidence if the group has finished a later one and has left no other unanswered since. */
+static bool find_overdue(struct inspector *in, const struct topic_use *r,
+			 const struct group_progress *p, int32_t id,
+			 const struct pop_backlog *popped, int64_t *offset)
+{
+	const struct pop_port *pop = &in->control->pop;
+	struct message m = { .topic = r->topic_name, .queue_id = id };
+	struct pop_position at = { .unacked = popped->oldest };
+	for (int64_t i = 0; i < popped->n_unacked && i < LEASES_EXAMINED; i++, in->cost += 2) {
+		m.queue_offset = at.unacked;
+		bool is_overtaken = popped->next - m.queue_offset > popped->n_unacked - i;
+		if (pop->ops->locate(pop->feature, r->group, &m, &at) && is_overdue(in, &at) &&
+		    (!is_overtaken || p->n_unanswered > 0)) {
+			*offset = m.queue_offset;
+			return true;
+		}
+		m.queue_offset++;
+		(void)pop->ops->locate(pop->feature, r->group, &m, &at);
+	}
+	return false;
+}
+
+/* An unacknowledged message holds the offset, but it blocks the queue only for ordered pops. */
+static enum stuck_cause find_pop_cause(struct inspector *in, const struct topic_use *r,
+				       const struct group_progress *p, int32_t id, int64_t *offset)
+{
+	const struct pop_port *pop = &in->control->pop;
+	const struct queue *q = log_queue_find(in->tables->log, r->topic_name, id);
+	struct pop_backlog popped;
+	if (!q || !pop->ops->backlog(pop->feature, r->group, q, &popped) || popped.n_unacked == 0)
+		return N_STUCK_CAUSES;
+	if (popped.is_ordered && (q->visible > popped.next || popped.n_unacked > 1))
+		return STUCK_BLOCKED;
+	if (!popped.is_ordered && seconds_since(in, p->advanced_ns) < SETTLE_SECONDS)
+		return N_STUCK_CAUSES;
+	if (p->n_unanswered < FAILURES_IN_A_ROW && !find_overdue(in, r, p, id, &popped, offset))
+		return N_STUCK_CAUSES;
+	return popped.is_ordered ? STUCK_BLOCKED : STUCK_POPPED;
+}
+
+/* Returns N_STUCK_CAUSES if the wait in this queue is normal. May replace *offset with that of the
+ * message to report. */
 static enum stuck_cause find_cause(struct inspector *in, const struct topic_use *r,
 				   const struct group_progress *p, int32_t id,
-				   struct client_name *name)
+				   struct client_name *name, int64_t *offset)
 {
 	const struct queue_progress *at = &p->queues[id];
 	uint32_t waited_s = seconds_since(in, at->waiting_ns);
@@ -118,12 +179,8 @@ static enum stuck_cause find_cause(struct inspector *in, const struct topic_use 
 		return STUCK_LOCKED; /* at once, because the lock expires within a minute */
 	if (waited_s < SETTLE_SECONDS)
 		return N_STUCK_CAUSES;
-	if (r->pops) {
-		/* A message that waits for its retry holds the offset, but not the queue. */
-		if (at->leased_end == 0 || seconds_since(in, p->advanced_ns) < SETTLE_SECONDS)
-			return N_STUCK_CAUSES;
-		return STUCK_POPPED;
-	}
+	if (r->pops)
+		return find_pop_cause(in, r, p, id, offset);
 	/* A pull consumer may pull and commit rarely, but then it serves all its queues at once. */
 	bool others_advance = r->subscriber && p->advanced_ns > at->waiting_ns;
 	if (!r->reads_all_queues && !others_advance && waited_s < PATIENCE_SECONDS)
@@ -167,13 +224,15 @@ void check_stuck(struct inspector *in, const struct topic_use *r, const struct g
 		if (p->queues[id].waiting_ns == 0)
 			continue;
 		struct client_name name = { "" };
-		enum stuck_cause cause = find_cause(in, r, p, id, &name);
+		int64_t offset = p->queues[id].offset;
+		enum stuck_cause cause = find_cause(in, r, p, id, &name, &offset);
 		if (cause == N_STUCK_CAUSES)
 			continue;
 		struct finding_facts *o = &by_cause[cause].facts;
 		if (o->count++ > 0 && p->queues[id].waiting_ns >= p->queues[o->queue_id].waiting_ns)
 			continue;
 		o->queue_id = id;
+		o->offset = offset;
 		by_cause[cause].client = name;
 	}
 	for (enum stuck_cause cause = 0; cause < N_STUCK_CAUSES; cause++) {
@@ -182,11 +241,10 @@ void check_stuck(struct inspector *in, const struct topic_use *r, const struct g
 			continue;
 		o->check = CHECK_QUEUE_STUCK;
 		o->variant = variant_of(in, p, cause, &by_cause[cause]);
-		o->offset = p->queues[o->queue_id].offset;
 		uint32_t waited_s = seconds_since(in, p->queues[o->queue_id].waiting_ns);
 		o->is_suspicion = waited_s < PATIENCE_SECONDS &&
 				  (cause != STUCK_UNREAD || is_being_dropped(r));
-		if (cause == STUCK_POPPED)
+		if (cause == STUCK_POPPED || cause == STUCK_BLOCKED)
 			find_popper(in, r, &by_cause[cause]);
 		o->texts[TEXT_GROUP] = r->group;
 		o->texts[TEXT_TOPIC] = r->topic_name;

@@ -18,8 +18,7 @@ static int64_t lag_of(json_t *stats)
 	int64_t lag = -1;
 	json_object_foreach(json_object_get(stats, "offsetTable"), key, value) {
 		lag = lag < 0 ? 0 : lag;
-		lag += json_get_i64(value, "brokerOffset", 0) -
-		       json_get_i64(value, "consumerOffset", 0);
+		lag += group_queue_lag(value);
 	}
 	return lag;
 }
@@ -60,7 +59,8 @@ static void add_group(void *data, const char *name)
 	struct admin_broker *b = l->broker;
 	struct table *t = l->table;
 	const json_t *use = l->used ? json_object_get(l->used, name) : json_true();
-	const char *const fields[] = { "consumerGroup", name, "mosaicCurrent", "true", NULL };
+	const char *const fields[] = { "consumerGroup", name, "mosaicCurrent", "true",
+				       "mosaicLag", "true", NULL };
 	json_t *members = NULL;
 	if (json_is_true(use))
 		members = prefetch_query(a, b, REQ_GET_CONSUMER_CONNECTION_LIST, fields,

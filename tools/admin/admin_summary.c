@@ -162,6 +162,8 @@ static void add_lag(struct admin_broker *b, json_t *total, const json_t *row)
 		json_object_set_new(json_object_get(total, "topics"), topic, json_true());
 	add_count(total, "lag", json_get_i64(row, "lag", 0));
 	raise_to(total, "age_ms", json_get_i64(row, "ageMs", -1));
+	raise_to(total, "untried_age_ms",
+		 json_get_i64(row, "untriedAgeMs", json_get_i64(row, "ageMs", -1)));
 	raise_to(total, "retention_percent", json_get_i64(row, "retentionPercent", -1));
 	if (json_get_i64(row, "lostAgoMs", INT64_MAX) < LOSS_REPORT_MS) {
 		add_count(total, "lost", json_get_i64(row, "lost", 0));

@@ -21,7 +21,8 @@ static bool read_table(struct admin *a, struct defined_master *m, enum definitio
 {
 	bool is_topic = kind == DEFINED_TOPIC;
 	int32_t code = is_topic ? REQ_GET_ALL_TOPIC_CONFIG : REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG;
-	json_t *root = admin_ask_json(a, m->broker->address, code, NULL), *config;
+	const char *const fields[] = { "needsWholeTable", "true", NULL };
+	json_t *root = admin_ask_json(a, m->broker->address, code, fields), *config;
 	json_t *table =
 		json_object_get(root, is_topic ? "topicConfigTable" : "subscriptionGroupTable");
 	const char *name;

@@ -49,6 +49,7 @@ static bool report_lag_cause(struct doctor *d, const char *group, int64_t lag)
 static void check_lag(struct doctor *d, const char *group, const json_t *row)
 {
 	int64_t lag = json_get_i64(row, "lag", 0), age_ms = json_get_i64(row, "age_ms", 0);
+	int64_t behind_ms = json_get_i64(row, "untried_age_ms", 0); /* a retry is meant to wait */
 	struct mosaic_slice workload = json_get_str(row, "workload");
 	if (slice_is(workload, WORKLOAD_ON_DEMAND) ||
 	    (slice_is(workload, WORKLOAD_OWN_OFFSETS) && age_ms < OLD_LAG_MS))
@@ -66,12 +67,12 @@ static void check_lag(struct doctor *d, const char *group, const json_t *row)
 			      ". Start a consumer, or delete the group if it is no longer used. If "
 			      "it scales to zero, set its workload to on-demand.", lag);
 		doctor_fix(d, WORDS("mosaic", "admin", "group", group));
-	} else if (lag > 0 && age_ms >= OLD_LAG_MS && !report_lag_cause(d, group, lag)) {
+	} else if (lag > 0 && behind_ms >= OLD_LAG_MS && !report_lag_cause(d, group, lag)) {
 		doctor_report(d, SEVERITY_WARNING, "group_behind", group,
 			      "The consumer group's lag is %" PRId64 ", and its oldest unconsumed "
 			      "message is %" PRId64 " minutes old. Look for a queue that does not "
 			      "advance, or add consumers. If the group never commits, set its "
-			      "workload to own-offsets.", lag, age_ms / 60000);
+			      "workload to own-offsets.", lag, behind_ms / 60000);
 		doctor_fix(d, WORDS("mosaic", "admin", "group", group));
 	}
 }

@@ -12,6 +12,13 @@ struct group_rows {
 	json_t *readers; /* topic -> queue id -> client id; has every topic with a current row */
 };
 
+int64_t group_queue_lag(const json_t *offsets)
+{
+	return json_get_i64(offsets, "mosaicLag",
+			    json_get_i64(offsets, "brokerOffset", 0) -
+				    json_get_i64(offsets, "consumerOffset", 0));
+}
+
 json_t *group_queue_readers(struct admin *a, const char *address, const char *group,
 			    const char *topic)
 {
@@ -93,7 +100,7 @@ static void add_row(struct group_rows *l, const json_t *queue, const json_t *off
 	table_i64(t, json_get_i64(queue, "queueId", -1));
 	table_i64(t, at);
 	table_i64(t, end);
-	table_i64(t, end - at);
+	table_i64(t, group_queue_lag(offsets));
 	table_time(t, json_get_i64(offsets, "lastTimestamp", 0));
 	const json_t *readers = is_current && topic ? readers_of(l, topic) : NULL;
 	const json_t *reader = json_object_get(readers, id);
@@ -106,8 +113,8 @@ static void add_row(struct group_rows *l, const json_t *queue, const json_t *off
 static json_t *query_offsets(const struct group_rows *l, const char *selection, const char *topic)
 {
 	const char *const fields[] = { "consumerGroup", l->queues->group, selection, "true",
-				       "mosaicReaders", "true", topic ? "topic" : NULL, topic,
-				       NULL };
+				       "mosaicReaders", "true", "mosaicLag", "true",
+				       topic ? "topic" : NULL, topic, NULL };
 	json_t *root = admin_hear(l->queues->admin, l->broker, REQ_GET_CONSUME_STATS, fields, 0);
 	json_t *table = json_incref(json_object_get(root, "offsetTable"));
 	json_decref(root);

@@ -9,7 +9,7 @@
 #define BATCH_NAMES 256
 #define BATCH_REQUESTS 256
 #define TIMEOUT_MS (2 * CONNECT_TIMEOUT_MS) /* a response waits for the requests before it */
-#define FIELD_TEXTS_MAX 4
+#define FIELD_TEXTS_MAX 6
 #define NO_RESPONSE (-1)
 
 struct prefetch_entry {

@@ -15,9 +15,10 @@ json_t *subscription_settings_read(struct admin *a, enum subscription_setting se
 				   const struct defined_master *m)
 {
 	bool is_ban = setting == SUBSCRIPTION_READ_BAN;
+	const char *const fields[] = { "needsWholeTable", "true", NULL };
 	json_t *root = admin_ask_json(a, m->broker->address,
 				      is_ban ? REQ_GET_ALL_SUBSCRIPTIONGROUP_CONFIG
-					     : REQ_GET_ALL_MESSAGE_REQUEST_MODE, NULL);
+					     : REQ_GET_ALL_MESSAGE_REQUEST_MODE, fields);
 	/* A broker without feature-pop has no modes. */
 	if (!root && a->code != RES_REQUEST_CODE_NOT_SUPPORTED)
 		return NULL;

@@ -1,5 +1,6 @@
 /* The queries that several commands need, merged over the selected brokers. */
 #include "admin/admin_routes.h"
+#include "admin/group_queues.h"
 #include "admin/prefetch.h"
 #include "base/mem.h"
 #include "mqadmin/mqadmin.h"
@@ -138,26 +139,32 @@ json_t *mqadmin_topic_stats(struct admin *a, const char *topic)
 	return NULL;
 }
 
-/* Sets `name` to the distance from the consumer's offset to the offset `end`. */
-static void add_distance(json_t *stats, const char *name, const char *end)
+static int64_t count_in_flight(const json_t *queue)
+{
+	int64_t consumed = json_get_i64(queue, "consumerOffset", 0);
+	return json_get_i64(queue, "mosaicInFlight",
+			    json_get_i64(queue, "pullOffset", consumed) - consumed);
+}
+
+/* Sets `name` in each queue to its count, and in `stats` to the sum. */
+static void add_counts(json_t *stats, const char *name, int64_t (*count)(const json_t *queue))
 {
 	int64_t total = 0;
 	EACH_ITEM(json_object_get(stats, "queues"), queue) {
-		int64_t consumed = json_get_i64(queue, "consumerOffset", 0);
-		int64_t distance = json_get_i64(queue, end, consumed) - consumed;
-		json_object_set_new(queue, name, json_integer(distance));
-		total += distance;
+		int64_t n = count(queue);
+		json_object_set_new(queue, name, json_integer(n));
+		total += n;
 	}
 	json_object_set_new(stats, name, json_integer(total));
 }
 
 json_t *mqadmin_group_stats(struct admin *a, const char *group, const char *topic)
 {
-	const char *const fields[] = { "consumerGroup", group, topic ? "topic" : NULL, topic,
-				       NULL };
+	const char *const fields[] = { "consumerGroup", group, "mosaicLag", "true",
+				       topic ? "topic" : NULL, topic, NULL };
 	json_t *stats = merge_stats(a, REQ_GET_CONSUME_STATS, fields, "consumeTps");
-	add_distance(stats, "diff", "brokerOffset");
-	add_distance(stats, "inflight", "pullOffset");
+	add_counts(stats, "diff", group_queue_lag);
+	add_counts(stats, "inflight", count_in_flight);
 	return stats;
 }
 

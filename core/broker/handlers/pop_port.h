@@ -6,6 +6,7 @@
 #include "rpc/request.h"
 
 struct message;
+struct queue;
 
 /* The progress of a group's pops in the queue of one message. */
 struct pop_position {
@@ -13,6 +14,16 @@ struct pop_position {
 	int64_t attempt; /* of the message's lease, counted from 1; 0 if it has no lease */
 	int64_t due_ns;  /* when that lease's invisible time ends */
 	int64_t unacked; /* the first offset from the message's on that has a lease, or `next` */
+	int64_t popped_ms; /* when the lease's attempt began */
+	bool is_changed;   /* the client has changed its invisible time since, as for a retry */
+};
+
+/* What a group has popped from one queue and not acknowledged, as far as it is still stored. */
+struct pop_backlog {
+	int64_t next; /* the first offset that the group has not popped */
+	int64_t n_unacked;
+	int64_t oldest, oldest_untried; /* as in lag.h, but `next` if there is no such message */
+	bool is_ordered;                /* an unacknowledged message blocks the queue */
 };
 
 /* A connection that pops for a group without sending heartbeats. */
@@ -37,6 +48,9 @@ struct pop_port_ops {
 	/* Returns false if the group has not popped from the queue of this message. */
 	bool (*locate)(void *feature, struct mosaic_slice group, const struct message *m,
 		       struct pop_position *out);
+	/* Returns false if the group's offsets, and not its pops, describe its progress. */
+	bool (*backlog)(void *feature, struct mosaic_slice group, const struct queue *q,
+			struct pop_backlog *out);
 	/* Takes over an INVOKE_BROKER_TO_RESET_OFFSET request that concerns lite topics. Returns
 	 * false for any other reset. */
 	bool (*take_reset)(void *feature, const struct request *req);

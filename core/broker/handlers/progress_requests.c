@@ -7,6 +7,7 @@
  */
 #include "base/mem.h"
 #include "handlers/control.h"
+#include "handlers/lag.h"
 #include "handlers/message_times.h"
 #include "handlers/queue_fields.h"
 #include "handlers/requests.h"
@@ -27,7 +28,7 @@ struct queue_report {
 	int32_t queue_id, n_queues;
 	struct message_times times; /* of the current row; empty before its first step */
 	uint32_t n_rows;
-	int64_t n_unread, n_in_flight;
+	int64_t lag, n_in_flight;
 	double tps;
 	struct buf topics; /* of GET_CONSUME_STATS, each one followed by ';' */
 	size_t list_at;    /* in `topics`, or in the request's topicList */
@@ -284,14 +285,18 @@ static void write_offsets(struct sliced *s, const struct queue *q)
 	jw_put_i64(&s->w, "consumerOffset", consumed);
 	jw_put_i64(&s->w, "lastTimestamp", item->ms < 0 ? 0 : item->ms);
 	jw_put_i64(&s->w, "pullOffset", pulled);
+	struct queue_lag lag =
+		queue_lag_of(&s->control->tables, &s->control->pop, buf_slice(&p->group), q);
+	if (header_bool(&s->req->header, "mosaicLag", false)) {
+		jw_put_i64(&s->w, "mosaicLag", lag.messages);
+		jw_put_i64(&s->w, "mosaicInFlight", lag.n_in_flight);
+	}
 	struct read_watch *watch = s->control->tables.offsets->read_watch;
 	if (q && watch && header_bool(&s->req->header, "mosaicReaders", false))
 		jw_put_cstr(&s->w, "mosaicReader", watch->reader(watch, q, buf_slice(&p->group)));
 	jw_object_end(&s->w);
-	if (consumed < end) {
-		p->n_unread += end - consumed;
-		p->n_in_flight += (pulled < end ? pulled : end) - consumed;
-	}
+	p->lag += lag.messages;
+	p->n_in_flight += lag.n_in_flight;
 }
 
 static const struct row_kind offset_rows = { choose_consumed, write_offsets };
@@ -482,7 +487,7 @@ static enum sliced_result all_stats_tail(struct sliced *s)
 {
 	const struct queue_report *p = s->state;
 	jw_array_end(&s->w);
-	jw_put_i64(&s->w, "totalDiff", p->n_unread);
+	jw_put_i64(&s->w, "totalDiff", p->lag);
 	jw_put_i64(&s->w, "totalInflightDiff", p->n_in_flight);
 	jw_object_end(&s->w);
 	return SLICED_NEXT;

@@ -7,6 +7,7 @@
 #include "access/access.h"
 #include "handlers/control.h"
 #include "handlers/history.h"
+#include "handlers/lag.h"
 #include "handlers/message_times.h"
 #include "handlers/requests.h"
 #include "handlers/retention_risk.h"
@@ -239,7 +240,9 @@ static enum sliced_result end_group_rows(struct sliced *s)
 struct lag_summary {
 	int64_t began_ms;
 	uint64_t n_reads;
-	struct message_times times; /* of the open row: each queue's oldest unconsumed message */
+	/* Of the open row: each queue's oldest unconsumed message. If that is a retry, the queue's
+	 * oldest untried message follows. */
+	struct message_times times;
 };
 
 static void release_lag_summary(void *state)
@@ -267,13 +270,20 @@ static void end_lag_row(struct sliced *s, int64_t now_ms)
 {
 	struct message_times *times = &((struct lag_summary *)s->state)->times;
 	const struct message_time *oldest = NULL;
+	int64_t untried_ms = now_ms;
 	for (uint32_t i = 0; i < times->n; i++) {
-		if (times->items[i].ms >= 0 && (!oldest || times->items[i].ms < oldest->ms))
-			oldest = &times->items[i];
-		s->cost_ns += SLICED_READ_NS(times->items[i].bytes);
+		const struct message_time *item = &times->items[i];
+		bool is_retry = i + 1 < times->n && item[1].queue_id == item->queue_id;
+		if (item->ms >= 0 && (!oldest || item->ms < oldest->ms))
+			oldest = item;
+		if (item->ms >= 0 && !is_retry && item->ms < untried_ms)
+			untried_ms = item->ms;
+		s->cost_ns += SLICED_READ_NS(item->bytes);
 	}
 	if (oldest)
 		put_age(s, oldest, now_ms);
+	if (oldest && oldest->ms < untried_ms)
+		jw_put_i64(&s->w, "untriedAgeMs", now_ms - untried_ms);
 	jw_object_end(&s->w);
 	message_times_free(times);
 }
@@ -289,19 +299,31 @@ static void put_losses(struct sliced *s, const struct losses *l)
 		jw_put_i64(&s->w, "unchecked", l->unchecked);
 }
 
+static void want_ages(struct message_times *times, const struct topic_reader *reader,
+		      const struct queue *q, const struct queue_lag *lag)
+{
+	int64_t wanted = losses_first_wanted(reader->offsets, q->queue_id, lag->oldest);
+	if (wanted >= q->visible)
+		return;
+	message_times_add(times, queue_topic(q), q->queue_id, wanted);
+	if (lag->oldest_untried > wanted)
+		message_times_add(times, queue_topic(q), q->queue_id,
+				  lag->oldest_untried < q->visible ? lag->oldest_untried : -1);
+}
+
 static void begin_lag_row(struct sliced *s, const struct topic_reader *reader, bool wants_age)
 {
 	const struct tables *t = &s->control->tables;
 	struct lag_summary *state = s->state;
 	struct mosaic_slice topic = slice(reader->topic->name, reader->topic->name_len);
-	int64_t lag = 0, next;
+	int64_t lag = 0;
 	for (int32_t id = 0; id < reader->topic->read_queues; id++) {
-		int64_t of_queue = topic_reader_lag(t, reader, id, &next);
-		int64_t wanted = losses_first_wanted(reader->offsets, id, next);
-		if (wanted - next < of_queue && wants_age)
-			message_times_add(&state->times, topic, id, wanted);
-		lag += of_queue;
-		s->cost_ns += QUEUE_LOOKUP_NS;
+		const struct queue *q = log_queue_find(t->log, topic, id);
+		struct queue_lag of_queue = queue_lag_of(t, &s->control->pop, reader->group, q);
+		if (q && wants_age)
+			want_ages(&state->times, reader, q, &of_queue);
+		lag += of_queue.messages;
+		s->cost_ns += q ? 3 * QUEUE_LOOKUP_NS : QUEUE_LOOKUP_NS; /* and two offsets */
 	}
 	jw_object(&s->w);
 	jw_put_str(&s->w, "group", reader->group);

@@ -10,6 +10,7 @@
 #include "handlers/control.h"
 #include "handlers/requests.h"
 #include "metadata/foreign_entries.h"
+#include "rpc/caller.h"
 #include <stdlib.h>
 
 #define TOPIC_RESTARTS_MAX 2
@@ -122,12 +123,40 @@ void topic_on_get_all(void *control, struct request *req)
 
 /* ---- groups ---- */
 
+struct groups_state {
+	bool sees_all; /* otherwise the caller is a tenant, who gets only its own groups */
+};
+
+static void write_own_bans(struct sliced *s)
+{
+	const struct map *all = &s->control->tables.groups->forbidden;
+	const struct ticket *caller = &s->req->ticket;
+	const struct map_entry *e;
+	struct groups own = { 0 };
+	for (uint32_t pos = 0; (e = map_next(all, &pos));) {
+		const uint8_t *at = memchr(e->key.ptr, FORBIDDEN_SEPARATOR, e->key.len);
+		struct mosaic_slice group = slice(e->key.ptr, (size_t)(at - e->key.ptr));
+		struct mosaic_slice topic = slice(at + 1, e->key.len - group.len - 1);
+		if (ticket_has_right(caller, RIGHT_TO_SEE_GROUP, group) &&
+		    ticket_has_right(caller, RIGHT_TO_SEE_TOPIC, topic))
+			map_put(&own.forbidden, e->key, e->value);
+	}
+	groups_write_forbidden(&own, &s->w);
+	map_free(&own.forbidden);
+}
+
 static enum sliced_result groups_head(struct sliced *s)
 {
-	const struct groups *groups = s->control->tables.groups;
-	begin_response(s, &groups->version);
+	const struct tables *t = &s->control->tables;
+	struct groups_state *state = s->state;
+	state->sees_all = ticket_has_right(&s->req->ticket, RIGHT_TO_GET_CLUSTER,
+					   slice_str(t->self->cluster));
+	begin_response(s, &t->groups->version);
 	jw_key(&s->w, "forbiddenTable");
-	groups_write_forbidden(groups, &s->w);
+	if (state->sees_all)
+		groups_write_forbidden(t->groups, &s->w);
+	else
+		write_own_bans(s);
 	begin_member(&s->w, "subscriptionGroupTable");
 	return SLICED_NEXT;
 }
@@ -136,10 +165,13 @@ static enum sliced_result group_configs(struct sliced *s)
 {
 	const struct groups *groups = s->control->tables.groups;
 	const struct map_entry *e = sliced_next(s, &groups->table);
+	bool sees_all = ((struct groups_state *)s->state)->sees_all;
 	if (!e) {
-		foreign_write(groups->foreign, &s->w);
+		foreign_write(sees_all ? groups->foreign : NULL, &s->w);
 		return end_response(s);
 	}
+	if (!sees_all && !ticket_has_right(&s->req->ticket, RIGHT_TO_SEE_GROUP, e->key))
+		return SLICED_AGAIN;
 	jw_key_slice(&s->w, e->key);
 	group_write(e->value, &s->w);
 	return SLICED_AGAIN;
@@ -147,7 +179,8 @@ static enum sliced_result group_configs(struct sliced *s)
 
 void group_on_get_all(void *control, struct request *req)
 {
-	static const struct sliced_ops ops = { .phases = { groups_head, group_configs } };
+	static const struct sliced_ops ops = { .phases = { groups_head, group_configs },
+					       .state_bytes = sizeof(struct groups_state) };
 	control_run_sliced(control, req, &ops);
 }
 

@@ -1,11 +1,12 @@
 #include "handlers/trend.h"
 #include "base/mem.h"
 #include "handlers/history.h"
+#include "handlers/lag.h"
 #include "log/retention.h"
 #include "metadata/agreement.h"
 #include <stdlib.h>
 
-/* Limits the lag scan to about 0.3 ms per second. With more queues, a scan takes several seconds,
+/* Limits the lag scan to less than 1 ms per second. With more queues, a scan takes several seconds,
  * and the sampled lag is that much older. */
 #define SCAN_QUEUES_PER_SECOND 2048
 #define SWEEP_ENTRIES_PER_SECOND 512 /* that remain, in each table */
@@ -28,28 +29,17 @@ bool topic_reader_of(const struct tables *t, const struct map_entry *e, struct t
 	return out->offsets->used_at >= group->subscribed_at;
 }
 
-int64_t topic_reader_lag(const struct tables *t, const struct topic_reader *r, int32_t queue_id,
-			 int64_t *next)
-{
-	const struct queue *q =
-		log_queue_find(t->log, slice(r->topic->name, r->topic->name_len), queue_id);
-	*next = (uint32_t)queue_id < r->offsets->n ? r->offsets->offsets[queue_id] : -1;
-	if (!q)
-		return 0;
-	int64_t first = queue_first_offset(q);
-	if (*next < first)
-		*next = first;
-	return q->visible > *next ? q->visible - *next : 0;
-}
-
 /* Returns the number of queues that it has examined. */
 static int32_t scan_offsets(struct trend *s, const struct map_entry *e)
 {
 	struct topic_reader reader;
 	int32_t n_queues = topic_reader_of(s->tables, e, &reader) ? reader.topic->read_queues : 0;
-	int64_t lag = 0, next;
-	for (int32_t id = 0; id < n_queues; id++)
-		lag += topic_reader_lag(s->tables, &reader, id, &next);
+	int64_t lag = 0;
+	for (int32_t id = 0; id < n_queues; id++) {
+		const struct queue *q =
+			log_queue_find(s->tables->log, slice_str(reader.topic->name), id);
+		lag += queue_lag_of(s->tables, s->pop, reader.group, q).messages;
+	}
 	s->scan_lag += lag;
 	history_set_lag(&s->history, e->key, s->count, lag);
 	return n_queues;
@@ -156,10 +146,11 @@ static void on_second(void *trend)
 	history_begin_sample(&s->history, s->count, &s->tables->offsets->table);
 }
 
-struct trend *trend_create(const struct tables *tables)
+struct trend *trend_create(const struct tables *tables, const struct pop_port *pop)
 {
 	struct trend *s = mem_alloc(sizeof(*s));
 	s->tables = tables;
+	s->pop = pop;
 	tables->stats->on_second = on_second;
 	tables->stats->on_second_ctx = s;
 	return s;

@@ -14,6 +14,8 @@
 #define TREND_STEP_SECONDS 10
 #define TREND_SAMPLES 361 /* rates are differences, so one hour needs one more sample */
 
+struct pop_port;
+
 struct trend_sample {
 	uint64_t stored, delivered; /* messages since the broker opened */
 	int64_t lag;                /* the sum over all groups */
@@ -22,6 +24,7 @@ struct trend_sample {
 
 struct trend {
 	const struct tables *tables;
+	const struct pop_port *pop;
 	struct trend_sample ring[TREND_SAMPLES];
 	uint64_t count; /* the next sample goes to ring[count % TREND_SAMPLES] */
 	int64_t lag;    /* the result of the last complete scan of the offset table */
@@ -43,16 +46,12 @@ struct topic_reader {
 	const struct offset_table *offsets;
 };
 
-/* `tables` must outlive the result. */
-struct trend *trend_create(const struct tables *tables);
+/* The arguments must outlive the result. */
+struct trend *trend_create(const struct tables *tables, const struct pop_port *pop);
 void trend_destroy(struct trend *s);
 
 /* Describes an entry of the offset table. Returns false if the topic or the group was deleted, or
  * if the group's present or last members have left the topic. */
 bool topic_reader_of(const struct tables *t, const struct map_entry *e, struct topic_reader *out);
-/* Returns the number of stored messages that the group has not consumed in a queue, and sets *next
- * to the offset of the first of them. */
-int64_t topic_reader_lag(const struct tables *t, const struct topic_reader *r, int32_t queue_id,
-			 int64_t *next);
 
 #endif

@@ -11,6 +11,9 @@ void lite_inspect_prepare(struct lite_pops *p, const struct group *config);
 /* Returns the group's offset in `t`, or -1 if it has none. `t` may be NULL. */
 int64_t lite_inspect_offset(const struct lite_pops *p, const struct group *config,
 			    const struct lite_topic *t);
+/* Returns the group's lag in `t`, or 0 if it has no offset. `t` may be NULL. */
+int64_t lite_inspect_lag(const struct lite_pops *p, const struct group *config,
+			 const struct lite_topic *t);
 /* Writes an array of {clientId, group} for the groups that the caller may see. A wildcard group has
  * the client id "*". `t` may be NULL. */
 void lite_inspect_subscribers(const struct lite_pops *p, const struct ticket *caller,

@@ -10,7 +10,7 @@
 static void add_lag(struct lite_pops *p, struct lite_lag_sum *sum, uint32_t max_largest,
 		    const struct lite_cursor *c)
 {
-	int64_t lag = lite_visible_end(p->lite, c->topic) - lite_cursor_offset(c);
+	int64_t lag = lite_cursor_lag(p, c);
 	uint32_t i = sum->n_largest;
 	if (lag <= 0)
 		return;

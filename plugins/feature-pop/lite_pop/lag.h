@@ -1,7 +1,7 @@
 /*
  * The lag of groups that consume lite topics. The lag of a group in one lite topic is the number of
- * messages from its first unacknowledged message to the end. A lite topic counts only if the group
- * subscribes to it or has consumed from it. All [core].
+ * its unread and unacknowledged messages. A lite topic counts only if the group subscribes to it or
+ * has consumed from it. All [core].
  */
 #ifndef LITE_POP_LAG_H
 #define LITE_POP_LAG_H

@@ -35,6 +35,7 @@ struct lane {
 	bool must_check_queue; /* the queue may have been replaced since changed_at (align.h) */
 	/* Whose turn it is (take.c). Not in the log: after a start anybody may be first. */
 	bool is_fresh_turn, has_blocked;
+	bool is_ordered; /* the last pop that found this lane was; not in the log either */
 	int64_t ready_from;
 	/* Of the running save (ledger_save.c). */
 	bool side;
@@ -52,6 +53,13 @@ struct lane {
 static inline bool lease_fits(const struct lease *lease, int64_t pop_ms)
 {
 	return lease && pop_ms >= lease->first_pop_ms && pop_ms <= lease->last_pop_ms;
+}
+
+/* Returns true if the client has changed the invisible time in this attempt. A gateway's renewal
+ * does not count (invariant P4). */
+static inline bool lease_is_changed(const struct lease *lease)
+{
+	return lease->last_pop_ms > lease->first_pop_ms;
 }
 
 static inline int32_t lease_next_attempt(const struct lease *lease)

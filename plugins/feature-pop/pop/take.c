@@ -529,6 +529,8 @@ static int take_open_queue(struct take *t)
 {
 	struct pop *p = t->pop;
 	int rc = 0;
+	if (t->lane && !p->only_looks)
+		t->lane->is_ordered = p->is_ordered;
 	if (room_of(p) > 0)
 		rc = !t->lane ? take_fresh(t) : p->is_ordered ? take_ordered(t) : take_unordered(t);
 	p->n_left += num_max(t->queue->visible - t->fresh, 0);

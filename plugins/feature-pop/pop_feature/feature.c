@@ -5,6 +5,7 @@
 #include "lite/index.h"
 #include "metrics/samples.h"
 #include "pop/lane.h"
+#include "pop/unfinished.h"
 #include "pop_feature/lite_requests.h"
 #include "pop_feature/pop_feature.h"
 #include "wire/codes.h"
@@ -52,10 +53,21 @@ static bool locate(void *feature, struct mosaic_slice group, const struct messag
 		return false;
 	const struct lease *lease = lane_find(lane, m->queue_offset);
 	const struct lease *unacked = lane_seek(lane, m->queue_offset, LANE_NEVER - 1);
-	*out = (struct pop_position){ lane->next, lease ? (int64_t)lease->attempt + 1 : 0,
-				      lease ? lease->due_ns : 0,
-				      unacked ? unacked->offset : lane->next };
+	*out = (struct pop_position){ .next = lane->next,
+				      .unacked = unacked ? unacked->offset : lane->next };
+	if (lease) {
+		out->attempt = (int64_t)lease->attempt + 1;
+		out->due_ns = lease->due_ns;
+		out->popped_ms = lease->first_pop_ms;
+		out->is_changed = lease_is_changed(lease);
+	}
 	return true;
+}
+
+static bool backlog(void *feature, struct mosaic_slice group, const struct queue *q,
+		    struct pop_backlog *out)
+{
+	return pops_unfinished(SELF(feature)->pops, group, q, out);
 }
 
 static bool take_reset(void *feature, const struct request *req)
@@ -78,6 +90,7 @@ static const struct pop_port_ops port = { .mode = mode_of,
 					  .has_lite_topics = has_lite_topics,
 					  .has_popped = has_popped,
 					  .locate = locate,
+					  .backlog = backlog,
 					  .take_reset = take_reset,
 					  .find_unconsumed = find_unconsumed,
 					  .forget_unconsumed = forget_unconsumed };

@@ -202,6 +202,7 @@ struct reading {
 	struct lite_time first, last;
 	struct lite_lag_count count; /* GET_LITE_GROUP_INFO only, as are the members below */
 	char *parent;
+	int64_t lag; /* in the named lite topic */
 	uint32_t n_written;
 	int64_t offset;
 };
@@ -339,6 +340,7 @@ static enum sliced_result begin_group(struct sliced *s)
 	r->count.parent = slice_str(r->parent);
 	r->count.max_largest = (uint32_t)num_min(num_max(top_k, 0), LARGEST_LAGS_MAX);
 	r->offset = lite_inspect_offset(lite_pops_of(s->control), group, named_topic(s));
+	r->lag = lite_inspect_lag(lite_pops_of(s->control), group, named_topic(s));
 	r->first.offset = num_max(r->offset, 0);
 	r->last.offset = num_max(r->offset - 1, 0);
 	jw_object(&s->w);
@@ -354,8 +356,7 @@ static enum sliced_result write_one_lag(struct sliced *s)
 	int64_t end = end_of(s, named_topic(s));
 	bool has_offset = end > 0 && r->offset >= 0;
 	jw_put_i64(&s->w, "earliestUnconsumedTimestamp", has_offset ? r->first.store_ms : -1);
-	jw_put_i64(&s->w, "totalLagCount",
-		   has_offset ? num_max(end - r->offset, 0) : end > 0 ? 0 : -1);
+	jw_put_i64(&s->w, "totalLagCount", end > 0 ? r->lag : -1);
 	if (has_offset) {
 		bool has_last = r->last.offset == r->offset - 1;
 		jw_key(&s->w, "liteTopicOffsetWrapper");

@@ -193,9 +193,11 @@ class Audit:
             yield f'admin {words[0]}', {'count': len(rows)} | dict(*rows[:1]), {'count': 1} | expected
 
     def held_pops(self):
-        """No acknowledged message follows the held one, so it does not matter whether a pop group's lag counts those."""
+        """An acknowledged message follows the held one, and is no lag."""
         rows = by_queue(self.cluster.admin('group', 'shop_holding')['progress'])
         yield 'admin group shop_holding', rows, {(broker, 0): {'lag': 1} for broker in BROKERS}
+        progress = self.cluster.mosaic('mqadmin', 'consumerProgress', '-g', 'shop_holding')
+        yield 'mqadmin consumerProgress of shop_holding', re.findall(r'Total: (\d+)', progress), [str(len(BROKERS))] * 2
 
     def mqadmin(self):
         progress = self.cluster.mosaic('mqadmin', 'consumerProgress', '-g', GROUP)

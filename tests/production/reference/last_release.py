@@ -87,6 +87,7 @@ def last_release(cluster):
                 for words in [*read_only_commands(cluster), *map(str.split, MORE_COMMANDS)] if words[0] != 'check']
     if cluster.is_large:
         commands = [words + LARGE_ARGUMENTS.get(words[1], []) for words in commands]
+    cluster.past.renew_pops(acknowledges_next=False)  # the tools of 0.7 count acknowledged messages as lag
     counts = in_parallel(partial(compare, cluster, release), commands, threads=2)
     print(f'  compared {sum(counts)} facts of {len(counts) - counts.count(0)} commands')
     assert counts.count(0) < len(counts) / 4, 'the release runs too few of the commands'

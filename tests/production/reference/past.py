@@ -7,7 +7,7 @@ from cluster import BROKERS, EVERYWHERE, EXPIRED_PER_QUEUE, SEGMENT_BYTES, TOPIC
 from definitions import Fact
 from sites import Host, eventually, in_parallel, require, send_fields
 
-SEND_MESSAGE, UPDATE_CONSUMER_OFFSET, SEND_BACK, POP_MESSAGE = 10, 15, 36, 200050
+SEND_MESSAGE, UPDATE_CONSUMER_OFFSET, SEND_BACK, POP_MESSAGE, ACK_MESSAGE = 10, 15, 36, 200050, 200051
 CREATE_TOPICS, DELETE_GROUP, CREATE_GROUPS = 18, 207, 225
 HALF_MESSAGE = 4
 LITE_TOPIC = '__LITE_TOPIC'
@@ -141,17 +141,21 @@ class Past:
         for group in 'shop_failing', 'shop_deleted':
             self.request(broker, UPDATE_CONSUMER_OFFSET, consumerGroup=group, topic=topic, queueId=0, commitOffset=int(sent['queueOffset']) + 1)
 
-    def renew_pops(self):
+    def renew_pops(self, acknowledges_next=True):
         """Replaces the unacknowledged pops, because the doctor rightly reports them after five minutes."""
         self.held_key = uuid.uuid4().hex
         for broker in BROKERS:
             queue = {'consumerGroup': 'shop_holding', 'topic': 'shop_held', 'queueId': 0}
             sent = self.send(broker, 'shop_held', self.held_key)
+            finished = self.send(broker, 'shop_held', uuid.uuid4().hex)['queueOffset']
             self.request(broker, DELETE_GROUP, groupName='shop_holding', cleanOffset='true')
             self.request(broker, CREATE_GROUPS, {'groupConfigList': [{'groupName': 'shop_holding'}]})
             self.request(broker, UPDATE_CONSUMER_OFFSET, **queue, commitOffset=sent['queueOffset'])
-            self.request(broker, POP_MESSAGE, **queue, maxMsgNums=32, initMode=0, invisibleTime=HOURS_12 * 1000, pollTime=0,
-                         bornTime=int(time.time() * 1000))
+            popped = self.request(broker, POP_MESSAGE, **queue, maxMsgNums=32, initMode=0, invisibleTime=HOURS_12 * 1000, pollTime=0,
+                                  bornTime=int(time.time() * 1000))
+            receipt = f'{sent["queueOffset"]} {popped["popTime"]} {HOURS_12 * 1000} 0 0 {broker} 0 {finished}'
+            if acknowledges_next:
+                self.request(broker, ACK_MESSAGE, **queue, offset=finished, extraInfo=receipt)
 
     def checks(self):
         return [self.check_old_messages, self.check_dead_letters, self.check_lite_topics,

@@ -279,9 +279,7 @@ class Workload:
         require_none(sends.compare_stored(stored, removed))
 
     def check_lag(self):
-        """The lag of a running group is at most the number of messages since it was seen at the end.
-
-        That holds for a pop group too, whether or not its lag counts acknowledged messages."""
+        """The lag of a running group is at most the number of messages since it was seen at the end."""
         committed = self.await_commits()
         rows = self.cluster.admin('groups')
         ends, most = self.queue_ends(), Counter()

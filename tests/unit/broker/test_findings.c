@@ -965,6 +965,126 @@ static void the_member_that_has_popped_is_named(void **state)
 	assert_true(slice_is(response(x.c).body, "{\"rows\":[]}"));
 }
 
+/* Returns the handle of the first message of the pop, which is at `offset`. */
+static struct handle pop_from(int queue, int64_t offset, int most, bool is_ordered)
+{
+	post_pop(x.c, (struct pop_ask){ .queue = queue,
+					.most = most,
+					.invisible_ms = 3600000,
+					.is_ordered = is_ordered });
+	struct fake_frame f = response(x.c);
+	assert_int_equal(f.header.code, RES_SUCCESS);
+	return (struct handle){ "G", queue, offset, rig_i64(&f, "popTime") };
+}
+
+static void settle(int32_t code, struct handle h)
+{
+	post_handle(x.c, code, h, 3600000);
+	assert_int_equal(response(x.c).header.code, RES_SUCCESS);
+}
+
+static void pop_and_fail(void)
+{
+	send_to(0, "");
+	settle(REQ_CHANGE_MESSAGE_INVISIBLETIME, pop_from(0, members[0].next[0]++, 1, false));
+}
+
+static void a_retry_is_no_hang_unless_every_message_fails(void **state)
+{
+	(void)state;
+	join(0, "one", "*", POP);
+	pop_and_fail();
+	run(400, NULL);
+	expect("");
+	run(90, pop_and_fail);
+	expect("queue_stuck/pop");
+}
+
+static void a_retry_that_nobody_pops_is_a_hang(void **state)
+{
+	(void)state;
+	join(0, "one", "*", POP);
+	pop_and_fail();
+	run(3650, NULL);
+	expect("");
+	run(20, NULL);
+	expect("queue_stuck/pop");
+}
+
+static void advance_the_second_queue(void)
+{
+	send_to(0, "");
+	send_to(1, "");
+	post_pop(x.c, (struct pop_ask){ .is_ordered = true });
+	assert_int_equal(response(x.c).body.len, 0);
+	settle(REQ_ACK_MESSAGE, pop_from(1, members[0].next[1]++, 1, true));
+}
+
+static void a_blocked_ordered_queue_is_named_while_another_advances(void **state)
+{
+	(void)state;
+	join(0, "one", "*", POP);
+	send_to(0, "");
+	struct handle poison = pop_from(0, 0, 1, true);
+	run(80, advance_the_second_queue);
+	expect("queue_stuck");
+	expect_text("\"queue\":0,\"offset\":0,\"count\":1,");
+	settle(REQ_ACK_MESSAGE, poison);
+	expect("");
+}
+
+static void ask_for_rows(int32_t code, const char *field, const char *value)
+{
+	fake_conn_request(x.c, code, NO_BODY, "consumerGroup", "G", field, value, NULL);
+	struct fake_frame f = response(x.c);
+	snprintf(rows, sizeof(rows), "%.*s", SLICE_ARG(f.body));
+}
+
+static void expect_lag(int lag, int n_in_flight)
+{
+	char text[64];
+	ask_for_rows(REQ_GET_CONSUME_STATS, "mosaicLag", "true");
+	snprintf(text, sizeof(text), "\"mosaicLag\":%d,\"mosaicInFlight\":%d}", lag, n_in_flight);
+	expect_text(text);
+	ask_for_rows(REQ_GET_BROKER_CONSUME_STATS, "isOrder", "false");
+	snprintf(text, sizeof(text), "\"totalDiff\":%d,\"totalInflightDiff\":%d}", lag,
+		 n_in_flight);
+	expect_text(text);
+	ask_for_rows(REQ_MOSAIC_GET_OWN_SUMMARY, "of", "lag");
+	snprintf(text, sizeof(text), "\"lag\":%d,", lag);
+	expect_text(text);
+}
+
+static void lag_is_the_unread_and_the_unacknowledged_messages(void **state)
+{
+	(void)state;
+	for (int i = 0; i < 10; i++)
+		send_to(0, "");
+	struct handle h = pop_from(0, 0, 8, false);
+	expect_lag(10, 8);
+	settle(REQ_CHANGE_MESSAGE_INVISIBLETIME, h);
+	while (++h.offset < 8)
+		settle(REQ_ACK_MESSAGE, h);
+	expect_lag(3, 1);
+	pop_rig_crash(&x, 0, 0);
+	expect_lag(3, 1);
+	for (h = pop_from(0, 8, 2, false); h.offset < 10; h.offset++)
+		settle(REQ_ACK_MESSAGE, h);
+	run(100, NULL);
+	expect("");
+	expect_lag(1, 1);
+	expect_text("\"untriedAgeMs\":0");
+	assert_in_range(lag_age_ms(), 100000, 101000);
+	assert_int_equal(pop_rig_offset(&x, "G", 0), 0);
+
+	/* A pull consumer resumes at the offset, and gets the acknowledged messages again. */
+	struct member *puller = join(0, "one", "*", PUSH);
+	puller->next[0] = 4;
+	commit(puller, 0);
+	pull(puller, 0);
+	expect_lag(6, 6);
+}
+
 static void the_lock_of_a_dead_member_is_named(void **state)
 {
 	(void)state;
@@ -1078,6 +1198,10 @@ int main(void)
 		CASE(a_search_waits_for_the_disk_and_may_outlive_its_group),
 		CASE(listeners_that_all_hang_are_named),
 		CASE(a_pop_group_is_stuck_only_if_it_acknowledges_nothing),
+		CASE(a_retry_is_no_hang_unless_every_message_fails),
+		CASE(a_retry_that_nobody_pops_is_a_hang),
+		CASE(a_blocked_ordered_queue_is_named_while_another_advances),
+		CASE(lag_is_the_unread_and_the_unacknowledged_messages),
 		CASE(the_member_that_has_popped_is_named),
 		CASE(a_deployment_may_drop_a_topic_for_five_minutes),
 		CASE(the_lock_of_a_dead_member_is_named),

@@ -875,6 +875,21 @@ static void assert_info(const char *part)
 	free(body);
 }
 
+static void an_acknowledged_message_is_no_lag(void **state)
+{
+	(void)state;
+	subscribe(ann, "a");
+	send_n("a", 4);
+	assert_string_equal(pop_with(ann, (struct lite_ask){ .max = 3 }), "a/0 a/1 a/2");
+	assert_int_equal(use(&got[1], ACK, 0), 0);
+	fake_conn_request(x.c, REQ_GET_LITE_GROUP_INFO, NO_BODY, "group", "G", NULL);
+	assert_info("\"totalLagCount\":3,");
+	fake_conn_request(x.c, REQ_GET_LITE_GROUP_INFO, NO_BODY, "group", "G", "liteTopic", "a",
+			  NULL);
+	assert_info("\"totalLagCount\":3,\"liteTopicOffsetWrapper\":{\"brokerOffset\":4,"
+		    "\"consumerOffset\":0,");
+}
+
 static void tools_see_topics_clients_and_lag(void **state)
 {
 	char part[256];
@@ -1007,6 +1022,7 @@ int main(void)
 		CASE(keep_unconsumed_holds_if_retention_begins_during_a_slow_start),
 		CASE(an_operator_resets_one_or_all_lite_topics),
 		CASE(the_offsets_of_apache_are_imported_once),
+		CASE(an_acknowledged_message_is_no_lag),
 		CASE(tools_see_topics_clients_and_lag),
 		CASE(the_lag_of_many_lite_topics_is_counted_in_the_background),
 	};

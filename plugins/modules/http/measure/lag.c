@@ -1,4 +1,5 @@
-/* Lag is computed from the committed offsets, so a group without members has lag too. */
+/* The metrics of handlers/lag.h. A group without members has lag too. */
+#include "handlers/lag.h"
 #include "handlers/retention_risk.h"
 #include "measure/measure_priv.h"
 #include "metadata/attributes.h"
@@ -14,25 +15,12 @@ static const struct queue *existing_queue(const struct control *c, const struct 
 	return log_queue_find(c->tables.log, slice(topic->name, topic->name_len), queue_id);
 }
 
-/* Returns the table's offset for the queue, moved into the range from `lowest` to the queue's end.
- * Messages that retention has deleted are therefore not counted as lag. */
-static int64_t offset_within(const struct offset_table *table, const struct queue *q,
-			     int64_t lowest)
-{
-	bool has_offset = table && (uint32_t)q->queue_id < table->n;
-	int64_t offset = has_offset ? table->offsets[q->queue_id] : 0;
-	offset = offset > lowest ? offset : lowest;
-	return offset < q->visible ? offset : q->visible;
-}
-
-/* Returns the number of messages from `offset` to the queue's end. */
-static double add_head(struct queue_heads *heads, const struct offset_table *table,
-		       const struct queue *q, int64_t offset)
+static void add_head(struct queue_heads *heads, const struct offset_table *table,
+		     const struct queue *q, int64_t offset)
 {
 	int64_t wanted = losses_first_wanted(table, q->queue_id, offset);
 	if (wanted < q->visible && heads->count < AGE_QUEUES_MAX)
 		heads->heads[heads->count++] = (struct queue_head){ q->queue_id, wanted };
-	return (double)(q->visible - offset);
 }
 
 static bool is_on_demand(const struct control *c, const char *name)
@@ -46,8 +34,6 @@ void measure_lag(struct control *c, struct offset_table *table, const char *topi
 		 const char *group, struct samples *out)
 {
 	const struct topic *topic = topics_find(c->tables.topics, slice_str(topic_name));
-	const struct offset_table *pulled =
-		map_get(&c->tables.offsets->pull_table, slice_str(table->key));
 	struct queue_heads uncommitted, unpulled;
 	double lag = 0, ready = 0;
 	if (!topic || offset_is_resend_mark(slice_str(topic_name), slice_str(group)))
@@ -57,9 +43,11 @@ void measure_lag(struct control *c, struct offset_table *table, const char *topi
 		const struct queue *q = existing_queue(c, topic, id);
 		if (!q)
 			continue;
-		int64_t committed = offset_within(table, q, queue_first_offset(q));
-		lag += add_head(&uncommitted, table, q, committed);
-		ready += add_head(&unpulled, table, q, offset_within(pulled, q, committed));
+		struct queue_lag of_queue = queue_lag_of(&c->tables, &c->pop, slice_str(group), q);
+		add_head(&uncommitted, table, q, of_queue.oldest);
+		add_head(&unpulled, table, q, of_queue.oldest_unread);
+		lag += (double)of_queue.messages;
+		ready += (double)(of_queue.messages - of_queue.n_in_flight);
 	}
 	double lag_ms = age_of_heads(c, table, OFFSET_COMMITTED, &uncommitted);
 	double ready_ms = ready == lag ? lag_ms : age_of_heads(c, table, OFFSET_PULLED, &unpulled);

@@ -27,13 +27,13 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 		"Messages stored in a consumer group's dead-letter topic" },
 	[METRIC_LAG] = {
 		"rocketmq_consumer_lag_messages", TYPE_GAUGE, LABELS_LAG,
-		"Messages that the group has not committed" },
+		"Messages that the group has not committed or acknowledged" },
 	[METRIC_READY] = {
 		"rocketmq_consumer_ready_messages", TYPE_GAUGE, LABELS_LAG,
 		"Messages that the group has not pulled" },
 	[METRIC_INFLIGHT] = {
 		"rocketmq_consumer_inflight_messages", TYPE_GAUGE, LABELS_LAG,
-		"Messages that the group has pulled but not committed" },
+		"Messages that the group has received but not committed or acknowledged" },
 	[METRIC_LAG_LATENCY] = {
 		"rocketmq_consumer_lag_latency_milliseconds", TYPE_MAXIMUM, LABELS_LAG,
 		"Age of the oldest message that the group has not committed" },

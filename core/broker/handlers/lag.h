@@ -1,0 +1,26 @@
+/*
+ * Lag is what a group still has to finish in a queue: its unread and its unacknowledged messages.
+ * A group that pulls acknowledges by committing an offset. A group that pops acknowledges single
+ * messages, so it may have finished messages beyond its offset. Messages that retention has deleted
+ * do not count. Metrics, summaries and tools all get their lag from here. [core]
+ */
+#ifndef HANDLERS_LAG_H
+#define HANDLERS_LAG_H
+
+#include "handlers/pop_port.h"
+#include "metadata/tables.h"
+
+struct queue_lag {
+	int64_t messages;
+	int64_t n_in_flight; /* those of them that were delivered */
+	/* Offsets. Each is the queue's end if there is no such message. */
+	int64_t oldest;
+	int64_t oldest_unread;
+	int64_t oldest_untried; /* like `oldest`, but ignores retries that block no other message */
+};
+
+/* `q` may be NULL. */
+struct queue_lag queue_lag_of(const struct tables *t, const struct pop_port *pop,
+			      struct mosaic_slice group, const struct queue *q);
+
+#endif

@@ -1,0 +1,38 @@
+#include "pop/unfinished.h"
+#include "pop/pops_priv.h"
+
+#define RETRIES_PASSED_MAX 1024 /* in one queue; a group with more counts as behind */
+
+/* Returns false if the group has pulled since its last pop, or if the lane describes an earlier
+ * queue of this name, as it can on a slave. */
+static bool is_current(const struct pops *p, struct mosaic_slice group, const struct queue *q,
+		       const struct lane *lane)
+{
+	const struct offsets *offsets = p->tables.offsets;
+	struct mosaic_slice topic = queue_topic(q);
+	return lane->next <= q->max_offset &&
+	       lane->changed_at >= deleted_topic_begin(p->tables.deleted, topic) &&
+	       offsets_get(offsets, topic, group, q->queue_id) <= lane->committed &&
+	       offsets_get_pulled(offsets, topic, group, q->queue_id) <= lane->next;
+}
+
+bool pops_unfinished(const struct pops *p, struct mosaic_slice group, const struct queue *q,
+		     struct pop_backlog *out)
+{
+	const struct lane *lane = pops_find_lane(p, queue_topic(q), group, q->queue_id);
+	int64_t first = queue_first_offset(q);
+	if (!lane || lane->next <= first || !is_current(p, group, q, lane))
+		return false;
+	*out = (struct pop_backlog){ .next = lane->next,
+				     .n_unacked = lane->n_leases,
+				     .is_ordered = lane->is_ordered || lane->attempt_id != 0 };
+	const struct lease *lease = lane_after(lane, NULL);
+	for (; lease && lease->offset < first; lease = lane_after(lane, lease))
+		out->n_unacked--; /* deleted by retention; the next pop ends these leases */
+	out->oldest = lease ? lease->offset : lane->next;
+	int n_left = out->is_ordered ? 0 : RETRIES_PASSED_MAX;
+	while (lease && (lease->attempt > 0 || lease_is_changed(lease)) && n_left-- > 0)
+		lease = lane_after(lane, lease);
+	out->oldest_untried = lease ? lease->offset : lane->next;
+	return true;
+}
