@@ -1,6 +1,10 @@
 /*
  * MOSAIC_SKIP_OFFSET is an offset reset with a condition, so that it never moves a group back or
  * past other messages. The offsets file follows the log, so the dead letter reaches the disk first.
+ *
+ * A member that pulls gets the reset in a pull response, and drops only that queue. The response to
+ * the skip waits until that has happened. A push consumer with a full cache stops pulling. Only
+ * then is it sent a reset request, which pauses all its queues for ten seconds.
  */
 #include "diagnosis/skip.h"
 #include "base/num.h"
@@ -12,6 +16,9 @@
 #include "wire/language.h"
 #include <inttypes.h>
 
+#define CHECK_INTERVAL_MS 200
+#define CHECKS_MAX 10
+
 struct skip {
 	struct diagnosis *diagnosis;
 	const struct tables *tables;
@@ -21,6 +28,13 @@ struct skip {
 	int64_t offset, from;
 	const struct consumer_group *members; /* may be NULL */
 	const struct subscription *sub;       /* may be NULL */
+};
+
+/* The state of a skip whose response waits for the queue's reader. */
+struct skip_wait {
+	struct diagnosis *diagnosis;
+	int32_t queue_id, n_checks;
+	int64_t offset, n_again;
 };
 
 /* Completes `s`. Returns NULL, or why the message cannot be skipped. */
@@ -70,21 +84,95 @@ static void send_reset(const struct skip *s, struct peer *peer)
 	buf_free(&body);
 }
 
-/* A push consumer with a full cache stops pulling, so no pull response can report the reset. A
- * notified client pauses for ten seconds, so only the queue's reader is notified, if it is known.
- * The C++ client expects another body. */
-static void notify_reader(const struct skip *s)
+/* Returns true if the member is the queue's reader, or may be because the reader is not known. */
+static bool may_read(const struct skip *s, const struct client_member *m)
 {
 	const struct queue_ranges *r =
 		ranges_find(&s->diagnosis->ranges, s->topic, s->group, s->queue_id);
 	const char *reader = r ? r->ranges[r->n - 1]->client_id : "";
-	LIST_FOR(it, &s->members->members)
-	{
+	return m->consume_type != CONSUME_POP &&
+	       (reader[0] == '\0' || strcmp(reader, m->client_id) == 0);
+}
+
+/* Makes the reader repeat its waiting pulls. Returns false if it is not connected. */
+static bool wake_reader(const struct skip *s)
+{
+	bool is_connected = false;
+	LIST_FOR(it, &s->members->members) {
 		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
-		if (m->consume_type == CONSUME_PASSIVELY && m->language != LANGUAGE_CPP &&
-		    (reader[0] == '\0' || strcmp(reader, m->client_id) == 0))
-			send_reset(s, m->peer);
+		if (!may_read(s, m))
+			continue;
+		holds_resubscribed(s->diagnosis->control->holds, m->peer, s->group);
+		is_connected = true;
 	}
+	return is_connected;
+}
+
+/* Pull consumers ignore a reset request, and the C++ client expects another body. */
+static void reset_reader(const struct skip *s, struct json_writer *w)
+{
+	const char *paused = NULL, *blocked = NULL;
+	LIST_FOR(it, &s->members->members) {
+		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
+		if (!may_read(s, m))
+			continue;
+		if (m->consume_type == CONSUME_PASSIVELY && m->language != LANGUAGE_CPP) {
+			send_reset(s, m->peer);
+			paused = m->client_id;
+		} else {
+			blocked = m->client_id;
+		}
+	}
+	if (paused)
+		jw_put_cstr(w, "paused", paused);
+	if (blocked)
+		jw_put_cstr(w, "restart", blocked);
+}
+
+static void respond_skipped(const struct skip *s, const struct request *req, int64_t n_again,
+			    bool resets_reader)
+{
+	struct buf body = BUF_INIT;
+	struct json_writer w;
+	jw_init(&w, &body);
+	jw_object(&w);
+	jw_put_i64(&w, "again", n_again);
+	if (resets_reader)
+		reset_reader(s, &w);
+	jw_object_end(&w);
+	answer_body_when_saved(s->diagnosis->control, &req->ticket, s->tables->offsets->document,
+			       buf_slice(&body));
+	buf_free(&body);
+}
+
+static bool is_unreported(const struct skip *s)
+{
+	const struct offsets *o = s->tables->offsets;
+	return offsets_peek_reset(o, s->topic, s->group, s->queue_id) == s->offset + 1 &&
+	       !offsets_follows_reset(o, s->topic, s->group, s->queue_id, s->offset + 1);
+}
+
+/* The reader is woken repeatedly, because a pull reports only a reset that has been replicated. */
+static void await_reader(void *skip_wait, const struct request *req, bool may_wait)
+{
+	struct skip_wait wait = *(struct skip_wait *)skip_wait;
+	struct control *c = wait.diagnosis->control;
+	struct skip s = { wait.diagnosis, &c->tables, header_str(&req->header, "topic"),
+			  header_str(&req->header, "consumerGroup"), .queue_id = wait.queue_id,
+			  .offset = wait.offset };
+	bool is_awaited = !locate(&s) && s.members && is_unreported(&s) && wake_reader(&s);
+	const struct hold hold = { .queue = log_queue_find(c->tables.log, s.topic, s.queue_id),
+				   .offset = INT64_MAX,
+				   .sub = &(struct subscription){ .all = true },
+				   .timeout_ms = CHECK_INTERVAL_MS,
+				   .run = await_reader,
+				   .ctx = &wait,
+				   .ctx_bytes = sizeof(wait) };
+	bool waits = is_awaited && may_wait && wait.n_checks++ < CHECKS_MAX;
+	if (!waits || !holds_add(c->holds, req, &hold))
+		respond_skipped(&s, req, wait.n_again, is_awaited);
+	else
+		holds_burst_end(c->holds);
 }
 
 static void move_offset(const struct skip *s)
@@ -96,18 +184,21 @@ static void move_offset(const struct skip *s)
 	s->diagnosis->n_skips++;
 	LOG_INFO(t->host, "message_skipped", "topic=%s group=%.*s queue=%d offset=%" PRId64,
 		 s->config->name, SLICE_ARG(s->group), s->queue_id, s->offset);
-	if (s->members)
-		notify_reader(s);
+}
+
+static int64_t count_pulled_after(const struct skip *s)
+{
+	int64_t pulled = offsets_get_pulled(s->tables->offsets, s->topic, s->group, s->queue_id);
+	return num_max(pulled - s->offset - 1, 0);
 }
 
 static void write_plan(const struct skip *s, struct buf *body)
 {
-	int64_t pulled = offsets_get_pulled(s->tables->offsets, s->topic, s->group, s->queue_id);
 	struct json_writer w;
 	jw_init(&w, body);
 	jw_object(&w);
 	jw_put_i64(&w, "from", s->from);
-	jw_put_i64(&w, "again", num_max(pulled - s->offset - 1, 0));
+	jw_put_i64(&w, "again", count_pulled_after(s));
 	jw_put_i64(&w, "delivery", -1 - s->diagnosis->n_skips); /* no pop time is negative */
 	if (s->sub) {
 		jw_put_cstr(&w, "expression", s->sub->expression);
@@ -130,9 +221,10 @@ static void respond(const struct skip *s, const struct request *req)
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "the group's offset has moved back to %" PRId64, s->from);
 	} else if (!answer_if_changes_full(c, req)) {
+		struct skip_wait wait = { s->diagnosis, s->queue_id, .offset = s->offset,
+					  .n_again = count_pulled_after(s) };
 		move_offset(s);
-		answer_body_when_saved(c, &req->ticket, s->tables->offsets->document,
-				       buf_slice(&body));
+		await_reader(&wait, req, true);
 	}
 	buf_free(&body);
 }

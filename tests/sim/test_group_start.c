@@ -1,5 +1,6 @@
 /* A group receives everything that was stored after its first start, on every broker. No queue is
- * young here. Most cases run for each kind of consumer. */
+ * young here. Most cases run for each kind of consumer. A gRPC receive is
+ * the pop of these cases. */
 #include "sim/consumer_scene.h"
 #include "sim/failover_scene.h"
 #include "wire/message.h"
@@ -283,27 +284,64 @@ static int32_t pull_from(struct world *w, enum who at, const char *offset)
 			  offset, "maxMsgNums", "32", "sysFlag", "4", "subscription", "*"), "");
 }
 
-static void a_group_can_pull_at_its_start_after_a_restart_or_failover(void **state)
+/* Returns a cluster with 7 messages at *at, which became the master after the first 3. */
+static struct world *with_new_master(bool fails_over, enum who *at)
+{
+	struct world *w = cluster_with_topic_at(fails_over ? A : OTHER);
+	*at = fails_over ? B : OTHER;
+	if (fails_over) {
+		fail_over(w);
+		start(w, A);
+		await_set(w, 2);
+	} else {
+		crash(w, OTHER, MOSAIC_CRASH_PROCESS);
+		start(w, OTHER);
+	}
+	pass_ms(w, 3000);
+	send_many(w, *at, 4);
+	return w;
+}
+
+static void a_new_group_starts_at_the_end_after_a_restart_or_failover(void **state)
 {
 	(void)state;
-	variant = (struct variant){ PUSH, true };
 	for (int fails_over = 0; fails_over < 2; fails_over++) {
-		enum who at = fails_over ? B : OTHER;
-		struct world *w = cluster_with_topic_at(fails_over ? A : OTHER);
-		if (fails_over) {
-			fail_over(w);
-			start(w, A);
-			await_set(w, 2);
-		} else {
-			crash(w, OTHER, MOSAIC_CRASH_PROCESS);
-			start(w, OTHER);
-		}
-		pass_ms(w, 3000);
-		send_many(w, at, 4);
+		enum who at;
+		struct world *w = with_new_master(fails_over, &at);
 		expect_end(w, at, 7);
-		assert_int_equal(pull_from(w, at, "7"), RES_PULL_NOT_FOUND);
+		if (variant.consumer != POP)
+			assert_int_equal(pull_from(w, at, "7"), RES_PULL_NOT_FOUND);
+		send_many(w, at, 2);
+		assert_int_equal(start_at(w, at), 7);
 		world_destroy(w);
 	}
+}
+
+static void the_setting_first_survives_a_failover(void **state)
+{
+	const char *first = "{\"groupName\":\"G\",\"attributes\":{\"+start.position\":\"first\"}}";
+	struct world *w = cluster_with_topic_at(A);
+	(void)state;
+	assert_int_equal(ask(w, A, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, NULL, first), 0);
+	fail_over(w);
+	assert_int_equal(start_at(w, B), 0);
+	world_destroy(w);
+}
+
+static void the_kind_of_a_stopped_group_survives_a_failover(void **state)
+{
+	static const char *const routes[] = { [PUSH] = "\"route\":\"retry\"",
+					      [LITE_PULL] = "\"route\":\"none\"",
+					      [POP] = "\"route\":\"pop\"" };
+	struct world *w = with_group_at(A);
+	(void)state;
+	send_many(w, A, 1);
+	fail_over(w);
+	assert_int_equal(ask(w, B, REQ_MOSAIC_GET_OWN_SUMMARY,
+			     FIELDS("of", "groups", "group", "G", "routeOf", TOPIC), ""), 0);
+	const char *route = routes[variant.consumer];
+	assert_non_null(memmem(w->body, w->body_len, route, strlen(route)));
+	world_destroy(w);
 }
 
 static void a_reader_without_commits_replays_nothing_after_a_failover(void **state)
@@ -338,9 +376,11 @@ int main(void)
 	const struct CMUnitTest with_setting[] = {
 		cmocka_unit_test(a_start_at_the_end_survives_an_immediate_crash),
 		cmocka_unit_test(a_start_at_the_end_survives_an_immediate_failover),
+		cmocka_unit_test(a_new_group_starts_at_the_end_after_a_restart_or_failover),
+		cmocka_unit_test(the_setting_first_survives_a_failover),
+		cmocka_unit_test(the_kind_of_a_stopped_group_survives_a_failover),
 	};
 	const struct CMUnitTest with_own_variant[] = {
-		cmocka_unit_test(a_group_can_pull_at_its_start_after_a_restart_or_failover),
 		cmocka_unit_test(a_reader_without_commits_replays_nothing_after_a_failover),
 	};
 	int n_failed = cmocka_run_group_tests(with_own_variant, NULL, NULL);

@@ -21,6 +21,13 @@ void dead_letter_init(struct dead_letter *d, const char *group, struct admin_bro
 void dead_letter_fini(struct dead_letter *d);
 /* Returns the export format of a dead letter, or NULL after a warning. The caller owns it. */
 json_t *dead_letter_json(struct admin *a, const struct dead_letter *d);
+/* How a copy reaches the group, as the broker has decided (wire/remedy_requests.h). */
+struct resend_route {
+	char name[16];
+	char reason[160]; /* why no retry topic reaches the group; may be empty */
+};
+NODISCARD int dead_letter_route(struct admin *a, const struct dead_letter *d,
+				struct resend_route *route);
 /* Whether a broker has a copy that dead_letter_resend() made. */
 bool dead_letter_was_resent(struct admin *a, const struct dead_letter *d);
 /* Sends a copy to "group" or "topic". 0, or err says why it is not known to be there.

@@ -107,6 +107,12 @@ static int run_skip(struct admin *a, const struct admin_input *in)
 	if (result.n_again > 0)
 		admin_say(a, "a concurrent consumer may repeat up to %" PRId64 " later messages",
 			  result.n_again);
+	if (result.needs_restart)
+		admin_say(a, "restart the member %s: the broker cannot make it drop the message",
+			  result.member[0] != '\0' ? result.member : "that has received it");
+	if (result.is_paused)
+		admin_say(a, "the member %s had stopped pulling, so it pauses all its queues for "
+			     "10 seconds", result.member);
 	return rc;
 }
 

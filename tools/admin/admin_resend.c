@@ -41,11 +41,41 @@ static struct copy_look find_copy(struct admin *a, const struct dead_letter *d, 
 	return look;
 }
 
+/* Release 0.7 reports only flags. Earlier releases and Apache RocketMQ report nothing. */
+int dead_letter_route(struct admin *a, const struct dead_letter *d, struct resend_route *route)
+{
+	const char *const fields[] = { "of", "groups", "group", d->group, FIELD_ROUTE_OF, d->origin,
+				       NULL };
+	struct admin quiet = *a;
+	quiet.code = 0;
+	json_t *root =
+		admin_ask_json(&quiet, d->broker->address, REQ_MOSAIC_GET_OWN_SUMMARY, fields);
+	const json_t *row = json_array_get(json_object_get(root, "rows"), 0);
+	const char *name = json_string_value(json_object_get(row, "route"));
+	if (!name)
+		name = json_get_bool(row, "ignoresRetryTopic", false) ? ROUTE_POP : ROUTE_RETRY;
+	snprintf(route->name, sizeof(route->name), "%s", name);
+	const char *reason = json_string_value(json_object_get(row, "routeReason"));
+	snprintf(route->reason, sizeof(route->reason), "%s", reason ? reason : "");
+	bool has_failed = !root && (quiet.code == 0 || quiet.code == RES_SYSTEM_BUSY);
+	json_decref(root);
+	if (has_failed)
+		a->err = quiet.err;
+	return has_failed ? MOSAIC_E_IO : 0;
+}
+
+static bool has_route(const struct admin *a, const struct dead_letter *d, const char *name)
+{
+	struct admin quiet = *a;
+	struct resend_route route;
+	return dead_letter_route(&quiet, d, &route) == 0 && strcmp(route.name, name) == 0;
+}
+
 /* A copy in the retry topic counts only if the group has consumed it, or still can. */
 static bool has_useful_retry(struct admin *a, const struct dead_letter *d)
 {
 	struct copy_look copy = find_copy(a, d, RETRY_PREFIX, d->group);
-	if (!copy.is_found || !admin_group_has_flag(a, d->broker, d->group, "ignoresRetryTopic"))
+	if (!copy.is_found || has_route(a, d, ROUTE_RETRY))
 		return copy.is_found;
 	char topic[TOPIC_BYTES], queue[16];
 	snprintf(topic, sizeof(topic), "%s%s", RETRY_PREFIX, d->group);
@@ -63,7 +93,8 @@ static bool has_useful_retry(struct admin *a, const struct dead_letter *d)
 /* A user who may not search the pop retry topic can still list and resend dead letters. */
 static bool has_pop_retry(struct admin *a, const struct dead_letter *d)
 {
-	if (!admin_group_has_flag(a, d->broker, d->group, "readsPopRetries"))
+	if (!has_route(a, d, ROUTE_POP) &&
+	    !admin_group_has_flag(a, d->broker, d->group, "readsPopRetries"))
 		return false;
 	struct admin quiet = *a;
 	struct buf name = BUF_INIT;
@@ -251,14 +282,21 @@ int dead_letter_resend(struct admin *a, const struct dead_letter *d, const char 
 			       "group to send the message to the group's retry topic instead");
 	if (!is_for_group)
 		return resend_to_topic(a, d);
-	if (is_for_lite_group(a, d))
+	struct resend_route route;
+	int rc = dead_letter_route(a, d, &route);
+	if (rc != 0)
+		return rc;
+	if (route.reason[0] != '\0')
+		return err_set(&a->err, MOSAIC_E_UNSUPPORTED, "%s; use %s", route.reason,
+			       d->origin[0] != '\0' ? "--resend topic" : "--export");
+	if (is_for_lite_group(a, d)) /* only an older broker has not checked this */
 		return err_set(&a->err, MOSAIC_E_INVAL,
 			       "the group consumes lite topics and does not read its retry topic; "
 			       "use --resend topic");
-	if (admin_group_has_flag(a, d->broker, d->group, "ignoresRetryTopic"))
+	if (strcmp(route.name, ROUTE_POP) == 0)
 		return resend_to_poppers(a, d);
 	snprintf(retry, sizeof(retry), "%s%s", RETRY_PREFIX, d->group);
-	int rc = send_copy(a, d, (struct admin_target){ d->broker, -1 }, retry);
+	rc = send_copy(a, d, (struct admin_target){ d->broker, -1 }, retry);
 	/* Brokers make a dead letter of any retry for a group that holds locks, and answer 0. */
 	if (rc == 0 && find_copy(a, d, DLQ_PREFIX, d->group).is_found)
 		return err_set(&a->err, MOSAIC_E_IO,

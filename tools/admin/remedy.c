@@ -125,6 +125,38 @@ static int check_keeps_dead_letters(const struct skipping *s)
 			       "the group keeps no dead letters, because its retryQueueNums is 0");
 }
 
+/* Names the client that has popped the message last, if feature-diagnosis knows it. */
+static void find_popper(const struct skipping *s, struct skip_result *result)
+{
+	struct admin quiet = *s->admin;
+	char offset[24];
+	snprintf(offset, sizeof(offset), "%" PRId64, s->log_offset);
+	const char *const fields[] = { "consumerGroup", s->group, "topic", s->at->topic,
+				       "commitLogOffset", offset, NULL };
+	json_t *root =
+		admin_ask_json(&quiet, s->at->broker->address, REQ_MOSAIC_GET_DELIVERY, fields);
+	const json_t *pops =
+		json_object_get(json_object_get(json_object_get(root, "events"), "pop"), "list");
+	const json_t *last = json_array_get(pops, json_array_size(pops) - 1);
+	struct mosaic_slice id = json_get_str(last, "clientId");
+	struct mosaic_slice name = id.len > 0 ? id : json_get_str(last, "address");
+	if (name.len > 0)
+		snprintf(result->member, sizeof(result->member), "%.*s", SLICE_ARG(name));
+	json_decref(root);
+}
+
+static void note_member(const struct skipping *s, const json_t *done, struct skip_result *result)
+{
+	const char *blocked = json_string_value(json_object_get(done, "restart"));
+	const char *paused = json_string_value(json_object_get(done, "paused"));
+	result->needs_restart = blocked != NULL;
+	result->is_paused = paused && !blocked;
+	if (blocked || paused)
+		snprintf(result->member, sizeof(result->member), "%s", blocked ? blocked : paused);
+	if (blocked && blocked[0] == '\0')
+		find_popper(s, result);
+}
+
 static int keep_and_skip(const struct skipping *s, const json_t *plan, struct skip_result *result)
 {
 	struct admin *a = s->admin;
@@ -143,6 +175,7 @@ static int keep_and_skip(const struct skipping *s, const json_t *plan, struct sk
 		return a->err.code;
 	result->is_skipped = !json_get_bool(done, "passed", false);
 	result->n_again = json_get_i64(done, "again", 0);
+	note_member(s, done, result);
 	json_decref(done);
 	return 0;
 }
@@ -153,7 +186,8 @@ static int follow_plan(struct skipping *s, const json_t *plan, struct skip_resul
 	if (rc == 0)
 		rc = check_keeps_dead_letters(s);
 	if (rc == 0 && s->admin->is_dry)
-		*result = (struct skip_result){ true, true, json_get_i64(plan, "again", 0) };
+		*result = (struct skip_result){ true, true,
+						.n_again = json_get_i64(plan, "again", 0) };
 	else if (rc == 0)
 		rc = keep_and_skip(s, plan, result);
 	return rc;
@@ -254,6 +288,23 @@ static int call_listener(struct admin *a, const struct dead_letter *d)
 	return rc;
 }
 
+static int follow_route(struct admin *a, const struct dead_letter *d)
+{
+	struct resend_route route;
+	int rc = dead_letter_route(a, d, &route);
+	if (rc == 0 && strcmp(route.name, ROUTE_NONE) == 0)
+		return err_set(&a->err, MOSAIC_E_UNSUPPORTED,
+			       "%s; send the message to its topic again, or reset the group's "
+			       "offsets", route.reason);
+	if (rc != 0 || a->is_dry)
+		return rc;
+	if (strcmp(route.name, ROUTE_LISTENER) == 0)
+		return call_listener(a, d);
+	rc = dead_letter_resend(a, d, "group");
+	/* Release 0.7 does not name the route of an orderly group. */
+	return rc == MOSAIC_E_UNSUPPORTED ? call_listener(a, d) : rc;
+}
+
 static void redeliver_message(void *redelivering, const struct message *m)
 {
 	struct redelivering *r = redelivering;
@@ -264,11 +315,8 @@ static void redeliver_message(void *redelivering, const struct message *m)
 		d.origin = slice_dup(m->topic);
 	}
 	r->rc = check_consumes(r->admin, &d);
-	if (r->rc == 0 && !r->admin->is_dry) {
-		r->rc = dead_letter_resend(r->admin, &d, "group");
-		if (r->rc == MOSAIC_E_UNSUPPORTED)
-			r->rc = call_listener(r->admin, &d);
-	}
+	if (r->rc == 0)
+		r->rc = follow_route(r->admin, &d);
 	dead_letter_fini(&d);
 }
 

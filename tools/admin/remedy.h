@@ -15,6 +15,9 @@ struct skip_result {
 	bool is_skipped; /* false: the group was already past the message */
 	bool is_kept;    /* a dead letter was stored */
 	int64_t n_again; /* at most this many later messages are delivered a second time */
+	bool needs_restart; /* of `member`, which otherwise stays blocked */
+	bool is_paused;     /* `member` pauses all its queues for ten seconds */
+	char member[256];   /* its client ID or address; empty if it is not known */
 };
 
 /* Calls `found` once with the message. */

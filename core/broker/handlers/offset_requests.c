@@ -3,6 +3,7 @@
 #include "handlers/control.h"
 #include "handlers/offset_start.h"
 #include "handlers/queue_fields.h"
+#include "handlers/redelivery.h"
 #include "handlers/requests.h"
 #include "log/replica_port.h"
 #include "metadata/earlier_life.h"
@@ -79,6 +80,7 @@ void offset_on_query(void *control, struct request *req)
 			     "retry, or query the master");
 	else
 		offset_start_respond(&(struct offset_query){ c, req, queue_id, offset_on_query });
+	redelivery_note_members(c, topic, *group);
 }
 
 /* ---- 15 UPDATE_CONSUMER_OFFSET ---- */

@@ -179,19 +179,6 @@ static void read_first_entry(const struct offset_start *s)
 	first_entry_read(&first->read.req);
 }
 
-/* Applies row 4, or else the later rows. */
-static void apply_default_rule(const struct offset_start *s)
-{
-	bool is_empty = !s->queue || s->queue->visible == 0;
-	/* After "not found", the client would query the end, and miss a message sent in between. */
-	if (is_empty && listens_from_last(s))
-		start_at(s, 0);
-	else if (is_empty || s->queue->min_offset > 0)
-		leave_to_client(s);
-	else
-		read_first_entry(s);
-}
-
 void offset_start_respond(const struct offset_query *query)
 {
 	const struct offset_start s = start_of(query);
@@ -209,10 +196,12 @@ void offset_start_respond(const struct offset_query *query)
 	if (s.members) /* a lite pull consumer commits nothing until it receives a message */
 		first_start_replicate(t->offsets, s.topic_name, s.group,
 				      (int64_t)host_wall_ms(t->host));
-	if (rule == START_FIRST || is_new_and_unread(&s)) /* rows 2 and 3 */
+	bool is_empty = !s.queue || s.queue->visible == 0;
+	if (rule == START_FIRST || is_new_and_unread(&s) || /* rows 2 and 3 */
+	    (is_empty && listens_from_last(&s)))
 		start_at(&s, s.queue ? queue_first_offset(s.queue) : 0);
-	else if (rule == START_BY_CLIENT && !wants_end)
-		leave_to_client(&s);
+	else if (rule != START_BY_CLIENT && !is_empty && s.queue->min_offset == 0) /* row 4 */
+		read_first_entry(&s);
 	else
-		apply_default_rule(&s);
+		leave_to_client(&s);
 }

@@ -9,6 +9,7 @@
 #include "handlers/history.h"
 #include "handlers/lag.h"
 #include "handlers/message_times.h"
+#include "handlers/redelivery.h"
 #include "handlers/requests.h"
 #include "handlers/retention_risk.h"
 #include "handlers/topic_storage.h"
@@ -20,6 +21,7 @@
 #include "rpc/caller.h"
 #include "wire/codes.h"
 #include "wire/language.h"
+#include "wire/remedy_requests.h"
 #include "metadata/client_listing.h"
 #include <stdio.h>
 
@@ -186,6 +188,17 @@ static bool reads_pop_retries(const struct control *c, struct mosaic_slice group
 	       !locks_group_has_any(c->tables.locks, group);
 }
 
+static void put_redelivery_route(struct sliced *s, const struct group *group)
+{
+	const struct mosaic_slice *topic = header_find(&s->req->header, FIELD_ROUTE_OF);
+	if (!topic || header_str(&s->req->header, "group").len == 0)
+		return;
+	struct redelivery_route route = redelivery_route(s->control, *topic, group);
+	jw_put_cstr(&s->w, "route", route.name);
+	if (route.reason)
+		jw_put_cstr(&s->w, "routeReason", route.reason);
+}
+
 static void write_group_row(struct sliced *s, const struct group *group)
 {
 	const struct tables *t = &s->control->tables;
@@ -212,6 +225,7 @@ static void write_group_row(struct sliced *s, const struct group *group)
 		jw_put_bool(&s->w, "ignoresRetryTopic", true);
 	if (reads_pop_retries(s->control, name))
 		jw_put_bool(&s->w, "readsPopRetries", true);
+	put_redelivery_route(s, group);
 	jw_object_end(&s->w);
 }
 

@@ -5,10 +5,12 @@
 #include "wire/light.h"
 
 /* An entry has the form of an offset table, so that it is saved and deleted by the same code. The
- * slots from SLOT_READ on have one bit for each queue that was read. Release 0.7 ignores them. */
+ * slots from SLOT_READ on have one bit for each queue that was read, and SLOT_READ has the
+ * enum last_reader above these bits. Release 0.7 ignores them. */
 enum slot { SLOT_QUEUES, SLOT_MS, SLOT_READ };
 
 #define QUEUES_PER_SLOT 32
+#define QUEUE_BITS ((INT64_C(1) << QUEUES_PER_SLOT) - 1)
 #define UNKNOWN_GROUPS slice_str("")
 
 bool first_starts_cover(const struct topic *topic)
@@ -135,11 +137,12 @@ static int64_t read_bits(const struct offset_table *entry, int32_t slot)
 	return num_max(offset_table_get(entry, slot), 0);
 }
 
+/* If `bits` has a reader, it replaces the slot's. */
 static void add_read_bits(struct offsets *o, const struct offset_table *entry, int32_t slot,
 			  int64_t bits)
 {
-	(void)offset_tables_set(&o->first_starts, offset_table_key(entry), slot,
-				read_bits(entry, slot) | bits);
+	int64_t kept = read_bits(entry, slot) & (bits > QUEUE_BITS ? QUEUE_BITS : INT64_MAX);
+	(void)offset_tables_set(&o->first_starts, offset_table_key(entry), slot, kept | bits);
 }
 
 void first_start_note_read(struct offsets *o, struct mosaic_slice topic, struct mosaic_slice group,
@@ -164,6 +167,41 @@ bool first_start_has_read(const struct offsets *o, struct mosaic_slice topic,
 	offset_key_join(&key, topic, group);
 	const struct offset_table *entry = map_get(&o->first_starts, key.text);
 	return (read_bits(entry, slot_of(queue_id)) & bit_of(queue_id)) != 0;
+}
+
+/* ---- the kind of the last reader ---- */
+
+/* The stored number is one higher, so that 0 can mean "unchanged" in add_read_bits(). */
+static enum last_reader reader_of(const struct offset_table *entry)
+{
+	return (enum last_reader)num_max((read_bits(entry, SLOT_READ) >> QUEUES_PER_SLOT) - 1, 0);
+}
+
+void first_start_note_reader(struct offsets *o, struct mosaic_slice topic,
+			     struct mosaic_slice group, enum last_reader reader)
+{
+	struct offset_key key;
+	offset_key_join(&key, topic, group);
+	const struct offset_table *entry = map_get(&o->first_starts, key.text);
+	if (reader_of(entry) == reader || group.len == 0 || !o->topics->changes->is_master)
+		return;
+	/* This entry says the same as none (first_start_get). */
+	if (!entry && first_starts_cover(topics_find(o->topics, topic)) &&
+	    !is_light_queue(group) && has_offsets(o, key.text))
+		entry = set_entry(o, key.text, (struct first_start){ 0, 0 });
+	if (!entry)
+		return;
+	add_read_bits(o, entry, SLOT_READ, ((int64_t)reader + 1) << QUEUES_PER_SLOT);
+	document_changed(o->document);
+	write_checkpoint(o->topics->changes, entry);
+}
+
+enum last_reader first_start_reader(const struct offsets *o, struct mosaic_slice topic,
+				    struct mosaic_slice group)
+{
+	struct offset_key key;
+	offset_key_join(&key, topic, group);
+	return reader_of(map_get(&o->first_starts, key.text));
 }
 
 /* ---- all entries ---- */

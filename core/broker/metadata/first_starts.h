@@ -44,6 +44,13 @@ void first_start_note_read(struct offsets *o, struct mosaic_slice topic, struct 
 /* Returns true after first_start_note_read(). The first start then no longer affects the queue. */
 bool first_start_has_read(const struct offsets *o, struct mosaic_slice topic,
 			  struct mosaic_slice group, int32_t queue_id);
+/* How a group last read a topic. Neither pulls nor pops read the group's retry topic. */
+enum last_reader { READER_OTHER, READER_PULLS, READER_POPS };
+/* Does nothing on a slave, or if the group has not started. */
+void first_start_note_reader(struct offsets *o, struct mosaic_slice topic,
+			     struct mosaic_slice group, enum last_reader reader);
+enum last_reader first_start_reader(const struct offsets *o, struct mosaic_slice topic,
+				    struct mosaic_slice group);
 /* Records that unknown groups may have started before this broker had the topic. */
 void first_starts_mark_incomplete(struct offsets *o, struct mosaic_slice topic);
 void first_starts_mark_complete(struct offsets *o, struct mosaic_slice topic);

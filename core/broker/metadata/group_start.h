@@ -14,6 +14,8 @@
  *        topic.                                                committed for all queues.
  *    2   The attribute "start.position" is "first".            The first message
  *    3   The queue is newer than the group, and is unread.     The first message
+ *        Or it never had a message, and a push consumer that
+ *        asked for its end could miss the first one.
  *    4   The queue is young, and the client's choice is not    0, as in Apache RocketMQ
  *        honoured.
  *    5   The start position is the first message, or a push    The start position
@@ -21,9 +23,12 @@
  *    6   Otherwise.                                            "Not found": the client chooses
  *
  * A group wants the end if "start.position" is "last", or if its push consumers have chosen the end
- * and the option "honourConsumeFrom" is set. A queue that never had a message is young only for
- * push consumers that have chosen the end. Only rows 4 and 6 apply to retry topics, lite topics and
- * light queues. The broker trusts a pull at any offset that it has returned (earlier_life.h).
+ * and the option "honourConsumeFrom" is set. Retry topics, lite topics and light queues have no
+ * attribute or start position. The broker trusts a pull at any offset that it has returned
+ * (earlier_life.h).
+ *
+ * A pop (pop/take.c), and thus a gRPC receive, names its choice in each request. It follows rows 1
+ * to 5, with row 4 regardless of the option, and in row 6 starts at the first or the last message.
  * All [core].
  */
 #ifndef METADATA_GROUP_START_H

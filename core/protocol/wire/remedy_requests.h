@@ -10,11 +10,22 @@
  *               from there to "offset" matches the group's `expression`, which has a `type`
  *   again       the number of later offsets that the group has already pulled
  *   delivery    the FIELD_DELIVERY for the dead letter, so that a repeated attempt stores no other
+ *   restart     a member that stays blocked until it is restarted; empty if its name is unknown
+ *   paused      a member that had stopped pulling, and now pauses all its queues to follow the skip
+ *
+ * Before a redelivery, the caller requests the summary of one group with FIELD_ROUTE_OF. The row
+ * then has a `route`, and a `routeReason` if no retry topic reaches the group.
  */
 #ifndef WIRE_REMEDY_REQUESTS_H
 #define WIRE_REMEDY_REQUESTS_H
 
 #define FIELD_SKIP_FROM "skipFrom"     /* `from` of the first response */
 #define PROP_RESENT_FROM "RESENT_FROM" /* in a copy: the offset ID of its source */
+
+#define FIELD_ROUTE_OF "routeOf"  /* the topic of the message */
+#define ROUTE_RETRY "retry"       /* send a copy to the group's retry topic */
+#define ROUTE_POP "pop"           /* use MOSAIC_REDELIVER */
+#define ROUTE_LISTENER "listener" /* use CONSUME_MESSAGE_DIRECTLY */
+#define ROUTE_NONE "none"
 
 #endif

@@ -5,6 +5,7 @@
  * Failure modes: the request runs again when the new topic is saved, or the log has space.
  */
 #include "base/mem.h"
+#include "handlers/redelivery.h"
 #include "messages/burst.h"
 #include "metadata/names.h"
 #include "pop/pops_priv.h"
@@ -47,14 +48,14 @@ static void answer_when_kept(const struct redelivery *r)
 	journal_add_barrier(journal);
 	journal_owe(journal, &r->kept->req.ticket, &c->owed);
 	journal_write(journal);
-	burst_end(journal->tables->log, r->service->holds);
+	burst_end(journal->tables->log, r->service->control->holds);
 }
 
 static struct send_result append_copy(const struct redelivery *r, const struct topic *retry)
 {
 	static const char *const outdated[] = { PROP_DELAY, PROP_TRAN_MSG, PROP_POP_CK,
 						PROP_LIGHT_QUEUES, PROP_LIGHT_OFFSETS };
-	struct props_edit *props = sends_edit(r->service->sends);
+	struct props_edit *props = sends_edit(r->service->control->sends);
 	struct message m = r->record.m;
 	uint8_t id[MESSAGE_ID_MAX];
 	uint32_t id_len = message_offset_id(id, &m.store_host, m.phys_offset);
@@ -74,12 +75,12 @@ static struct send_result append_copy(const struct redelivery *r, const struct t
 	m.queue_id = m.reconsume_times = 0;
 	m.prepared_offset = 0;
 	m.sys_flag &= ~SYS_TRANSACTION_MASK;
-	return sends_store(r->service->sends, &m, props, &end);
+	return sends_store(r->service->control->sends, &m, props, &end);
 }
 
 static void store_copy(const struct redelivery *r)
 {
-	struct sends *sends = r->service->sends;
+	struct sends *sends = r->service->control->sends;
 	const struct request *req = &r->kept->req;
 	char room[REVIVE_NAME_ROOM];
 	/* The form with '_' can name the retry topic of another group too. */
@@ -138,16 +139,10 @@ static void on_record(struct record_read *record)
 	free(r);
 }
 
-/* Returns false also for a group that has switched to pulls. */
-static bool group_pops(const struct pops *pops, const struct poll_key *key)
+static bool group_pops(const struct control *c, const struct poll_key *key)
 {
-	const struct account *a = ledger_find(&pops->ledger, key->topic, key->group);
-	const struct offsets *offsets = pops->tables.offsets;
-	for (int32_t id = 0; a && (uint32_t)id < a->n_lanes; id++)
-		if (a->lanes[id] &&
-		    offsets_get_pulled(offsets, key->topic, key->group, id) > a->lanes[id]->next)
-			return false;
-	return a && !locks_group_has_any(pops->tables.locks, key->group);
+	const struct group *group = groups_find(c->tables.groups, key->group);
+	return group && strcmp(redelivery_route(c, key->topic, group).name, ROUTE_POP) == 0;
 }
 
 void pop_on_redeliver(void *redeliveries, struct request *req)
@@ -158,7 +153,7 @@ void pop_on_redeliver(void *redeliveries, struct request *req)
 	int64_t offset;
 	if (!pops || !pop_read_key(req, &key))
 		return;
-	if (!group_pops(pops, &key)) {
+	if (!group_pops(service->control, &key)) {
 		reply_remark(&req->ticket, RES_QUERY_NOT_FOUND, "the group does not pop the topic");
 		return;
 	}

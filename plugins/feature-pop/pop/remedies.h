@@ -2,14 +2,14 @@
 #ifndef POP_REMEDIES_H
 #define POP_REMEDIES_H
 
+#include "handlers/control.h"
 #include "pop/pops.h"
 #include "wire/remedy_requests.h"
 
 /* What MOSAIC_REDELIVER needs. */
 struct redeliveries {
 	struct pops *pops;
-	struct sends *sends;
-	struct holds *holds;
+	const struct control *control;
 };
 
 void pop_on_skip(void *service, struct request *req);

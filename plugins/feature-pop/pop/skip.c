@@ -10,8 +10,21 @@ static void answer_skip(struct owed *owed, int32_t code)
 	reply_body(&owed->to, code, slice_str("{}"));
 }
 
+/* A FIFO push consumer retries a message itself, and holds back the rest of its batch meanwhile.
+ * The broker cannot interrupt that. */
+static void answer_restart(struct owed *owed, int32_t code)
+{
+	reply_body(&owed->to, code, slice_str("{\"restart\":\"\"}"));
+}
+
+static bool blocks_a_batch(const struct pops *pops, const struct entry *e, const struct lane *lane)
+{
+	const struct group *group = groups_find(pops->tables.groups, e->group);
+	return lane->n_leases > 1 && (lane->attempt_id != 0 || (group && group->consume_orderly));
+}
+
 static void skip_lease(struct pops *pops, const struct request *req, const struct entry *e,
-		       const struct lease *lease)
+		       const struct lane *lane, const struct lease *lease)
 {
 	int64_t from;
 	if (header_i64(&req->header, FIELD_SKIP_FROM, &from) != 0) {
@@ -23,7 +36,7 @@ static void skip_lease(struct pops *pops, const struct request *req, const struc
 		return;
 	}
 	struct owed *owed = mem_alloc(sizeof(*owed));
-	owed->answer = answer_skip;
+	owed->answer = blocks_a_batch(pops, e, lane) ? answer_restart : answer_skip;
 	LOG_INFO(pops->tables.host, "message_skipped",
 		 "topic=%.*s group=%.*s queue=%d offset=%" PRId64, SLICE_ARG(e->topic),
 		 SLICE_ARG(e->group), e->queue_id, e->offset);
@@ -57,7 +70,7 @@ void pop_on_skip(void *service, struct request *req)
 	const struct lane *lane = current_lane(pops, &e);
 	const struct lease *lease = lane ? lane_find(lane, e.offset) : NULL;
 	if (lease)
-		skip_lease(pops, req, &e, lease);
+		skip_lease(pops, req, &e, lane, lease);
 	else if (lane && e.offset < lane->next)
 		reply_body(&req->ticket, RES_SUCCESS, slice_str("{\"passed\":true}"));
 	else

@@ -177,6 +177,8 @@ static int find_fresh(struct take *t)
 		commit(t, t->fresh);
 	if (!t->pop->only_looks) /* it has had its effect: no later pull is to go back to it */
 		offsets_end_reset(offsets, queue_topic(q), t->pop->key.group, q->queue_id);
+	if (!t->account && !t->pop->only_looks) /* the ledger does not show that the group pops */
+		first_start_note_reader(offsets, queue_topic(q), t->pop->key.group, READER_POPS);
 	if (!t->lane)
 		return 0;
 	int rc = follow_offset(t, t->fresh, stored < first);

@@ -145,6 +145,7 @@ enum history {
 	STARTED_BEFORE, /* the queue's first message */
 	STARTED_WITHIN, /* after its first two messages */
 	QUEUE_ADDED,    /* after the group's start */
+	HAS_COMMITTED,  /* as STARTED_WITHIN, and it has an offset in another queue */
 };
 
 struct start_row {
@@ -159,17 +160,20 @@ struct start_row {
 static const char *prepare_queue(struct pop_rig *x, const struct start_row *r)
 {
 	int queue = r->history == QUEUE_ADDED ? 2 : 0;
+	bool is_within = r->history == STARTED_WITHIN || r->history == HAS_COMMITTED;
 	age_queues(x);
 	send_to(x, 1, "z");
-	if (r->history == STARTED_WITHIN)
+	if (is_within)
 		send_to(x, queue, "ab");
 	pass_ms(x, 10);
 	join(x, r->type, "LAST_OFFSET");
 	if (r->history != IS_NEW)
 		assert_int_equal(start_in(x, "T", "1"), NOT_FOUND);
+	if (r->history == HAS_COMMITTED)
+		offsets_commit(x->r.broker->tables.offsets, slice_str("T"), slice_str("G"), 1, 1);
 	assert_int_equal(rig_set_topic(&x->r, x->c, "T", "3", "").header.code, 0);
 	pass_ms(x, 10);
-	send_to(x, queue, r->history == STARTED_WITHIN ? "cde" : "abcde");
+	send_to(x, queue, is_within ? "cde" : "abcde");
 	pass_ms(x, 10);
 	return queue == 2 ? "2" : "0";
 }
@@ -214,6 +218,7 @@ static void each_row_holds_before_and_after_a_read_and_a_restart(void **state)
 		{ 4, NULL, "ACTIVELY", STARTED_WITHIN, true, false, 0, 0 },
 		{ 5, NULL, "PASSIVELY", STARTED_BEFORE, false, false, 0, 0 },
 		{ 5, NULL, "PASSIVELY", STARTED_WITHIN, false, false, 2, 2 },
+		{ 5, NULL, "PASSIVELY", HAS_COMMITTED, true, true, 2, 2 },
 		{ 5, NULL, "ACTIVELY", STARTED_BEFORE, false, false, 0, NOT_FOUND },
 		{ 6, NULL, "PASSIVELY", IS_NEW, false, false, NOT_FOUND, NOT_FOUND },
 		{ 6, NULL, "ACTIVELY", STARTED_WITHIN, false, false, NOT_FOUND, NOT_FOUND },

@@ -172,8 +172,10 @@ json_t *api_skip_message(struct api_call *c)
 	const struct message_position at = read_position(c, read_broker(c));
 	struct skip_result result = { 0 };
 	if (c->failure == API_NO_FAILURE && remedy_skip(&c->admin, &at, group, &result) == 0)
-		return json_pack("{sb sb sI}", "skipped", result.is_skipped, "kept", result.is_kept,
-				 "again", (json_int_t)result.n_again);
+		return json_pack("{sb sb sI sb sb so*}", "skipped", result.is_skipped, "kept",
+				 result.is_kept, "again", (json_int_t)result.n_again, "restart",
+				 result.needs_restart, "paused", result.is_paused, "member",
+				 json_string(result.member));
 	if (result.is_kept)
 		api_fail(c, API_CLUSTER, "a dead letter was stored, but the skip failed: %s",
 			 c->admin.err.text);

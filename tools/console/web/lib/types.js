@@ -14,7 +14,7 @@
 /** @typedef {{check: string, severity: string, subject: string, text: string, message: string, values: string[],
  *   fix?: string, group?: string} & Partial<Position>} Problem */
 /** @typedef {{broker: string, topic: string, queue: number, offset: Int}} Position */
-/** @typedef {{skipped: boolean, kept: boolean, again: Int}} Skip */
+/** @typedef {{skipped: boolean, kept: boolean, again: Int, restart: boolean, paused: boolean, member?: string}} Skip */
 /** @typedef {{setting: string, from: string | null, to: string | null}} SettingChange */
 /** @typedef {{broker: string, cluster: string, action: string, changes: SettingChange[]}} Effect */
 /** The settings of a topic or group on one broker. @typedef {Record<string, string | null>} Settings */

@@ -482,8 +482,10 @@ export const en = {
 		'The group continues with the next message. This one is kept as a dead letter, which you can resend. If a listener thread hangs, also restart its consumer.',
 	'skip.again':
 		'A concurrent consumer may receive {n} later message again.|A concurrent consumer may receive up to {n} later messages again.',
+	'skip.restart': 'Restart the member {member}: the broker cannot make it drop the message.',
+	'skip.paused': 'The member {member} had stopped pulling, so it pauses all its queues for 10 seconds.',
 	'skip.passed': 'The group is already past this message.',
-	'skip.done': 'The message is kept as a dead letter, and the group continues',
+	'skip.done': 'The message is kept as a dead letter, and the group is past it',
 	'redeliver.open': 'Redeliver',
 	'redeliver.title': 'Redeliver this message to {group}?',
 	'redeliver.help': 'Only this group receives the message again, outside the order of its queue.',

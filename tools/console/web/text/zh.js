@@ -475,8 +475,10 @@ export const zh = {
 	'skip.help':
 		'该消费者组将从下一条消息继续消费。这条消息会保留为死信，之后可以重发。如果监听器线程已卡死，还需要重启该消费者。',
 	'skip.again': '并发消费者可能会再次收到其后的消息，最多 {n} 条。',
+	'skip.restart': '请重启成员 {member}：Broker 无法让它放弃这条消息。',
+	'skip.paused': '成员 {member} 已停止拉取，因此它的所有队列将暂停 10 秒。',
 	'skip.passed': '该消费者组的位点已越过这条消息。',
-	'skip.done': '消息已保留为死信，消费者组将继续消费',
+	'skip.done': '消息已保留为死信，消费者组已越过这条消息',
 	'redeliver.open': '重新投递',
 	'redeliver.title': '将这条消息重新投递给 {group}？',
 	'redeliver.help': '只有该消费者组会再次收到这条消息，且不遵循原队列的顺序。',

@@ -42,9 +42,13 @@ function preview(path, request, render) {
 }
 
 /** @param {Skip} skip */
-function skipEffect({ skipped, again }) {
-	if (!skipped) return notice('info', t('skip.passed'));
-	return again !== 0 && notice('warning', t('skip.again', { n: count(again) }));
+function skipEffect({ skipped, again, restart, paused, member }) {
+	if (!skipped) return [notice('info', t('skip.passed'))];
+	return [
+		again !== 0 && notice('warning', t('skip.again', { n: count(again) })),
+		restart && notice('warning', t('skip.restart', { member: member || '?' })),
+		paused && notice('info', t('skip.paused', { member: member || '?' })),
+	];
 }
 
 /** @param {Message} message @param {string} group @param {() => void} closed */
@@ -59,7 +63,7 @@ export function skipMessage(message, group, closed) {
 			/** @type {Skip} */
 			const skip = await post('message/skip', request);
 			const letters = h('a', { href: link(['dead-letters', group]) }, t('nav.deadLetters'));
-			return [skip.kept && notice('ok', h('strong', {}, t('skip.done')), letters), skipEffect(skip)];
+			return [skip.kept && notice('ok', h('strong', {}, t('skip.done')), letters), ...skipEffect(skip)];
 		},
 		closed,
 	});
