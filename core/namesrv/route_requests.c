@@ -149,14 +149,15 @@ static int64_t uptime_ms(const struct namesrv *n)
 	return (int64_t)((host_now_ns(n->host) - n->started_ns) / MS_NS);
 }
 
-/* Returns true if a group has been down since before a recent start, so its queues are unknown. */
+/* Returns true if a group that was registered before a recent start has not returned yet. */
 static bool awaits_brokers(const struct namesrv *n)
 {
 	struct map_entry *e;
 	if (host_now_ns(n->host) - n->started_ns >= DEPARTED_KEPT_NS)
 		return false;
-	for (uint32_t pos = 0; (e = map_next(&n->routes.down, &pos));)
-		if (!map_get(&n->routes.departed.groups, e->key))
+	for (uint32_t pos = 0; (e = map_next(&n->routes.expected, &pos));)
+		if (map_get(&n->routes.down, e->key) &&
+		    !map_get(&n->routes.departed.groups, e->key))
 			return true;
 	return false;
 }

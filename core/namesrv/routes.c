@@ -232,6 +232,7 @@ void routes_fini(struct routes *r)
 	map_free(&r->groups);
 	down_groups_free(&r->down);
 	down_groups_free(&r->drained);
+	down_groups_free(&r->expected);
 	map_free(&r->clusters);
 	map_free(&r->live);
 	map_free(&r->by_peer);

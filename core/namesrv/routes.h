@@ -81,6 +81,7 @@ struct routes {
 	struct departed departed;
 	struct map down; /* down_groups.h; at most max_brokers */
 	struct map drained; /* the same for groups that left after a drain, which is no outage */
+	struct map expected; /* the same for groups that were registered before a restart */
 	uint32_t max_topics, max_brokers;
 	bool delete_missing_topics; /* deleteTopicWithBrokerRegistration */
 	/* The smallest id of a group has changed; offline_addr: of the broker that went, or

@@ -30,6 +30,7 @@ void namesrv_load_groups(struct namesrv *n)
 		return;
 	json_t *root = json_read(text, NULL);
 	load_table(&r->down, json_object_get(root, "registered"), r->max_brokers);
+	load_table(&r->expected, json_object_get(root, "registered"), r->max_brokers);
 	load_table(&r->down, json_object_get(root, "down"), r->max_brokers);
 	load_table(&r->drained, json_object_get(root, "drained"), r->max_brokers);
 	json_decref(root);

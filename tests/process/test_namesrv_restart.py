@@ -31,3 +31,17 @@ def test_no_client_gets_a_route_that_lacks_a_running_broker(lab):
 
     fixture.until('both brokers in the route', lambda: len(brokers()) == 2)
     assert b'mosaicAwaitsBrokers' not in client.call(CLUSTER_INFO, {'mosaicPlacement': 'true'})['body']
+
+
+def test_a_group_that_was_already_down_delays_no_route(lab):
+    first = lab.start(broker={'name': 'broker-a'})
+    second = lab.start(namesrv=None, broker={'name': 'broker-b'})
+    lab.run('admin', 'create-topic', 'Orders')
+    second.stop()
+    first.stop()
+    first.start()
+    client = lab.client(first.namesrv)
+    fixture.until('the registration', lambda: b'broker-a' in client.call(CLUSTER_INFO, {})['body'])
+    cluster = client.call(CLUSTER_INFO, {'mosaicPlacement': 'true', 'mosaicDown': 'true'})['body']
+    assert b'broker-b' in cluster and b'mosaicAwaitsBrokers' not in cluster
+    assert client.call(ROUTE, {'topic': 'Orders'})['code'] == SUCCESS
