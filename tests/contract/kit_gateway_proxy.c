@@ -15,7 +15,7 @@ struct scene {
 	struct logger logger;
 	struct host_loop loop;
 	struct host host;
-	struct post_office office;
+	struct mailbox_hub hub;
 	struct client_table table;
 	struct gateway_lane lanes[2];
 	struct mosaic_transport_ops transport;
@@ -93,16 +93,16 @@ static int setup(void **state)
 	logger_init(&s->logger, STDERR_FILENO);
 	assert_int_equal(host_loop_init(&s->loop, &s->logger, NULL), 0);
 	host_init(&s->host, &s->loop, "", NULL, NULL);
-	assert_int_equal(post_office_init(&s->office, &s->loop, NULL), 0);
+	assert_int_equal(mailbox_hub_init(&s->hub, &s->loop, NULL), 0);
 	for (struct gateway_lane *lane = s->lanes; lane < s->lanes + 2; lane++) {
 		broker_api_init(lane);
 		lane->api.transport_ops = &s->transport;
 		lane->table = &s->table;
 		lane->lane.host.first = &s->host.api;
-		mailbox_init(&lane->lane.to_io, &s->office, &s->office, UINT32_MAX);
-		mailbox_init(&lane->lane.to_core, &s->office, &s->office, UINT32_MAX);
+		mailbox_init(&lane->lane.to_io, &s->hub, &s->hub, UINT32_MAX);
+		mailbox_init(&lane->lane.to_core, &s->hub, &s->hub, UINT32_MAX);
 	}
-	return post_office_open(&s->office, NULL);
+	return mailbox_hub_start(&s->hub, NULL);
 }
 
 static int teardown(void **state)
@@ -111,11 +111,11 @@ static int teardown(void **state)
 	turn(s);
 	assert_int_equal(s->n_closed, s->n_opened);
 	assert_int_equal(map_count(&s->table.clients), 0);
-	post_office_close(&s->office);
+	mailbox_hub_stop(&s->hub);
 	lane_fini(&s->lanes[0].lane);
 	lane_fini(&s->lanes[1].lane);
 	host_loop_fini(&s->loop);
-	post_office_fini(&s->office);
+	mailbox_hub_fini(&s->hub);
 	map_free(&s->table.clients);
 	free(s);
 	return 0;

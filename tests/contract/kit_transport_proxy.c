@@ -24,19 +24,19 @@ static struct mailbox *inbox_of(const struct side *side)
 	return &io_conn_of(side->conn)->lane->lane.to_core;
 }
 
-static void read_is_full(const struct letter *l)
+static void read_is_full(const struct command *cmd)
 {
-	const struct transport_lane *lane = l->to;
-	**(_Atomic int **)l->body = lane->lane.host.ext.is_full ? 1 : -1;
+	const struct transport_lane *lane = cmd->to;
+	**(_Atomic int **)cmd->body = lane->lane.host.ext.is_full ? 1 : -1;
 }
 
-/* Asks the connection's I/O thread, without letting the core open a letter. */
+/* Asks the connection's I/O thread, without letting the core run a command. */
 static bool is_full(struct kit *kit, const struct side *side)
 {
 	struct transport_lane *lane = io_conn_of(side->conn)->lane;
 	_Atomic int answer = 0, *to = &answer;
 	mailbox_send(&lane->lane.to_io, read_is_full, lane, (void *)&to, sizeof(to));
-	kit->threads->office.prepare.prepare_cb(&kit->threads->office.prepare);
+	kit->threads->hub.prepare.prepare_cb(&kit->threads->hub.prepare);
 	while (answer == 0)
 		sched_yield();
 	return answer > 0;
@@ -88,7 +88,7 @@ static void a_busy_core_stops_the_reading_and_takes_a_limited_amount_per_iterati
 		assert_true(is_full(kit, side));
 	}
 	assert_true(sent > 512 * KIB);
-	assert_in_range(inbox_of(side)->n_published - inbox_of(side)->n_opened, 300, 512);
+	assert_in_range(inbox_of(side)->n_published - inbox_of(side)->n_run, 300, 512);
 	while (side->n_frames < 1 + sent / KIB) {
 		uint32_t before = side->n_frames;
 		kit_turn(kit);

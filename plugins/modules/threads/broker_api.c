@@ -3,11 +3,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct letter *request(struct mosaic_gateway_client *client, letter_fn *open,
-			      const void *body, uint32_t len)
+static struct command *request(struct mosaic_gateway_client *client, command_fn *run,
+			       const void *body, uint32_t len)
 {
 	struct client_handle *h = (struct client_handle *)(void *)client;
-	return mailbox_send(&h->lane->lane.to_core, open, h, body, len);
+	return mailbox_send(&h->lane->lane.to_core, run, h, body, len);
 }
 
 /* The first instance has reported the listener. */

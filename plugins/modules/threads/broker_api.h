@@ -1,4 +1,4 @@
-/* The broker as a gateway's instance on an I/O thread sees it: each function writes a letter. */
+/* The broker as a gateway's instance on an I/O thread sees it: each function sends a command. */
 #ifndef THREADS_BROKER_API_H
 #define THREADS_BROKER_API_H
 

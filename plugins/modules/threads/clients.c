@@ -25,7 +25,7 @@ struct forwarded_call {
 	struct list in_handle;
 };
 
-/* The body of a letter to an I/O thread ends with one of these, after the copies that it uses. */
+/* The body of a command to an I/O thread ends with one of these, after the copies that it uses. */
 struct completion {
 	union any_call results;
 	struct mosaic_gateway_call *call;
@@ -36,9 +36,9 @@ struct notification {
 	struct mosaic_slice text;
 };
 
-static void *tail_of(const struct letter *l, size_t size)
+static void *tail_of(const struct command *cmd, size_t size)
 {
-	return (uint8_t *)l->body + l->len - size;
+	return (uint8_t *)cmd->body + cmd->len - size;
 }
 
 static const struct mosaic_broker_api *broker_of(const struct gateway_lane *lane)
@@ -49,10 +49,10 @@ static const struct mosaic_broker_api *broker_of(const struct gateway_lane *lane
 /* ---- events ---- */
 
 /* [io] */
-static void on_notification(const struct letter *l)
+static void on_notification(const struct command *cmd)
 {
-	const struct client_handle *h = l->to;
-	const struct notification *n = tail_of(l, sizeof(*n));
+	const struct client_handle *h = cmd->to;
+	const struct notification *n = tail_of(cmd, sizeof(*n));
 	if (n->message && h->io.events.check_transaction)
 		h->io.events.check_transaction(h->io.user, n->message, n->text);
 	if (!n->message && h->io.events.lite_topic_lost)
@@ -75,10 +75,10 @@ static void notify(void *user, const struct mosaic_gateway_message *message,
 	pack_notification(&size, n);
 	LIST_FOR (it, &((struct shared_client *)user)->handles) {
 		struct client_handle *h = LIST_ENTRY(it, struct client_handle, core.in_client);
-		struct letter *l = mailbox_reserve(&h->lane->lane.to_io, on_notification, h,
+		struct command *cmd = mailbox_reserve(&h->lane->lane.to_io, on_notification, h,
 						   (uint32_t)size.len);
-		if (l)
-			pack_notification(&(struct packer){ l->body, 0 }, n);
+		if (cmd)
+			pack_notification(&(struct packer){ cmd->body, 0 }, n);
 	}
 }
 
@@ -136,9 +136,9 @@ static struct mosaic_gateway_client *real_client(const struct client_handle *h)
 	return c->real;
 }
 
-void client_open(const struct letter *l)
+void client_open(const struct command *cmd)
 {
-	struct client_handle *h = l->to;
+	struct client_handle *h = cmd->to;
 	struct shared_client_key memory;
 	struct mosaic_slice key = key_of(h, &memory);
 	struct shared_client *c = map_get(&h->lane->table->clients, key);
@@ -186,16 +186,16 @@ static void cancel(struct forwarded_call *f)
 }
 
 /* [io] */
-static void free_handle(const struct letter *l)
+static void free_handle(const struct command *cmd)
 {
-	free(l->to);
+	free(cmd->to);
 }
 
-void client_close(const struct letter *l)
+void client_close(const struct command *cmd)
 {
-	struct client_handle *h = l->to;
+	struct client_handle *h = cmd->to;
 	struct shared_client *c = h->core.client;
-	int32_t give_back = *(int32_t *)l->body;
+	int32_t give_back = *(int32_t *)cmd->body;
 	struct shared_client_key key;
 	list_remove(&h->core.in_client);
 	bool ends = c->real && ends_client(h, give_back);
@@ -217,17 +217,17 @@ void client_close(const struct letter *l)
 /* ---- results ---- */
 
 /* [io] */
-static void on_completion(const struct letter *l)
+static void on_completion(const struct command *cmd)
 {
-	struct gateway_lane *lane = l->to;
-	const struct completion *c = tail_of(l, sizeof(*c));
+	struct gateway_lane *lane = cmd->to;
+	const struct completion *c = tail_of(cmd, sizeof(*c));
 	struct mosaic_gateway_call *call = c->call, given = *call;
 	memcpy(call, &c->results, c->results.call.struct_size);
 	call->struct_size = given.struct_size;
 	call->done = given.done;
 	call->data = given.data;
 	call->done(call);
-	atomic_fetch_sub_explicit(&lane->result_bytes, l->len, memory_order_relaxed);
+	atomic_fetch_sub_explicit(&lane->result_bytes, cmd->len, memory_order_relaxed);
 }
 
 static void pack_completion(struct packer *p, const struct forwarded_call *f)
@@ -242,14 +242,14 @@ static bool send_results(const struct forwarded_call *f)
 	struct gateway_lane *lane = f->lane;
 	struct packer size = { 0 };
 	pack_completion(&size, f);
-	if (size.len > LETTER_INLINE_BYTES && f->request.kind == CALL_RECEIVE &&
+	if (size.len > COMMAND_INLINE_BYTES && f->request.kind == CALL_RECEIVE &&
 	    atomic_load_explicit(&lane->result_bytes, memory_order_relaxed) > RESULT_BYTES_MAX)
 		return false;
-	struct letter *l =
+	struct command *cmd =
 		mailbox_reserve(&lane->lane.to_io, on_completion, lane, (uint32_t)size.len);
-	if (!l)
+	if (!cmd)
 		return false;
-	pack_completion(&(struct packer){ l->body, 0 }, f);
+	pack_completion(&(struct packer){ cmd->body, 0 }, f);
 	atomic_fetch_add_explicit(&lane->result_bytes, size.len, memory_order_relaxed);
 	return true;
 }
@@ -354,10 +354,10 @@ static void start(const struct mosaic_broker_api *api, struct forwarded_call *f)
 	}
 }
 
-void client_call(const struct letter *l)
+void client_call(const struct command *cmd)
 {
-	struct client_handle *h = l->to;
-	const struct call_request *r = l->body;
+	struct client_handle *h = cmd->to;
+	const struct call_request *r = cmd->body;
 	struct forwarded_call *f = mem_resize(NULL, sizeof(*f));
 	uint32_t size = r->call->struct_size;
 	size = size < sizeof(f->copy) ? size : (uint32_t)sizeof(f->copy);
@@ -376,18 +376,18 @@ void client_call(const struct letter *l)
 	start(broker_of(h->lane), f);
 }
 
-void client_cancel(const struct letter *l)
+void client_cancel(const struct command *cmd)
 {
-	const struct client_handle *h = l->to;
-	const struct call_request *r = l->body;
+	const struct client_handle *h = cmd->to;
+	const struct call_request *r = cmd->body;
 	LIST_FOR (it, &h->core.calls)
 		if (LIST_ENTRY(it, struct forwarded_call, in_handle)->request.call == r->call)
 			cancel(LIST_ENTRY(it, struct forwarded_call, in_handle));
 }
 
-void client_end_burst(const struct letter *l)
+void client_end_burst(const struct command *cmd)
 {
-	const struct client_handle *h = l->to;
+	const struct client_handle *h = cmd->to;
 	if (h->core.client->real)
 		broker_of(h->lane)->burst_end(h->core.client->real);
 }

@@ -49,11 +49,11 @@ struct call_request {
 	struct mosaic_gateway_call *call; /* the plugin's */
 };
 
-/* Letters from an I/O thread, each addressed to a struct client_handle. */
-letter_fn client_open;
-letter_fn client_call;   /* struct call_request */
-letter_fn client_cancel; /* struct call_request, whose call may have been freed */
-letter_fn client_end_burst;
-letter_fn client_close; /* int32_t: give_back */
+/* Commands from an I/O thread, each addressed to a struct client_handle. */
+command_fn client_open;
+command_fn client_call;   /* struct call_request */
+command_fn client_cancel; /* struct call_request, whose call may have been freed */
+command_fn client_end_burst;
+command_fn client_close; /* int32_t: give_back */
 
 #endif

@@ -20,9 +20,9 @@ static const struct mosaic_host *host_of(const struct io_conn *c)
 	return c->lane->proxy->host.base;
 }
 
-static void command(struct io_conn *c, letter_fn *open, const void *body, uint32_t len)
+static void send_to_io(struct io_conn *c, command_fn *run, const void *body, uint32_t len)
 {
-	mailbox_send(&c->lane->lane.to_io, open, c, body, len);
+	mailbox_send(&c->lane->lane.to_io, run, c, body, len);
 }
 
 static bool is_open(const struct io_conn *c)
@@ -39,7 +39,7 @@ void conn_close(struct mosaic_conn *conn, int32_t flush, const char *why)
 	c->core.is_closing = true;
 	c->core.is_aborted = !flush;
 	snprintf(end.why, sizeof(end.why), "%s", why ? why : "closed");
-	command(c, socket_close, &end, sizeof(end));
+	send_to_io(c, socket_close, &end, sizeof(end));
 }
 
 /* ---- output ---- */
@@ -80,7 +80,7 @@ static bool fits(struct io_conn *c, uint32_t len)
 	return false;
 }
 
-/* The room is a letter that is skipped unless it is committed. */
+/* The room is a command that is skipped unless it is committed. */
 static uint8_t *reserve(struct mosaic_conn *conn, uint32_t len)
 {
 	struct io_conn *c = io_conn_of(conn);
@@ -94,7 +94,7 @@ static void commit(struct mosaic_conn *conn, uint32_t len)
 {
 	struct io_conn *c = io_conn_of(conn);
 	struct mailbox *box = &c->lane->lane.to_io;
-	struct letter *room = c->core.room;
+	struct command *room = c->core.room;
 	c->core.room = NULL;
 	if (!room || len == 0 || !is_open(c) ||
 	    c->core.room_number <= atomic_load_explicit(&box->n_published, memory_order_relaxed))
@@ -103,7 +103,7 @@ static void commit(struct mosaic_conn *conn, uint32_t len)
 		conn_close(conn, 0, "the server wrote more bytes than it had reserved");
 		return;
 	}
-	room->open = socket_write;
+	room->run = socket_write;
 	mailbox_shorten(box, room, len);
 	c->core.n_sent += len;
 }
@@ -122,7 +122,7 @@ static int32_t send_span(struct mosaic_conn *conn, struct mosaic_out_span *span)
 	c->core.last_span = span;
 	c->core.n_sent += span->len;
 	c->core.span_bytes += span->len;
-	command(c, socket_write_span, &bytes, sizeof(bytes));
+	send_to_io(c, socket_write_span, &bytes, sizeof(bytes));
 	return 0;
 }
 
@@ -165,7 +165,7 @@ static void close_after_input(struct io_conn *c)
 {
 	const struct socket_end end = { .flushes = true, .why = "closed by the peer" };
 	c->core.status = MOSAIC_E_CLOSED;
-	command(c, socket_close, &end, sizeof(end));
+	send_to_io(c, socket_close, &end, sizeof(end));
 }
 
 /* Returns true if input must wait. It then waits until review() resumes the connection. */
@@ -173,7 +173,7 @@ static bool must_hold(struct io_conn *c)
 {
 	if (!c->core.is_holding && !takes_input(c)) {
 		c->core.is_holding = true;
-		command(c, socket_pause, &c->core.is_holding, sizeof(bool));
+		send_to_io(c, socket_pause, &c->core.is_holding, sizeof(bool));
 		review_soon(c);
 	}
 	return c->core.is_holding;
@@ -233,7 +233,7 @@ static void resume(struct io_conn *c)
 	if (c->core.has_input_ended)
 		close_after_input(c);
 	else
-		command(c, socket_pause, &c->core.is_holding, sizeof(bool));
+		send_to_io(c, socket_pause, &c->core.is_holding, sizeof(bool));
 }
 
 static void conn_pause(struct mosaic_conn *conn, int32_t on)
@@ -268,7 +268,7 @@ static void review(struct io_conn *c)
 	if (!is_open(c) || !waits || c->core.awaits_progress)
 		return;
 	c->core.awaits_progress = true;
-	command(c, socket_watch, &n_written, sizeof(n_written));
+	send_to_io(c, socket_watch, &n_written, sizeof(n_written));
 }
 
 static void on_review(struct mosaic_timer *timer)
@@ -276,50 +276,50 @@ static void on_review(struct mosaic_timer *timer)
 	review(timer->data);
 }
 
-/* ---- letters from the I/O thread ---- */
+/* ---- commands from the I/O thread ---- */
 
-static void on_input(const struct letter *l)
+static void on_input(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
+	struct io_conn *c = cmd->to;
 	if (!is_open(c))
 		return;
 	if (must_hold(c))
-		hold(c, l->body, l->len);
+		hold(c, cmd->body, cmd->len);
 	else
-		deliver(c, l->body, l->len);
+		deliver(c, cmd->body, cmd->len);
 }
 
-static void on_burst_end(const struct letter *l)
+static void on_burst_end(const struct command *cmd)
 {
-	end_burst(l->to);
+	end_burst(cmd->to);
 }
 
-static void on_input_ended(const struct letter *l)
+static void on_input_ended(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
+	struct io_conn *c = cmd->to;
 	c->core.has_input_ended = true;
 	if (is_open(c) && !must_hold(c))
 		close_after_input(c);
 }
 
-static void on_described(const struct letter *l)
+static void on_described(const struct command *cmd)
 {
-	((struct io_conn *)l->to)->core.info = *(struct mosaic_conn_info *)l->body;
+	((struct io_conn *)cmd->to)->core.info = *(struct mosaic_conn_info *)cmd->body;
 }
 
-static void on_progress(const struct letter *l)
+static void on_progress(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
+	struct io_conn *c = cmd->to;
 	c->core.awaits_progress = false;
-	release_spans(c, *(uint32_t *)l->body);
+	release_spans(c, *(uint32_t *)cmd->body);
 	if (c->core.is_refused || c->core.is_holding)
 		review(c);
 }
 
-static void on_closed(const struct letter *l)
+static void on_closed(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
-	const struct socket_end *end = l->body;
+	struct io_conn *c = cmd->to;
+	const struct socket_end *end = cmd->body;
 	c->core.is_closing = c->core.is_aborted = true;
 	host_of(c)->timer_stop(host_of(c), &c->core.review);
 	LIST_FOR_SAFE (it, &c->core.held)
@@ -328,7 +328,7 @@ static void on_closed(const struct letter *l)
 	if (c->core.events)
 		c->core.events->closed(c->core.user, io_conn_handle(c),
 				       end->status != 0 ? end->status : c->core.status, end->why);
-	command(c, socket_free, NULL, 0);
+	send_to_io(c, socket_free, NULL, 0);
 }
 
 const struct socket_reports conn_reports = {

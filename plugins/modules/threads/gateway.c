@@ -12,7 +12,7 @@
 #include <stdlib.h>
 
 #define LIMIT_CHECK_NS SECOND_NS /* the broker updates max_body as often */
-#define CALL_WEIGHT 16 /* a typical request is this many times as long as its letter */
+#define CALL_WEIGHT 16 /* a typical request is this many times as long as its command */
 
 /* An instance on an I/O thread, which owns the members after `proxy`. */
 struct gateway_member {
@@ -46,18 +46,18 @@ static struct gateway_proxy *proxy_of(void *handle)
 	return handle;
 }
 
-static void tell_members(struct gateway_proxy *p, letter_fn *open, const void *body, uint32_t len)
+static void tell_members(struct gateway_proxy *p, command_fn *run, const void *body, uint32_t len)
 {
 	for (struct gateway_member *m = p->members; m < p->members + p->n_members; m++)
-		mailbox_send(&m->lane.lane.to_io, open, m, body, len);
+		mailbox_send(&m->lane.lane.to_io, run, m, body, len);
 }
 
 /* ---- the limit on bodies, which can change at run time ---- */
 
 /* [io] */
-static void set_max_body(const struct letter *l)
+static void set_max_body(const struct command *cmd)
 {
-	((struct gateway_member *)l->to)->lane.api.max_body = *(uint32_t *)l->body;
+	((struct gateway_member *)cmd->to)->lane.api.max_body = *(uint32_t *)cmd->body;
 }
 
 static void pass_on_max_body(struct gateway_proxy *p)
@@ -144,9 +144,9 @@ static void member_unlisten(struct mosaic_transport *transport, struct mosaic_li
 /* ---- opening and closing ---- */
 
 /* [io] */
-static void open_on_thread(const struct letter *l)
+static void open_on_thread(const struct command *cmd)
 {
-	struct gateway_member *m = l->to;
+	struct gateway_member *m = cmd->to;
 	const struct mosaic_host *host = &m->lane.lane.host.api;
 	struct mosaic_error err = ERR_INIT;
 	m->is_open = m->proxy->ops->open(m->instance, &m->lane.api, &err) >= 0;
@@ -187,9 +187,9 @@ static void on_first_closed(struct mosaic_req *req)
 	count_closed(req->data);
 }
 
-static void on_member_closed(const struct letter *l)
+static void on_member_closed(const struct command *cmd)
 {
-	count_closed(l->to);
+	count_closed(cmd->to);
 }
 
 /* [io] */
@@ -200,9 +200,9 @@ static void report_closed(struct mosaic_req *req)
 }
 
 /* [io] */
-static void close_on_thread(const struct letter *l)
+static void close_on_thread(const struct command *cmd)
 {
-	struct gateway_member *m = l->to;
+	struct gateway_member *m = cmd->to;
 	m->close = (struct mosaic_req){ .done = report_closed, .data = m };
 	if (!m->is_open || m->proxy->ops->close(m->instance, &m->close) != MOSAIC_PENDING)
 		report_closed(&m->close);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* A thread opens this much of a proxy's letters in one iteration. TCP reads as much. */
+/* A thread runs this much of a proxy's commands in one iteration. TCP reads as much. */
 #define TURN_BYTES (128u << 10)
 
 /* ---- the threads ---- */
@@ -16,27 +16,27 @@ int io_threads_create(struct host_loop *core, uint32_t count, struct io_threads 
 	t->threads = mem_alloc(count * sizeof(*t->threads));
 	t->count = count;
 	list_init(&t->proxies);
-	int rc = post_office_init(&t->office, core, err);
+	int rc = mailbox_hub_init(&t->hub, core, err);
 	for (struct io_thread *io = t->threads; rc == 0 && io < t->threads + count; io++) {
 		rc = thread_init(&io->thread, core->logger, core, err);
 		io->thread.loop.names = core->names;
 		io->thread.loop.certificates = core->certificates;
 		if (rc == 0)
-			rc = post_office_init(&io->office, &io->thread.loop, err);
+			rc = mailbox_hub_init(&io->hub, &io->thread.loop, err);
 	}
 	return rc;
 }
 
 int io_threads_start(struct io_threads *t, struct mosaic_error *err)
 {
-	if (list_empty(&t->office.inboxes))
+	if (list_empty(&t->hub.inboxes))
 		return 0; /* no plugin can use the threads */
-	int rc = post_office_open(&t->office, err);
+	int rc = mailbox_hub_start(&t->hub, err);
 	for (uint32_t i = 0; rc == 0 && i < t->count; i++) {
 		struct io_thread *io = &t->threads[i];
 		char name[16];
 		snprintf(name, sizeof(name), "io-%u", i + 1);
-		rc = post_office_open(&io->office, err);
+		rc = mailbox_hub_start(&io->hub, err);
 		if (rc == 0)
 			rc = thread_spawn(&io->thread, err);
 		if (rc == 0)
@@ -53,9 +53,9 @@ void io_threads_stop(struct io_threads *t)
 			(void)pthread_join(io->thread.thread, NULL);
 		}
 		io->thread.has_thread = false;
-		post_office_close(&io->office);
+		mailbox_hub_stop(&io->hub);
 	}
-	post_office_close(&t->office);
+	mailbox_hub_stop(&t->hub);
 }
 
 /* ---- proxies ---- */
@@ -104,9 +104,9 @@ void io_threads_destroy(struct io_threads *t)
 {
 	for (struct io_thread *io = t->threads; io < t->threads + t->count; io++) {
 		thread_fini(&io->thread);
-		post_office_fini(&io->office);
+		mailbox_hub_fini(&io->hub);
 	}
-	post_office_fini(&t->office);
+	mailbox_hub_fini(&t->hub);
 	LIST_FOR_SAFE (it, &t->proxies) {
 		struct proxy_plugin *p = LIST_ENTRY(it, struct proxy_plugin, link);
 		free(p->options);
@@ -172,8 +172,8 @@ void lane_init(struct io_lane *lane, struct io_threads *t, uint32_t thread,
 			 hosts->make(hosts->ctx, host_behind(first->base)->name, NULL, NULL),
 			 first->base, first->ext);
 	lane->host.ext.index = thread + 1;
-	mailbox_init(&lane->to_io, &t->office, &io->office, TURN_BYTES);
-	mailbox_init(&lane->to_core, &io->office, &t->office, TURN_BYTES / t->count);
+	mailbox_init(&lane->to_io, &t->hub, &io->hub, TURN_BYTES);
+	mailbox_init(&lane->to_core, &io->hub, &t->hub, TURN_BYTES / t->count);
 }
 
 void lane_fini(struct io_lane *lane)

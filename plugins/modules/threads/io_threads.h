@@ -10,11 +10,11 @@
 
 struct io_thread {
 	struct core_thread thread; /* has a loop, hosts and a watchdog, but no services */
-	struct post_office office;
+	struct mailbox_hub hub;
 };
 
 struct io_threads {
-	struct post_office office; /* the core thread's */
+	struct mailbox_hub hub; /* the core thread's */
 	struct io_thread *threads;
 	uint32_t count;
 	struct list proxies;

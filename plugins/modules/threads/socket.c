@@ -13,9 +13,9 @@ struct lent_span {
 	struct lent_span *next_spare;
 };
 
-static struct letter *report(struct io_conn *c, letter_fn *open, const void *body, uint32_t len)
+static struct command *report(struct io_conn *c, command_fn *run, const void *body, uint32_t len)
 {
-	return mailbox_send(&c->lane->lane.to_core, open, c, body, len);
+	return mailbox_send(&c->lane->lane.to_core, run, c, body, len);
 }
 
 static void abort_socket(struct io_conn *c, const char *why)
@@ -25,26 +25,26 @@ static void abort_socket(struct io_conn *c, const char *why)
 
 /* ---- input ---- */
 
-static void on_mark_returned(const struct letter *l)
+static void on_mark_returned(const struct command *cmd)
 {
-	struct transport_lane *t = l->to;
-	t->unconfirmed_bytes -= *(uint64_t *)l->body;
+	struct transport_lane *t = cmd->to;
+	t->unconfirmed_bytes -= *(uint64_t *)cmd->body;
 	t->lane.host.ext.is_full = t->unconfirmed_bytes >= UNCONFIRMED_BYTES_MAX;
 }
 
 /* [core] */
-static void return_mark(const struct letter *l)
+static void return_mark(const struct command *cmd)
 {
-	struct transport_lane *t = l->to;
-	mailbox_send(&t->lane.to_io, on_mark_returned, t, l->body, l->len);
+	struct transport_lane *t = cmd->to;
+	mailbox_send(&t->lane.to_io, on_mark_returned, t, cmd->body, cmd->len);
 }
 
 /* Bounds the input that waits for the core thread. A mark follows every MARK_BYTES, and the core
  * thread returns it. The transport reads no socket while too many marks are away. */
 static void count_input(struct transport_lane *t, uint32_t len)
 {
-	t->unconfirmed_bytes += sizeof(struct letter) + len;
-	t->unmarked_bytes += sizeof(struct letter) + len;
+	t->unconfirmed_bytes += sizeof(struct command) + len;
+	t->unmarked_bytes += sizeof(struct command) + len;
 	t->lane.host.ext.is_full = t->unconfirmed_bytes >= UNCONFIRMED_BYTES_MAX;
 	if (t->unmarked_bytes < MARK_BYTES)
 		return;
@@ -56,13 +56,13 @@ static void count_input(struct transport_lane *t, uint32_t len)
 static void on_frame(void *user, struct mosaic_conn *real, uint8_t *bytes, uint32_t len)
 {
 	struct io_conn *c = user;
-	struct letter *l = report(c, c->lane->reports->input, bytes, len);
+	struct command *cmd = report(c, c->lane->reports->input, bytes, len);
 	(void)real;
-	if (!l) {
+	if (!cmd) {
 		abort_socket(c, "out of memory for a frame");
 		return;
 	}
-	l->continues = c->io.is_in_burst = true;
+	cmd->continues = c->io.is_in_burst = true;
 	count_input(c->lane, len);
 }
 
@@ -113,11 +113,11 @@ void socket_input_ended(void *user)
 		report(c, c->lane->reports->input_ended, NULL, 0);
 }
 
-void socket_pause(const struct letter *l)
+void socket_pause(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
+	struct io_conn *c = cmd->to;
 	if (c->io.real)
-		c->lane->ops->pause(c->io.real, *(bool *)l->body);
+		c->lane->ops->pause(c->io.real, *(bool *)cmd->body);
 }
 
 /* Returns false if the gateway has stopped listening, or refuses the connection. */
@@ -131,10 +131,10 @@ static bool pass_to_gateway(struct io_conn *c, const struct socket_decision *d)
 	return true;
 }
 
-void socket_decide(const struct letter *l)
+void socket_decide(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
-	const struct socket_decision *d = l->body;
+	struct io_conn *c = cmd->to;
+	const struct socket_decision *d = cmd->body;
 	if (!c->io.real)
 		return;
 	if (d->listener && !pass_to_gateway(c, d)) {
@@ -171,17 +171,17 @@ static void count_output(struct io_conn *c, size_t len, bool is_taken)
 	note_change(c);
 }
 
-void socket_write(const struct letter *l)
+void socket_write(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
+	struct io_conn *c = cmd->to;
 	if (!c->io.real)
 		return;
-	uint8_t *room = c->lane->ops->reserve(c->io.real, l->len);
+	uint8_t *room = c->lane->ops->reserve(c->io.real, cmd->len);
 	if (room) {
-		memcpy(room, l->body, l->len);
-		c->lane->ops->commit(c->io.real, l->len);
+		memcpy(room, cmd->body, cmd->len);
+		c->lane->ops->commit(c->io.real, cmd->len);
 	}
-	count_output(c, l->len, room != NULL);
+	count_output(c, cmd->len, room != NULL);
 }
 
 static void keep_spare(struct transport_lane *t, struct lent_span *s)
@@ -199,10 +199,10 @@ static void on_span_released(struct mosaic_out_span *span)
 }
 
 /* The core thread releases a refused span when it learns that the connection has closed. */
-void socket_write_span(const struct letter *l)
+void socket_write_span(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
-	const struct mosaic_slice *bytes = l->body;
+	struct io_conn *c = cmd->to;
+	const struct mosaic_slice *bytes = cmd->body;
 	if (!c->io.real)
 		return;
 	struct lent_span *s = c->lane->spare_spans ? c->lane->spare_spans : mem_alloc(sizeof(*s));
@@ -222,13 +222,13 @@ static void on_marker_released(struct mosaic_out_span *span)
 	note_change(c);
 }
 
-void socket_watch(const struct letter *l)
+void socket_watch(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
+	struct io_conn *c = cmd->to;
 	if (!c->io.real)
 		return;
 	c->io.is_watched = true;
-	c->io.n_reported = *(uint64_t *)l->body;
+	c->io.n_reported = *(uint64_t *)cmd->body;
 	note_change(c);
 }
 
@@ -268,10 +268,10 @@ static void on_writable(void *user, struct mosaic_conn *real)
 /* ---- the end ---- */
 
 /* Without threads, output from an earlier iteration of the core thread would have been written. */
-void socket_close(const struct letter *l)
+void socket_close(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
-	const struct socket_end *end = l->body;
+	struct io_conn *c = cmd->to;
+	const struct socket_end *end = cmd->body;
 	if (!end->flushes && !list_empty(&c->io.changed))
 		mailbox_defer(&c->lane->lane.to_io);
 	else if (c->io.real)
@@ -292,9 +292,9 @@ static void on_closed(void *user, struct mosaic_conn *real, int32_t status, cons
 	report(c, c->lane->reports->closed, &end, sizeof(end));
 }
 
-void socket_free(const struct letter *l)
+void socket_free(const struct command *cmd)
 {
-	free(l->to);
+	free(cmd->to);
 }
 
 const struct mosaic_conn_events socket_events = {

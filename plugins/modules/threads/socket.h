@@ -1,5 +1,5 @@
 /*
- * A connection on an I/O thread, and the letters that the core thread sends about it. Functions
+ * A connection on an I/O thread, and the commands that the core thread sends about it. Functions
  * are [io] unless marked otherwise.
  *
  *   accepted or dialled -> input, output... -> `closed` to the core -> socket_free() from it
@@ -10,13 +10,13 @@
 #include "base/buf.h"
 #include "threads/io_threads.h"
 
-/* The letters to the core thread. Each is addressed to a struct io_conn. */
+/* The commands to the core thread. Each is addressed to a struct io_conn. */
 struct socket_reports {
-	letter_fn *input; /* a frame, or bytes */
-	letter_fn *burst_end, *input_ended;
-	letter_fn *described; /* struct mosaic_conn_info */
-	letter_fn *progress;  /* uint32_t: the number of spans that have been released */
-	letter_fn *closed;    /* struct socket_end */
+	command_fn *input; /* a frame, or bytes */
+	command_fn *burst_end, *input_ended;
+	command_fn *described; /* struct mosaic_conn_info */
+	command_fn *progress;  /* uint32_t: the number of spans that have been released */
+	command_fn *closed;    /* struct socket_end */
 };
 
 struct socket_end {
@@ -43,7 +43,7 @@ struct conn_state {
 	const struct mosaic_conn_events *events; /* NULL if the connection was refused */
 	void *user;
 	struct mosaic_listen *const *listener; /* see transport_keep_on_thread() */
-	struct letter *room; /* of the last reserve(), or NULL */
+	struct command *room; /* of the last reserve(), or NULL */
 	uint64_t room_number;
 	uint64_t n_sent, n_seen_written, span_bytes;
 	struct mosaic_out_span *first_span, *last_span; /* not yet released */
@@ -101,14 +101,14 @@ void sockets_fini(struct transport_lane *t); /* [main] */
 /* Fills in the operations with which a gateway on the I/O thread uses its connections. */
 void socket_local_ops(struct mosaic_transport_ops *ops);
 
-/* Letters from the core thread, each addressed to a struct io_conn. */
-letter_fn socket_write;      /* bytes */
-letter_fn socket_write_span; /* struct mosaic_slice */
-letter_fn socket_pause;      /* bool */
-letter_fn socket_watch;      /* uint64_t: report progress once n_written differs from this */
-letter_fn socket_decide;     /* struct socket_decision */
-letter_fn socket_close;      /* struct socket_end */
-letter_fn socket_free;
+/* Commands from the core thread, each addressed to a struct io_conn. */
+command_fn socket_write;      /* bytes */
+command_fn socket_write_span; /* struct mosaic_slice */
+command_fn socket_pause;      /* bool */
+command_fn socket_watch;      /* uint64_t: report progress once n_written differs from this */
+command_fn socket_decide;     /* struct socket_decision */
+command_fn socket_close;      /* struct socket_end */
+command_fn socket_free;
 
 struct socket_decision {
 	struct mosaic_listen *const *listener; /* NULL: the core thread serves the connection */

@@ -69,10 +69,10 @@ void transport_keep_on_thread(struct io_threads *t, struct mosaic_listen *const 
 	t->accepting->core.listener = &listeners[t->accepting->lane->lane.host.ext.index - 1];
 }
 
-static void on_accepted(const struct letter *l)
+static void on_accepted(const struct command *cmd)
 {
-	struct io_conn *c = l->to;
-	const struct acceptance *a = l->body;
+	struct io_conn *c = cmd->to;
+	const struct acceptance *a = cmd->body;
 	const struct mosaic_listen *to = a->listener->cores;
 	struct io_threads *threads = c->lane->proxy->threads;
 	const struct mosaic_conn_events *events = NULL;
@@ -105,10 +105,10 @@ static int32_t report_accepted(void *user, struct mosaic_conn *real,
 }
 
 /* [io] */
-static void adopt_socket(const struct letter *l)
+static void adopt_socket(const struct command *cmd)
 {
-	struct lane_listener *part = l->to;
-	const struct adoption *a = l->body;
+	struct lane_listener *part = cmd->to;
+	const struct adoption *a = cmd->body;
 	a->adopt(part->lane->instance, &part->api, a->fd);
 }
 
@@ -121,9 +121,9 @@ static void hand_over(struct mosaic_listen *first, uint32_t index, int fd, mosai
 }
 
 /* [io] The first instance has accepted the same arguments, so only a lack of memory can fail. */
-static void listen_on_thread(const struct letter *l)
+static void listen_on_thread(const struct command *cmd)
 {
-	struct lane_listener *part = l->to;
+	struct lane_listener *part = cmd->to;
 	struct transport_lane *t = part->lane;
 	struct mosaic_error err = ERR_INIT;
 	if (t->ops->listen_with(t->instance, &part->api, &part->whole->options, &err) != 0)
@@ -164,9 +164,9 @@ static int32_t listen_at(struct mosaic_transport *transport, struct mosaic_liste
 	return listen_with(transport, cores, NULL, error);
 }
 
-static void on_unlistened(const struct letter *l)
+static void on_unlistened(const struct command *cmd)
 {
-	struct proxy_listener *listener = l->to;
+	struct proxy_listener *listener = cmd->to;
 	if (--listener->n_open > 0)
 		return;
 	free_options(&listener->options);
@@ -174,9 +174,9 @@ static void on_unlistened(const struct letter *l)
 }
 
 /* [io] */
-static void unlisten_on_thread(const struct letter *l)
+static void unlisten_on_thread(const struct command *cmd)
 {
-	struct lane_listener *part = l->to;
+	struct lane_listener *part = cmd->to;
 	part->lane->ops->unlisten(part->lane->instance, &part->api);
 	mailbox_send(&part->lane->lane.to_core, on_unlistened, part->whole, NULL, 0);
 }
@@ -208,9 +208,9 @@ struct proxy_dial {
 	struct io_conn *conn;
 };
 
-static void on_dialed(const struct letter *l)
+static void on_dialed(const struct command *cmd)
 {
-	struct proxy_dial *d = l->to;
+	struct proxy_dial *d = cmd->to;
 	struct mosaic_connect *cores = d->cores;
 	cores->req.status = d->api.req.status;
 	cores->peer = d->api.peer;
@@ -235,9 +235,9 @@ static void report_dialed(struct mosaic_req *req)
 }
 
 /* [io] */
-static void dial_on_thread(const struct letter *l)
+static void dial_on_thread(const struct command *cmd)
 {
-	struct proxy_dial *d = l->to;
+	struct proxy_dial *d = cmd->to;
 	const struct transport_lane *t = d->conn->lane;
 	int32_t rc = t->ops->connect_with(t->instance, &d->api, &d->options);
 	if (rc == MOSAIC_PENDING)
@@ -299,9 +299,9 @@ static void on_first_closed(struct mosaic_req *req)
 	count_closed(req->data);
 }
 
-static void on_lane_closed(const struct letter *l)
+static void on_lane_closed(const struct command *cmd)
 {
-	count_closed(l->to);
+	count_closed(cmd->to);
 }
 
 /* [io] */
@@ -312,9 +312,9 @@ static void report_closed(struct mosaic_req *req)
 }
 
 /* [io] The last responses are written first. */
-static void close_on_thread(const struct letter *l)
+static void close_on_thread(const struct command *cmd)
 {
-	struct transport_lane *t = l->to;
+	struct transport_lane *t = cmd->to;
 	t->close = (struct mosaic_req){ .done = report_closed, .data = t };
 	if (!list_empty(&t->changed))
 		mailbox_defer(&t->lane.to_io);
