@@ -7,7 +7,7 @@
 
 #define IDLE_NS (30 * GRPC_SECOND_NS) /* three missed heartbeats */
 #define MAX_CLIENTS 65536u
-#define MAX_CLIENTS_PER_CONNECTION 2048u /* half of the smallest share of an I/O thread */
+#define MAX_CLIENTS_PER_CONNECTION 2048u
 
 static struct mosaic_slice id_of(const struct grpc_client *client)
 {
@@ -84,7 +84,7 @@ static struct grpc_client *create(struct grpc_stream *s, struct mosaic_slice id)
 	struct grpc_connection *c = s->connection;
 	if (c->n_clients >= MAX_CLIENTS_PER_CONNECTION)
 		make_room(c);
-	if (g->n_clients >= MAX_CLIENTS / g->n_shares)
+	if (g->first->n_group_clients >= MAX_CLIENTS)
 		return NULL;
 	struct grpc_client *client = g->host->alloc(g->host, sizeof(*client) + id.len);
 	if (!client)
@@ -103,6 +103,7 @@ static struct grpc_client *create(struct grpc_stream *s, struct mosaic_slice id)
 	link_move(&c->clients, &client->in_opener);
 	c->n_clients++;
 	g->n_clients++;
+	g->first->n_group_clients++;
 	client->next = *bucket_of(g, id);
 	*bucket_of(g, id) = client;
 	return client;
@@ -183,6 +184,7 @@ void grpc_client_close(struct grpc_client *client, int32_t give_back)
 		at = &(*at)->next;
 	*at = client->next;
 	g->n_clients--;
+	g->first->n_group_clients--;
 	leave_opener(client);
 	link_remove(&client->idle);
 	link_remove(&client->deaf);

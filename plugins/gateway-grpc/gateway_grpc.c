@@ -131,8 +131,7 @@ static void join_group(struct mosaic_gateway *g)
 	if (threads && threads->index == 0)
 		threads->group->first = g;
 	g->first = threads ? threads->group->first : g;
-	g->n_shares = threads ? threads->n_threads : 1;
-	g->options.max_request_memory /= g->n_shares;
+	g->memory_share = g->options.max_request_memory / (threads ? threads->n_threads : 1);
 }
 
 static int32_t create(const struct mosaic_host *host, const void *opts,

@@ -53,10 +53,12 @@ struct mosaic_gateway {
 	nghttp2_session_callbacks *callbacks;
 	nghttp2_option *session_options;
 	struct mosaic_timer housekeeping, keepalive;
-	/* With I/O threads, each instance has an equal share of the limits. */
-	uint32_t n_shares;
-	struct mosaic_gateway *first; /* of its group, or itself; has next_warning_ns for all */
+	/* With I/O threads, each thread has an instance. Otherwise, the group is this one alone. */
+	struct mosaic_gateway *first; /* of the group; has the atomic members for all */
 	_Atomic uint64_t next_warning_ns;
+	_Atomic uint64_t group_request_bytes; /* the sum; unused if this instance is alone */
+	_Atomic uint32_t n_group_clients;
+	uint64_t memory_share; /* max_request_memory, divided by the number of threads */
 
 	struct link connections;
 	uint64_t n_accepted;

@@ -8,6 +8,10 @@
  *                   also includes the unsent_bytes of all connections.
  *   unsent_bytes    output that waits in the transport for space in the socket. A transport does
  *                   not report progress, so this is an upper bound until it is counted again.
+ *
+ * With I/O threads, the limit on requests applies to the sum of all instances, because an equal
+ * share can be smaller than one request. Wide windows and responses must fit an instance's share.
+ * If another instance frees memory, a request that waits for it continues at the next housekeeping.
  */
 #include "grpc.h"
 
@@ -17,10 +21,19 @@
 #define EVICT_AFTER_NS (3 * GRPC_SECOND_NS)
 #define PROGRESS_BYTES (16u << 10) /* more than the replies to a client's pings */
 
+/* Returns the request_bytes of all instances. */
+static uint64_t total_bytes(const struct mosaic_gateway *g)
+{
+	return g == g->first ? g->request_bytes : g->first->group_request_bytes;
+}
+
 void grpc_memory_add(struct grpc_connection *c, uint64_t n_bytes)
 {
+	struct mosaic_gateway *g = c->gateway;
 	c->request_bytes += n_bytes;
-	c->gateway->request_bytes += n_bytes;
+	g->request_bytes += n_bytes;
+	if (g != g->first)
+		g->first->group_request_bytes += n_bytes;
 }
 
 static void warn_of_refusal(struct grpc_connection *c)
@@ -32,7 +45,7 @@ static void warn_of_refusal(struct grpc_connection *c)
 	snprintf(text, sizeof(text),
 		 "peer=%s bytes=%llu text=\"a gRPC request was rejected, because the requests in "
 		 "progress have used up the memory that the option 'maxRequestMemory' allows\"",
-		 c->peer.text, (unsigned long long)g->request_bytes);
+		 c->peer.text, (unsigned long long)total_bytes(g));
 	g->host->log(g->host, MOSAIC_LOG_WARN, "grpc_memory_full", text);
 }
 
@@ -46,7 +59,7 @@ static bool is_oldest_overdrawn(const struct grpc_connection *c)
 bool grpc_memory_charge(struct grpc_connection *c, uint64_t n_bytes)
 {
 	uint64_t limit = c->gateway->options.max_request_memory;
-	uint64_t used = c->gateway->request_bytes;
+	uint64_t used = total_bytes(c->gateway);
 	uint64_t own = is_oldest_overdrawn(c) ? c->request_bytes / 2 : c->request_bytes;
 	if (used + n_bytes > limit && used + n_bytes + own > limit + limit / 4) {
 		warn_of_refusal(c);
@@ -56,17 +69,23 @@ bool grpc_memory_charge(struct grpc_connection *c, uint64_t n_bytes)
 	return true;
 }
 
-/* Returns the memory that connections with a wide window may fill. The rest of the limit is left
- * for the input of the oldest overdrawn connection. */
-static uint64_t wide_limit(const struct mosaic_gateway *g)
+/* Returns true if n_bytes more fit into that many quarters of both the limit and the share. */
+static bool fits_quarters(const struct mosaic_gateway *g, uint64_t n_bytes, uint32_t quarters)
 {
-	return g->options.max_request_memory / 4 * 3;
+	return g->request_bytes + n_bytes <= g->memory_share / 4 * quarters &&
+	       total_bytes(g) + n_bytes <= g->options.max_request_memory / 4 * quarters;
+}
+
+/* Returns true if connections with a wide window may fill n_bytes more. The last quarter is left
+ * for the input of the oldest overdrawn connection. */
+static bool fits_wide(const struct mosaic_gateway *g, uint64_t n_bytes)
+{
+	return fits_quarters(g, n_bytes, 3);
 }
 
 bool grpc_memory_is_plentiful(const struct mosaic_gateway *g)
 {
-	uint64_t limit = g->options.max_request_memory;
-	return limit - wide_limit(g) >= GRPC_CONNECTION_WINDOW && g->request_bytes <= limit / 2;
+	return g->memory_share / 4 >= GRPC_CONNECTION_WINDOW && fits_quarters(g, 0, 2);
 }
 
 /* Paused connections free no memory, so the oldest overdrawn connection waits only for running
@@ -75,24 +94,24 @@ static bool has_precedence(const struct grpc_connection *c)
 {
 	const struct mosaic_gateway *g = c->gateway;
 	return is_oldest_overdrawn(c) &&
-	       g->running_bytes - g->polling_bytes <= g->options.max_request_memory / 16;
+	       g->running_bytes - g->polling_bytes <= g->memory_share / 16;
 }
 
 bool grpc_memory_allows_early_input(const struct grpc_connection *c)
 {
-	return c->gateway->request_bytes <= wide_limit(c->gateway) || has_precedence(c);
+	return fits_wide(c->gateway, 0) || has_precedence(c);
 }
 
 bool grpc_memory_charge_large(struct grpc_connection *c, uint64_t n_bytes)
 {
 	struct mosaic_gateway *g = c->gateway;
-	uint64_t limit = g->options.max_request_memory;
 	/* If the waiting streams themselves fill the memory, one of them must make progress. */
-	bool must_proceed = (g->large_bytes == 0 && g->running_bytes <= limit / 2) ||
+	bool must_proceed = (g->large_bytes == 0 && g->running_bytes <= g->memory_share / 2) ||
 			    (c->large_bytes == 0 && has_precedence(c));
-	if (c->window.may_be_wide || !link_alone(&g->overdrawn))
-		limit = wide_limit(g);
-	if (g->request_bytes + n_bytes > limit && !must_proceed)
+	bool fits = c->window.may_be_wide || !link_alone(&g->overdrawn)
+			    ? fits_wide(g, n_bytes)
+			    : total_bytes(g) + n_bytes <= g->options.max_request_memory;
+	if (!fits && !must_proceed)
 		return false;
 	if (c->large_bytes > 0 && c->large_bytes + n_bytes > GRPC_CONNECTION_WINDOW)
 		return false;
@@ -107,6 +126,8 @@ void grpc_memory_release(struct mosaic_gateway *g, struct grpc_connection *c, ui
 	if (c)
 		c->request_bytes -= n_bytes;
 	g->request_bytes -= n_bytes;
+	if (g != g->first)
+		g->first->group_request_bytes -= n_bytes;
 	if (!link_alone(&g->waiting) || !link_alone(&g->overdrawn))
 		grpc_wake(g);
 }
@@ -164,7 +185,7 @@ static bool responses_fit(struct mosaic_gateway *g, uint64_t limit)
  * iteration is still in the transport, so a little of it does not count as unread. */
 bool grpc_memory_allows_response(struct grpc_connection *c)
 {
-	return responses_fit(c->gateway, c->gateway->options.max_request_memory) ||
+	return responses_fit(c->gateway, c->gateway->memory_share) ||
 	       (c->response_bytes == 0 && c->unsent_bytes <= SMALL_RESPONSE_BYTES);
 }
 
@@ -177,7 +198,7 @@ bool grpc_memory_allows_messages(struct grpc_connection *c, const struct mosaic_
 		n_bytes += receive->messages[i]->body.len;
 	return grpc_memory_allows_response(c) &&
 	       (n_bytes <= SMALL_RESPONSE_BYTES ||
-		responses_fit(c->gateway, 2 * c->gateway->options.max_request_memory));
+		responses_fit(c->gateway, 2 * c->gateway->memory_share));
 }
 
 /* Returns the time for which the connection has left its responses unread. */
@@ -210,9 +231,9 @@ static void evict(struct grpc_connection *c)
 
 void grpc_memory_evict_stalled(struct mosaic_gateway *g)
 {
-	if (responses_fit(g, g->options.max_request_memory))
+	if (responses_fit(g, g->memory_share))
 		return;
-	bool is_full = g->response_bytes >= 2 * g->options.max_request_memory;
+	bool is_full = g->response_bytes >= 2 * g->memory_share;
 	uint64_t patience_ns = is_full ? EVICT_AFTER_NS : g->options.stall_ns;
 	uint64_t now_ns = grpc_now_ns(g);
 	for (struct link *l = g->connections.next; l != &g->connections; l = l->next) {

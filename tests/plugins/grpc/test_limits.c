@@ -2,11 +2,25 @@
 #include "checks.h"
 
 #include <dirent.h>
+#include <mosaic/draft/threads.h>
 #include <stdio.h>
 
 #define RESOURCE_EXHAUSTED 8
 #define LARGE_SEND "1{1{2'T'} 3{3'id'} 4*900000}"
+#define LARGEST_SEND "1{3{3'id'} 4*4194304}"
 #define CORPUS "tests/fuzz/corpus/grpc"
+
+extern const struct mosaic_plugin mosaic_plugin_gateway_grpc;
+
+static struct mosaic_instance_group group;
+static struct mosaic_ext_threads threads = { .struct_size = sizeof(threads),
+					     .n_threads = MOSAIC_IO_THREADS_MAX,
+					     .group = &group };
+
+static const void *threads_extension(const char *id)
+{
+	return strcmp(id, MOSAIC_EXT_THREADS) == 0 ? &threads : NULL;
+}
 
 static void assert_usable(struct mosaic_conn *conn)
 {
@@ -70,7 +84,7 @@ static void an_oversized_request_is_refused_by_its_length_alone(void **state)
 	rig_send_prefix(oversized, RIG_MAX_BODY + 65537);
 	assert_int_equal(oversized->trailer, RESOURCE_EXHAUSTED);
 	assert_true(oversized->is_closed);
-	struct rig_rpc *largest = rig_call(conn, "SendMessage", "1{3{3'id'} 4*4194304}");
+	struct rig_rpc *largest = rig_call(conn, "SendMessage", LARGEST_SEND);
 	rig_complete_all(rig);
 	assert_code(largest, 20000);
 	rig_stop(rig);
@@ -169,6 +183,89 @@ static void a_connection_that_fills_the_memory_does_not_lock_out_others(void **s
 	rig_call(modest, "SendMessage", LARGE_SEND);
 	assert_int_equal(count_calls(rig), 1);
 	rig_stop(rig);
+}
+
+/* Starts the instances of a group of 16 I/O threads: rigs[0] only listens. */
+static void start_group(struct rig **rigs, uint32_t n, const char *const *options)
+{
+	const struct mosaic_gateway_ops *ops = mosaic_plugin_gateway_grpc.ops;
+	struct mosaic_error error = { .struct_size = sizeof(error) };
+	for (threads.index = 0; threads.index < n; threads.index++) {
+		struct rig *rig = rigs[threads.index] = rig_start(options);
+		ops->destroy(rig->gateway);
+		rig->listener = NULL;
+		rig->host.extension = threads_extension;
+		assert_int_equal(ops->create(&rig->host.host, rig->options, &rig->gateway, &error),
+				 0);
+		assert_int_equal(ops->open(rig->gateway, &rig->api, &error), 0);
+	}
+}
+
+static void stop_group(struct rig **rigs, uint32_t n)
+{
+	while (n-- > 0)
+		rig_stop(rigs[n]);
+}
+
+static void one_of_many_threads_serves_the_largest_requests_beside_other_calls(void **state)
+{
+	struct rig *rigs[2];
+	(void)state;
+	start_group(rigs, 2, NULL);
+	struct mosaic_conn *conn = rig_connect(rigs[1], 1);
+	struct rig_rpc *first = rig_call(conn, "SendMessage", LARGEST_SEND);
+	struct rig_rpc *second = rig_call(conn, "SendMessage", LARGEST_SEND);
+	assert_usable(conn);
+	assert_int_equal(count_calls(rigs[1]), 2);
+	rig_complete_all(rigs[1]);
+	assert_code(first, 20000);
+	assert_code(second, 20000);
+	stop_group(rigs, 2);
+}
+
+static void the_memory_for_requests_is_a_total_of_all_threads(void **state)
+{
+	struct rig *rigs[3];
+	(void)state;
+	start_group(rigs, 3, LIST("maxRequestMemory", "1MiB"));
+	struct mosaic_conn *one = rig_connect(rigs[1], 1), *two = rig_connect(rigs[2], 2);
+	for (int i = 0; i < 17; i++)
+		rig_send_prefix(rig_open(i < 8 ? one : two, "SendMessage"), 60000);
+	assert_int_equal(one->rpcs->trailer, -1);
+	assert_int_equal(two->rpcs->trailer, -1);
+	rig_send_prefix(rig_open(two, "SendMessage"), 60000);
+	assert_int_equal(two->rpcs->trailer, RESOURCE_EXHAUSTED);
+	two->is_closing = true;
+	rig_run(rigs[2]);
+	/* A request that waits continues when another thread has freed memory. */
+	two = rig_connect(rigs[2], 2);
+	rig_call(two, "SendMessage", "1{3{3'id'} 4*100000}");
+	rig_call(two, "SendMessage", "1{3{3'id'} 4*600000}");
+	assert_int_equal(count_calls(rigs[2]), 1);
+	one->is_closing = true;
+	rig_run(rigs[1]);
+	rig_advance_ms(rigs[2], 1000);
+	assert_int_equal(count_calls(rigs[2]), 2);
+	stop_group(rigs, 3);
+}
+
+static void one_of_many_threads_serves_more_than_its_share_of_clients(void **state)
+{
+	struct rig *rigs[2];
+	char id[16];
+	const char *const *headers = LIST("x-mq-client-id", id);
+	(void)state;
+	start_group(rigs, 2, NULL);
+	for (int i = 0; i < 42; i++) {
+		struct mosaic_conn *conn = rig_connect(rigs[1], 1);
+		conn->headers = headers;
+		for (int k = 0; k < 100; k++) {
+			snprintf(id, sizeof(id), "client%d", i * 100 + k);
+			assert_code(rig_call(conn, "Heartbeat", ""), 20000);
+		}
+	}
+	assert_int_equal(rigs[1]->n_open_clients, 4200); /* a sixteenth of the limit is 4,096 */
+	stop_group(rigs, 2);
 }
 
 static void large_headers_count_towards_the_memory_limit(void **state)
@@ -602,6 +699,9 @@ int main(void)
 		CASE(a_connection_carries_any_number_of_clients_but_keeps_only_its_share),
 		CASE(a_large_request_waits_with_a_closed_window_until_memory_is_free),
 		CASE(a_connection_that_fills_the_memory_does_not_lock_out_others),
+		CASE(one_of_many_threads_serves_the_largest_requests_beside_other_calls),
+		CASE(the_memory_for_requests_is_a_total_of_all_threads),
+		CASE(one_of_many_threads_serves_more_than_its_share_of_clients),
 		CASE(large_headers_count_towards_the_memory_limit),
 		CASE(unread_responses_of_any_method_are_limited),
 		CASE(one_connection_gets_only_a_share_for_incomplete_large_requests),
