@@ -216,6 +216,29 @@ static void a_client_leaves_its_topics_with_its_last_producer(void **state)
 	close_client(s, refused, 0);
 }
 
+static void a_join_survives_the_end_of_the_last_producer_on_another_thread(void **state)
+{
+	struct scene *s = *state;
+	struct mosaic_gateway_client *before = open_on(s, 0, "shop");
+	struct mosaic_gateway_client *after = open_on(s, 1, "shop");
+	struct mosaic_join join = { .call = { sizeof(join), .done = on_done, .data = s } };
+	join_topic(s, before, MOSAIC_OUTCOME_OK);
+	s->lanes[1].api.join(after, &join);
+	turn(s);
+	close_client(s, before, 0);
+	assert_int_equal(s->n_closed, 1);
+	s->calls[0]->done(s->calls[0]);
+	turn(s);
+	assert_non_null(join.call.data);
+	assert_int_equal(s->n_opened, 2);
+	assert_int_equal(s->n_calls, 2);
+	s->calls[1]->done(s->calls[1]);
+	turn(s);
+	assert_null(join.call.data);
+	assert_int_equal(join.call.outcome, MOSAIC_OUTCOME_OK);
+	close_client(s, after, 0);
+}
+
 static void an_event_reaches_every_open_handle(void **state)
 {
 	struct scene *s = *state;
@@ -329,6 +352,7 @@ int main(void)
 		TEST(another_certificate_is_another_client),
 		TEST(a_termination_ends_the_client_and_the_next_call_opens_it_again),
 		TEST(a_client_leaves_its_topics_with_its_last_producer),
+		TEST(a_join_survives_the_end_of_the_last_producer_on_another_thread),
 		TEST(an_event_reaches_every_open_handle),
 		TEST(a_cancel_finds_only_a_call_in_progress),
 		TEST(messages_are_given_back_while_a_thread_has_too_many_results),

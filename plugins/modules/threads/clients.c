@@ -303,13 +303,19 @@ static void refuse(struct forwarded_call *f, const char *remark)
 	(void)send_results(f);
 }
 
+static void forward(struct client_handle *h, const struct call_request *r);
+
+/* If another handle has ended the broker's client during a join, the membership has ended too.
+ * That happens when a producer reconnects to another thread, so the join is repeated. */
 static void on_done(struct mosaic_gateway_call *call)
 {
 	struct forwarded_call *f = call->data;
 	if (f->client && f->request.kind == CALL_JOIN && call->outcome == MOSAIC_OUTCOME_OK &&
 	    f->copy.join.group.len == 0)
 		f->handle->core.is_producer = true;
-	if (!send_results(f)) {
+	if (f->handle && !f->client && f->request.kind == CALL_JOIN) {
+		forward(f->handle, &f->request);
+	} else if (!send_results(f)) {
 		if (f->request.kind == CALL_RECEIVE)
 			give_messages_back(f);
 		limit_refused(f->lane->lane.host.first, LIMIT_GATEWAY);
@@ -354,10 +360,8 @@ static void start(const struct mosaic_broker_api *api, struct forwarded_call *f)
 	}
 }
 
-void client_call(const struct command *cmd)
+static void forward(struct client_handle *h, const struct call_request *r)
 {
-	struct client_handle *h = cmd->to;
-	const struct call_request *r = cmd->body;
 	struct forwarded_call *f = mem_resize(NULL, sizeof(*f));
 	uint32_t size = r->call->struct_size;
 	size = size < sizeof(f->copy) ? size : (uint32_t)sizeof(f->copy);
@@ -374,6 +378,11 @@ void client_call(const struct command *cmd)
 	}
 	list_add_tail(&h->core.calls, &f->in_handle);
 	start(broker_of(h->lane), f);
+}
+
+void client_call(const struct command *cmd)
+{
+	forward(cmd->to, cmd->body);
 }
 
 void client_cancel(const struct command *cmd)
