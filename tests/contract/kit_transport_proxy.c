@@ -24,7 +24,7 @@ static struct mailbox *inbox_of(const struct side *side)
 	return &io_conn_of(side->conn)->lane->lane.to_core;
 }
 
-static void read_is_full(const struct command *cmd)
+static void read_is_full(const struct io_command *cmd)
 {
 	const struct transport_lane *lane = cmd->to;
 	**(_Atomic int **)cmd->body = lane->lane.host.ext.is_full ? 1 : -1;

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-static struct command *request(struct mosaic_gateway_client *client, command_fn *run,
-			       const void *body, uint32_t len)
+static struct io_command *request(struct mosaic_gateway_client *client, io_command_fn *run,
+				  const void *body, uint32_t len)
 {
 	struct client_handle *h = (struct client_handle *)(void *)client;
 	return mailbox_send(&h->lane->lane.to_core, run, h, body, len);

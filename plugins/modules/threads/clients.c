@@ -36,7 +36,7 @@ struct notification {
 	struct mosaic_slice text;
 };
 
-static void *tail_of(const struct command *cmd, size_t size)
+static void *tail_of(const struct io_command *cmd, size_t size)
 {
 	return (uint8_t *)cmd->body + cmd->len - size;
 }
@@ -49,7 +49,7 @@ static const struct mosaic_broker_api *broker_of(const struct gateway_lane *lane
 /* ---- events ---- */
 
 /* [io] */
-static void on_notification(const struct command *cmd)
+static void on_notification(const struct io_command *cmd)
 {
 	const struct client_handle *h = cmd->to;
 	const struct notification *n = tail_of(cmd, sizeof(*n));
@@ -75,8 +75,8 @@ static void notify(void *user, const struct mosaic_gateway_message *message,
 	pack_notification(&size, n);
 	LIST_FOR (it, &((struct shared_client *)user)->handles) {
 		struct client_handle *h = LIST_ENTRY(it, struct client_handle, core.in_client);
-		struct command *cmd = mailbox_reserve(&h->lane->lane.to_io, on_notification, h,
-						   (uint32_t)size.len);
+		struct io_command *cmd = mailbox_reserve(&h->lane->lane.to_io, on_notification, h,
+							 (uint32_t)size.len);
 		if (cmd)
 			pack_notification(&(struct packer){ cmd->body, 0 }, n);
 	}
@@ -136,7 +136,7 @@ static struct mosaic_gateway_client *real_client(const struct client_handle *h)
 	return c->real;
 }
 
-void client_open(const struct command *cmd)
+void client_open(const struct io_command *cmd)
 {
 	struct client_handle *h = cmd->to;
 	struct shared_client_key memory;
@@ -186,12 +186,12 @@ static void cancel(struct forwarded_call *f)
 }
 
 /* [io] */
-static void free_handle(const struct command *cmd)
+static void free_handle(const struct io_command *cmd)
 {
 	free(cmd->to);
 }
 
-void client_close(const struct command *cmd)
+void client_close(const struct io_command *cmd)
 {
 	struct client_handle *h = cmd->to;
 	struct shared_client *c = h->core.client;
@@ -217,7 +217,7 @@ void client_close(const struct command *cmd)
 /* ---- results ---- */
 
 /* [io] */
-static void on_completion(const struct command *cmd)
+static void on_completion(const struct io_command *cmd)
 {
 	struct gateway_lane *lane = cmd->to;
 	const struct completion *c = tail_of(cmd, sizeof(*c));
@@ -245,7 +245,7 @@ static bool send_results(const struct forwarded_call *f)
 	if (size.len > COMMAND_INLINE_BYTES && f->request.kind == CALL_RECEIVE &&
 	    atomic_load_explicit(&lane->result_bytes, memory_order_relaxed) > RESULT_BYTES_MAX)
 		return false;
-	struct command *cmd =
+	struct io_command *cmd =
 		mailbox_reserve(&lane->lane.to_io, on_completion, lane, (uint32_t)size.len);
 	if (!cmd)
 		return false;
@@ -380,12 +380,12 @@ static void forward(struct client_handle *h, const struct call_request *r)
 	start(broker_of(h->lane), f);
 }
 
-void client_call(const struct command *cmd)
+void client_call(const struct io_command *cmd)
 {
 	forward(cmd->to, cmd->body);
 }
 
-void client_cancel(const struct command *cmd)
+void client_cancel(const struct io_command *cmd)
 {
 	const struct client_handle *h = cmd->to;
 	const struct call_request *r = cmd->body;
@@ -394,7 +394,7 @@ void client_cancel(const struct command *cmd)
 			cancel(LIST_ENTRY(it, struct forwarded_call, in_handle));
 }
 
-void client_end_burst(const struct command *cmd)
+void client_end_burst(const struct io_command *cmd)
 {
 	const struct client_handle *h = cmd->to;
 	if (h->core.client->real)

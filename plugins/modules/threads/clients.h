@@ -50,10 +50,10 @@ struct call_request {
 };
 
 /* Commands from an I/O thread, each addressed to a struct client_handle. */
-command_fn client_open;
-command_fn client_call;   /* struct call_request */
-command_fn client_cancel; /* struct call_request, whose call may have been freed */
-command_fn client_end_burst;
-command_fn client_close; /* int32_t: give_back */
+io_command_fn client_open;
+io_command_fn client_call;   /* struct call_request */
+io_command_fn client_cancel; /* struct call_request, whose call may have been freed */
+io_command_fn client_end_burst;
+io_command_fn client_close; /* int32_t: give_back */
 
 #endif

@@ -20,7 +20,7 @@ static const struct mosaic_host *host_of(const struct io_conn *c)
 	return c->lane->proxy->host.base;
 }
 
-static void send_to_io(struct io_conn *c, command_fn *run, const void *body, uint32_t len)
+static void send_to_io(struct io_conn *c, io_command_fn *run, const void *body, uint32_t len)
 {
 	mailbox_send(&c->lane->lane.to_io, run, c, body, len);
 }
@@ -94,7 +94,7 @@ static void commit(struct mosaic_conn *conn, uint32_t len)
 {
 	struct io_conn *c = io_conn_of(conn);
 	struct mailbox *box = &c->lane->lane.to_io;
-	struct command *room = c->core.room;
+	struct io_command *room = c->core.room;
 	c->core.room = NULL;
 	if (!room || len == 0 || !is_open(c) ||
 	    c->core.room_number <= atomic_load_explicit(&box->n_published, memory_order_relaxed))
@@ -278,7 +278,7 @@ static void on_review(struct mosaic_timer *timer)
 
 /* ---- commands from the I/O thread ---- */
 
-static void on_input(const struct command *cmd)
+static void on_input(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	if (!is_open(c))
@@ -289,12 +289,12 @@ static void on_input(const struct command *cmd)
 		deliver(c, cmd->body, cmd->len);
 }
 
-static void on_burst_end(const struct command *cmd)
+static void on_burst_end(const struct io_command *cmd)
 {
 	end_burst(cmd->to);
 }
 
-static void on_input_ended(const struct command *cmd)
+static void on_input_ended(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	c->core.has_input_ended = true;
@@ -302,12 +302,12 @@ static void on_input_ended(const struct command *cmd)
 		close_after_input(c);
 }
 
-static void on_described(const struct command *cmd)
+static void on_described(const struct io_command *cmd)
 {
 	((struct io_conn *)cmd->to)->core.info = *(struct mosaic_conn_info *)cmd->body;
 }
 
-static void on_progress(const struct command *cmd)
+static void on_progress(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	c->core.awaits_progress = false;
@@ -316,7 +316,7 @@ static void on_progress(const struct command *cmd)
 		review(c);
 }
 
-static void on_closed(const struct command *cmd)
+static void on_closed(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	const struct socket_end *end = cmd->body;

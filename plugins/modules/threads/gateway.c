@@ -46,7 +46,8 @@ static struct gateway_proxy *proxy_of(void *handle)
 	return handle;
 }
 
-static void tell_members(struct gateway_proxy *p, command_fn *run, const void *body, uint32_t len)
+static void tell_members(struct gateway_proxy *p, io_command_fn *run, const void *body,
+			 uint32_t len)
 {
 	for (struct gateway_member *m = p->members; m < p->members + p->n_members; m++)
 		mailbox_send(&m->lane.lane.to_io, run, m, body, len);
@@ -55,7 +56,7 @@ static void tell_members(struct gateway_proxy *p, command_fn *run, const void *b
 /* ---- the limit on bodies, which can change at run time ---- */
 
 /* [io] */
-static void set_max_body(const struct command *cmd)
+static void set_max_body(const struct io_command *cmd)
 {
 	((struct gateway_member *)cmd->to)->lane.api.max_body = *(uint32_t *)cmd->body;
 }
@@ -144,7 +145,7 @@ static void member_unlisten(struct mosaic_transport *transport, struct mosaic_li
 /* ---- opening and closing ---- */
 
 /* [io] */
-static void open_on_thread(const struct command *cmd)
+static void open_on_thread(const struct io_command *cmd)
 {
 	struct gateway_member *m = cmd->to;
 	const struct mosaic_host *host = &m->lane.lane.host.api;
@@ -187,7 +188,7 @@ static void on_first_closed(struct mosaic_req *req)
 	count_closed(req->data);
 }
 
-static void on_member_closed(const struct command *cmd)
+static void on_member_closed(const struct io_command *cmd)
 {
 	count_closed(cmd->to);
 }
@@ -200,7 +201,7 @@ static void report_closed(struct mosaic_req *req)
 }
 
 /* [io] */
-static void close_on_thread(const struct command *cmd)
+static void close_on_thread(const struct io_command *cmd)
 {
 	struct gateway_member *m = cmd->to;
 	m->close = (struct mosaic_req){ .done = report_closed, .data = m };

@@ -15,9 +15,9 @@ struct command_block {
 	uint64_t words[BLOCK_BYTES / sizeof(uint64_t)];
 };
 
-static struct command *command_at(struct command_block *block, uint32_t offset)
+static struct io_command *command_at(struct command_block *block, uint32_t offset)
 {
-	return (struct command *)(void *)&block->words[offset / sizeof(uint64_t)];
+	return (struct io_command *)(void *)&block->words[offset / sizeof(uint64_t)];
 }
 
 /* ---- the sender ---- */
@@ -30,7 +30,7 @@ void mailbox_mark(struct mailbox *box)
 
 static uint16_t size_with(uint32_t body_len)
 {
-	return (uint16_t)(sizeof(struct command) + (body_len + 7) / 8 * 8);
+	return (uint16_t)(sizeof(struct io_command) + (body_len + 7) / 8 * 8);
 }
 
 static void add_block(struct mailbox *box)
@@ -41,24 +41,24 @@ static void add_block(struct mailbox *box)
 	box->used = 0;
 }
 
-struct command *mailbox_reserve(struct mailbox *box, command_fn *run, void *to, uint32_t len)
+struct io_command *mailbox_reserve(struct mailbox *box, io_command_fn *run, void *to, uint32_t len)
 {
 	bool is_inline = len <= COMMAND_INLINE_BYTES;
 	uint16_t size = size_with(is_inline ? len : 0);
 	void *body = is_inline ? NULL : malloc(len);
 	if (!is_inline && !body)
 		return NULL;
-	if (box->used + size + sizeof(struct command) > BLOCK_BYTES)
+	if (box->used + size + sizeof(struct io_command) > BLOCK_BYTES)
 		add_block(box);
-	struct command *cmd = command_at(box->tail, box->used);
-	*cmd = (struct command){ run, to, is_inline ? cmd + 1 : body, len, size, false };
+	struct io_command *cmd = command_at(box->tail, box->used);
+	*cmd = (struct io_command){ run, to, is_inline ? cmd + 1 : body, len, size, false };
 	box->used += size;
 	box->n_written++;
 	mailbox_mark(box);
 	return cmd;
 }
 
-void mailbox_shorten(struct mailbox *box, struct command *cmd, uint32_t len)
+void mailbox_shorten(struct mailbox *box, struct io_command *cmd, uint32_t len)
 {
 	cmd->len = len;
 	if (cmd->body != cmd + 1 ||
@@ -69,10 +69,10 @@ void mailbox_shorten(struct mailbox *box, struct command *cmd, uint32_t len)
 	box->used += cmd->size;
 }
 
-struct command *mailbox_send(struct mailbox *box, command_fn *run, void *to, const void *body,
-			     uint32_t len)
+struct io_command *mailbox_send(struct mailbox *box, io_command_fn *run, void *to, const void *body,
+				uint32_t len)
 {
-	struct command *cmd = mailbox_reserve(box, run, to, len);
+	struct io_command *cmd = mailbox_reserve(box, run, to, len);
 	if (cmd && len > 0)
 		memcpy(cmd->body, body, len);
 	return cmd;
@@ -97,7 +97,7 @@ static void publish(struct mailbox *box)
 
 /* ---- the receiver ---- */
 
-static struct command *next_command(struct mailbox *box)
+static struct io_command *next_command(struct mailbox *box)
 {
 	struct command_block *full = box->head;
 	if (command_at(full, box->at)->size == 0) {
@@ -113,7 +113,7 @@ static void run_commands(struct mailbox *box, uint64_t end, uint64_t max_bytes)
 	bool continues = false;
 	box->is_deferred = false;
 	for (uint64_t n_bytes = 0; box->n_run < end && (n_bytes < max_bytes || continues);) {
-		struct command *cmd = next_command(box);
+		struct io_command *cmd = next_command(box);
 		if (cmd->run)
 			cmd->run(cmd);
 		if (box->is_deferred)

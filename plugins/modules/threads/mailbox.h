@@ -15,11 +15,11 @@
 #define COMMAND_INLINE_BYTES (16u << 10) /* a longer body is allocated separately */
 #define CACHE_LINE_BYTES 64
 
-struct command;
-typedef void command_fn(const struct command *cmd);
+struct io_command;
+typedef void io_command_fn(const struct io_command *cmd);
 
-struct command {
-	command_fn *run; /* NULL: the command is skipped */
+struct io_command {
+	io_command_fn *run; /* NULL: the command is skipped */
 	void *to;
 	void *body; /* writable, and valid until run() returns */
 	uint32_t len;
@@ -73,12 +73,12 @@ void mailbox_fini(struct mailbox *box);
 
 /* Appends a command, which the sender may change until its iteration ends. Returns NULL only if
  * there is no memory for a body above COMMAND_INLINE_BYTES. */
-struct command *mailbox_reserve(struct mailbox *box, command_fn *run, void *to, uint32_t len);
+struct io_command *mailbox_reserve(struct mailbox *box, io_command_fn *run, void *to, uint32_t len);
 /* Reduces the length of a command that has not been published. */
-void mailbox_shorten(struct mailbox *box, struct command *cmd, uint32_t len);
+void mailbox_shorten(struct mailbox *box, struct io_command *cmd, uint32_t len);
 /* Appends a command with a copy of `body`. Returns as mailbox_reserve() does. */
-struct command *mailbox_send(struct mailbox *box, command_fn *run, void *to, const void *body,
-			     uint32_t len);
+struct io_command *mailbox_send(struct mailbox *box, io_command_fn *run, void *to, const void *body,
+				uint32_t len);
 /* Makes before_publishing() run at the end of the sender's iteration. */
 void mailbox_mark(struct mailbox *box);
 /* For run(): the command runs again in the receiver's next iteration. */

@@ -13,7 +13,8 @@ struct lent_span {
 	struct lent_span *next_spare;
 };
 
-static struct command *report(struct io_conn *c, command_fn *run, const void *body, uint32_t len)
+static struct io_command *report(struct io_conn *c, io_command_fn *run, const void *body,
+				 uint32_t len)
 {
 	return mailbox_send(&c->lane->lane.to_core, run, c, body, len);
 }
@@ -25,7 +26,7 @@ static void abort_socket(struct io_conn *c, const char *why)
 
 /* ---- input ---- */
 
-static void on_mark_returned(const struct command *cmd)
+static void on_mark_returned(const struct io_command *cmd)
 {
 	struct transport_lane *t = cmd->to;
 	t->unconfirmed_bytes -= *(uint64_t *)cmd->body;
@@ -33,7 +34,7 @@ static void on_mark_returned(const struct command *cmd)
 }
 
 /* [core] */
-static void return_mark(const struct command *cmd)
+static void return_mark(const struct io_command *cmd)
 {
 	struct transport_lane *t = cmd->to;
 	mailbox_send(&t->lane.to_io, on_mark_returned, t, cmd->body, cmd->len);
@@ -43,8 +44,8 @@ static void return_mark(const struct command *cmd)
  * thread returns it. The transport reads no socket while too many marks are away. */
 static void count_input(struct transport_lane *t, uint32_t len)
 {
-	t->unconfirmed_bytes += sizeof(struct command) + len;
-	t->unmarked_bytes += sizeof(struct command) + len;
+	t->unconfirmed_bytes += sizeof(struct io_command) + len;
+	t->unmarked_bytes += sizeof(struct io_command) + len;
 	t->lane.host.ext.is_full = t->unconfirmed_bytes >= UNCONFIRMED_BYTES_MAX;
 	if (t->unmarked_bytes < MARK_BYTES)
 		return;
@@ -56,7 +57,7 @@ static void count_input(struct transport_lane *t, uint32_t len)
 static void on_frame(void *user, struct mosaic_conn *real, uint8_t *bytes, uint32_t len)
 {
 	struct io_conn *c = user;
-	struct command *cmd = report(c, c->lane->reports->input, bytes, len);
+	struct io_command *cmd = report(c, c->lane->reports->input, bytes, len);
 	(void)real;
 	if (!cmd) {
 		abort_socket(c, "out of memory for a frame");
@@ -113,7 +114,7 @@ void socket_input_ended(void *user)
 		report(c, c->lane->reports->input_ended, NULL, 0);
 }
 
-void socket_pause(const struct command *cmd)
+void socket_pause(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	if (c->io.real)
@@ -131,7 +132,7 @@ static bool pass_to_gateway(struct io_conn *c, const struct socket_decision *d)
 	return true;
 }
 
-void socket_decide(const struct command *cmd)
+void socket_decide(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	const struct socket_decision *d = cmd->body;
@@ -171,7 +172,7 @@ static void count_output(struct io_conn *c, size_t len, bool is_taken)
 	note_change(c);
 }
 
-void socket_write(const struct command *cmd)
+void socket_write(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	if (!c->io.real)
@@ -199,7 +200,7 @@ static void on_span_released(struct mosaic_out_span *span)
 }
 
 /* The core thread releases a refused span when it learns that the connection has closed. */
-void socket_write_span(const struct command *cmd)
+void socket_write_span(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	const struct mosaic_slice *bytes = cmd->body;
@@ -222,7 +223,7 @@ static void on_marker_released(struct mosaic_out_span *span)
 	note_change(c);
 }
 
-void socket_watch(const struct command *cmd)
+void socket_watch(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	if (!c->io.real)
@@ -268,7 +269,7 @@ static void on_writable(void *user, struct mosaic_conn *real)
 /* ---- the end ---- */
 
 /* Without threads, output from an earlier iteration of the core thread would have been written. */
-void socket_close(const struct command *cmd)
+void socket_close(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	const struct socket_end *end = cmd->body;
@@ -292,7 +293,7 @@ static void on_closed(void *user, struct mosaic_conn *real, int32_t status, cons
 	report(c, c->lane->reports->closed, &end, sizeof(end));
 }
 
-void socket_free(const struct command *cmd)
+void socket_free(const struct io_command *cmd)
 {
 	free(cmd->to);
 }

@@ -12,11 +12,11 @@
 
 /* The commands to the core thread. Each is addressed to a struct io_conn. */
 struct socket_reports {
-	command_fn *input; /* a frame, or bytes */
-	command_fn *burst_end, *input_ended;
-	command_fn *described; /* struct mosaic_conn_info */
-	command_fn *progress;  /* uint32_t: the number of spans that have been released */
-	command_fn *closed;    /* struct socket_end */
+	io_command_fn *input; /* a frame, or bytes */
+	io_command_fn *burst_end, *input_ended;
+	io_command_fn *described; /* struct mosaic_conn_info */
+	io_command_fn *progress;  /* uint32_t: the number of spans that have been released */
+	io_command_fn *closed;    /* struct socket_end */
 };
 
 struct socket_end {
@@ -43,7 +43,7 @@ struct conn_state {
 	const struct mosaic_conn_events *events; /* NULL if the connection was refused */
 	void *user;
 	struct mosaic_listen *const *listener; /* see transport_keep_on_thread() */
-	struct command *room; /* of the last reserve(), or NULL */
+	struct io_command *room; /* of the last reserve(), or NULL */
 	uint64_t room_number;
 	uint64_t n_sent, n_seen_written, span_bytes;
 	struct mosaic_out_span *first_span, *last_span; /* not yet released */
@@ -102,13 +102,13 @@ void sockets_fini(struct transport_lane *t); /* [main] */
 void socket_local_ops(struct mosaic_transport_ops *ops);
 
 /* Commands from the core thread, each addressed to a struct io_conn. */
-command_fn socket_write;      /* bytes */
-command_fn socket_write_span; /* struct mosaic_slice */
-command_fn socket_pause;      /* bool */
-command_fn socket_watch;      /* uint64_t: report progress once n_written differs from this */
-command_fn socket_decide;     /* struct socket_decision */
-command_fn socket_close;      /* struct socket_end */
-command_fn socket_free;
+io_command_fn socket_write;      /* bytes */
+io_command_fn socket_write_span; /* struct mosaic_slice */
+io_command_fn socket_pause;      /* bool */
+io_command_fn socket_watch;      /* uint64_t: report progress once n_written differs from this */
+io_command_fn socket_decide;     /* struct socket_decision */
+io_command_fn socket_close;      /* struct socket_end */
+io_command_fn socket_free;
 
 struct socket_decision {
 	struct mosaic_listen *const *listener; /* NULL: the core thread serves the connection */

@@ -69,7 +69,7 @@ void transport_keep_on_thread(struct io_threads *t, struct mosaic_listen *const 
 	t->accepting->core.listener = &listeners[t->accepting->lane->lane.host.ext.index - 1];
 }
 
-static void on_accepted(const struct command *cmd)
+static void on_accepted(const struct io_command *cmd)
 {
 	struct io_conn *c = cmd->to;
 	const struct acceptance *a = cmd->body;
@@ -105,7 +105,7 @@ static int32_t report_accepted(void *user, struct mosaic_conn *real,
 }
 
 /* [io] */
-static void adopt_socket(const struct command *cmd)
+static void adopt_socket(const struct io_command *cmd)
 {
 	struct lane_listener *part = cmd->to;
 	const struct adoption *a = cmd->body;
@@ -121,7 +121,7 @@ static void hand_over(struct mosaic_listen *first, uint32_t index, int fd, mosai
 }
 
 /* [io] The first instance has accepted the same arguments, so only a lack of memory can fail. */
-static void listen_on_thread(const struct command *cmd)
+static void listen_on_thread(const struct io_command *cmd)
 {
 	struct lane_listener *part = cmd->to;
 	struct transport_lane *t = part->lane;
@@ -164,7 +164,7 @@ static int32_t listen_at(struct mosaic_transport *transport, struct mosaic_liste
 	return listen_with(transport, cores, NULL, error);
 }
 
-static void on_unlistened(const struct command *cmd)
+static void on_unlistened(const struct io_command *cmd)
 {
 	struct proxy_listener *listener = cmd->to;
 	if (--listener->n_open > 0)
@@ -174,7 +174,7 @@ static void on_unlistened(const struct command *cmd)
 }
 
 /* [io] */
-static void unlisten_on_thread(const struct command *cmd)
+static void unlisten_on_thread(const struct io_command *cmd)
 {
 	struct lane_listener *part = cmd->to;
 	part->lane->ops->unlisten(part->lane->instance, &part->api);
@@ -208,7 +208,7 @@ struct proxy_dial {
 	struct io_conn *conn;
 };
 
-static void on_dialed(const struct command *cmd)
+static void on_dialed(const struct io_command *cmd)
 {
 	struct proxy_dial *d = cmd->to;
 	struct mosaic_connect *cores = d->cores;
@@ -235,7 +235,7 @@ static void report_dialed(struct mosaic_req *req)
 }
 
 /* [io] */
-static void dial_on_thread(const struct command *cmd)
+static void dial_on_thread(const struct io_command *cmd)
 {
 	struct proxy_dial *d = cmd->to;
 	const struct transport_lane *t = d->conn->lane;
@@ -299,7 +299,7 @@ static void on_first_closed(struct mosaic_req *req)
 	count_closed(req->data);
 }
 
-static void on_lane_closed(const struct command *cmd)
+static void on_lane_closed(const struct io_command *cmd)
 {
 	count_closed(cmd->to);
 }
@@ -312,7 +312,7 @@ static void report_closed(struct mosaic_req *req)
 }
 
 /* [io] The last responses are written first. */
-static void close_on_thread(const struct command *cmd)
+static void close_on_thread(const struct io_command *cmd)
 {
 	struct transport_lane *t = cmd->to;
 	t->close = (struct mosaic_req){ .done = report_closed, .data = t };
