@@ -4,6 +4,8 @@
 #include "base/num.h"
 #include "metadata/names.h"
 #include "pop/interest.h"
+#include "pop/polls_priv.h"
+#include "wire/gateway_fields.h"
 #include <stdlib.h>
 
 #define KEY_MAX (4 + TOPIC_NAME_LOADED_MAX)
@@ -29,7 +31,7 @@ struct source {
 };
 
 struct line {
-	struct interest interest; /* of the newest request */
+	struct interest interest; /* of the newest receive */
 	uint64_t changed_queues;  /* poll_hint.queues */
 	bool is_due;              /* poll_hint.is_due */
 	bool is_unfinished;       /* poll_hint.is_unfinished */
@@ -302,14 +304,18 @@ static bool line_retry_in_time(struct hold_line *held, const struct request *req
 /* One request of each filter searches in vain, because a message that it rejects stays there. */
 static bool line_retry_filter(struct hold_line *held, const struct request *req)
 {
-	struct polls *p = CONTAINER_OF(held, struct line, held)->source->polls;
+	struct line *l = CONTAINER_OF(held, struct line, held);
+	struct polls *p = l->source->polls;
 	struct mosaic_slice filter = header_str(&req->header, "exp");
 	uint64_t hash = hash_bytes(filter.ptr, filter.len);
 	if (map_get(&p->tried_filters, slice(&hash, sizeof(hash))))
 		return false;
 	bool is_first = map_count(&p->tried_filters) == 0; /* the others must get their turn */
-	if (is_first ? line_retry_in_time(held, req) : line_retry(held, req))
+	if (is_first ? line_retry_in_time(held, req) : line_retry(held, req)) {
+		if (!is_first) /* an earlier filter may have stopped at the message just taken */
+			line_wake(l, 0);
 		return true;
+	}
 	map_put(&p->tried_filters, slice(&hash, sizeof(hash)), p);
 	return false;
 }
@@ -365,11 +371,15 @@ static struct line *line_get(struct polls *p, const struct poll_key *of)
 	return l;
 }
 
-static void line_add_filter(struct line *l, struct selector *selector, int64_t timeout_ms)
+static void line_add_filter(struct line *l, const struct request *req, struct selector *selector,
+			    int64_t timeout_ms)
 {
 	int64_t deadline_ns = (int64_t)host_now_ns(l->source->polls->tables->host) +
 			      num_min(timeout_ms, INT32_MAX) * (int64_t)MS_NS;
-	if (selector != l->interest.selector) {
+	bool is_newest = l->held.count == 1 || !header_bool(&req->header, FIELD_HAS_WAITED, false);
+	if (selector != l->interest.selector && !is_newest) {
+		l->mixed_until_ns = num_max(l->mixed_until_ns, deadline_ns);
+	} else if (selector != l->interest.selector) {
 		interest_reset(&l->interest, selector);
 		l->mixed_until_ns = l->last_deadline_ns;
 		l->source->has_filters = true;
@@ -386,7 +396,7 @@ bool polls_add(struct polls *p, const struct poll_key *key, const struct request
 	};
 	line_wake_at(l, again_ns);
 	if (holds_add(p->holds, req, &hold)) {
-		line_add_filter(l, selector, timeout_ms);
+		line_add_filter(l, req, selector, timeout_ms);
 		return true;
 	}
 	if (l->held.count == 0)
@@ -398,6 +408,12 @@ uint32_t polls_count(const struct polls *p, const struct poll_key *key)
 {
 	const struct line *l = line_find(p, key, key->queue_id);
 	return l ? l->held.count : 0;
+}
+
+const struct interest *polls_newest_filter(const struct polls *p, const struct poll_key *key)
+{
+	const struct line *l = line_find(p, key, key->queue_id);
+	return l ? &l->interest : NULL;
 }
 
 void polls_wake(struct polls *p, const struct poll_key *key)

@@ -19,6 +19,7 @@
 #include "metadata/first_starts.h"
 #include "metadata/group_start.h"
 #include "pop/align.h"
+#include "pop/polls_priv.h"
 #include "pop/pops_priv.h"
 #include "pop/revive.h"
 #include "wire/codes.h"
@@ -27,6 +28,7 @@
 #define ANSWER_BYTES (256 * 1024) /* as a pull's; one message more may be in it */
 #define READ_COST 500 /* and for each unit, beside that of a filter: POP_COST_MOST */
 #define UNIT_COST 25
+#define RESCAN_MAX 4096 /* rejected messages of one queue that a waiting pop reads again */
 #define LOOK_AGAIN_NS ((int64_t)SECOND_NS) /* for what no poll is woken by */
 #define ARCHIVE_AGAIN_NS (10 * (int64_t)MS_NS) /* while a block of the archive is being fetched */
 
@@ -393,10 +395,43 @@ static void notice_unwanted(const struct take *t)
 }
 
 /* The consumer may have subscribed to the rejected messages while its pop was waiting, so they are
- * left for its next pop. Only a search that is too long for one try must save its progress. */
-static bool may_pass(const struct take *t)
+ * left for its next pop. Only a search that is too long to repeat must save its progress. */
+static bool may_pass(const struct take *t, int64_t n_searched)
 {
-	return !t->pop->has_waited || t->fresh < t->queue->visible || t->pop->cost >= POP_COST_MOST;
+	return !t->pop->has_waited || t->fresh < t->queue->visible || n_searched >= RESCAN_MAX ||
+	       t->pop->cost >= POP_COST_MOST;
+}
+
+/* Returns the filter of a later receive if the pop has waited with another one, or else NULL. */
+static const struct interest *find_newer_filter(const struct take *t)
+{
+	const struct pop *p = t->pop;
+	if (!p->has_waited || p->only_looks || !p->sub.selector || t->topic != p->topic)
+		return NULL;
+	const struct interest *newest = polls_newest_filter(&p->pops->polls, &p->key);
+	return newest && newest->selector != p->sub.selector ? newest : NULL;
+}
+
+/* Picks fresh messages, but stops at the first one that only the newer filter accepts. */
+static int read_outdated(struct take *t, const struct interest *newer, int64_t n)
+{
+	struct pop *p = t->pop;
+	struct gather *g = &p->pops->read->gather;
+	struct subscription sub = everything;
+	uint32_t n_before = p->n_picks;
+	if (newer->selector)
+		subscription_select_by(&sub, newer->selector);
+	int rc = read_queue(t, &sub, t->fresh, 1, false);
+	if (rc != 0)
+		return rc;
+	bool is_wanted = g->n_records > 0;
+	int64_t end = is_wanted ? g->records[0].index + 1 : num_max(g->next, t->fresh + 1);
+	p->cost += READ_COST + UNIT_COST * (end - t->fresh) + (int64_t)g->cost;
+	gather_release(g);
+	rc = read_picks(t, &p->sub, &t->fresh, num_min(end, t->end), n);
+	if (is_wanted && p->n_picks == n_before && t->fresh == end)
+		t->fresh = t->end = end - 1;
+	return rc;
 }
 
 static int take_fresh(struct take *t)
@@ -408,16 +443,19 @@ static int take_fresh(struct take *t)
 	if (p->hint.interest && t->topic == p->topic && from < t->end)
 		t->fresh =
 			num_min(interest_skip(p->hint.interest, t->queue->queue_id, from), t->end);
+	const struct interest *newer = find_newer_filter(t);
+	int64_t searched_from = t->fresh;
 	while (rc == 0 && p->n_picks == n_before && t->fresh < t->end && may_search(t) &&
 	       (n = fresh_room(t)) > 0)
-		rc = read_picks(t, &p->sub, &t->fresh, t->end, n);
+		rc = newer ? read_outdated(t, newer, n)
+			   : read_picks(t, &p->sub, &t->fresh, t->end, n);
 	if (t->fresh == from)
 		return rc;
 	if (p->only_looks) {
 		notice_unwanted(t);
 		return rc;
 	}
-	if (p->n_picks == n_before && !may_pass(t))
+	if (p->n_picks == n_before && !may_pass(t, t->fresh - searched_from))
 		return rc;
 	if (p->n_picks == n_before)
 		pass(t);

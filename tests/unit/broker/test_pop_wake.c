@@ -126,6 +126,47 @@ static void a_waiting_pop_leaves_messages_for_a_newer_filter(void **state)
 	}
 }
 
+static void an_old_filter_stops_at_a_message_for_a_newer_one(void **state)
+{
+	struct pop_rig *x = *state;
+	const char *const newer[] = { "a || b", "b", "*" };
+	for (int i = 0; i < 3; i++) {
+		struct mosaic_conn *old = waiting(x, ASK(.tags = "a"));
+		struct mosaic_conn *c = waiting(x, ASK(.tags = newer[i]));
+		send_to(x, 0, "b");
+		answer_has(x, c, "b");
+		send_to(x, 0, "ba"); /* while the newer receive is busy */
+		rig_no_answer(&x->r, old);
+		pop_gives(x, PLAIN, "b a");
+		send_to(x, 0, "a");
+		answer_has(x, old, "a");
+	}
+}
+
+static void two_filters_share_one_burst(void **state)
+{
+	struct pop_rig *x = *state;
+	struct mosaic_conn *a = waiting(x, ASK(.tags = "a")), *b = waiting(x, ASK(.tags = "b"));
+	append(x, "T", "TAGS\1x\2", "x");
+	append(x, "T", "TAGS\1b\2", "b");
+	append(x, "T", "TAGS\1a\2", "a");
+	send_to(x, 0, "x");
+	answer_has(x, b, "b");
+	answer_has(x, a, "a");
+}
+
+static void a_waiting_pop_does_not_read_thousands_of_messages_again(void **state)
+{
+	struct pop_rig *x = *state;
+	struct mosaic_conn *c = waiting(x, ASK(.tags = "a"));
+	for (int i = 0; i < 5000; i++)
+		append(x, "T", i % 2 ? "TAGS\1x\2" : "TAGS\1y\2", "x");
+	send_to(x, 0, "x");
+	pass_ms(x, 1000);
+	rig_no_answer(&x->r, c);
+	assert_in_range(pop_rig_offset(x, "G", 0), 4096, 5001);
+}
+
 static void a_notification_with_an_old_filter_passes_no_message(void **state)
 {
 	struct pop_rig *x = *state;
@@ -170,6 +211,9 @@ int main(void)
 		CASE(a_reset_returns_to_messages_before_rejected_ones),
 		CASE(members_with_different_filters_are_woken_in_turn),
 		CASE(a_waiting_pop_leaves_messages_for_a_newer_filter),
+		CASE(an_old_filter_stops_at_a_message_for_a_newer_one),
+		CASE(two_filters_share_one_burst),
+		CASE(a_waiting_pop_does_not_read_thousands_of_messages_again),
 		CASE(a_notification_with_an_old_filter_passes_no_message),
 		CASE(a_gateway_is_notified_of_unwanted_messages_after_a_second),
 	};
