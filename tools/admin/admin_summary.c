@@ -158,8 +158,11 @@ static void add_lag(struct admin_broker *b, json_t *total, const json_t *row)
 		return;
 	if (!json_object_get(total, "topics"))
 		json_object_set_new(total, "topics", json_object());
-	if (strcmp(admin_topic_kind(b, topic), "retry") != 0)
-		json_object_set_new(json_object_get(total, "topics"), topic, json_true());
+	json_t *topics = json_object_get(total, "topics"); /* the values are "refusesResend" */
+	if (strcmp(admin_topic_kind(b, topic), "retry") != 0 &&
+	    !json_get_bool(topics, topic, false))
+		json_object_set_new(topics, topic,
+				    json_boolean(json_get_bool(row, "refusesResend", false)));
 	add_count(total, "lag", json_get_i64(row, "lag", 0));
 	raise_to(total, "age_ms", json_get_i64(row, "ageMs", -1));
 	raise_to(total, "untried_age_ms",
@@ -196,6 +199,16 @@ static void add_lags(struct admin_broker *b, json_t *totals, const json_t *group
 	json_decref(marked);
 }
 
+static bool all_refuse_resend(json_t *topics)
+{
+	const char *topic;
+	json_t *refuses;
+	json_object_foreach(topics, topic, refuses)
+		if (!json_is_true(refuses))
+			return false;
+	return json_object_size(topics) > 0;
+}
+
 json_t *admin_summarize_groups(struct admin *a, const char *topic)
 {
 	json_t *totals = json_object(), *result = json_array(), *row;
@@ -216,6 +229,8 @@ json_t *admin_summarize_groups(struct admin *a, const char *topic)
 		json_t *topics = json_object_get(row, "topics");
 		if (topic ? !topics : admin_is_system_group(name))
 			continue;
+		if (all_refuse_resend(topics))
+			json_object_set_new(row, "ignores_retry_topic", json_true());
 		json_object_set_new(row, "topics", json_integer((int64_t)json_object_size(topics)));
 		json_array_append(result, row);
 	}

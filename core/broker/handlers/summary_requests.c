@@ -325,6 +325,16 @@ static void want_ages(struct message_times *times, const struct topic_reader *re
 				  lag->oldest_untried < q->visible ? lag->oldest_untried : -1);
 }
 
+/* Returns true if the group has dead letters, and no retry topic would bring back this topic's. */
+static bool refuses_resend(const struct control *c, const struct topic_reader *reader)
+{
+	char name[sizeof(DLQ_PREFIX) + TOPIC_NAME_LOADED_MAX];
+	snprintf(name, sizeof(name), "%s%.*s", DLQ_PREFIX, SLICE_ARG(reader->group));
+	const struct group *group = groups_find(c->tables.groups, reader->group);
+	return group && topics_find(c->tables.topics, slice_str(name)) &&
+	       redelivery_route(c, slice_str(reader->topic->name), group).reason;
+}
+
 static void begin_lag_row(struct sliced *s, const struct topic_reader *reader, bool wants_age)
 {
 	const struct tables *t = &s->control->tables;
@@ -345,6 +355,8 @@ static void begin_lag_row(struct sliced *s, const struct topic_reader *reader, b
 	jw_put_i64(&s->w, "lag", lag);
 	if (state->times.n > 0 && losses_awaits_filter(t->offsets, reader->offsets))
 		jw_put_bool(&s->w, "filterUnknown", true);
+	if (refuses_resend(s->control, reader))
+		jw_put_bool(&s->w, "refusesResend", true);
 	put_losses(s, reader->offsets->losses);
 	put_rate(&s->w, "rate",
 		 stats_item_tps(t->stats, stats_group_gets(t->stats, topic, reader->group)));
