@@ -10,7 +10,7 @@ mosaic_test(plugins_pace test_pace.c unit LIBS test_support store_common)
 mosaic_test(plugins_worker_pace test_worker_pace.c unit LIBS test_support store_common)
 target_link_options(plugins_worker_pace PRIVATE -Wl,--wrap=nanosleep)
 mosaic_test(plugins_frames test_frames.c unit LIBS test_support transport_common)
-mosaic_test(plugins_tcp_crowd test_tcp_crowd.c contract LIBS plugin_transport_tcp module_node
+mosaic_test(plugins_tcp_crowd test_tcp_crowd.c contract LIBS plugin_transport_tcp module_node module_threads
 	module_base test_support)
 target_sources(plugins_tcp_crowd PRIVATE ../contract/kit_transport_kit.c)
 mosaic_test(plugins_repl_rules test_repl_rules.c unit LIBS repl_common)
