@@ -70,7 +70,7 @@ broker:
   # more. The next pod's preStop hook adds 5.
   warmupSeconds: 55
   # Gives each group a Service, which routes list as the master's address. Clients inside Kubernetes
-  # then pause for a few seconds after a crash, instead of up to 30. Needs `failover`.
+  # then pause for only a few seconds after a crash. Needs `failover`.
   groupService: false
   # Extends that to Go and Java 4.x consumers, which then receive their unfinished messages again.
   restartPulls: false
