@@ -75,16 +75,17 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT CMAKE_CROSSCOMPILING)
 	check_linker_flag(C -fuse-ld=gold MOSAIC_HAS_GOLD)
 endif()
 
-# mosaic_test(NAME SOURCE LABEL LIBS LIB...)   a cmocka program, with tests/support/cases.h
+# mosaic_test(NAME SOURCE LABEL [IN_ORDER] LIBS LIB...)   a cmocka program, with tests/support/cases.h
+# IN_ORDER is for libraries that define the same name, because mold does not search them in order.
 function(mosaic_test name source label)
-	cmake_parse_arguments(T "" "" "LIBS" ${ARGN})
+	cmake_parse_arguments(T "IN_ORDER" "" "LIBS" ${ARGN})
 	add_executable(${name} ${source})
 	target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR}/tests)
 	target_compile_options(${name} PRIVATE -Wno-conversion)
 	if(NOT label STREQUAL fault)
 		target_compile_options(${name} PRIVATE -O0) # optimizing takes longer than these tests run
 	endif()
-	if(MOSAIC_HAS_MOLD) # the build already runs one job on each core
+	if(MOSAIC_HAS_MOLD AND NOT T_IN_ORDER) # the build already runs one job on each core
 		target_link_options(${name} PRIVATE -fuse-ld=mold -Wl,--build-id=none,--no-fork,--no-threads)
 	elseif(MOSAIC_HAS_GOLD)
 		target_link_options(${name} PRIVATE -fuse-ld=gold -Wl,--build-id=none)
