@@ -26,8 +26,8 @@ request() {
 # expect CODE: reads a frame into $frame
 expect() {
 	local size
-	size=$(timeout "$seconds" head -c 4 <&9 | od -An -tu4 --endian=big)
-	frame=$(head -c $((size)) <&9 | tr -cd ' -~')
+	size=$(timeout "$seconds" head -c 4 <&9 | od -An -tu4 --endian=big) || true # a crash resets the connection
+	frame=$(head -c $((size)) <&9 | tr -cd ' -~') || true
 	[[ $frame == *"\"code\":$1,"* ]] || fail "expected code $1 from the master, but received: $frame"
 }
 
