@@ -22,6 +22,7 @@ static void only_the_wanting_group_searches(struct pop_rig *x, struct pop_ask ot
 	pass_ms(x, 1000);
 	assert_int_equal(figures(x).queues_searched - before, 1);
 	rig_no_answer(&x->r, others);
+	other.group = "0";
 	assert_int_equal(pop_rig_offset(x, other.group, 1), 0);
 	other.poll_ms = 0;
 	other.queue = 1;
