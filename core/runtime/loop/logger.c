@@ -59,16 +59,9 @@ static void open_out(struct logger *logger)
 
 void logger_init(struct logger *logger, int fd)
 {
-	logger->fd = fd;
+	*logger = (struct logger){ .fd = fd, .level = MOSAIC_LOG_INFO };
 	open_out(logger);
 	logger->journal = is_journal(fd);
-	logger->is_json = false;
-	logger->observer = NULL;
-	atomic_init(&logger->level, MOSAIC_LOG_INFO);
-	atomic_init(&logger->lost, 0);
-	atomic_init(&logger->untold, 0);
-	atomic_init(&logger->is_stuck, false);
-	memset(&logger->events, 0, sizeof(logger->events));
 }
 
 void logger_fini(struct logger *logger)

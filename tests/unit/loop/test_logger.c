@@ -155,6 +155,16 @@ static void a_line_that_cannot_be_written_is_counted(void **state)
 	close(full.fd);
 }
 
+static void a_logger_in_used_memory_starts_without_refusals(void **state)
+{
+	const struct logger *other = *state;
+	struct logger logger;
+	memset(&logger, 1, sizeof(logger));
+	logger_init(&logger, other->fd);
+	assert_int_equal(atomic_load(&logger.n_refused_reloads), 0);
+	logger_fini(&logger);
+}
+
 /* What is in a pipe, or whatever fd reads from, without waiting for more. */
 static const char *drained(int fd)
 {
@@ -217,6 +227,7 @@ static void a_journal_that_stands_still_stops_nobody(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		TEST(a_logger_in_used_memory_starts_without_refusals),
 		cmocka_unit_test_setup_teardown(warnings_are_counted_even_if_they_are_hidden, setup,
 						teardown),
 		TEST(a_line_is_logfmt),
