@@ -185,6 +185,7 @@ static void list_modules(struct plugin_list *l)
 		{ "gateway", "Hosts gateway plugins" },
 		{ "http", "The HTTP listener, metrics and health checks" },
 		{ "replica", "Replica roles, failover, and the repair of a damaged commit log" },
+		{ "threads", "Runs transports and gateways on I/O threads" },
 	};
 	for (size_t i = 0; i < ARRAY_LEN(modules); i++) {
 		struct mosaic_error err = ERR_INIT;
