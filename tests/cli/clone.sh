@@ -22,15 +22,16 @@ clone_enter() {
 # clone_run: does what `./dev run` does after its build, and returns while the broker runs.
 clone_run() {
 	local deadline=$((SECONDS + 120))
+	local -x PATH=$build:$PATH
 	mkdir build/run
-	(cd build/run && PATH=$build:$PATH && eval "$(grep -F '|| mosaic init' "$root/dev")")
-	env -C build/run "$build/mosaic" run mosaic.json > build/run/log 2>&1 &
+	(cd build/run && eval "$(grep -F '|| mosaic init' "$root/dev")")
+	env -C build/run mosaic run mosaic.json > build/run/log 2>&1 &
 	until grep -qs event=nameserver_registered build/run/log; do
 		kill -0 $!
 		[ $SECONDS -lt $deadline ] || { echo "the broker did not start"; exit 1; }
 		sleep 0.1
 	done
-	(PATH=$build:$PATH && eval "$(sed -n 's/^\tshow mosaic/mosaic/p' "$root/dev")") > /dev/null
+	eval "$(sed -n 's/^\tshow mosaic/mosaic/p' "$root/dev")" > /dev/null
 }
 
 # clone_open_urls FILE...: each local address in these files must respond.
