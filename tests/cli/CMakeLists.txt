@@ -132,8 +132,7 @@ mosaic_run(cli_cluster_failed_start system COMMAND tests/cli/cluster_failed_star
 if(NOT MOSAIC_SANITIZE) # its program is compiled as users do it, which a sanitizer's library forbids
 	list(APPEND pages README.md)
 endif()
-mosaic_run(cli_manual_statistics unit COMMAND tests/cli/manual $<TARGET_FILE:mosaic> core/STATISTICS.md)
-mosaic_run(cli_manual_tour unit COMMAND tests/cli/manual $<TARGET_FILE:mosaic> core/TOUR.md)
+mosaic_run(cli_manual_tour unit COMMAND tests/cli/manual $<TARGET_FILE:mosaic> docs/internals/tour.md)
 foreach(page examples/README.md ${pages})
 	string(REGEX REPLACE ".*docs/|/README|[.]md$" "" name ${page})
 	string(TOLOWER ${name} name)

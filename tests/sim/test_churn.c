@@ -1,7 +1,7 @@
 /*
  * The heap and the metadata files of a failover group and its NameServer level off while tenants
  * come and go. A tenant has a user, topics, producer and consumer groups, and a connection, and no
- * name is used twice. core/LIMITS.md lists what remains after a deletion.
+ * name is used twice. docs/internals/limits.md lists what remains after a deletion.
  */
 #include "disk.h"
 #include "sim/failover_scene.h"

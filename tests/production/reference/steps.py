@@ -30,7 +30,7 @@ from workload import CLEAN_SENDS
 
 STEPS = {}
 REPLICATED = ('broker-a',)
-# The manual states pauses of up to 6 s after a crash (docs/replication.md) and 2.5 s in a planned stop (docs/guarantees.md).
+# The manual shows pauses below 6 s after a crash, and up to 2.5 s in a planned stop (docs/guarantees.md).
 MARGIN_SECONDS = 14  # for a loaded machine, and for the cluster's failover.timeout of 10 s
 KILLED_REPLICA = Limits(REPLICATED, outages=1, pause_seconds=6 + MARGIN_SECONDS, repeats=1)
 STOPPED_BROKERS = Limits(BROKERS, outages=len(BROKERS), repeats=1)  # they stop and return at different times

@@ -1,4 +1,4 @@
-/* The size of transactions.state levels off at the bounds in core/LIMITS.md. */
+/* The size of transactions.state levels off at the bounds in docs/internals/limits.md. */
 #include "transaction_rig.h"
 
 #define DECISIONS_MAX 16384
