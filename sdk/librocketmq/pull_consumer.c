@@ -2,6 +2,7 @@
 #include "consumer_group.h"
 #include "error.h"
 #include "message_ext.h"
+#include "queues.h"
 #include <rocketmq/CPullConsumer.h>
 #include <stdlib.h>
 #include <string.h>
@@ -134,43 +135,34 @@ static void end_request(CPullConsumer *c)
 
 /* ---- queues ---- */
 
-/* The caller frees *queues, also after an error. */
-static int list_queues(CPullConsumer *c, const char *topic, struct mosaic_queue **queues,
-		       uint32_t *count)
+/* Sets *list, which the caller frees, only if the topic exists. */
+static int list_queues(CPullConsumer *c, const char *topic, struct topic_queues **list)
 {
 	struct mosaic_error error = { .struct_size = sizeof(error) };
 	char buffer[SESSION_NAME_BYTES];
 	const char *name = session_add_namespace(&c->session, topic, buffer);
-	int status = 0;
-	*count = 1;
-	for (uint32_t capacity = 0; status == 0 && capacity < *count;) {
-		capacity = *count;
-		free(*queues);
-		*queues = calloc(capacity, sizeof(**queues));
-		if (!*queues) {
-			*count = 0;
-			return ERROR_NO_MEMORY();
-		}
-		status = mosaic_client_queues(c->session.client, name, 0, *queues, count, &error);
-	}
+	int status = queues_fetch(c->session.client, NULL, name, list, &error);
 	if (status == 0)
 		return OK;
+	if (status == MOSAIC_E_NOMEM)
+		return ERROR_NO_MEMORY();
 	/* As in Apache's library, a topic that does not exist has no queues. */
 	return error_set(status == MOSAIC_E_NOTFOUND ? OK : PULLCONSUMER_FETCH_MQ_FAILED,
 			 "cannot list the queues of topic \"%s\": %s", topic,
 			 error.text[0] != '\0' ? error.text : mosaic_status_text(status));
 }
 
-static int export_queues(const struct mosaic_queue *from, uint32_t count, CMessageQueue **queues,
-			 int *size)
+static int export_queues(const struct topic_queues *list, CMessageQueue **queues, int *size)
 {
+	uint32_t count = list ? list->count : 0;
 	CMessageQueue *to = calloc((size_t)count + 1, sizeof(*to)); /* never of size 0 */
 	if (!to)
 		return ERROR_NO_MEMORY();
 	for (uint32_t i = 0; i < count; i++) {
-		memcpy(to[i].topic, from[i].topic, sizeof(from[i].topic));
-		memcpy(to[i].brokerName, from[i].broker, sizeof(from[i].broker));
-		to[i].queueId = from[i].id;
+		const struct mosaic_queue *from = &list->queues[i];
+		memcpy(to[i].topic, from->topic, sizeof(from->topic));
+		memcpy(to[i].brokerName, from->broker, sizeof(from->broker));
+		to[i].queueId = from->id;
 	}
 	*queues = to;
 	*size = (int)count;
@@ -180,8 +172,7 @@ static int export_queues(const struct mosaic_queue *from, uint32_t count, CMessa
 int FetchSubscriptionMessageQueues(CPullConsumer *c, const char *topic, CMessageQueue **queues,
 				   int *size)
 {
-	struct mosaic_queue *found = NULL;
-	uint32_t count = 0;
+	struct topic_queues *found = NULL;
 	if (!c || !topic || !queues || !size)
 		return ERROR_NULL();
 	*queues = NULL;
@@ -189,10 +180,10 @@ int FetchSubscriptionMessageQueues(CPullConsumer *c, const char *topic, CMessage
 	int rc = begin_request(c, PULLCONSUMER_FETCH_MQ_FAILED);
 	if (rc != OK)
 		return rc;
-	rc = list_queues(c, topic, &found, &count);
+	rc = list_queues(c, topic, &found);
 	end_request(c);
 	if (rc == OK)
-		rc = export_queues(found, count, queues, size);
+		rc = export_queues(found, queues, size);
 	free(found);
 	return rc;
 }

@@ -32,27 +32,38 @@ static uint64_t string_hash(const char *text)
 	return hash ^ (hash >> 47);
 }
 
-static struct topic_queues *fetch(const struct send_call *call)
+int queues_fetch(struct mosaic_client *client, struct mosaic_producer *sender, const char *topic,
+		 struct topic_queues **out, struct mosaic_error *error)
 {
-	struct mosaic_error error = { .struct_size = sizeof(error) };
 	for (uint32_t count = 16;;) {
 		uint32_t capacity = count;
 		struct topic_queues *list = malloc(sizeof(*list) + count * sizeof(list->queues[0]));
-		if (!list) {
-			ERROR_NO_MEMORY();
-			return NULL;
+		if (!list)
+			return MOSAIC_E_NOMEM;
+		struct mosaic_queue *queues = list->queues;
+		int rc = sender ? mosaic_producer_queues(sender, topic, queues, &count, error)
+				: mosaic_client_queues(client, topic, 0, queues, &count, error);
+		if (rc == 0 && count <= capacity) {
+			list->count = count;
+			*out = list;
+			return 0;
 		}
-		int rc = mosaic_producer_queues(call->sender, call->topic, list->queues, &count,
-						&error);
-		list->count = count;
-		if (rc == 0 && count <= capacity)
-			return list;
 		free(list);
-		if (rc != 0) {
-			error_set(call->failure, "No route info of this topic: %s", error.text);
-			return NULL;
-		}
+		if (rc != 0)
+			return rc;
 	}
+}
+
+static struct topic_queues *fetch(const struct send_call *call)
+{
+	struct mosaic_error error = { .struct_size = sizeof(error) };
+	struct topic_queues *list = NULL;
+	int rc = queues_fetch(NULL, call->sender, call->topic, &list, &error);
+	if (rc == MOSAIC_E_NOMEM)
+		ERROR_NO_MEMORY();
+	else if (rc != 0)
+		error_set(call->failure, "No route info of this topic: %s", error.text);
+	return list;
 }
 
 int queues_find(struct send_call *call)
