@@ -224,10 +224,6 @@ bool share_is_usable(const struct share *s);
 
 /* ---- start_offset.c, pull.c ---- */
 
-/* PullSysFlag of 5.3.3 */
-#define PULL_SUSPEND 0x2
-#define PULL_SUBSCRIPTION 0x4
-
 void start_offset_find(struct share *s);
 void pull_next(struct share *s); /* when there is room and nothing is under way */
 

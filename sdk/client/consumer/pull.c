@@ -9,6 +9,7 @@
  */
 #include "base/err.h"
 #include "consumer/member.h"
+#include "consumer/pull_request.h"
 #include "wire/codes.h"
 #include <stdio.h>
 
@@ -30,28 +31,17 @@ static void again(struct mosaic_timer *timer)
 	pull_next(timer->data);
 }
 
-static void put_header(struct ask *ask, struct header_writer *w)
+static struct pull_fields fields_of(const struct share *s)
 {
-	const struct share *s = ask->data;
-	header_put_str(w, "consumerGroup", s->member->config.group);
-	header_put_str(w, "topic", s->sub->topic);
-	header_put_i64(w, "queueId", s->id);
-	header_put_i64(w, "queueOffset", s->next);
-	header_put_i64(w, "maxMsgNums", s->member->config.pull_batch);
-	header_put_i64(w, "sysFlag", PULL_SUSPEND | PULL_SUBSCRIPTION);
-	header_put_i64(w, "commitOffset", 0); /* offsets.c says why */
-	header_put_i64(w, "suspendTimeoutMillis", HOLD_MS);
-	header_put_str(w, "subscription", s->sub->expression);
-	header_put_i64(w, "subVersion", s->sub->version);
-	header_put_str(w, "expressionType", subscription_type(s->sub));
-	header_put_str(w, "bname", s->broker->name);
+	return (struct pull_fields){ .group = s->member->config.group, .broker = s->broker->name,
+				     .sub = s->sub, .queue_id = s->id, .offset = s->next,
+				     .batch = s->member->config.pull_batch, .hold_ms = HOLD_MS };
 }
 
-static size_t room(const struct share *s)
+static void put_header(struct ask *ask, struct header_writer *w)
 {
-	return 12 * HEADER_FIELD_ROOM(20, 20) +
-	       6 * (strlen(s->member->config.group) + strlen(s->sub->topic) +
-		    strlen(s->sub->expression) + strlen(s->broker->name));
+	const struct pull_fields fields = fields_of(ask->data);
+	pull_request_put(&fields, w);
 }
 
 /* To the next address of the broker. */
@@ -170,9 +160,10 @@ void pull_next(struct share *s)
 	    broker_request_is_pending(&s->request) || !s->member->is_running)
 		return;
 	s->pulled_ns = host_now_ns(e->host);
+	const struct pull_fields fields = fields_of(s);
 	s->request = (struct broker_request){
-		.ask = { .code = REQ_PULL_MESSAGE, .room = room(s), .fill = put_header, .data = s,
-			 .may_repeat = true },
+		.ask = { .code = REQ_PULL_MESSAGE, .room = pull_request_room(&fields),
+			 .fill = put_header, .data = s, .may_repeat = true },
 		.done = answered, .topic = s->topic, .broker = s->broker,
 		.broker_id = choose_replica(s),
 		.retry = RETRY_NEVER, /* the next pull may choose a different replica */

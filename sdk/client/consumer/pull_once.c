@@ -1,5 +1,6 @@
 /* A single pull at an offset, for callers that track their own position. */
 #include "consumer/member.h"
+#include "consumer/pull_request.h"
 #include "consumer/received_set.h"
 #include "engine/memory.h"
 #include "engine/options.h"
@@ -22,22 +23,18 @@ struct single_pull {
 	struct numbers numbers; /* private, because the caller's thread frees the records */
 };
 
+static struct pull_fields fields_of(const struct single_pull *p)
+{
+	const struct mosaic_pull_request *r = &p->request;
+	return (struct pull_fields){ .group = r->group, .broker = r->queue->broker, .sub = p->sub,
+				     .queue_id = r->queue->id, .offset = r->offset,
+				     .batch = r->batch != 0 ? r->batch : 32 };
+}
+
 static void put_header(struct ask *ask, struct header_writer *w)
 {
-	const struct single_pull *p = ask->data;
-	const struct mosaic_pull_request *r = &p->request;
-	header_put_str(w, "consumerGroup", r->group);
-	header_put_str(w, "topic", r->queue->topic);
-	header_put_str(w, "bname", r->queue->broker);
-	header_put_i64(w, "queueId", r->queue->id);
-	header_put_i64(w, "queueOffset", r->offset);
-	header_put_i64(w, "maxMsgNums", r->batch != 0 ? r->batch : 32);
-	header_put_i64(w, "sysFlag", PULL_SUBSCRIPTION);
-	header_put_i64(w, "commitOffset", 0);
-	header_put_i64(w, "suspendTimeoutMillis", 0);
-	header_put_str(w, "subscription", p->sub->expression);
-	header_put_i64(w, "subVersion", 0);
-	header_put_str(w, "expressionType", subscription_type(p->sub));
+	const struct pull_fields fields = fields_of(ask->data);
+	pull_request_put(&fields, w);
 }
 
 static int fail_for_memory(struct mosaic_error *error)
@@ -81,11 +78,10 @@ static int send_request(struct mosaic_client *client, struct single_pull *p,
 			struct mosaic_error *error)
 {
 	const struct mosaic_queue *queue = p->request.queue;
-	size_t text_len = strlen(p->request.group) + strlen(queue->topic) + strlen(queue->broker) +
-			  strlen(p->sub->expression);
+	const struct pull_fields fields = fields_of(p);
 	struct broker_request request = {
 		.ask = { .code = REQ_PULL_MESSAGE, .fill = put_header, .data = p,
-			 .room = 12 * HEADER_FIELD_ROOM(20, 20) + 6 * text_len },
+			 .room = pull_request_room(&fields) },
 		.topic = queue->topic, .broker_name = queue->broker, .retry = RETRY_ALWAYS,
 		.may_use_slave = true, .needs_queues = true,
 	};
