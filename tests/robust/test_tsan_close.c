@@ -6,7 +6,6 @@
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdbool.h>
-#include <stdlib.h>
 #include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
@@ -14,15 +13,8 @@
 #define RACE_REPORTED 66 /* ThreadSanitizer's default exit status */
 
 static int fd;
-static void (*first_step)(void);
+static void (*first_step)(void), (*second_step)(void);
 static atomic_bool is_first_done;
-
-/* Aborts, because a failed cmocka assertion would run the remaining cases in the child process. */
-static void require(bool condition)
-{
-	if (!condition)
-		abort();
-}
 
 static void *run_first_step(void *unused)
 {
@@ -31,15 +23,15 @@ static void *run_first_step(void *unused)
 	return unused;
 }
 
-static void run_steps(void (*first)(void), void (*second)(void))
+static void run_steps(void **state)
 {
 	pthread_t thread;
+	(void)state;
 	fd = open("/dev/null", O_WRONLY);
-	first_step = first;
-	require(pthread_create(&thread, NULL, run_first_step, NULL) == 0);
+	assert_int_equal(pthread_create(&thread, NULL, run_first_step, NULL), 0);
 	while (!atomic_load_explicit(&is_first_done, memory_order_relaxed))
 		sched_yield(); /* a mutex or a join would synchronize the threads */
-	second();
+	second_step();
 	pthread_join(thread, NULL);
 }
 
@@ -47,12 +39,10 @@ static void run_steps(void (*first)(void), void (*second)(void))
 static int status_of(void (*first)(void), void (*second)(void))
 {
 	int status = 0;
-	pid_t pid = fork();
+	first_step = first;
+	second_step = second;
+	pid_t pid = case_fork("two threads", run_steps, NULL);
 	assert_true(pid >= 0);
-	if (pid == 0) {
-		run_steps(first, second);
-		_exit(0);
-	}
 	assert_int_equal(waitpid(pid, &status, 0), pid);
 	assert_true(WIFEXITED(status));
 	return WEXITSTATUS(status);
@@ -60,13 +50,13 @@ static int status_of(void (*first)(void), void (*second)(void))
 
 static void write_byte(void)
 {
-	require(write(fd, "x", 1) == 1);
+	assert_int_equal(write(fd, "x", 1), 1);
 }
 
 static void close_with_libuv(void)
 {
 	uv_fs_t request;
-	require(uv_fs_close(NULL, &request, fd, NULL) == 0);
+	assert_int_equal(uv_fs_close(NULL, &request, fd, NULL), 0);
 }
 
 static void write_and_close(void)
@@ -83,8 +73,8 @@ static void close_and_get_killed(void)
 
 static void reuse_the_number(void)
 {
-	require(openat(AT_FDCWD, "/dev/null", O_WRONLY) == fd);
-	require(close(fd) == 0);
+	assert_int_equal(openat(AT_FDCWD, "/dev/null", O_WRONLY), fd);
+	assert_int_equal(close(fd), 0);
 }
 
 static void reusing_a_closed_descriptor_is_not_a_race(void **state)
