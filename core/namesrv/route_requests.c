@@ -13,7 +13,6 @@
 #include "wire/route.h"
 #include <stdlib.h>
 
-#define REGISTRATIONS_NS (3500 * MS_NS) /* a broker dials a NameServer every 3 s at least */
 #define NO_ROUTE "No topic route info in name server for the topic"
 #define FAQ_SUFFIX "\nSee https://rocketmq.apache.org/docs/bestPractice/06FAQ for further details."
 #define SYNC_MEMBER_PREFIX "rmq_sys_SYNC_BROKER_MEMBER_"
@@ -253,7 +252,7 @@ static const struct topic_route *find_topic(struct route_query q)
 
 static bool is_starting(const struct namesrv *n)
 {
-	return host_now_ns(n->host) - n->started_ns < REGISTRATIONS_NS;
+	return host_now_ns(n->host) - n->started_ns < NAMESRV_SETTLED_MS * MS_NS;
 }
 
 static bool expects_master(const struct route_query *q)

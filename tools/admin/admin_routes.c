@@ -2,9 +2,9 @@
 #include "base/num.h"
 #include "wire/endpoint_fields.h"
 #include "wire/gateway_fields.h"
+#include "wire/route.h"
 #include <stdlib.h>
 
-#define SETTLED_MS 3500 /* after this uptime, all brokers have registered with a NameServer */
 #define RANK_SETTLED INT64_MAX
 #define CLIENT_PROBE_MS 1000 /* libmosaic waits as long before it tries the next NameServer */
 
@@ -21,8 +21,8 @@ static int64_t rank_namesrv(const struct admin *a, const char *address)
 	size_t n_brokers = json_object_size(json_object_get(root, "brokerAddrTable"));
 	json_decref(root);
 	if (uptime_ms < 0) /* Apache RocketMQ and earlier releases report none */
-		return SETTLED_MS + (int64_t)n_brokers;
-	return uptime_ms < SETTLED_MS ? uptime_ms : RANK_SETTLED;
+		return NAMESRV_SETTLED_MS + (int64_t)n_brokers;
+	return uptime_ms < NAMESRV_SETTLED_MS ? uptime_ms : RANK_SETTLED;
 }
 
 json_t *admin_order_namesrvs(const struct admin *a)

@@ -4,9 +4,10 @@
 #include "cluster/registrar_priv.h"
 #include "wire/codes.h"
 #include "wire/gateway_fields.h"
+#include "wire/route.h"
 #include <stdlib.h>
 
-#define SETTLED_NS (3500 * MS_NS)          /* a broker dials a NameServer every 3 s at least */
+#define SETTLED_NS (NAMESRV_SETTLED_MS * MS_NS)
 #define APACHE_SETTLED_NS (35 * SECOND_NS) /* Apache RocketMQ's brokers register every 30 s */
 #define PATIENCE_NS SECOND_NS /* while there is an alternative; most clients wait for 3 s */
 #define UNREACHABLE_NS (10 * SECOND_NS)

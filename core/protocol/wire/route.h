@@ -4,6 +4,10 @@
 
 #include "wire/json.h"
 
+/* After this uptime, all running brokers have registered with a NameServer, because a broker dials
+ * it at least every 3 s. */
+#define NAMESRV_SETTLED_MS 3500
+
 /* In the cluster information, if the request has FIELD_PLACEMENT: maps each broker name to true if
  * the group has automatic failover. */
 #define CLUSTER_FAILOVER_GROUPS "mosaicFailover"
