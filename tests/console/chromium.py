@@ -79,6 +79,11 @@ class Chromium:
     def resize(self, width, height, scale=1):
         self.call('Emulation.setDeviceMetricsOverride', width=width, height=height, deviceScaleFactor=scale, mobile=False)
 
+    def lay_out(self, width, height):
+        """Changes the size that the page sees. Unlike resize(), it keeps the window's size, which is costly to change."""
+        self.call('Emulation.setDeviceMetricsOverride', width=width, height=height, deviceScaleFactor=1, mobile=False,
+                  dontSetVisibleSize=True)
+
     def open(self, url):
         """Returns when a new view has replaced the current one."""
         self.evaluate('document.body?.firstElementChild?.remove()')

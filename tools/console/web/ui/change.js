@@ -31,8 +31,8 @@ function renderEffects({ rows, warnings }) {
 	const effect = ({ action, changes }) => [badge(term('effect', action), TONES[action]), ...changes.map(changeLine)];
 	/** @type {Column<Effect>[]} */
 	const columns = [
-		{ title: t('column.broker'), cell: broker },
-		{ title: t('change.effect'), kind: 'wide wrap', cell: effect },
+		{ title: t('column.broker'), kind: 'name', cell: broker },
+		{ title: t('change.effect'), kind: 'wrap', cell: effect },
 	];
 	return [warningsNotice(warnings), h('div', { class: 'preview', tabindex: 0 }, table(columns, rows))];
 }

@@ -36,6 +36,7 @@ export function confirmChange({ title, content, confirm, isDangerous, apply, clo
 			fill(failure, errorNotice(error));
 			submit.disabled = cancel.disabled = false;
 			submit.focus();
+			failure.scrollIntoView({ block: 'nearest' });
 		}
 	};
 

@@ -10,6 +10,8 @@ import { Panel, REFRESH_MS } from './panel.js';
 import { card } from './parts.js';
 import { table } from './table.js';
 
+const FREE_TEXT = ['broker', 'cluster', 'parent', 'retry_delays'];
+
 /** @param {string} setting @param {string | null} value */
 export function settingValue(setting, value) {
 	if (value === null) return UNKNOWN;
@@ -29,6 +31,7 @@ export function settingsCard(route, subject, loaded) {
 		);
 		const columns = names.map((name) => ({
 			title: term('setting', name),
+			kind: FREE_TEXT.includes(name) ? 'name' : undefined,
 			cell: (/** @type {Settings} */ row) =>
 				name === 'broker' || name === 'cluster' ? row[name] : settingValue(name, row[name]),
 		}));

@@ -77,9 +77,6 @@ export function shell(route, content, actions) {
 	const readOnly = h('span', { class: 'read-only', title: t('advice.read_only') }, icon('lock'), t('shell.readOnly'));
 	const version = h('span', { class: 'version' }, `v${session.version}`);
 	const settings = h('div', { class: 'settings' }, version, preferenceButtons(actions.redraw));
-	queueMicrotask(() =>
-		document.querySelector('.sidebar [aria-current]')?.scrollIntoView({ block: 'nearest', inline: 'center' }),
-	);
 	return h(
 		'div',
 		{ class: 'shell' },

@@ -3,7 +3,8 @@
 import { h } from '../lib/dom.js';
 
 /** `sort` is the name by which the server sorts the column. `kind` lists classes of table.css:
- * number, mono, wide (takes the spare width and is truncated), wrap, minor (hidden on phones).
+ * number, time, mono, name (text that users choose, which wraps), wide (the row's main name), wrap (prose),
+ * excerpt (truncated, so the row must lead to the whole text), minor (hidden in a narrow table).
  * @template Row
  * @typedef {{title: Children, cell: (row: Row) => Children, sort?: string, kind?: string}} Column */
 /** @typedef {{current: string, change: (sort: string) => void}} Sorting */
@@ -18,6 +19,11 @@ function headerCell({ title, sort, kind }, sorting) {
 	const second = first === sort ? reversed : sort;
 	const onclick = () => sorting.change(sorting.current === first ? second : first);
 	return h('th', { ...attributes, 'aria-sort': order }, h('button', { type: 'button', onclick }, title));
+}
+
+/** @template Row @param {Column<Row>} column @param {Row} row */
+function bodyCell({ title, kind, cell }, row) {
+	return h('td', { class: kind, 'data-label': typeof title === 'string' && title !== '' && title }, cell(row));
 }
 
 /** A click anywhere in a row expands it, or else follows its main link. @param {Event} event */
@@ -45,13 +51,12 @@ export function table(columns, rows, sorting, below) {
 		h(
 			'tr',
 			{},
-			columns.map((column) => h('td', { class: column.kind }, column.cell(row))),
+			columns.map((column) => bodyCell(column, row)),
 		),
 		below && h('tr', { class: 'below' }, h('td', { colspan: columns.length }, below(row))),
 	]);
-	return h(
-		'div',
-		{ class: 'table-scroll' },
-		h('table', {}, h('thead', {}, head), h('tbody', { onclick: followRowLink }, body)),
-	);
+	// Prose must not scroll out of view. It fits beside one other column at any width, but not beside more.
+	const isRecords = columns.length > 2 && columns.some(({ kind }) => kind?.includes('wrap'));
+	const parts = [h('thead', {}, head), h('tbody', { onclick: followRowLink }, body)];
+	return h('div', { class: 'table-scroll' }, h('table', { class: isRecords && 'records' }, parts));
 }

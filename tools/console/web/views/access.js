@@ -42,15 +42,14 @@ function usersTab(route) {
 	];
 	/** @type {Column<User>[]} */
 	const columns = [
-		{ title: t('column.user'), sort: 'user', cell: name },
+		{ title: t('column.user'), sort: 'user', kind: 'name', cell: name },
 		{
 			title: t('access.type'),
 			sort: 'type',
-			kind: 'minor',
 			cell: (row) => t(row.type === 'Super' ? 'access.super' : 'access.normal'),
 		},
-		{ title: t('access.rules'), kind: 'wide wrap', cell: rulesCell },
-		{ title: t('nav.brokers'), kind: 'short minor', cell: (row) => row.brokers.join(', ') },
+		{ title: t('access.rules'), kind: 'wrap', cell: rulesCell },
+		{ title: t('nav.brokers'), kind: 'name', cell: (row) => row.brokers.join(', ') },
 	];
 	const empty = () => emptyState(t('access.noUsers'), t('access.noUsersHelp'));
 	return [serverList(route, { path: 'users', filterLabel: t('access.filterUsers'), columns, empty })];
@@ -66,11 +65,11 @@ function refusalsTab(route) {
 	/** @type {Column<Refusal>[]} */
 	const columns = [
 		{ title: t('column.time'), sort: 'time', kind: 'time', cell: moment },
-		{ title: t('column.user'), sort: 'user', kind: 'short', cell: (row) => row.user || t('shell.anonymous') },
-		{ title: t('column.address'), sort: 'address', kind: 'mono minor', cell: (row) => row.address },
-		{ title: t('column.broker'), sort: 'broker', kind: 'minor', cell: (row) => row.broker },
-		{ title: t('access.resource'), sort: 'resource', kind: 'mono short minor', cell: (row) => row.resource },
-		{ title: t('access.reason'), kind: 'wide wrap', cell: reason },
+		{ title: t('column.user'), sort: 'user', kind: 'name', cell: (row) => row.user || t('shell.anonymous') },
+		{ title: t('column.address'), sort: 'address', kind: 'mono name', cell: (row) => row.address },
+		{ title: t('column.broker'), sort: 'broker', kind: 'name', cell: (row) => row.broker },
+		{ title: t('access.resource'), sort: 'resource', kind: 'mono name', cell: (row) => row.resource },
+		{ title: t('access.reason'), kind: 'wrap', cell: reason },
 	];
 	const empty = () => emptyState(t('access.noRefusals'), t('access.noRefusalsHelp'));
 	return [serverList(route, { path: 'refusals', filterLabel: t('access.filterRefusals'), columns, empty })];
@@ -80,9 +79,9 @@ function refusalsTab(route) {
 function renderDecisions({ rows }) {
 	/** @type {Column<Decision>[]} */
 	const columns = [
-		{ title: t('column.broker'), cell: (row) => row.broker },
+		{ title: t('column.broker'), kind: 'name', cell: (row) => row.broker },
 		{ title: t('access.decision'), cell: (row) => decisionBadge(row.allowed) },
-		{ title: t('access.reason'), kind: 'wide wrap', cell: (row) => row.reason },
+		{ title: t('access.reason'), kind: 'wrap', cell: (row) => row.reason },
 	];
 	return table(columns, rows);
 }

@@ -60,7 +60,7 @@ export function replicaColumns() {
 	return {
 		broker: { title: t('column.broker'), sort: 'broker', kind: 'wide', cell: name },
 		role: { title: t('column.role'), sort: 'role', cell: roleName },
-		state: { title: t('column.state'), sort: 'state', cell: stateCell },
+		state: { title: t('column.state'), sort: 'state', kind: 'name', cell: stateCell },
 		address: { title: t('column.address'), sort: 'address', kind: 'mono minor', cell: (row) => row.address },
 		stored: {
 			title: t('column.stored'),
@@ -131,8 +131,8 @@ function renderPlugins({ rows, survives }) {
 	];
 	/** @type {Column<Plugin>[]} */
 	const columns = [
-		{ title: t('plugins.plugin'), cell: name },
-		{ title: t('plugins.options'), kind: 'wide mono wrap', cell: options },
+		{ title: t('plugins.plugin'), kind: 'name', cell: name },
+		{ title: t('plugins.options'), kind: 'mono wrap', cell: options },
 	];
 	return [
 		notice('info', h('strong', {}, t('plugins.survives')), h('span', { lang: 'en' }, survives)),
@@ -183,8 +183,8 @@ function entryList(route, figures) {
 	/** @typedef {{name: string, value: string}} Entry */
 	/** @type {Column<Entry>[]} */
 	const columns = [
-		{ title: t('column.name'), sort: 'name', kind: 'mono', cell: (row) => row.name },
-		{ title: t('column.value'), kind: 'wide mono wrap', cell: (row) => row.value },
+		{ title: t('column.name'), sort: 'name', kind: 'mono name', cell: (row) => row.name },
+		{ title: t('column.value'), kind: 'mono wrap', cell: (row) => row.value },
 	];
 	return serverList(route, {
 		path: 'broker',

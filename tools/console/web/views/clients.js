@@ -21,15 +21,15 @@ export function clientsView(route) {
 	const columns = [
 		{ title: t('column.client'), sort: 'client', kind: 'wide mono', cell: (row) => row.client },
 		{ title: t('column.role'), sort: 'role', kind: 'minor', cell: (row) => term('role', row.role) },
-		{ title: t('column.group'), sort: 'group', kind: 'short', cell: groupCell },
-		{ title: t('column.user'), sort: 'user', kind: 'short minor', cell: (row) => row.user || UNKNOWN },
+		{ title: t('column.group'), sort: 'group', kind: 'name', cell: groupCell },
+		{ title: t('column.user'), sort: 'user', kind: 'name minor', cell: (row) => row.user || UNKNOWN },
 		{
 			title: t('column.address'),
 			sort: 'address',
 			kind: 'mono minor',
 			cell: (row) => [row.address, row.tls && badge('TLS', 'ok')],
 		},
-		{ title: t('column.broker'), sort: 'broker', kind: 'minor', cell: (row) => row.broker },
+		{ title: t('column.broker'), sort: 'broker', kind: 'name minor', cell: (row) => row.broker },
 		{
 			title: t('column.version'),
 			sort: 'version',

@@ -36,8 +36,8 @@ function resendReport(outcomes) {
 	];
 	/** @type {Column<Outcome>[]} */
 	const columns = [
-		{ title: t('mode.key'), kind: 'mono short', cell: ({ letter }) => letter.keys ?? letter.id },
-		{ title: t('column.outcome'), kind: 'wide wrap', cell: result },
+		{ title: t('mode.key'), kind: 'mono name', cell: ({ letter }) => letter.keys ?? letter.id },
+		{ title: t('column.outcome'), kind: 'wrap', cell: result },
 	];
 	const summary = t('dead.resendReport', { done: outcomes.length - failed, failed });
 	return [notice(failed > 0 ? 'error' : 'ok', summary), h('div', { class: 'preview' }, table(columns, outcomes))];

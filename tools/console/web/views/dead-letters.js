@@ -75,7 +75,7 @@ function letterTable(rows, selected, changed) {
 			cell: (row) => box([row], t('dead.select', { id: row.id })),
 		},
 		stored,
-		{ title: t('dead.origin'), kind: 'short minor', cell: (row) => row.origin || UNKNOWN },
+		{ title: t('dead.origin'), kind: 'excerpt minor', cell: (row) => row.origin || UNKNOWN },
 		keys,
 		body,
 		{ title: t('column.attempts'), kind: 'number minor', cell: (row) => count(row.attempts) },

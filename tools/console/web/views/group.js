@@ -32,8 +32,8 @@ function queueColumns(group) {
 			: count(row.consumed);
 	};
 	return [
-		{ title: t('column.topic'), sort: 'topic', cell: (row) => topicLink(row.topic) },
-		{ title: t('column.queue'), sort: 'broker', cell: (row) => `${row.broker} / ${row.queue}` },
+		{ title: t('column.topic'), sort: 'topic', kind: 'name', cell: (row) => topicLink(row.topic) },
+		{ title: t('column.queue'), sort: 'broker', kind: 'name', cell: (row) => `${row.broker} / ${row.queue}` },
 		{ title: t('column.owner'), kind: 'wide mono minor', cell: (row) => row.owner ?? row.member ?? UNKNOWN },
 		{ title: t('column.committed'), sort: 'consumed', kind: 'number minor', cell: committed },
 		{ title: t('column.endOffset'), sort: 'max_offset', kind: 'number minor', cell: (row) => count(row.max_offset) },
@@ -49,10 +49,10 @@ function membersCard({ members, subscriptions }) {
 	const common = subscriptions.map(({ topic, expression }) => `${topic}: ${expression}`).join(', ');
 	/** @type {Column<Member>[]} */
 	const columns = [
-		{ title: t('column.client'), kind: 'mono', cell: (row) => row.clientId },
-		{ title: t('column.address'), kind: 'mono minor', cell: (row) => row.clientAddr },
-		{ title: t('column.version'), kind: 'minor', cell: (row) => clientVersion(row.language, row.version) },
-		{ title: t('column.subscription'), kind: 'wide mono wrap', cell: (row) => row.mosaicSubscription ?? common },
+		{ title: t('column.client'), kind: 'mono name', cell: (row) => row.clientId },
+		{ title: t('column.address'), kind: 'mono name', cell: (row) => row.clientAddr },
+		{ title: t('column.version'), cell: (row) => clientVersion(row.language, row.version) },
+		{ title: t('column.subscription'), kind: 'mono wrap', cell: (row) => row.mosaicSubscription ?? common },
 	];
 	return card(t('column.members'), table(columns, members));
 }

@@ -27,7 +27,7 @@ function findLink(parent, name) {
 /** @returns {Column<LiteGroup | LiteLag>[]} */
 function lagColumns() {
 	return [
-		{ title: t('column.broker'), sort: 'broker', kind: 'minor', cell: (row) => row.broker },
+		{ title: t('column.broker'), sort: 'broker', kind: 'name minor', cell: (row) => row.broker },
 		{ title: t('column.lag'), sort: 'lag', kind: 'number', cell: (row) => countCell(row.lag) },
 	];
 }
@@ -42,7 +42,7 @@ function parentsTab(route) {
 	/** @type {Column<LiteParent>[]} */
 	const columns = [
 		{ title: t('lite.parent'), sort: 'parent', kind: 'wide', cell: (row) => topicLink(row.parent) },
-		{ title: t('column.broker'), sort: 'broker', kind: 'minor', cell: (row) => row.broker },
+		{ title: t('column.broker'), sort: 'broker', kind: 'name minor', cell: (row) => row.broker },
 		{ title: t('nav.lite'), sort: 'lite_topics', kind: 'number', cell: (row) => countCell(row.lite_topics) },
 		{ title: t('nav.groups'), sort: 'groups', kind: 'number minor', cell: (row) => countCell(row.groups) },
 		{ title: t('lite.expiration'), sort: 'expiration_minutes', kind: 'number', cell: expirationCell },
@@ -59,7 +59,7 @@ function groupsTab(route) {
 	/** @type {Column<LiteGroup>[]} */
 	const columns = [
 		{ title: t('column.group'), sort: 'group', kind: 'wide', cell: nameCell },
-		{ title: t('lite.parent'), sort: 'parent', kind: 'minor', cell: (row) => topicLink(row.parent) },
+		{ title: t('lite.parent'), sort: 'parent', kind: 'name minor', cell: (row) => topicLink(row.parent) },
 		...lagColumns(),
 		{ title: t('lite.largest'), sort: 'largest_lag', kind: 'number minor', cell: (row) => countCell(row.largest_lag) },
 	];
@@ -74,7 +74,7 @@ function renderReaders({ rows }) {
 	/** @type {Column<LiteReader>[]} */
 	const columns = [
 		{ title: t('column.group'), kind: 'wide', cell: (row) => row.group ?? UNKNOWN },
-		{ title: t('column.broker'), kind: 'minor', cell: (row) => row.broker },
+		{ title: t('column.broker'), kind: 'name minor', cell: (row) => row.broker },
 		{ title: t('column.startOffset'), kind: 'number minor', cell: (row) => count(row.min_offset) },
 		{ title: t('column.endOffset'), kind: 'number', cell: (row) => count(row.max_offset) },
 		{ title: t('column.lag'), kind: 'number', cell: (row) => count(row.lag) },

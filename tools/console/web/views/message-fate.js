@@ -56,9 +56,9 @@ function renderFates(rows, notes, remedy) {
 	const name = ({ group }) => (group === '*' ? t('why.everyGroup') : h('a', { href: link(['groups', group]) }, group));
 	/** @type {Column<Fate>[]} */
 	const columns = [
-		{ title: t('column.group'), kind: 'short', cell: name },
+		{ title: t('column.group'), kind: 'name', cell: name },
 		{ title: t('column.state'), cell: ({ state }) => badge(term('fate', state), TONES[state]) },
-		{ title: t('why.evidence'), kind: 'wide wrap', cell: (row) => evidenceText(row.evidence) },
+		{ title: t('why.evidence'), kind: 'wrap', cell: (row) => evidenceText(row.evidence) },
 		{ title: '', cell: remedy },
 	];
 	return [

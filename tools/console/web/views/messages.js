@@ -30,9 +30,13 @@ export function messageColumns() {
 	];
 	return {
 		stored: { title: t('column.storedAt'), kind: 'time', cell: stored },
-		keys: { title: t('column.keys'), kind: 'mono short minor', cell: (row) => row.keys },
-		tag: { title: t('column.tag'), kind: 'short minor', cell: (row) => row.tag && badge(row.tag) },
-		body: { title: t('message.body'), kind: 'wide mono', cell: (row) => row.preview ?? t('message.compressed') },
+		keys: { title: t('column.keys'), kind: 'mono excerpt minor', cell: (row) => row.keys },
+		tag: { title: t('column.tag'), kind: 'excerpt minor', cell: (row) => row.tag && badge(row.tag) },
+		body: {
+			title: t('message.body'),
+			kind: 'wide mono excerpt',
+			cell: (row) => row.preview ?? t('message.compressed'),
+		},
 		queue: { title: t('column.queue'), kind: 'minor', cell: (row) => `${row.broker} / ${row.queue}` },
 		offset: { title: t('column.offset'), kind: 'number minor', cell: (row) => count(row.offset) },
 		size: { title: t('column.size'), kind: 'number minor', cell: (row) => bytes(row.bytes) },

@@ -18,7 +18,7 @@ const HOUR_MS = 3_600_000;
 function renderPreview({ rows, total, skipped, again }) {
 	/** @type {Column<OffsetMove>[]} */
 	const columns = [
-		{ title: t('column.queue'), cell: (row) => `${row.broker} / ${row.queue}` },
+		{ title: t('column.queue'), kind: 'name', cell: (row) => `${row.broker} / ${row.queue}` },
 		{ title: t('reset.from'), kind: 'number', cell: (row) => count(row.from) },
 		{ title: t('reset.to'), kind: 'number', cell: (row) => count(row.to) },
 		{ title: t('reset.skipped'), kind: 'number', cell: (row) => countCell(row.skipped) },
@@ -69,13 +69,12 @@ export function resetOffsets(group, topics, closed) {
 		target = value;
 		momentField.hidden = moment.disabled = value !== 'time';
 	});
+	const targetField = h('div', { class: 'field' }, h('span', {}, t('reset.target')), choice);
 	const inputs = h(
 		'div',
-		{ class: 'fields', onchange: () => preview.reload() },
+		{ class: 'panel', onchange: () => preview.reload() },
 		field(t('column.topic'), topic),
-		h('div', { class: 'field' }, h('span', {}, t('reset.target')), choice),
-		momentField,
-		cluster,
+		h('div', { class: 'fields' }, targetField, momentField, cluster),
 	);
 	confirmChange({
 		title: t('reset.title', { group }),

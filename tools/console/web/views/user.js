@@ -27,11 +27,11 @@ function rulesTable({ user, type, file, rules }) {
 		);
 	/** @type {Column<Rule>[]} */
 	const columns = [
-		{ title: t('access.resource'), kind: 'mono short', cell: (row) => row.resource },
+		{ title: t('access.resource'), kind: 'mono name', cell: (row) => row.resource },
 		{ title: t('access.decision'), cell: (row) => decisionBadge(row.decision === 'Allow') },
-		{ title: t('setting.actions'), kind: 'wide wrap', cell: (row) => [row.actions].flat().join(', ') },
-		{ title: t('setting.from'), kind: 'minor', cell: (row) => row.sourceIps?.join(', ') || term('value', 'any') },
-		{ title: t('rule.policy'), kind: 'minor', cell: (row) => term('value', row.policy ?? 'Custom') },
+		{ title: t('setting.actions'), kind: 'wrap', cell: (row) => [row.actions].flat().join(', ') },
+		{ title: t('setting.from'), kind: 'name', cell: (row) => row.sourceIps?.join(', ') || term('value', 'any') },
+		{ title: t('rule.policy'), cell: (row) => term('value', row.policy ?? 'Custom') },
 		{ title: '', cell: (row) => !file && buttons(row) },
 	];
 	return table(columns, rules);
