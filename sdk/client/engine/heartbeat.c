@@ -3,9 +3,13 @@
  * too while there are consumers, as Java's clients do. What an answer says does not matter: who
  * lost us closes the connection, and the next one begins with a heartbeat. A broker that cannot be
  * reached is tried again soon: until it hears of us, other members share our queues out.
+ *
+ * Access control denies a whole heartbeat for one of its consumer groups. The groups then send one
+ * each, so that the others can join.
  */
 #include "engine/engine.h"
 #include "base/mem.h"
+#include "engine/heartbeat_round.h"
 #include "wire/codes.h"
 #include "wire/json.h"
 #include <stdlib.h>
@@ -26,12 +30,15 @@ static void write_producers(struct engine *e, struct json_writer *w)
 	jw_array_end(w);
 }
 
-static void write_consumers(struct engine *e, struct json_writer *w)
+static void write_consumers(struct engine *e, const struct beat_consumer *only,
+			    struct json_writer *w)
 {
 	jw_key(w, "consumerDataSet");
 	jw_array(w);
 	LIST_FOR(it, &e->consumers) {
 		struct beat_consumer *g = LIST_ENTRY(it, struct beat_consumer, link);
+		if (only && g != only)
+			continue;
 		jw_object(w);
 		jw_put_cstr(w, "consumeFromWhere", g->from);
 		jw_put_cstr(w, "consumeType", g->type);
@@ -47,13 +54,14 @@ static void write_consumers(struct engine *e, struct json_writer *w)
 	jw_array_end(w);
 }
 
-static void write_body(struct engine *e, struct buf *out)
+/* Lists all producer groups, and the consumer group `only`, or all of them if that is NULL. */
+static void write_body(struct engine *e, const struct beat_consumer *only, struct buf *out)
 {
 	struct json_writer w;
 	jw_init(&w, out);
 	jw_object(&w);
 	jw_put_cstr(&w, "clientID", e->client_id);
-	write_consumers(e, &w);
+	write_consumers(e, only, &w);
 	jw_put_i64(&w, "heartbeatFingerprint", 0);
 	write_producers(e, &w);
 	jw_put_bool(&w, "withoutSub", false);
@@ -73,6 +81,7 @@ void heartbeat_lost(struct engine *e)
 
 struct beat {
 	struct ask ask;
+	struct heartbeat_round *round; /* may be NULL */
 	uint8_t body[];
 };
 
@@ -83,15 +92,37 @@ static void beaten(struct ask *a)
 	free(a->data);
 }
 
-static void beat(struct engine *e, const char *address, const struct buf *body)
+static struct beat *beat_create(struct engine *e, const struct buf *body,
+				void (*done)(struct ask *a))
 {
 	struct beat *b = mem_alloc(sizeof(*b) + body->len);
 	memcpy(b->body, body->data, body->len);
 	b->ask = (struct ask){
-		.code = REQ_HEART_BEAT, .body = slice(b->body, body->len), .done = beaten, .data = b
+		.code = REQ_HEART_BEAT, .body = slice(b->body, body->len), .done = done, .data = b
 	};
 	number_add(&e->numbers.heartbeats, 1);
-	engine_ask(e, &b->ask, address, BEAT_TIMEOUT_NS);
+	return b;
+}
+
+static void beat(struct engine *e, const char *address, const struct buf *body,
+		 void (*done)(struct ask *a))
+{
+	engine_ask(e, &beat_create(e, body, done)->ask, address, BEAT_TIMEOUT_NS);
+}
+
+static void split_if_denied(struct ask *a)
+{
+	struct engine *e = a->engine;
+	bool has_several = e->consumers.next != e->consumers.prev;
+	if (a->status == 0 && a->response->code == RES_NO_PERMISSION && has_several) {
+		LIST_FOR(it, &e->consumers) {
+			struct buf body = BUF_INIT;
+			write_body(e, LIST_ENTRY(it, struct beat_consumer, link), &body);
+			beat(e, a->address, &body, beaten);
+			buf_free(&body);
+		}
+	}
+	beaten(a);
 }
 
 /* While no NameServer says anything, brokers stay as they were. */
@@ -107,7 +138,7 @@ static void beat_all(struct engine *e, bool is_missing)
 	struct map_entry *m;
 	if (!has_groups(e) || e->is_closing)
 		return;
-	write_body(e, &body);
+	write_body(e, NULL, &body);
 	for (uint32_t pos = 0; (m = map_next(&e->brokers, &pos));) {
 		struct known_broker *b = m->value;
 		for (uint32_t i = 0; i < b->n_addresses && !is_forgotten(e, b); i++) {
@@ -115,7 +146,7 @@ static void beat_all(struct engine *e, bool is_missing)
 			if (b->addresses[i].id != 0 && list_empty(&e->consumers))
 				continue;
 			if (!is_missing || !dialer_peek(&e->dialer, address))
-				beat(e, address, &body);
+				beat(e, address, &body, split_if_denied);
 		}
 	}
 	buf_free(&body);
@@ -145,12 +176,44 @@ void heartbeat_greet(struct engine *e, struct peer *peer)
 	if (peer->is_greeted || !has_groups(e))
 		return;
 	peer->is_greeted = true;
-	write_body(e, &body);
+	write_body(e, NULL, &body);
 	if (call_begin(&cw, peer, REQ_HEART_BEAT, false, HEADER_ROOM, (uint32_t)body.len)) {
 		call_end_oneway(&cw, buf_slice(&body)); /* nobody waits for its answer */
 		number_add(&e->numbers.heartbeats, 1);
 	}
 	buf_free(&body);
+}
+
+static void round_advance(struct heartbeat_round *round)
+{
+	if (--round->n_pending == 0)
+		round->done(round);
+}
+
+static void round_beaten(struct ask *a)
+{
+	struct heartbeat_round *round = ((struct beat *)a->data)->round;
+	beaten(a);
+	round_advance(round);
+}
+
+void heartbeat_round_start(struct engine *e, struct heartbeat_round *round, uint64_t timeout_ns)
+{
+	struct buf body = BUF_INIT;
+	struct map_entry *m;
+	write_body(e, NULL, &body);
+	round->n_pending = 1;
+	for (uint32_t pos = 0; (m = map_next(&e->brokers, &pos));) {
+		const char *address = broker_address(m->value, 0);
+		if (!address || !dialer_peek(&e->dialer, address))
+			continue;
+		struct beat *b = beat_create(e, &body, round_beaten);
+		b->round = round;
+		round->n_pending++;
+		engine_ask(e, &b->ask, address, timeout_ns);
+	}
+	buf_free(&body);
+	round_advance(round);
 }
 
 static void leave(struct engine *e, const char *producer, const char *consumer)

@@ -1,6 +1,7 @@
 /* The life of a producer. Its sends: submit.c on any thread, then send.c on the client's. */
 #include "producer/producer_priv.h"
 #include "base/mem.h"
+#include "engine/heartbeat_round.h"
 #include "engine/memory.h"
 #include "engine/options.h"
 #include "wire/codes.h"
@@ -217,9 +218,35 @@ static void wait_until_idle(struct mosaic_producer *p, uint32_t timeout_ms)
 		;
 }
 
+/* A one-way send ends when it is in the output buffer, which a close or an exit would discard. */
+struct oneway_flush {
+	struct client_task task;
+	struct heartbeat_round round;
+	uint64_t due_ns;
+};
+
+static void end_flush(struct heartbeat_round *round)
+{
+	client_task_end(&CONTAINER_OF(round, struct oneway_flush, round)->task, 0);
+}
+
+static void begin_flush(struct client_task *task)
+{
+	struct oneway_flush *flush = CONTAINER_OF(task, struct oneway_flush, task);
+	struct engine *e = &task->client->engine;
+	uint64_t now = host_now_ns(e->host);
+	if (now < flush->due_ns)
+		heartbeat_round_start(e, &flush->round, flush->due_ns - now);
+	else
+		client_task_end(task, 0);
+}
+
 void mosaic_producer_stop(struct mosaic_producer *p, uint32_t timeout_ms)
 {
 	struct client_task cancel = { .begin = begin_cancel, .data = p };
+	struct oneway_flush flush = { .task = { .begin = begin_flush },
+				      .round = { .done = end_flush },
+				      .due_ns = host_loop_now_ns() + timeout_ms * MS_NS };
 	if (client_on_thread(p->client))
 		return;
 	pthread_mutex_lock(&p->lock);
@@ -230,6 +257,8 @@ void mosaic_producer_stop(struct mosaic_producer *p, uint32_t timeout_ms)
 	pthread_mutex_unlock(&p->lock);
 	if (!was_open)
 		return;
+	if (p->has_sent_oneway)
+		(void)client_task_run(p->client, &flush.task);
 	(void)client_task_run(p->client, &cancel); /* after it no send is left */
 	check_quiet(p);
 }

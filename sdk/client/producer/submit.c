@@ -56,6 +56,7 @@ int producer_submit(struct mosaic_producer *p, struct client_send *s, send_ended
 	if (rc == 0) {
 		p->count++;
 		p->n_busy++;
+		p->has_sent_oneway |= s->is_oneway;
 		p->bytes += s->weight;
 		number_add(&p->client->engine.numbers.bytes_held, s->weight);
 		/* Under the lock: who closes the producer posts behind all that was accepted. */

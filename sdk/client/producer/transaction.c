@@ -161,8 +161,9 @@ struct check {
 struct check_thread {
 	struct list link; /* [core] in the engine's list of checkers */
 	struct mosaic_producer *producer;
-	pthread_t thread;
 	pthread_mutex_t lock; /* guards what follows */
+	pthread_t thread;     /* started by the first check, which most producers never receive */
+	bool has_thread;
 	pthread_cond_t changed;
 	struct list checks;
 	struct list left; /* that could not go back, for the client has stopped */
@@ -230,17 +231,20 @@ static void *run_checks(void *check_thread)
 	return NULL;
 }
 
+/* The broker repeats a check that is dropped here. */
 static void put_check(struct check_thread *t, struct check *c)
 {
 	pthread_mutex_lock(&t->lock);
-	bool is_full = t->n_checks >= CHECKS_MAX || t->is_over;
-	if (!is_full) {
+	if (!t->has_thread && !t->is_over)
+		t->has_thread = thread_start(&t->thread, run_checks, t) == 0;
+	bool is_dropped = t->n_checks >= CHECKS_MAX || t->is_over || !t->has_thread;
+	if (!is_dropped) {
 		list_add_tail(&t->checks, &c->link);
 		t->n_checks++;
 		pthread_cond_signal(&t->changed);
 	}
 	pthread_mutex_unlock(&t->lock);
-	if (is_full)
+	if (is_dropped)
 		check_free(c);
 }
 
@@ -268,12 +272,16 @@ static bool read_check(const struct request *req, const struct message *m, struc
 	return true;
 }
 
+/* The producers of a group take turns, because each may know only its own transactions. */
 static struct check_thread *checker_of(struct engine *e, struct mosaic_slice group)
 {
 	LIST_FOR(it, &e->checkers) {
 		struct check_thread *t = LIST_ENTRY(it, struct check_thread, link);
-		if (slice_is(group, t->producer->group_name))
-			return t;
+		if (!slice_is(group, t->producer->group_name))
+			continue;
+		list_remove(it);
+		list_add_tail(&e->checkers, it);
+		return t;
 	}
 	return NULL;
 }
@@ -341,7 +349,13 @@ static void begin_drop(struct client_task *task)
 
 bool check_is_calling(const struct mosaic_producer *p)
 {
-	return p->check && pthread_equal(p->check->thread, pthread_self()) != 0;
+	struct check_thread *t = p->check;
+	if (!t)
+		return false;
+	pthread_mutex_lock(&t->lock);
+	bool is_calling = t->has_thread && pthread_equal(t->thread, pthread_self()) != 0;
+	pthread_mutex_unlock(&t->lock);
+	return is_calling;
 }
 
 void check_quiet(struct mosaic_producer *p)
@@ -364,7 +378,8 @@ void check_close(struct mosaic_producer *p)
 	if (!t)
 		return;
 	check_quiet(p);
-	pthread_join(t->thread, NULL);
+	if (t->has_thread)
+		pthread_join(t->thread, NULL);
 	(void)client_task_run(p->client, &drop);
 	drop_all(&t->checks); /* without a client's thread: this one is alone with them */
 	drop_all(&t->left);
@@ -384,12 +399,6 @@ int check_open(struct mosaic_producer *p, struct mosaic_error *error)
 	list_init(&t->left);
 	pthread_mutex_init(&t->lock, NULL);
 	pthread_cond_init(&t->changed, NULL);
-	int os = thread_start(&t->thread, run_checks, t);
-	if (os != 0) {
-		free(t);
-		return err_set_os(error, MOSAIC_E_NOMEM, os,
-				  "cannot start the transaction check thread");
-	}
 	p->check = t;
 	int rc = client_task_run(p->client, &begin);
 	if (rc == 0)
