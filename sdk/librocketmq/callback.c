@@ -22,15 +22,10 @@ void callback_after_fork(void)
 }
 
 /* An exiting interpreter frees its callbacks, and ends or suspends the threads that are in them. */
-static bool is_python_exiting(const struct rmq_session *s)
+bool callback_is_python_exiting(const struct rmq_session *s)
 {
 	return s->is_from_python && ((python_is_finalizing && python_is_finalizing()) ||
 				     (old_python_is_finalizing && old_python_is_finalizing()));
-}
-
-bool session_is_abandoned(const struct rmq_session *s)
-{
-	return s->is_paused_for_exit || is_python_exiting(s);
 }
 
 __attribute__((noinline)) void callback_preset_result(void)
@@ -48,7 +43,7 @@ static void leave(const sigset_t *own_mask)
 
 void session_callback(struct rmq_session *s, void (*call)(void *data), void *data)
 {
-	while (is_python_exiting(s))
+	while (callback_is_python_exiting(s))
 		pause(); /* any result would acknowledge the message, or count as a failure */
 	/* A program that the callback starts inherits the mask, and must not ignore SIGTERM. */
 	sigset_t own_mask __attribute__((cleanup(leave)));

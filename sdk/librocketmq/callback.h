@@ -8,6 +8,8 @@
 void callback_prepare(struct rmq_session *session);
 /* Notes in a forked child that the calling thread no longer belongs to a session. */
 void callback_after_fork(void);
+/* Returns true if the session's callbacks can no longer start or finish. */
+bool callback_is_python_exiting(const struct rmq_session *session);
 /*
  * Makes the next callback return -1 if it raises a Python exception. ctypes then leaves the result
  * uninitialized, in a stack slot that often still holds the previous result. A stale 0 would

@@ -16,17 +16,28 @@ void consumer_group_set(char group[SESSION_NAME_BYTES], const char *name)
 	group[len] = '\0';
 }
 
-int consumer_group_open(struct rmq_session *session, char group[SESSION_NAME_BYTES], int failure)
+int consumer_group_open(struct rmq_session *session, char group[SESSION_NAME_BYTES],
+			size_t subscription_bytes, int failure)
 {
 	char buffer[SESSION_NAME_BYTES];
 	if (group[0] == '\0' || strlen(group) > GROUP_MAX || strcmp(group, "DEFAULT_CONSUMER") == 0)
 		return error_set(failure,
 				 "the consumer group must have 1 to %d bytes and must not be "
 				 "DEFAULT_CONSUMER", GROUP_MAX);
-	int rc = session_open(session, failure);
+	int rc = session_open(session, group, subscription_bytes, failure);
 	if (rc == OK)
 		consumer_group_set(group, session_add_namespace(session, group, buffer));
 	return rc;
+}
+
+int consumer_group_keep(const struct rmq_session *session, const char *group, const char *name,
+			int failure)
+{
+	char buffer[SESSION_NAME_BYTES];
+	if (strcmp(session_add_namespace(session, name, buffer), group) == 0)
+		return OK;
+	return error_set(failure, "the consumer is running in group %s; set the group before the "
+				  "start", group);
 }
 
 /* Apache's library uses the last address of the host name, or "" if the name does not resolve. */

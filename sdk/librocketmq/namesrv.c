@@ -41,6 +41,55 @@ int namesrv_parse(const char *text, char list[NAMESRV_LIST_BYTES])
 	return 0;
 }
 
+/* Resolves the first entry of a list. Returns NULL if that fails. */
+static struct addrinfo *resolve_first(const char *list)
+{
+	const struct addrinfo hints = { .ai_socktype = SOCK_STREAM };
+	struct addrinfo *found;
+	char entry[NAMESRV_LIST_BYTES], *host = entry;
+	snprintf(entry, sizeof(entry), "%.*s", (int)strcspn(list, ";"), list);
+	char *port = strrchr(entry, ':');
+	*port++ = '\0';
+	if (host[0] == '[')
+		*strchrnul(++host, ']') = '\0';
+	return getaddrinfo(host, port, &hints, &found) == 0 ? found : NULL;
+}
+
+static bool first_entries_are_equal(const char *a, const char *b)
+{
+	return strncasecmp(a, b, strcspn(a, ";") + 1) == 0;
+}
+
+static bool first_entries_resolve_alike(const char *a, const char *b)
+{
+	struct addrinfo *of_a = resolve_first(a), *of_b = of_a ? resolve_first(b) : NULL;
+	bool is_alike = false;
+	for (const struct addrinfo *x = of_a; x; x = x->ai_next)
+		for (const struct addrinfo *y = of_b; y; y = y->ai_next)
+			is_alike |= x->ai_addrlen == y->ai_addrlen &&
+				    memcmp(x->ai_addr, y->ai_addr, x->ai_addrlen) == 0;
+	if (of_a)
+		freeaddrinfo(of_a);
+	if (of_b)
+		freeaddrinfo(of_b);
+	return is_alike;
+}
+
+static bool has_pair(const char *a, const char *b, bool (*match)(const char *a, const char *b))
+{
+	for (const char *x = a; *x != '\0'; x = strchr(x, ';') + 1)
+		for (const char *y = b; *y != '\0'; y = strchr(y, ';') + 1)
+			if (match(x, y))
+				return true;
+	return false;
+}
+
+bool namesrv_lists_overlap(const char *a, const char *b)
+{
+	return has_pair(a, b, first_entries_are_equal) ||
+	       has_pair(a, b, first_entries_resolve_alike);
+}
+
 static int64_t now_ms(void)
 {
 	struct timespec now;

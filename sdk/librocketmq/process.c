@@ -3,8 +3,6 @@
  * this library holds in libuv, OpenSSL or the C library. None of these steps waits for a callback,
  * which may need a lock of the forking thread, such as Python's GIL. The child closes the inherited
  * connections and forgets the clients. It cannot free them: other threads may have been using them.
- *
- * At exit nothing is torn down, so the library's threads can run until the process ends.
  */
 #include "process.h"
 #include "callback.h"
@@ -17,15 +15,10 @@
 
 #define MAX_WAIT_S 2
 
-/* Keeps an inherited client reachable for leak checkers. */
-struct inherited {
-	struct inherited *next;
-	void *client, *watch;
-};
-
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards what follows */
 static struct rmq_session *sessions;
-static struct inherited *volatile inherited;
+static struct connection *connections;
+static struct connection *volatile inherited; /* stays reachable for leak checkers */
 static bool has_handlers, holds_lookups;
 static pthread_rwlock_t lookups = PTHREAD_RWLOCK_INITIALIZER; /* read-locked by each lookup */
 
@@ -39,12 +32,14 @@ void process_unlock(void)
 	pthread_mutex_unlock(&lock);
 }
 
-static struct timespec wait_deadline(void)
+struct rmq_session *process_sessions(void)
 {
-	struct timespec deadline;
-	clock_gettime(CLOCK_REALTIME, &deadline);
-	deadline.tv_sec += MAX_WAIT_S;
-	return deadline;
+	return sessions;
+}
+
+struct connection **process_connections(void)
+{
+	return &connections;
 }
 
 /* The linker sends the library's own calls of getaddrinfo() to the wrapper. */
@@ -66,19 +61,16 @@ int guarded_lookup(const char *host, const char *port, const struct addrinfo *hi
 	return rc;
 }
 
-static bool is_active(const struct rmq_session *s)
-{
-	return s->client && !s->is_paused_for_exit;
-}
-
 static void before_fork(void)
 {
 	process_lock();
-	for (struct rmq_session *s = sessions; s; s = s->next)
-		if (is_active(s))
-			mosaic_client_before_fork(s->client);
+	for (struct connection *c = connections; c; c = c->next)
+		if (!c->is_paused_for_exit)
+			mosaic_client_before_fork(c->client);
 	/* A lookup that takes longer is waiting for a DNS server, and holds no lock meanwhile. */
-	struct timespec deadline = wait_deadline();
+	struct timespec deadline;
+	clock_gettime(CLOCK_REALTIME, &deadline);
+	deadline.tv_sec += MAX_WAIT_S;
 	holds_lookups = pthread_rwlock_timedwrlock(&lookups, &deadline) == 0;
 	log_lock();
 }
@@ -88,22 +80,22 @@ static void after_fork_in_parent(void)
 	log_unlock();
 	if (holds_lookups)
 		pthread_rwlock_unlock(&lookups);
-	for (struct rmq_session *s = sessions; s; s = s->next)
-		if (is_active(s))
-			mosaic_client_after_fork(s->client, false);
+	for (struct connection *c = connections; c; c = c->next)
+		if (!c->is_paused_for_exit)
+			mosaic_client_after_fork(c->client, false);
 	process_unlock();
 }
 
-static void forget_client(struct rmq_session *s)
+static void forget_connections(void)
 {
-	mosaic_client_after_fork(s->client, true);
-	struct inherited *kept = malloc(sizeof(*kept));
-	if (kept) {
-		*kept = (struct inherited){ inherited, s->client, s->watch };
-		inherited = kept;
+	while (connections) {
+		struct connection *c = connections;
+		if (!c->is_paused_for_exit)
+			mosaic_client_after_fork(c->client, true);
+		connections = c->next;
+		c->next = inherited;
+		inherited = c;
 	}
-	s->client = NULL;
-	s->watch = NULL;
 }
 
 static void after_fork_in_child(void)
@@ -112,12 +104,14 @@ static void after_fork_in_child(void)
 	pthread_rwlock_init(&lookups, NULL);
 	has_handlers = true;
 	callback_after_fork();
+	forget_connections();
 	for (struct rmq_session *s = sessions; s; s = s->next) {
-		if (is_active(s))
-			forget_client(s);
 		pthread_mutex_init(&s->lock, NULL);
-		if (s->after_fork)
-			s->after_fork(s);
+		s->client = NULL;
+		s->user.connection = NULL;
+		s->n_callbacks = 0;
+		s->has_exit_thread = false;
+		s->ops->after_fork(s);
 	}
 	process_unlock();
 }
@@ -152,36 +146,4 @@ void process_remove(struct rmq_session *session)
 		link = &(*link)->next;
 	*link = session->next;
 	process_unlock();
-}
-
-bool process_has_instance(const char *instance)
-{
-	for (const struct rmq_session *s = sessions; s; s = s->next) {
-		const char *at = s->client ? strchr(mosaic_client_id(s->client), '@') : NULL;
-		if (at && strcmp(at + 1, instance) == 0)
-			return true;
-	}
-	return false;
-}
-
-static void *pause_tls_clients(void *unused)
-{
-	process_lock();
-	for (struct rmq_session *s = sessions; s; s = s->next) {
-		if (!is_active(s) || !s->client_uses_tls)
-			continue;
-		s->is_paused_for_exit = true;
-		mosaic_client_before_fork(s->client);
-	}
-	process_unlock();
-	return unused;
-}
-
-/* Uses another thread, because a signal handler may call exit() while this one holds a lock. */
-void process_pause_tls(void)
-{
-	pthread_t thread;
-	struct timespec deadline = wait_deadline();
-	if (session_start_thread(&thread, pause_tls_clients, NULL) == 0)
-		pthread_timedjoin_np(thread, NULL, &deadline);
 }

@@ -1,4 +1,4 @@
-/* The list of all sessions, for fork() and exit(). */
+/* The lists of all sessions and connections, for fork() and exit(). */
 #ifndef LIBROCKETMQ_PROCESS_H
 #define LIBROCKETMQ_PROCESS_H
 
@@ -7,14 +7,12 @@
 void process_add(struct rmq_session *session);
 void process_remove(struct rmq_session *session);
 
-/* Delays fork() in other threads, and guards each session's `client`. The holder must wait neither
- * for a session's lock nor for the application. */
+/* Delays fork() in other threads, and guards the lists. The holder must wait neither for a
+ * session's lock nor for the application. */
 void process_lock(void);
 void process_unlock(void);
-/* Returns true if the id of an open session ends in "@`instance`". The caller holds the lock. */
-bool process_has_instance(const char *instance);
-
-/* Pauses the clients that use TLS for good, because OpenSSL is about to free its global state. */
-void process_pause_tls(void);
+/* These return the heads of the lists. The caller holds the lock. */
+struct rmq_session *process_sessions(void);
+struct connection **process_connections(void);
 
 #endif

@@ -5,11 +5,12 @@
  */
 #include "producer.h"
 #include "error.h"
+#include "exit.h"
 #include "message_ext.h"
 #include <stdio.h>
 #include <stdlib.h>
 
-#define BODY_MAX (15 << 20) /* libmosaic's limit */
+#define EXIT_POLL_NS 50000000
 
 static _Thread_local struct send_call *innermost_call;
 
@@ -20,7 +21,6 @@ static void reset_run(CProducer *p)
 	pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
 	pthread_cond_init(&p->changed, &monotonic);
 	pthread_condattr_destroy(&monotonic);
-	pthread_cond_init(&p->has_work, NULL);
 	p->run = (struct producer_run){ .sender = NULL };
 }
 
@@ -33,6 +33,10 @@ static void after_fork(struct rmq_session *session)
 		p->state = PRODUCER_STOPPED;
 }
 
+static void shut_down(struct rmq_session *session);
+
+static const struct session_ops ops = { FOR_PRODUCERS, after_fork, shut_down };
+
 CProducer *CreateProducer(const char *group)
 {
 	CProducer *p = group ? calloc(1, sizeof(*p)) : NULL;
@@ -41,8 +45,7 @@ CProducer *CreateProducer(const char *group)
 		return NULL;
 	}
 	reset_run(p);
-	session_init(&p->session, after_fork);
-	p->session.max_message = BODY_MAX;
+	session_init(&p->session, &ops);
 	p->timeout_ms = 3000;
 	p->max_body = 128 << 10;
 	p->compress_above = 4096;
@@ -97,7 +100,8 @@ int SetProducerSendMsgTimeout(CProducer *p, int timeout_ms)
 
 int SetProducerMaxMessageSize(CProducer *p, int bytes)
 {
-	return p ? set_number(p, &p->max_body, bytes < BODY_MAX ? bytes : BODY_MAX) : ERROR_NULL();
+	int limit = bytes < CONNECTION_BODY_MAX ? bytes : CONNECTION_BODY_MAX;
+	return p ? set_number(p, &p->max_body, limit) : ERROR_NULL();
 }
 
 int SetProducerCompressMsgBodyOverHowmuch(CProducer *p, int bytes)
@@ -157,10 +161,16 @@ static void call_checker(void *data)
 	call->outcome = transaction_outcome(p->checker(p, &call->message, p->checker_data));
 }
 
+static void end_check(const struct checker_call *call)
+{
+	call->producer->session.n_callbacks--;
+}
+
 static int32_t check_transaction(void *data, const struct mosaic_received *half)
 {
 	CProducer *p = data;
-	struct checker_call call = {
+	p->session.n_callbacks++;
+	struct checker_call call __attribute__((cleanup(end_check))) = {
 		.producer = p,
 		.message = { .received = half, .is_stored = true,
 			     .topic = session_strip_namespace(&p->session, half->topic) },
@@ -178,7 +188,7 @@ static int open_sender(CProducer *p, int failure)
 {
 	char group[SESSION_NAME_BYTES];
 	struct mosaic_error error = { .struct_size = sizeof(error) };
-	int rc = session_open(&p->session, failure);
+	int rc = session_open(&p->session, p->group, 0, failure);
 	if (rc != OK)
 		return rc;
 	const struct mosaic_producer_options options = {
@@ -208,7 +218,7 @@ int StartProducer(CProducer *p)
 	if (!p)
 		return ERROR_NULL();
 	pthread_mutex_lock(&p->session.lock);
-	if (p->state == PRODUCER_STOPPING)
+	if (p->state != PRODUCER_RUNNING && (p->state == PRODUCER_STOPPING || p->run.sender))
 		rc = error_set(PRODUCER_START_FAILED, "the producer is still shutting down");
 	else if (!p->run.sender)
 		rc = open_sender(p, PRODUCER_START_FAILED);
@@ -267,26 +277,77 @@ static bool is_in_callback(const CProducer *p)
 	return session_is_in_callback(&p->session);
 }
 
+/* The caller holds the lock. */
+static void await_sends(CProducer *p)
+{
+	while ((p->run.n_calls > 0 || p->run.n_in_flight > 0) && !exit_is_urgent(&p->session)) {
+		struct timespec due;
+		clock_gettime(CLOCK_MONOTONIC, &due);
+		due.tv_nsec += EXIT_POLL_NS;
+		due.tv_sec += due.tv_nsec / 1000000000;
+		due.tv_nsec %= 1000000000;
+		pthread_cond_timedwait(&p->changed, &p->session.lock, &due);
+	}
+}
+
+/* Returns false if the exit has cut it short, so that other threads may still use p->run. */
+static bool close_sender(CProducer *p)
+{
+	pthread_mutex_lock(&p->session.lock);
+	pthread_cond_broadcast(&p->changed);
+	await_sends(p); /* each has a timeout */
+	bool has_calls = p->run.n_calls > 0;
+	uint32_t timeout_ms = exit_limit_ms(&p->session, (uint32_t)p->timeout_ms);
+	struct mosaic_producer *sender = p->run.sender;
+	pthread_mutex_unlock(&p->session.lock);
+	if (!sender) /* it was started before a fork */
+		return true;
+	mosaic_producer_stop(sender, timeout_ms);
+	if (!exit_await_callbacks(&p->session) || has_calls) {
+		session_leave(&p->session);
+		return false;
+	}
+	mosaic_producer_destroy(&sender);
+	session_close(&p->session);
+	return true;
+}
+
+/* The caller holds the lock, and a thread must then call finish_shutdown(). */
+static void begin_shutdown(CProducer *p)
+{
+	p->state = PRODUCER_STOPPING;
+	exit_add_shutdown();
+}
+
 static void *finish_shutdown(void *producer)
 {
 	CProducer *p = producer;
+	bool is_closed = close_sender(p);
 	pthread_mutex_lock(&p->session.lock);
-	pthread_cond_broadcast(&p->changed);
-	while (p->run.n_calls > 0 || p->run.n_in_flight > 0) /* each send has a timeout */
-		pthread_cond_wait(&p->changed, &p->session.lock);
-	pthread_cond_broadcast(&p->has_work);
-	pthread_mutex_unlock(&p->session.lock);
-	for (uint32_t i = 0; i < p->run.n_threads; i++)
-		pthread_join(p->run.threads[i], NULL);
-	session_close(&p->session);
-	pthread_mutex_lock(&p->session.lock);
-	for (uint32_t i = 0; i < CACHED_TOPICS; i++)
-		topic_queues_release(p->run.queues[i]);
-	p->run = (struct producer_run){ .sender = NULL };
+	if (is_closed) {
+		for (uint32_t i = 0; i < CACHED_TOPICS; i++)
+			topic_queues_release(p->run.queues[i]);
+		p->run = (struct producer_run){ .sender = NULL };
+	}
 	p->state = PRODUCER_STOPPED;
 	pthread_cond_broadcast(&p->changed);
 	pthread_mutex_unlock(&p->session.lock);
+	exit_remove_shutdown();
 	return NULL;
+}
+
+static void shut_down(struct rmq_session *session)
+{
+	CProducer *p = (CProducer *)session;
+	pthread_mutex_lock(&p->session.lock);
+	while (p->state == PRODUCER_STOPPING)
+		pthread_cond_wait(&p->changed, &p->session.lock);
+	bool was_running = p->state == PRODUCER_RUNNING;
+	if (was_running)
+		begin_shutdown(p);
+	pthread_mutex_unlock(&p->session.lock);
+	if (was_running)
+		finish_shutdown(p);
 }
 
 static int run_detached(void *(*run)(void *producer), CProducer *p)
@@ -298,35 +359,39 @@ static int run_detached(void *(*run)(void *producer), CProducer *p)
 	return OK;
 }
 
+static int shut_down_from_callback(CProducer *p)
+{
+	int rc = OK;
+	pthread_mutex_lock(&p->session.lock);
+	if (p->state == PRODUCER_RUNNING) {
+		rc = run_detached(finish_shutdown, p); /* it first waits for the lock */
+		if (rc == OK)
+			begin_shutdown(p);
+	}
+	pthread_mutex_unlock(&p->session.lock);
+	return rc;
+}
+
 int ShutdownProducer(CProducer *p)
 {
 	if (!p)
 		return ERROR_NULL();
-	if (session_is_abandoned(&p->session))
-		return OK;
-	bool may_wait = !is_in_callback(p);
-	pthread_mutex_lock(&p->session.lock);
-	while (may_wait && p->state == PRODUCER_STOPPING)
-		pthread_cond_wait(&p->changed, &p->session.lock);
-	bool was_running = p->state == PRODUCER_RUNNING;
-	int rc = was_running && !may_wait ? run_detached(finish_shutdown, p) : OK;
-	if (was_running && rc == OK)
-		p->state = PRODUCER_STOPPING;
-	pthread_mutex_unlock(&p->session.lock);
-	if (was_running && may_wait)
-		finish_shutdown(p);
-	return rc;
+	if (exit_has_begun(&p->session))
+		return exit_shut_down(&p->session);
+	if (is_in_callback(p))
+		return shut_down_from_callback(p);
+	shut_down(&p->session);
+	return OK;
 }
 
 static void *destroy(void *producer)
 {
 	CProducer *p = producer;
 	ShutdownProducer(p);
-	if (session_is_abandoned(&p->session))
+	if (exit_has_begun(&p->session))
 		return NULL;
 	session_free(&p->session);
 	pthread_cond_destroy(&p->changed);
-	pthread_cond_destroy(&p->has_work);
 	free(p);
 	return NULL;
 }
@@ -335,8 +400,10 @@ int DestroyProducer(CProducer *p)
 {
 	if (!p)
 		return ERROR_NULL();
-	if (is_in_callback(p))
-		return run_detached(destroy, p);
+	if (is_in_callback(p)) {
+		int rc = ShutdownProducer(p); /* so that an exit knows of it at once */
+		return rc == OK ? run_detached(destroy, p) : rc;
+	}
 	destroy(p);
 	return OK;
 }

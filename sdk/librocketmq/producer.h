@@ -6,7 +6,6 @@
 #include <mosaic/producer.h>
 #include <rocketmq/CProducer.h>
 
-#define CALLBACK_THREADS 4
 #define CACHED_TOPICS 64
 
 enum producer_state { PRODUCER_STOPPED, PRODUCER_RUNNING, PRODUCER_STOPPING };
@@ -17,10 +16,12 @@ struct producer_run {
 	uint32_t n_calls; /* threads inside a send function */
 	struct topic_queues *queues[CACHED_TOPICS]; /* by the hash of the topic */
 	/* Asynchronous sends: */
-	uint32_t n_in_flight, n_finished, n_threads;
+	uint32_t n_in_flight, n_finished;
 	size_t bytes_in_flight;
 	struct async_send *first_finished, *last_finished; /* wait for a callback thread */
-	pthread_t threads[CALLBACK_THREADS];
+	struct pool_job job; /* calls the callbacks; its run() is NULL before the first send */
+	uint32_t n_jobs;     /* running or queued */
+	bool is_job_queued;
 };
 
 /* session.lock guards all members that change. */
@@ -28,8 +29,7 @@ struct CProducer {
 	struct rmq_session session;
 	enum producer_state state;
 	struct producer_run run;
-	pthread_cond_t changed;  /* the state has changed, or a counter has decreased */
-	pthread_cond_t has_work; /* for the callback threads */
+	pthread_cond_t changed; /* the state has changed, or a counter has decreased */
 	char group[SESSION_NAME_BYTES];
 	int timeout_ms, max_body, compress_above, compress_level;
 	bool is_traced, is_transactional;

@@ -1,6 +1,7 @@
 /* The pull consumer. The application chooses queues and keeps offsets, so it joins no group. */
 #include "consumer_group.h"
 #include "error.h"
+#include "exit.h"
 #include "message_ext.h"
 #include "queues.h"
 #include <rocketmq/CPullConsumer.h>
@@ -9,8 +10,7 @@
 
 struct CPullConsumer {
 	struct rmq_session session;
-	char group[SESSION_NAME_BYTES];
-	char pull_group[SESSION_NAME_BYTES]; /* set once at the start; read without the lock */
+	char group[SESSION_NAME_BYTES]; /* constant while the session is open */
 	bool was_started, is_running;
 	unsigned n_requests; /* calls that use the client without holding the lock */
 	pthread_cond_t idle;
@@ -32,6 +32,22 @@ static void after_fork(struct rmq_session *session)
 	pthread_cond_init(&c->idle, NULL);
 }
 
+static void shut_down(struct rmq_session *session)
+{
+	CPullConsumer *c = (CPullConsumer *)session;
+	pthread_mutex_lock(&c->session.lock);
+	if (c->is_running)
+		session_leave(&c->session); /* cancels the requests, unless the client is shared */
+	c->is_running = false;
+	while (c->n_requests > 0) /* each has a timeout */
+		pthread_cond_wait(&c->idle, &c->session.lock);
+	if (c->session.client)
+		session_detach(&c->session);
+	pthread_mutex_unlock(&c->session.lock);
+}
+
+static const struct session_ops ops = { FOR_PULL_CONSUMERS, after_fork, shut_down };
+
 CPullConsumer *CreatePullConsumer(const char *group)
 {
 	CPullConsumer *c = group ? calloc(1, sizeof(*c)) : NULL;
@@ -41,14 +57,15 @@ CPullConsumer *CreatePullConsumer(const char *group)
 	}
 	pthread_cond_init(&c->idle, NULL);
 	consumer_group_set(c->group, group);
-	session_init(&c->session, after_fork);
+	session_init(&c->session, &ops);
 	return c;
 }
 
 static int check_running(const CPullConsumer *c, int failure)
 {
-	if (c->is_running)
-		return session_check_usable(&c->session, failure);
+	int rc = session_check_usable(&c->session, failure);
+	if (rc != OK || c->is_running)
+		return rc;
 	return error_set(failure, "the consumer of group %s %s", c->group,
 			 c->was_started ? "was shut down, or started before fork(); create another"
 					: "is not started; call StartPullConsumer() first");
@@ -61,11 +78,9 @@ int StartPullConsumer(CPullConsumer *c)
 	pthread_mutex_lock(&c->session.lock);
 	int rc = c->was_started
 			 ? check_running(c, PULLCONSUMER_START_FAILED)
-			 : consumer_group_open(&c->session, c->group, PULLCONSUMER_START_FAILED);
-	if (rc == OK && !c->was_started) {
-		consumer_group_set(c->pull_group, c->group);
+			 : consumer_group_open(&c->session, c->group, 0, PULLCONSUMER_START_FAILED);
+	if (rc == OK)
 		c->was_started = c->is_running = true;
-	}
 	pthread_mutex_unlock(&c->session.lock);
 	return rc;
 }
@@ -74,16 +89,9 @@ int ShutdownPullConsumer(CPullConsumer *c)
 {
 	if (!c)
 		return ERROR_NULL();
-	if (session_is_abandoned(&c->session))
-		return OK;
-	pthread_mutex_lock(&c->session.lock);
-	if (c->is_running)
-		mosaic_client_stop(c->session.client); /* cancels the requests */
-	c->is_running = false;
-	while (c->n_requests > 0)
-		pthread_cond_wait(&c->idle, &c->session.lock);
-	session_close(&c->session);
-	pthread_mutex_unlock(&c->session.lock);
+	if (exit_has_begun(&c->session))
+		return exit_shut_down(&c->session);
+	shut_down(&c->session);
 	return OK;
 }
 
@@ -91,9 +99,9 @@ int DestroyPullConsumer(CPullConsumer *c)
 {
 	if (!c)
 		return ERROR_NULL();
-	if (session_is_abandoned(&c->session))
-		return OK;
 	(void)ShutdownPullConsumer(c);
+	if (exit_has_begun(&c->session))
+		return OK;
 	session_free(&c->session);
 	pthread_cond_destroy(&c->idle);
 	free(c);
@@ -102,12 +110,16 @@ int DestroyPullConsumer(CPullConsumer *c)
 
 int SetPullConsumerGroupID(CPullConsumer *c, const char *group)
 {
+	int rc = OK;
 	if (!c || !group)
 		return ERROR_NULL();
 	pthread_mutex_lock(&c->session.lock);
-	consumer_group_set(c->group, group);
+	if (c->session.client)
+		rc = consumer_group_keep(&c->session, c->group, group, PULLCONSUMER_START_FAILED);
+	else
+		consumer_group_set(c->group, group);
 	pthread_mutex_unlock(&c->session.lock);
-	return OK;
+	return rc;
 }
 
 const char *GetPullConsumerGroupID(CPullConsumer *c)
@@ -262,7 +274,7 @@ CPullResult Pull(CPullConsumer *c, const CMessageQueue *queue, const char *expre
 	} else if (begin_request(c, PULLCONSUMER_FETCH_MESSAGE_FAILED) == OK) {
 		struct mosaic_pull_request request = {
 			.struct_size = sizeof(request), .batch = (uint32_t)count,
-			.group = c->pull_group, .offset = offset, .tags = expression,
+			.group = c->group, .offset = offset, .tags = expression,
 		};
 		pull(c, queue, request, &out);
 		end_request(c);

@@ -4,8 +4,11 @@
  *
  * A shutdown waits for the running callbacks. If one of them requests it, a new thread does that.
  */
+#include "callback.h"
 #include "consumer_group.h"
 #include "error.h"
+#include "exit.h"
+#include "membership.h"
 #include "message_ext.h"
 #include <rocketmq/CPushConsumer.h>
 #include <stdlib.h>
@@ -17,6 +20,9 @@
 #define CACHED_MIB_MAX 4095
 #define QUEUED_CALLS 256 /* so that a thread does not sleep after every other message */
 #define START_WAIT_MS 3000
+#define STOP_WAIT_MS 10000 /* for brokers, after the callbacks have returned */
+#define RETURN_WAIT_MS 20  /* for the results of callbacks that have just returned */
+#define SUBSCRIPTION_BYTES 200 /* in a heartbeat, without the topic and the tags */
 
 enum push_state { PUSH_NEW, PUSH_RUNNING, PUSH_STOPPING, PUSH_STOPPED };
 
@@ -32,6 +38,7 @@ struct CPushConsumer {
 	struct mosaic_consumer_options options;
 	struct early_subscription *subscriptions; /* from before the start, oldest first */
 	struct mosaic_consumer *consumer;         /* valid until the shutdown ends */
+	struct rmq_membership membership;             /* while it is running */
 	_Atomic(MessageCallBack) callback;
 	_Atomic enum push_state state;
 	pthread_cond_t stopped;
@@ -46,6 +53,7 @@ struct push_delivery {
 	MessageCallBack callback;
 	CMessageExt message;
 	int result;
+	bool is_unfinished;
 };
 
 static void run_callback(void *data)
@@ -54,21 +62,33 @@ static void run_callback(void *data)
 	d->result = d->callback(d->consumer, &d->message);
 }
 
+/* An exiting interpreter ends the threads that are in its callbacks. That must not count as a
+ * failure, because a broadcasting consumer skips a failed message. */
+static void end_delivery(const struct push_delivery *d)
+{
+	while (d->is_unfinished && callback_is_python_exiting(&d->consumer->session))
+		pause();
+	d->consumer->session.n_callbacks--;
+}
+
 /* Receives one message per call, so that a failure retries no other message. */
 static int32_t deliver(void *data, const struct mosaic_received *message, uint32_t count,
 		       uint32_t *consumed)
 {
 	CPushConsumer *c = data;
-	struct push_delivery d = {
+	struct push_delivery d __attribute__((cleanup(end_delivery))) = {
 		.consumer = c, .callback = c->callback, .result = E_RECONSUME_LATER,
 		.message = { .received = message, .is_stored = true,
 			     .topic = session_strip_namespace(&c->session, message->topic) },
 	};
 	(void)count;
 	(void)consumed;
-	if (!d.callback || c->state == PUSH_STOPPING)
+	c->session.n_callbacks++; /* first, so that a shutdown either waits for it or is seen */
+	if (!d.callback || c->state >= PUSH_STOPPING)
 		return MOSAIC_CONSUME_DECLINED;
+	d.is_unfinished = true;
 	session_callback(&c->session, run_callback, &d);
+	d.is_unfinished = false;
 	return d.result == E_CONSUME_SUCCESS ? MOSAIC_CONSUMED : MOSAIC_CONSUME_LATER;
 }
 
@@ -78,9 +98,14 @@ static void after_fork(struct rmq_session *session)
 {
 	CPushConsumer *c = (CPushConsumer *)session;
 	pthread_cond_init(&c->stopped, NULL);
+	membership_after_fork(&c->membership);
 	if (c->state != PUSH_NEW)
 		c->state = PUSH_STOPPED;
 }
+
+static void shut_down(struct rmq_session *session);
+
+static const struct session_ops ops = { FOR_PUSH_CONSUMERS, after_fork, shut_down };
 
 CPushConsumer *CreatePushConsumer(const char *group)
 {
@@ -97,7 +122,7 @@ CPushConsumer *CreatePushConsumer(const char *group)
 		.max_calls = QUEUED_CALLS,
 	};
 	pthread_cond_init(&c->stopped, NULL);
-	session_init(&c->session, after_fork);
+	session_init(&c->session, &ops);
 	(void)SetPushConsumerThreadCount(c, (int)sysconf(_SC_NPROCESSORS_ONLN));
 	return c;
 }
@@ -126,6 +151,10 @@ static int create_consumer(CPushConsumer *c)
 			return ERROR_NO_MEMORY();
 	}
 	c->has_joined = false;
+	c->membership = (struct rmq_membership){
+		.group = c->session.user.group, .addresses = c->session.user.connection->addresses,
+		.is_broadcasting = options.model == MOSAIC_BROADCASTING,
+	};
 	int status = mosaic_consumer_create(c->session.client, &options, &c->consumer, &error);
 	free(path);
 	return status == 0 ? OK : fail_start(c, error.text);
@@ -136,8 +165,12 @@ static int subscribe_now(CPushConsumer *c, const char *topic, const char *tags)
 	struct mosaic_error error = { .struct_size = sizeof(error) };
 	char buffer[SESSION_NAME_BYTES];
 	const char *name = session_add_namespace(&c->session, topic, buffer);
+	int rc = membership_subscribe(&c->membership, name, tags);
+	if (rc != OK)
+		return rc;
 	if (mosaic_consumer_subscribe(c->consumer, name, MOSAIC_TAGS, tags, &error) == 0)
 		return OK;
+	membership_undo(&c->membership);
 	return error_set(PUSHCONSUMER_START_FAILED, "cannot subscribe to topic \"%s\": %s", topic,
 			 error.text);
 }
@@ -154,6 +187,14 @@ static int join_group(CPushConsumer *c)
 	return OK;
 }
 
+static size_t estimate_subscription_bytes(const CPushConsumer *c)
+{
+	size_t bytes = 2 * SUBSCRIPTION_BYTES + strlen(c->group); /* settings and retry topic */
+	for (const struct early_subscription *s = c->subscriptions; s; s = s->next)
+		bytes += SUBSCRIPTION_BYTES + strlen(s->topic) + 4 * strlen(s->tags);
+	return bytes;
+}
+
 static int start(CPushConsumer *c)
 {
 	if (c->state != PUSH_NEW)
@@ -162,17 +203,23 @@ static int start(CPushConsumer *c)
 		return fail_start(c, "no message callback is registered");
 	if (c->options.model > MOSAIC_BROADCASTING)
 		return fail_start(c, "the message model must be BROADCASTING or CLUSTERING");
-	int rc = consumer_group_open(&c->session, c->group, PUSHCONSUMER_START_FAILED);
+	int rc = consumer_group_open(&c->session, c->group, estimate_subscription_bytes(c),
+				     PUSHCONSUMER_START_FAILED);
 	if (rc == OK)
 		rc = create_consumer(c);
 	for (const struct early_subscription *s = c->subscriptions; s && rc == OK; s = s->next)
 		rc = subscribe_now(c, s->topic, s->tags);
+	if (rc == OK)
+		rc = membership_join(&c->membership);
 	if (rc == OK && c->subscriptions)
 		rc = join_group(c);
-	if (rc == OK)
+	if (rc == OK) {
 		c->state = PUSH_RUNNING;
-	else
-		session_close(&c->session); /* no callback has started */
+		return OK;
+	}
+	membership_leave(&c->membership);
+	mosaic_consumer_destroy(&c->consumer); /* no callback has started */
+	session_close(&c->session);
 	return rc;
 }
 
@@ -208,9 +255,7 @@ static int subscribe(CPushConsumer *c, const char *topic, const char *tags)
 {
 	if (c->state != PUSH_RUNNING)
 		return c->state == PUSH_NEW ? subscribe_later(c, topic, tags) : fail_stopped(c);
-	int rc = session_check_usable(&c->session, PUSHCONSUMER_START_FAILED);
-	if (rc == OK)
-		rc = subscribe_now(c, topic, tags);
+	int rc = subscribe_now(c, topic, tags);
 	return rc == OK ? join_group(c) : rc;
 }
 
@@ -218,6 +263,8 @@ int Subscribe(CPushConsumer *c, const char *topic, const char *expression)
 {
 	if (!c || !topic || !expression)
 		return ERROR_NULL();
+	if (session_check_usable(&c->session, PUSHCONSUMER_START_FAILED) != OK)
+		return PUSHCONSUMER_START_FAILED;
 	pthread_mutex_lock(&c->session.lock);
 	int rc = subscribe(c, topic, expression);
 	pthread_mutex_unlock(&c->session.lock);
@@ -228,6 +275,8 @@ int Subscribe(CPushConsumer *c, const char *topic, const char *expression)
 
 static void free_consumer(CPushConsumer *c)
 {
+	if (exit_has_begun(&c->session))
+		return;
 	session_free(&c->session);
 	while (c->subscriptions) {
 		struct early_subscription *s = c->subscriptions;
@@ -238,24 +287,48 @@ static void free_consumer(CPushConsumer *c)
 	free(c);
 }
 
+/* The caller holds the lock, and a thread must then call stop(). */
+static void begin_stopping(CPushConsumer *c)
+{
+	c->state = PUSH_STOPPING;
+	membership_leave(&c->membership);
+	exit_add_shutdown();
+}
+
+/* Commits the offsets up to the first message whose callback has not finished. */
+static void leave_group(CPushConsumer *c)
+{
+	if (exit_await_callbacks(&c->session)) {
+		mosaic_consumer_stop(c->consumer, exit_limit_ms(&c->session, STOP_WAIT_MS));
+		mosaic_consumer_destroy(&c->consumer);
+		session_close(&c->session);
+	} else {
+		mosaic_consumer_stop(c->consumer, RETURN_WAIT_MS);
+		session_leave(&c->session);
+	}
+}
+
 /* Returns true if a callback has destroyed the consumer, which the caller must then free. */
 static bool stop(CPushConsumer *c)
 {
-	mosaic_consumer_stop(c->consumer, UINT32_MAX);
-	session_close(&c->session);
+	leave_group(c);
 	pthread_mutex_lock(&c->session.lock);
 	bool is_destroyed = c->is_destroyed;
 	c->state = PUSH_STOPPED;
 	pthread_cond_broadcast(&c->stopped);
 	pthread_mutex_unlock(&c->session.lock);
+	exit_remove_shutdown();
 	return is_destroyed;
 }
 
 static void *stop_in_background(void *consumer)
 {
+	CPushConsumer *c = consumer;
 	pthread_detach(pthread_self());
-	if (stop(consumer))
-		free_consumer(consumer);
+	pthread_mutex_lock(&c->session.lock); /* waits for begin_stopping() */
+	pthread_mutex_unlock(&c->session.lock);
+	if (stop(c))
+		free_consumer(c);
 	return NULL;
 }
 
@@ -266,7 +339,7 @@ static int shut_down_from_callback(CPushConsumer *c, bool destroys)
 	pthread_mutex_lock(&c->session.lock);
 	if (c->state == PUSH_RUNNING) {
 		if (session_start_thread(&thread, stop_in_background, c) == 0)
-			c->state = PUSH_STOPPING;
+			begin_stopping(c);
 		else
 			rc = error_set(MALLOC_FAILED, "cannot start a thread to stop the consumer");
 	}
@@ -275,32 +348,42 @@ static int shut_down_from_callback(CPushConsumer *c, bool destroys)
 	return rc;
 }
 
-static int shut_down(CPushConsumer *c, bool destroys)
+static void shut_down_and_wait(CPushConsumer *c, bool destroys)
 {
-	if (session_is_abandoned(&c->session))
-		return OK;
-	if (session_is_in_callback(&c->session))
-		return shut_down_from_callback(c, destroys);
 	pthread_mutex_lock(&c->session.lock);
 	while (c->state == PUSH_STOPPING)
 		pthread_cond_wait(&c->stopped, &c->session.lock);
 	bool is_running = c->state == PUSH_RUNNING;
 	if (is_running)
-		c->state = PUSH_STOPPING;
+		begin_stopping(c);
 	pthread_mutex_unlock(&c->session.lock);
 	if ((is_running && stop(c)) || destroys)
 		free_consumer(c);
+}
+
+static void shut_down(struct rmq_session *session)
+{
+	shut_down_and_wait((CPushConsumer *)session, false);
+}
+
+static int request_shutdown(CPushConsumer *c, bool destroys)
+{
+	if (exit_has_begun(&c->session))
+		return exit_shut_down(&c->session);
+	if (session_is_in_callback(&c->session))
+		return shut_down_from_callback(c, destroys);
+	shut_down_and_wait(c, destroys);
 	return OK;
 }
 
 int ShutdownPushConsumer(CPushConsumer *c)
 {
-	return c ? shut_down(c, false) : ERROR_NULL();
+	return c ? request_shutdown(c, false) : ERROR_NULL();
 }
 
 int DestroyPushConsumer(CPushConsumer *c)
 {
-	return c ? shut_down(c, true) : ERROR_NULL();
+	return c ? request_shutdown(c, true) : ERROR_NULL();
 }
 
 /* ---- settings ---- */
@@ -339,12 +422,16 @@ int UnregisterMessageCallbackOrderly(CPushConsumer *c)
 
 int SetPushConsumerGroupID(CPushConsumer *c, const char *group)
 {
+	int rc = OK;
 	if (!c || !group)
 		return ERROR_NULL();
 	pthread_mutex_lock(&c->session.lock);
-	consumer_group_set(c->group, group);
+	if (c->state == PUSH_RUNNING)
+		rc = consumer_group_keep(&c->session, c->group, group, PUSHCONSUMER_START_FAILED);
+	else
+		consumer_group_set(c->group, group);
 	pthread_mutex_unlock(&c->session.lock);
-	return OK;
+	return rc;
 }
 
 const char *GetPushConsumerGroupID(CPushConsumer *c)

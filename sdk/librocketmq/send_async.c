@@ -1,6 +1,6 @@
 /*
  * Asynchronous sends. libmosaic reports a result on the client thread, which must not block, so the
- * application's callbacks run on other threads. They are started by the first such send.
+ * application's callbacks run in the connection's pool.
  *
  * Memory is bounded: a sender waits while too many messages are in flight, which ends with their
  * timeouts at the latest. It also waits while too many results are queued, but then fails after the
@@ -18,6 +18,7 @@
 #define IN_FLIGHT_MAX 1024
 #define IN_FLIGHT_BYTES_MAX (32u << 20)
 #define FINISHED_MAX 32768
+#define JOBS_MAX 4 /* callbacks of one producer that run at the same time */
 
 struct async_send {
 	struct async_send *next;
@@ -58,28 +59,47 @@ static void call_application(void *data)
 		send->on_success_with_data(send->result, send->message, send->data);
 }
 
-static void *run_callbacks(void *producer)
+/* Releases the lock. Then queues a job, if results are waiting and the limit allows it. */
+static void unlock_and_schedule(CProducer *p)
 {
-	CProducer *p = producer;
+	struct producer_run *run = &p->run;
+	bool is_needed = run->first_finished && !run->is_job_queued && run->n_jobs < JOBS_MAX;
+	if (is_needed) {
+		run->is_job_queued = true;
+		run->n_jobs++;
+		p->session.n_callbacks++;
+	}
+	pthread_mutex_unlock(&p->session.lock);
+	if (is_needed)
+		callback_pool_submit(&p->session.user.connection->pool, &run->job);
+}
+
+/* Also runs if a callback ends its thread. */
+static void end_job(CProducer *const *producer)
+{
+	CProducer *p = *producer;
 	pthread_mutex_lock(&p->session.lock);
-	while (p->state == PRODUCER_RUNNING || p->run.n_in_flight > 0 || p->run.first_finished) {
+	p->run.n_jobs--;
+	unlock_and_schedule(p);
+	p->session.n_callbacks--; /* last, because a shutdown may then free the producer */
+}
+
+static void run_callbacks(void *producer)
+{
+	CProducer *p __attribute__((cleanup(end_job))) = producer;
+	pthread_mutex_lock(&p->session.lock);
+	p->run.is_job_queued = false;
+	while (p->run.first_finished) {
 		struct async_send *send = p->run.first_finished;
-		if (!send) {
-			pthread_cond_wait(&p->has_work, &p->session.lock);
-			continue;
-		}
 		p->run.first_finished = send->next;
 		if (p->run.n_finished-- == FINISHED_MAX)
 			pthread_cond_broadcast(&p->changed);
-		if (send->next) /* this callback may block */
-			pthread_cond_signal(&p->has_work);
-		pthread_mutex_unlock(&p->session.lock);
+		unlock_and_schedule(p); /* this callback may block */
 		session_callback(&p->session, call_application, send);
 		free(send);
 		pthread_mutex_lock(&p->session.lock);
 	}
 	pthread_mutex_unlock(&p->session.lock);
-	return NULL;
 }
 
 /* Counts a message as in flight, as soon as the limits allow it. The caller holds the lock. */
@@ -87,11 +107,12 @@ static int reserve(const struct send_call *call, size_t bytes)
 {
 	CProducer *p = call->producer;
 	struct producer_run *run = &p->run;
-	while (run->n_threads < CALLBACK_THREADS &&
-	       session_start_thread(&run->threads[run->n_threads], run_callbacks, p) == 0)
-		run->n_threads++;
-	if (run->n_threads == 0)
-		return error_set(call->failure, "cannot start a thread for the send callbacks");
+	if (!run->job.run) {
+		if (!callback_pool_start(&p->session.user.connection->pool))
+			return error_set(call->failure,
+					 "cannot start a thread for the send callbacks");
+		run->job = (struct pool_job){ .run = run_callbacks, .data = p };
+	}
 	/* Callbacks get a reserve, so that other senders cannot make them wait for each other. */
 	uint32_t limit = session_is_in_callback(&p->session) ? 2 * FINISHED_MAX : FINISHED_MAX;
 	struct timespec due;
@@ -134,9 +155,7 @@ static void on_sent(void *data, const struct mosaic_send_result *sent)
 	bool is_first = p->run.n_finished++ == 0;
 	*(is_first ? &p->run.first_finished : &p->run.last_finished->next) = send;
 	p->run.last_finished = send;
-	pthread_mutex_unlock(&p->session.lock);
-	if (is_first)
-		pthread_cond_signal(&p->has_work);
+	unlock_and_schedule(p);
 }
 
 static int submit(const struct send_call *call, const struct async_send *request,

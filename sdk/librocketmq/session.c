@@ -1,10 +1,8 @@
 #include "session.h"
 #include "callback.h"
 #include "error.h"
-#include "log.h"
 #include "namesrv.h"
 #include "process.h"
-#include "tls.h"
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,6 +10,7 @@
 #include <unistd.h>
 
 #define TLS_VARIABLE "ROCKETMQ_TLS_PROPERTIES" /* the Python package has no TLS setting */
+#define GROUP_FRAME_BYTES 20 /* around a group's name in a heartbeat */
 
 static bool is_set(const char *text)
 {
@@ -26,11 +25,11 @@ static void reserve_standard_streams(void)
 			return;
 }
 
-void session_init(struct rmq_session *s, void (*after_fork)(struct rmq_session *session))
+void session_init(struct rmq_session *s, const struct session_ops *ops)
 {
 	const char *addresses = getenv("NAMESRV_ADDR");
 	pthread_mutex_init(&s->lock, NULL);
-	s->after_fork = after_fork;
+	s->ops = ops;
 	s->addresses = addresses ? strdup(addresses) : NULL;
 	s->uses_tls = is_set(getenv(TLS_VARIABLE));
 	reserve_standard_streams();
@@ -39,7 +38,6 @@ void session_init(struct rmq_session *s, void (*after_fork)(struct rmq_session *
 
 void session_free(struct rmq_session *s)
 {
-	session_close(s);
 	process_remove(s);
 	free(s->addresses);
 	free(s->domain);
@@ -71,86 +69,66 @@ static void find_namespace(struct rmq_session *s)
 		s->name_space[0] = '\0';
 }
 
-/* In Apache's library, objects with one instance name share their connections. Here each has its
- * own, so the second one gets the id IP@PID#INSTANCE#2. */
-static void choose_instance(const struct rmq_session *s, char *out, size_t size)
+static int attach(struct rmq_session *s, const char *addresses, struct mosaic_error *error)
 {
-	int len = snprintf(out, size, "%d#%.900s", (int)getpid(),
-			   s->instance ? s->instance : "DEFAULT");
-	for (int n = 2; process_has_instance(out); n++)
-		snprintf(out + len, size - len, "#%d", n);
+	const struct connection_settings settings = {
+		.kind = s->ops->kind,
+		.addresses = addresses,
+		.domain = is_set(s->addresses) ? "" : s->domain,
+		.instance = s->instance ? s->instance : "DEFAULT",
+		.access_key = s->access_key ? s->access_key : "",
+		.secret_key = s->secret_key ? s->secret_key : "",
+		.uses_tls = s->uses_tls,
+		.tls_file = s->tls_file ? s->tls_file : getenv(TLS_VARIABLE),
+	};
+	return connection_attach(&s->user, &settings, error);
 }
 
-static int start_client(struct rmq_session *s, const char *addresses, struct mosaic_error *error)
+int session_open(struct rmq_session *s, const char *group, size_t subscription_bytes, int failure)
 {
-	char instance[1000];
-	choose_instance(s, instance, sizeof(instance));
-	const struct mosaic_client_options options = { .struct_size = sizeof(options),
-						       .namesrv = addresses,
-						       .max_message = s->max_message,
-						       .instance = instance,
-						       .log = log_from_client };
-	const struct mosaic_credentials credentials = { .struct_size = sizeof(credentials),
-							.access_key = s->access_key,
-							.secret_key = s->secret_key };
-	int rc = mosaic_client_create(&options, &s->client, error);
-	if (rc == 0 && is_set(s->access_key) && is_set(s->secret_key))
-		rc = mosaic_client_use_credentials(s->client, &credentials, error);
-	s->client_uses_tls = s->uses_tls;
-	if (rc == 0 && s->uses_tls)
-		rc = tls_configure(s->client, s->tls_file ? s->tls_file : getenv(TLS_VARIABLE),
-				   error);
-	if (rc == 0)
-		rc = mosaic_client_start(s->client, error);
-	if (rc == 0 && !is_set(s->addresses)) {
-		s->watch = namesrv_watch_start(s->client, s->domain);
-		rc = s->watch ? 0 : MOSAIC_E_NOMEM;
-	}
-	if (rc != 0)
-		mosaic_client_destroy(&s->client);
-	return rc;
-}
-
-int session_open(struct rmq_session *s, int failure)
-{
-	char addresses[NAMESRV_LIST_BYTES];
+	char addresses[NAMESRV_LIST_BYTES], buffer[SESSION_NAME_BYTES];
 	struct mosaic_error error = { .struct_size = sizeof(error) };
 	reserve_standard_streams();
-	if (find_addresses(s, addresses) != 0)
+	if (session_check_usable(s, failure) != OK || find_addresses(s, addresses) != 0)
 		return failure;
 	find_namespace(s);
 	callback_prepare(s);
-	process_lock();
-	int rc = start_client(s, addresses, &error);
-	process_unlock();
+	const char *name = session_add_namespace(s, group, buffer);
+	snprintf(s->user.group, sizeof(s->user.group), "%s",
+		 s->ops->kind == FOR_PUSH_CONSUMERS ? name : "");
+	s->user.heartbeat_bytes = GROUP_FRAME_BYTES + strlen(name) + subscription_bytes;
+	int rc = attach(s, addresses, &error);
 	if (rc != 0)
 		return error_set(failure, "%s",
 				 is_set(error.text) ? error.text : mosaic_status_text(rc));
-	log_event(E_LOG_LEVEL_INFO, "client_started", mosaic_client_id(s->client));
+	s->client = s->user.connection->client;
 	return OK;
 }
 
 int session_check_usable(const struct rmq_session *s, int failure)
 {
-	if (s->is_paused_for_exit)
+	if (s->has_lost_tls)
 		return error_set(failure, "the process is exiting, and OpenSSL has shut down");
 	return OK;
 }
 
+void session_leave(struct rmq_session *s)
+{
+	connection_leave(s->user.connection);
+}
+
+void session_detach(struct rmq_session *s)
+{
+	s->client = NULL;
+	connection_detach(&s->user);
+}
+
 void session_close(struct rmq_session *s)
 {
-	struct mosaic_client *client = s->client;
-	struct namesrv_watch *watch = s->watch;
-	if (!client)
+	if (!s->client)
 		return;
-	mosaic_client_stop(client); /* waits for callbacks, so forks must remain possible */
-	process_lock();
-	s->client = NULL;
-	s->watch = NULL;
-	process_unlock();
-	if (watch)
-		namesrv_watch_stop(watch);
-	mosaic_client_destroy(&client);
+	session_leave(s);
+	session_detach(s);
 }
 
 const char *session_add_namespace(const struct rmq_session *s, const char *name,

@@ -1,26 +1,25 @@
 #include "tls.h"
 #include "error.h"
-#include "process.h"
-#include <stdio.h>
+#include "exit.h"
 
 #ifdef ROCKETMQ_HAS_TLS
 #include <ctype.h>
 #include <errno.h>
 #include <openssl/crypto.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DEFAULT_DIR "/etc/rocketmq/"
 #define DEFAULT_TRUST DEFAULT_DIR "ca.pem"
 #define DEFAULT_CERTIFICATE DEFAULT_DIR "client.pem"
 #define BYTE_ORDER_MARK "\xef\xbb\xbf"
-#define LINE_BYTES 2048
 
 extern const struct mosaic_plugin mosaic_plugin_transport_tls;
 
-enum { TRUST, CERTIFICATE, KEY, PASSWORD, AUTH_SERVER, N_PROPERTIES };
+enum { TRUST, CERTIFICATE, KEY, PASSWORD, AUTH_SERVER };
 
-static const char *const names[N_PROPERTIES] = {
+static const char *const names[TLS_PROPERTIES] = {
 	"tls.client.trustCertPath", "tls.client.certPath",   "tls.client.keyPath",
 	"tls.client.keyPassword",   "tls.client.authServer",
 };
@@ -33,18 +32,18 @@ static char *trim(char *text)
 }
 
 /* Returns 0 or an errno value. */
-static int read_properties(const char *path, char values[N_PROPERTIES][LINE_BYTES])
+static int read_properties(const char *path, struct rmq_tls *out)
 {
 	FILE *file = fopen(path, "re");
 	if (!file)
 		return errno;
-	for (char line[LINE_BYTES]; fgets(line, sizeof(line), file);) {
+	for (char line[TLS_LINE_BYTES]; fgets(line, sizeof(line), file);) {
 		line[strcspn(line, "#")] = '\0';
 		char *value = line + strspn(line, BYTE_ORDER_MARK);
 		const char *name = trim(strsep(&value, "="));
-		for (int i = 0; value && i < N_PROPERTIES; i++)
+		for (int i = 0; value && i < TLS_PROPERTIES; i++)
 			if (strcmp(name, names[i]) == 0)
-				snprintf(values[i], LINE_BYTES, "%s", trim(value));
+				snprintf(out->values[i], TLS_LINE_BYTES, "%s", trim(value));
 	}
 	int os = ferror(file) ? errno : 0;
 	fclose(file);
@@ -63,17 +62,17 @@ static bool start_openssl(void)
 	static bool has_handler;
 	if (!OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL))
 		return false;
-	has_handler = has_handler || OPENSSL_atexit(process_pause_tls);
+	has_handler = has_handler || OPENSSL_atexit(exit_end_tls);
 	return true;
 }
 
-int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_error *error)
+int tls_prepare(const char *path, struct rmq_tls *out, struct mosaic_error *error)
 {
-	char values[N_PROPERTIES][LINE_BYTES] = { [TRUST] = DEFAULT_TRUST,
-						  [CERTIFICATE] = DEFAULT_CERTIFICATE,
-						  [KEY] = DEFAULT_DIR "client.key" };
+	*out = (struct rmq_tls){ { [TRUST] = DEFAULT_TRUST,
+					[CERTIFICATE] = DEFAULT_CERTIFICATE,
+					[KEY] = DEFAULT_DIR "client.key" } };
 	const char *file = path ? path : DEFAULT_DIR "tls.properties";
-	int os = read_properties(file, values);
+	int os = read_properties(file, out);
 	if (os != 0 && (path || os != ENOENT)) {
 		snprintf(error->text, sizeof(error->text),
 			 "cannot read the TLS property file %s: %s", file, strerror(os));
@@ -81,6 +80,28 @@ int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_
 			return MOSAIC_E_IO;
 		error_set(OK, "%s; using the defaults", error->text);
 	}
+	if (start_openssl())
+		return 0;
+	snprintf(error->text, sizeof(error->text), "OpenSSL cannot start, or has shut down");
+	return MOSAIC_E_CLOSED;
+}
+
+void tls_write_key(const struct rmq_tls *settings, FILE *out)
+{
+	for (int i = 0; i < TLS_PROPERTIES; i++) {
+		struct stat file;
+		fprintf(out, "\n%s\n", settings->values[i]);
+		if (i <= KEY && stat(settings->values[i], &file) == 0)
+			fprintf(out, "%ju %ju %jd.%ld", (uintmax_t)file.st_dev,
+				(uintmax_t)file.st_ino, (intmax_t)file.st_ctim.tv_sec,
+				file.st_ctim.tv_nsec);
+	}
+}
+
+int tls_configure(struct mosaic_client *client, const struct rmq_tls *settings,
+		  struct mosaic_error *error)
+{
+	const char(*values)[TLS_LINE_BYTES] = settings->values;
 	struct mosaic_tls_options options = { .struct_size = sizeof(options),
 					      .plugin = &mosaic_plugin_transport_tls };
 	/* Apache's library never checks the server's name, so existing certificates may lack it.
@@ -99,18 +120,27 @@ int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_
 		error_set(OK, "%s or %s is missing; connecting without a client certificate",
 			  values[CERTIFICATE], values[KEY]);
 	}
-	if (start_openssl())
-		return mosaic_client_use_tls(client, &options, error);
-	snprintf(error->text, sizeof(error->text), "OpenSSL cannot start, or has shut down");
-	return MOSAIC_E_CLOSED;
+	return mosaic_client_use_tls(client, &options, error);
 }
 
 #else
 
-int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_error *error)
+int tls_prepare(const char *path, struct rmq_tls *out, struct mosaic_error *error)
 {
-	(void)client, (void)path;
+	(void)path, (void)out;
 	snprintf(error->text, sizeof(error->text), "TLS needs a librocketmq built with OpenSSL");
+	return MOSAIC_E_UNSUPPORTED;
+}
+
+void tls_write_key(const struct rmq_tls *settings, FILE *out)
+{
+	(void)settings, (void)out;
+}
+
+int tls_configure(struct mosaic_client *client, const struct rmq_tls *settings,
+		  struct mosaic_error *error)
+{
+	(void)client, (void)settings, (void)error;
 	return MOSAIC_E_UNSUPPORTED;
 }
 

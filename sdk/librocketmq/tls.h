@@ -3,8 +3,22 @@
 #define LIBROCKETMQ_TLS_H
 
 #include <mosaic/client.h>
+#include <stdio.h>
 
-/* Makes the client use TLS. `path` may be NULL. The caller holds the process lock. */
-int tls_configure(struct mosaic_client *client, const char *path, struct mosaic_error *error);
+#define TLS_PROPERTIES 5
+#define TLS_LINE_BYTES 2048
+
+struct rmq_tls {
+	char values[TLS_PROPERTIES][TLS_LINE_BYTES];
+};
+
+/* Reads the property file and starts OpenSSL. `path` may be NULL. The caller holds the process
+ * lock. Returns 0 or a libmosaic status. */
+int tls_prepare(const char *path, struct rmq_tls *out, struct mosaic_error *error);
+/* Writes a text that changes with the settings, and whenever one of their files is renewed. */
+void tls_write_key(const struct rmq_tls *settings, FILE *out);
+/* Makes the client use TLS. */
+int tls_configure(struct mosaic_client *client, const struct rmq_tls *settings,
+		  struct mosaic_error *error);
 
 #endif

@@ -13,7 +13,8 @@ foreach(source ${sources})
 	string(REPLACE test_ librocketmq_ name ${name})
 	set(label client)
 	# With ThreadSanitizer or QEMU, the child of a multithreaded process cannot start threads.
-	if(NOT name MATCHES fork)
+	# With QEMU, a program cannot run itself again.
+	if(NOT name MATCHES fork AND NOT (name MATCHES exit AND CMAKE_CROSSCOMPILING))
 		set(label ${label_of_build})
 	endif()
 	mosaic_test(${name} ${source} ${label} LIBS robust_support rocketmq module_wire)
@@ -25,8 +26,12 @@ endforeach()
 # tests/interop runs the cases in python/.
 if(NOT MOSAIC_SANITIZE)
 	mosaic_run(librocketmq_install client COMMAND tests/librocketmq/install $<TARGET_FILE:rocketmq>)
+	mosaic_run(librocketmq_python_exit client
+		COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/librocketmq/test_python_exit.py
+		ENV LIBRARY=$<TARGET_FILE:rocketmq>)
 	# For the linters. The tests compile it against an installation.
 	add_executable(librocketmq_installed EXCLUDE_FROM_ALL installed.c)
 	target_link_libraries(librocketmq_installed PRIVATE rocketmq)
 endif()
 target_link_libraries(librocketmq_fork PRIVATE lib::crypto)
+target_link_libraries(librocketmq_exit PRIVATE lib::crypto)

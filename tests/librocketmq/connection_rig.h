@@ -17,6 +17,10 @@
 	"\"keyPassword\": \"phrase\", \"trust\": \"node.pem\", \"mode\": \"optional\", "           \
 	"\"dial\": \"plain\", \"requestClientCertificate\": true"
 
+#define AWAIT(condition)                                                                           \
+	for (uint64_t due = now_ns() + WAIT_MS * UINT64_C(1000000); !(condition); usleep(2000))    \
+	assert_true(now_ns() < due)
+
 static struct child server;
 static char address[32];
 
@@ -38,12 +42,20 @@ static inline void launch_server(void)
 			      "2>/dev/null; done"));
 	write_text("tls.properties", "tls.client.trustCertPath = node.pem # comment\r\n");
 	write_text("users.json", "{ \"users\": [{ \"username\": \"admin\", "
-				 "\"password\": \"the-admin-secret\", \"userType\": \"Super\" }]}");
+				 "\"password\": \"the-admin-secret\", \"userType\": \"Super\" },"
+				 "{ \"username\": \"shop\", \"password\": \"the-shop-secret\","
+				 "  \"policies\": [{ \"policyType\": \"Custom\", \"entries\": ["
+				 "{ \"resource\": \"Topic:*\", \"actions\": [\"Sub\"] },"
+				 "{ \"resource\": \"Group:shop\", \"actions\": [\"Sub\"] }]}]}]}");
 	child_config_text(&server,
 			  "{ \"access\": { \"users\": \"users.json\", \"anonymous\": \"local\" },"
 			  "\"namesrv\": { \"listen\": \"127.0.0.1:0\", \"kvConfig\": \"kv.json\","
 			  "  \"transport\": { " RIG_TLS " } },"
 			  "\"broker\": { \"store\": { \"plugin\": \"store-memory\" },"
+			  /* With ThreadSanitizer, allocating the default index takes seconds. */
+			  "  \"indexSlots\": 1000, \"indexEntries\": 20000,"
+			  "  \"transactions\": { \"firstCheck\": \"100ms\","
+			  "    \"checkInterval\": \"100ms\" },"
 			  "  \"transport\": { \"listen\": \"127.0.0.1:0\", " RIG_TLS " } } }");
 	child_start(&server);
 	snprintf(address, sizeof(address), "localhost:%u", server.namesrv);

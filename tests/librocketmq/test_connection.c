@@ -69,10 +69,10 @@ static void a_domain_lists_the_addresses(void **state)
 	close(listener);
 }
 
-static void equal_instance_names_give_different_client_ids(void **state)
+static void different_settings_give_different_client_ids(void **state)
 {
 	(void)state;
-	CProducer *first = create_producer(false), *second = create_producer(false);
+	CProducer *first = create_producer(false), *second = create_producer(true);
 	SetProducerInstanceName(first, "shop");
 	SetProducerInstanceName(second, "shop");
 	assert_int_equal(StartProducer(first), OK);
@@ -197,7 +197,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(addresses_may_be_lists_and_urls),
 		cmocka_unit_test(a_domain_lists_the_addresses),
-		cmocka_unit_test(equal_instance_names_give_different_client_ids),
+		cmocka_unit_test(different_settings_give_different_client_ids),
 		cmocka_unit_test(a_consumer_logs_why_it_receives_nothing),
 		cmocka_unit_test(requests_are_signed),
 		cmocka_unit_test(tls_follows_the_property_file),

@@ -1,6 +1,7 @@
 /* Push and pull consumers. The cases share one broker; each has its own topic and group. */
 #include "robust.h"
 #include <glob.h>
+#include <pthread.h>
 #include <rocketmq/CErrorMessage.h>
 #include <rocketmq/CPullConsumer.h>
 #include <rocketmq/CPushConsumer.h>
@@ -276,8 +277,9 @@ static void pulls_use_the_group_set_before_the_start(void **state)
 	send_each("Renamed", "a");
 	assert_ok(SetPullConsumerNameServerAddress(c, address));
 	assert_ok(StartPullConsumer(c));
-	assert_ok(SetPullConsumerGroupID(c, invalid));
-	assert_string_equal(GetPullConsumerGroupID(c), invalid);
+	assert_error(SetPullConsumerGroupID(c, invalid), PULLCONSUMER_START_FAILED, "Renamed");
+	assert_ok(SetPullConsumerGroupID(c, "Renamed"));
+	assert_string_equal(GetPullConsumerGroupID(c), "Renamed");
 	assert_ok(StartPullConsumer(c));
 	AWAIT(Pull(c, &queue, "*", 1, 1).pullStatus == E_NO_NEW_MSG);
 	assert_ok(DestroyPullConsumer(c));
@@ -299,6 +301,7 @@ static void misuse_of_a_push_consumer_is_reported(void **state)
 	assert_ok(RegisterMessageCallback(c, record));
 	assert_ok(StartPushConsumer(c));
 	assert_ok(StartPushConsumer(c));
+	assert_error(SetPushConsumerGroupID(c, "Other"), PUSHCONSUMER_START_FAILED, "Misuse");
 	assert_ok(ShutdownPushConsumer(c));
 	assert_ok(ShutdownPushConsumer(c));
 	assert_error(StartPushConsumer(c), PUSHCONSUMER_START_FAILED, "shut down");
@@ -323,6 +326,125 @@ static void misuse_of_a_pull_consumer_is_reported(void **state)
 	assert_ok(ShutdownPullConsumer(c));
 	assert_error(StartPullConsumer(c), PULLCONSUMER_START_FAILED, "shut down");
 	assert_ok(DestroyPullConsumer(c));
+}
+
+/* ---- two consumers of one group ---- */
+
+#define assert_refused(call, difference)                                                           \
+	assert_error(call, PUSHCONSUMER_START_FAILED, "Twins in this process " difference)
+
+static CPushConsumer *twin(const char *topic, const char *tags)
+{
+	CPushConsumer *c = create("Twins", record);
+	if (topic)
+		assert_ok(Subscribe(c, topic, tags));
+	return c;
+}
+
+/* Starts and destroys the consumer. Returns the result of the start. */
+static int try_start(CPushConsumer *c)
+{
+	int rc = StartPushConsumer(c);
+	assert_ok(DestroyPushConsumer(c));
+	return rc;
+}
+
+static CPushConsumer *with_address(CPushConsumer *c, const char *prefix, unsigned port)
+{
+	char list[128];
+	snprintf(list, sizeof(list), "%s:%u", prefix, port);
+	assert_ok(SetPushConsumerNameServerAddress(c, list));
+	return c;
+}
+
+static CPushConsumer *broadcasting(CPushConsumer *c)
+{
+	assert_ok(SetPushConsumerMessageModel(c, BROADCASTING));
+	return c;
+}
+
+static void consumers_of_a_group_must_agree(void **state)
+{
+	(void)state;
+	CPushConsumer *first = twin("B", "x||y"), *c = twin("B", "y||x");
+	assert_ok(StartPushConsumer(first));
+	assert_refused(try_start(twin("A", "*")), "does not subscribe to topic \"A\"");
+	assert_refused(try_start(twin("C", "*")), "subscribes to topic \"B\", but this one");
+	assert_refused(try_start(twin("B", "x")),
+		       "subscribes to topic \"B\" with the tags \"x||y\" instead of \"x\"");
+	assert_refused(try_start(broadcasting(twin("B", "x||y"))), "uses the message model CLUST");
+	assert_refused(try_start(with_address(twin("A", "*"), "localhost", server.namesrv)), "");
+	assert_ok(SetPushConsumerInstanceName(c, "other"));
+	assert_ok(Subscribe(c, "C", "*"));
+	assert_refused(StartPushConsumer(c), "does not subscribe to topic \"C\"");
+	assert_ok(ShutdownPushConsumer(first));
+	assert_ok(try_start(c));
+	assert_ok(DestroyPushConsumer(first));
+}
+
+static void consumers_that_lose_no_messages_may_have_one_group_name(void **state)
+{
+	(void)state;
+	CPushConsumer *first = twin("A", ""), *second = twin("B", " y ||x||||y");
+	CPullConsumer *pulling = CreatePullConsumer("Twins");
+	assert_ok(Subscribe(first, "B", "x||y"));
+	assert_ok(Subscribe(second, "A", " * "));
+	assert_ok(RegisterMessageCallbackOrderly(second, record));
+	assert_ok(StartPushConsumer(first));
+	assert_ok(try_start(second));
+	assert_ok(try_start(with_address(twin("C", "*"), "127.0.0.1", reserve_port())));
+	assert_ok(try_start(with_address(twin("C", "*"), "MQ_INST_1.invalid;127.0.0.1",
+					 server.namesrv)));
+	assert_ok(SetPullConsumerNameServerAddress(pulling, address));
+	assert_ok(StartPullConsumer(pulling));
+	assert_ok(DestroyPullConsumer(pulling));
+	assert_ok(DestroyPushConsumer(first));
+
+	send_each("Twins", "x");
+	first = start(twin(NULL, NULL), BROADCASTING);
+	second = broadcasting(twin("A", "*"));
+	assert_ok(StartPushConsumer(second));
+	send_each("Twins", "a");
+	expect("a");
+	assert_ok(DestroyPushConsumer(first));
+	assert_ok(DestroyPushConsumer(second));
+}
+
+static void a_late_subscription_must_agree_too(void **state)
+{
+	(void)state;
+	CPushConsumer *first = twin(NULL, NULL), *second = twin(NULL, NULL);
+	assert_ok(StartPushConsumer(first));
+	assert_ok(StartPushConsumer(second));
+	assert_ok(Subscribe(first, "A", "x"));
+	assert_error(Subscribe(first, "A", "||"), PUSHCONSUMER_START_FAILED, "no tags");
+	assert_refused(Subscribe(second, "B", "*"), "subscribes to topic \"A\"");
+	assert_ok(Subscribe(second, "A", "x"));
+	assert_refused(Subscribe(first, "A", "y"), "subscribes to topic \"A\" with the tags");
+	assert_refused(Subscribe(first, "B", "*"), "does not subscribe to topic \"B\"");
+	assert_ok(Subscribe(second, "A", " x"));
+	assert_ok(DestroyPushConsumer(second));
+	assert_ok(Subscribe(first, "B", "*"));
+	assert_ok(DestroyPushConsumer(first));
+}
+
+static void *start_on_thread(void *consumer)
+{
+	return StartPushConsumer(consumer) == OK ? consumer : NULL;
+}
+
+static void one_of_two_concurrent_starts_is_refused(void **state)
+{
+	(void)state;
+	CPushConsumer *first = twin("A", "*"), *second = twin("B", "*");
+	pthread_t thread;
+	void *started;
+	assert_int_equal(pthread_create(&thread, NULL, start_on_thread, first), 0);
+	bool has_second = start_on_thread(second) != NULL;
+	assert_int_equal(pthread_join(thread, &started), 0);
+	assert_int_equal((started != NULL) + has_second, 1);
+	assert_ok(DestroyPushConsumer(first));
+	assert_ok(DestroyPushConsumer(second));
 }
 
 static int start_server(void **state)
@@ -362,6 +484,10 @@ int main(void)
 		cmocka_unit_test(broadcasting_starts_at_the_end_and_continues_from_its_file),
 		cmocka_unit_test(misuse_of_a_push_consumer_is_reported),
 		cmocka_unit_test(misuse_of_a_pull_consumer_is_reported),
+		cmocka_unit_test(consumers_of_a_group_must_agree),
+		cmocka_unit_test(consumers_that_lose_no_messages_may_have_one_group_name),
+		cmocka_unit_test(a_late_subscription_must_agree_too),
+		cmocka_unit_test(one_of_two_concurrent_starts_is_refused),
 	};
 	return cmocka_run_group_tests(tests, start_server, stop_server);
 }

@@ -123,11 +123,15 @@ static void *keep_sending(void *unused)
 	return unused;
 }
 
-/* Each round logs, resolves a name and performs handshakes. */
+/* The first producer shares a connection. The second one resolves a name and performs handshakes
+ * for its own. */
 static void *keep_creating(void *unused)
 {
-	while (!is_done)
-		REQUIRE(use_once(create_producer(true)) == OK);
+	while (!is_done) {
+		CProducer *separate = create_producer(true);
+		SetProducerInstanceName(separate, "separate");
+		REQUIRE(use_once(create_producer(true)) == OK && use_once(separate) == OK);
+	}
 	return unused;
 }
 
@@ -194,6 +198,10 @@ static void block(void)
 static void find_consumer_stopped(void)
 {
 	REQUIRE(StartPushConsumer(consumer) == PUSHCONSUMER_START_FAILED && count_sockets() == 0);
+	CPushConsumer *successor = CreatePushConsumer(topic);
+	Subscribe(successor, "Other", "*");
+	RegisterMessageCallback(successor, on_message);
+	REQUIRE(StartPushConsumer(successor) == OK && DestroyPushConsumer(successor) == OK);
 	destroy_both();
 }
 

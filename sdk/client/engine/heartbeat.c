@@ -204,8 +204,10 @@ void heartbeat_round_start(struct engine *e, struct heartbeat_round *round, uint
 	write_body(e, NULL, &body);
 	round->n_pending = 1;
 	for (uint32_t pos = 0; (m = map_next(&e->brokers, &pos));) {
-		const char *address = broker_address(m->value, 0);
-		if (!address || !dialer_peek(&e->dialer, address))
+		const struct known_broker *broker = m->value;
+		const char *address = broker->addresses[0].text; /* sorted by id */
+		if (broker->n_addresses == 0 || broker->addresses[0].id != 0 ||
+		    !dialer_peek(&e->dialer, address))
 			continue;
 		struct beat *b = beat_create(e, &body, round_beaten);
 		b->round = round;

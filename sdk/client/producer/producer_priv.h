@@ -40,7 +40,7 @@ int producer_submit_wait(struct mosaic_producer *p, struct client_send *s,
 int producer_send_wait(struct mosaic_producer *p, const struct mosaic_message *m,
 		       const struct send_shape *shape, struct mosaic_send_result *result);
 
-/* transaction.c. open: 0 or an error; quiet: no check begins any more, [blocks] for a moment; close:
+/* transaction.c. open: may fail; quiet: no check begins any more, [blocks] for a moment; close:
  * [blocks] until the one that runs has ended. */
 NODISCARD int check_open(struct mosaic_producer *p, struct mosaic_error *error);
 void check_quiet(struct mosaic_producer *p);

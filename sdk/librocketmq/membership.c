@@ -1,0 +1,216 @@
+#include "membership.h"
+#include "error.h"
+#include "namesrv.h"
+#include <pthread.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#define DIFFERENCE_BYTES 512
+
+struct rmq_subscription {
+	struct rmq_subscription *next;
+	char *tags; /* "*", or distinct tags in sorted order; stored after the topic */
+	char topic[];
+};
+
+static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; /* guards the members and their lists */
+static struct rmq_membership *members;
+
+/* ---- one spelling for each tag expression ---- */
+
+static char *trim(char *text)
+{
+	for (size_t len = strlen(text); len > 0 && (unsigned char)text[len - 1] <= ' ';)
+		text[--len] = '\0';
+	while (*text != '\0' && (unsigned char)*text <= ' ')
+		text++;
+	return text;
+}
+
+static int compare_tags(const void *a, const void *b)
+{
+	return strcmp(*(char *const *)a, *(char *const *)b);
+}
+
+/* Splits the expression in place, as brokers do. Returns the number of tags. */
+static size_t split_tags(char *expression, char **tags)
+{
+	size_t n = 0;
+	for (char *end; expression; expression = end ? end + 2 : NULL) {
+		end = strstr(expression, "||");
+		if (end)
+			*end = '\0';
+		tags[n] = trim(expression);
+		n += tags[n][0] != '\0';
+	}
+	return n;
+}
+
+/* Rewrites an expression that is not empty. It does not grow. Returns false without memory. */
+static bool normalize(char *expression)
+{
+	char *copy = strdup(expression), *out = expression;
+	char **tags = calloc(strlen(expression) / 2 + 2, sizeof(*tags));
+	bool has_memory = copy && tags;
+	size_t n = has_memory ? split_tags(copy, tags) : 0;
+	if (n > 0)
+		qsort(tags, n, sizeof(*tags), compare_tags);
+	for (size_t i = 0; i < n; i++)
+		if (i == 0 || strcmp(tags[i], tags[i - 1]) != 0)
+			out = stpcpy(i > 0 ? stpcpy(out, "||") : out, tags[i]);
+	free(copy);
+	free(tags);
+	return has_memory;
+}
+
+static struct rmq_subscription *create_subscription(const char *topic, const char *expression)
+{
+	const char *tags = expression[0] != '\0' ? expression : "*";
+	size_t topic_bytes = strlen(topic) + 1, tags_bytes = strlen(tags) + 1;
+	struct rmq_subscription *s = malloc(sizeof(*s) + topic_bytes + tags_bytes);
+	if (!s)
+		return NULL;
+	memcpy(s->topic, topic, topic_bytes);
+	s->tags = memcpy(s->topic + topic_bytes, tags, tags_bytes);
+	if (normalize(s->tags))
+		return s;
+	free(s);
+	return NULL;
+}
+
+/* ---- comparing members ---- */
+
+static bool lists_differ(const struct rmq_subscription *own, const struct rmq_subscription *other,
+			 char text[DIFFERENCE_BYTES])
+{
+	for (; own || other; own = own->next, other = other->next) {
+		int order = !own ? 1 : !other ? -1 : strcmp(own->topic, other->topic);
+		if (order < 0)
+			snprintf(text, DIFFERENCE_BYTES, "does not subscribe to topic \"%.255s\"",
+				 own->topic);
+		else if (order > 0)
+			snprintf(text, DIFFERENCE_BYTES,
+				 "subscribes to topic \"%.255s\", but this one does not",
+				 other->topic);
+		else if (strcmp(own->tags, other->tags) != 0)
+			snprintf(text, DIFFERENCE_BYTES,
+				 "subscribes to topic \"%.255s\" with the tags \"%.100s\" instead "
+				 "of \"%.100s\"", own->topic, other->tags, own->tags);
+		else
+			continue;
+		return true;
+	}
+	return false;
+}
+
+/* Brokers do not know a consumer without subscriptions. Broadcasting consumers read all queues. */
+static bool disagree(const struct rmq_membership *own, const struct rmq_membership *other,
+		     char text[DIFFERENCE_BYTES])
+{
+	if (!own->subscriptions || !other->subscriptions)
+		return false;
+	if (own->is_broadcasting == other->is_broadcasting)
+		return !own->is_broadcasting &&
+		       lists_differ(own->subscriptions, other->subscriptions, text);
+	snprintf(text, DIFFERENCE_BYTES, "uses the message model %s",
+		 other->is_broadcasting ? "BROADCASTING" : "CLUSTERING");
+	return true;
+}
+
+/* The caller holds the lock. */
+static int check_agreement(const struct rmq_membership *m)
+{
+	char difference[DIFFERENCE_BYTES];
+	for (const struct rmq_membership *other = members; other; other = other->next)
+		if (other != m && strcmp(other->group, m->group) == 0 &&
+		    disagree(m, other, difference) &&
+		    namesrv_lists_overlap(m->addresses, other->addresses))
+			return error_set(PUSHCONSUMER_START_FAILED,
+					 "another consumer of group %s in this process %s, so "
+					 "messages would be lost; use another group, or give both "
+					 "the same model and subscriptions before they start",
+					 m->group, difference);
+	return OK;
+}
+
+/* ---- changes ---- */
+
+static void put(struct rmq_membership *m, struct rmq_subscription *s)
+{
+	struct rmq_subscription **at = &m->subscriptions;
+	while (*at && strcmp((*at)->topic, s->topic) < 0)
+		at = &(*at)->next;
+	free(m->replaced);
+	m->replaced = *at && strcmp((*at)->topic, s->topic) == 0 ? *at : NULL;
+	s->next = m->replaced ? m->replaced->next : *at;
+	*at = s;
+	m->latest = at;
+}
+
+static void undo(struct rmq_membership *m)
+{
+	struct rmq_subscription *s = *m->latest;
+	*m->latest = m->replaced ? m->replaced : s->next;
+	m->replaced = NULL;
+	free(s);
+}
+
+int membership_subscribe(struct rmq_membership *m, const char *topic, const char *tags)
+{
+	struct rmq_subscription *s = create_subscription(topic, tags);
+	if (!s)
+		return ERROR_NO_MEMORY();
+	pthread_mutex_lock(&lock);
+	put(m, s);
+	int rc = m->has_joined ? check_agreement(m) : OK;
+	if (rc != OK)
+		undo(m);
+	pthread_mutex_unlock(&lock);
+	return rc;
+}
+
+void membership_undo(struct rmq_membership *m)
+{
+	pthread_mutex_lock(&lock);
+	undo(m);
+	pthread_mutex_unlock(&lock);
+}
+
+int membership_join(struct rmq_membership *m)
+{
+	pthread_mutex_lock(&lock);
+	int rc = check_agreement(m);
+	if (rc == OK) {
+		m->has_joined = true;
+		m->next = members;
+		members = m;
+	}
+	pthread_mutex_unlock(&lock);
+	return rc;
+}
+
+void membership_leave(struct rmq_membership *m)
+{
+	pthread_mutex_lock(&lock);
+	struct rmq_membership **link = &members;
+	while (*link && *link != m)
+		link = &(*link)->next;
+	if (*link)
+		*link = m->next;
+	pthread_mutex_unlock(&lock);
+	while (m->subscriptions) {
+		struct rmq_subscription *s = m->subscriptions;
+		m->subscriptions = s->next;
+		free(s);
+	}
+	free(m->replaced);
+	*m = (struct rmq_membership){ .next = NULL };
+}
+
+void membership_after_fork(struct rmq_membership *m)
+{
+	pthread_mutex_init(&lock, NULL);
+	members = NULL;
+	*m = (struct rmq_membership){ .next = NULL }; /* another thread may have been changing it */
+}

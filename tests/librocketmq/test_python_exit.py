@@ -1,0 +1,91 @@
+"""Shutdowns from __del__ while Python finalizes, which the simulator lacks. LIBRARY is librocketmq.so."""
+import signal
+import subprocess
+import sys
+
+QUERY_CONSUMER_OFFSET = 14
+HANG_SECONDS = 120
+
+# Sends a, b, c and d. The callback for c never finishes: it blocks, or runs until Python ends its thread.
+JOB = r'''
+import ctypes, os, signal, ssl, sys, threading, time
+lib, options = ctypes.CDLL(os.environ['LIBRARY']), sys.argv[1:]
+class Handle(ctypes.c_void_p): pass
+lib.CreatePushConsumer.restype = lib.CreateProducer.restype = lib.CreateMessage.restype = Handle
+lib.GetMessageBody.restype = ctypes.c_char_p
+reached = threading.Event()
+
+def on_message(_, message):
+    if lib.GetMessageBody(message) == b'c':
+        reached.set()
+        while True:
+            time.sleep(0.001 if 'busy' in options else 1000)
+    return 0
+
+class Worker:
+    def __del__(self, destroy=lib.DestroyPushConsumer, write=os.write, sleep=time.sleep):
+        sleep(0.05)  # lets the busy thread end
+        write(1, b'%d' % destroy(self.consumer))
+
+callback = ctypes.CFUNCTYPE(ctypes.c_int, Handle, Handle)(on_message)
+worker = sys.worker = Worker()  # the callback's frame keeps this module's variables alive
+consumer = worker.consumer = lib.CreatePushConsumer(b'billing')
+del worker
+lib.SetPushConsumerThreadCount(consumer, 1)
+lib.SetPushConsumerMessageModel(consumer, 0 if 'broadcasting' in options else 1)
+lib.Subscribe(consumer, b'Orders', b'*')
+lib.RegisterMessageCallback(consumer, callback)
+producer, message = lib.CreateProducer(b'shop'), lib.CreateMessage(b'Orders')
+lib.SetProducerSendMsgTimeout(producer, 60000)
+assert lib.StartPushConsumer(consumer) == 0 and lib.StartProducer(producer) == 0
+for body in b'a', b'b', b'c', b'd':
+    lib.SetMessageBody(message, body)
+    assert lib.SendMessageSync(producer, message, ctypes.create_string_buffer(512)) == 0
+reached.wait()
+if 'frozen' in options:
+    os.kill(int(options[-1]), signal.SIGSTOP)
+'''
+
+
+def run_job(lab, server, *options, **variables):
+    lab.run('admin', 'create-topic', 'Orders', '--queues', 1)
+    result = subprocess.run([sys.executable, '-c', JOB, *options], capture_output=True, text=True, timeout=HANG_SECONDS,
+                            env={**lab.environment, 'NAMESRV_ADDR': server.namesrv, **variables}, check=False)
+    assert (result.returncode, result.stdout) == (0, '0'), result
+
+
+def committed(lab, server):
+    fields = {'consumerGroup': 'billing', 'topic': 'Orders', 'queueId': 0}
+    return lab.client(server.address).call(QUERY_CONSUMER_OFFSET, fields)['extFields']['offset']
+
+
+def test_finished_messages_are_committed(lab):
+    server = lab.start()
+    run_job(lab, server)
+    assert committed(lab, server) == '2'
+
+
+def test_finished_messages_are_committed_over_tls(lab):
+    lab.require_plugin('transport-tls')
+    subprocess.run(['openssl', 'req', '-x509', '-newkey', 'ed25519', '-subj', '/CN=node', '-nodes', '-keyout', 'node.key',
+                    '-out', 'node.pem'], cwd=lab.dir, check=True, capture_output=True)
+    tls = {'transport': {'plugin': 'transport-tls', 'certificate': f'{lab.dir}/node.pem', 'key': f'{lab.dir}/node.key',
+                         'mode': 'optional', 'dial': 'plain'}}
+    server = lab.start(namesrv=tls, broker=tls)
+    (lab.dir / 'tls.properties').write_text(f'tls.client.trustCertPath={lab.dir}/node.pem')
+    run_job(lab, server, 'busy', ROCKETMQ_TLS_PROPERTIES=f'{lab.dir}/tls.properties')
+    assert committed(lab, server) == '2'
+
+
+def test_a_broadcasting_consumer_does_not_skip_an_interrupted_message(lab):
+    run_job(lab, lab.start(), 'busy', 'broadcasting')
+    [offsets] = lab.dir.glob('.rocketmq_offsets/*/billing/offsets.Json')
+    assert offsets.read_text().split()[-1] == '2'
+
+
+def test_a_frozen_broker_does_not_prevent_the_exit(lab):
+    server = lab.start()
+    try:
+        run_job(lab, server, 'frozen', str(server.process.pid))
+    finally:
+        server.process.send_signal(signal.SIGCONT)

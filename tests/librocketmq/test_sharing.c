@@ -1,0 +1,291 @@
+/* Objects that share a connection. The simulator lacks the library's threads and descriptors. */
+#include "connection_rig.h"
+#include "wire/codes.h"
+#include <glob.h>
+#include <rocketmq/CPullConsumer.h>
+#include <rocketmq/CPushConsumer.h>
+#include <semaphore.h>
+#include <signal.h>
+#include <stdatomic.h>
+
+#define MANY 150
+#define assert_ok(call) assert_int_equal(call, OK)
+
+static atomic_int n_calls;
+static sem_t released;
+
+static size_t count(const char *pattern)
+{
+	glob_t files;
+	assert_int_equal(glob(pattern, GLOB_NOSORT, NULL, &files), 0);
+	size_t n = files.gl_pathc;
+	globfree(&files);
+	return n;
+}
+#define DESCRIPTORS count("/proc/self/fd/*")
+#define THREADS count("/proc/self/task/*")
+
+static const char *numbered(const char *prefix, int i)
+{
+	static char name[32];
+	snprintf(name, sizeof(name), "%s-%d", prefix, i);
+	return name;
+}
+
+static CProducer *started(CProducer *producer)
+{
+	assert_ok(SetProducerSendMsgTimeout(producer, WAIT_MS));
+	assert_ok(StartProducer(producer));
+	return producer;
+}
+
+static void count_success(CSendResult result)
+{
+	(void)result;
+	n_calls++;
+}
+
+static void count_and_block(CSendResult result)
+{
+	count_success(result);
+	sem_wait(&released);
+}
+
+static void never_fail(CMQException error)
+{
+	fail_msg("%s", error.msg);
+}
+
+static void send_async(CProducer *producer, CSendSuccessCallback callback)
+{
+	CMessage *message = CreateMessage("Orders");
+	SetMessageBody(message, "body");
+	assert_ok(SendMessageAsync(producer, message, callback, never_fail));
+	DestroyMessage(message);
+}
+
+/* `data` is the outcome. */
+static CTransactionStatus check(CProducer *producer, CMessageExt *half, void *data)
+{
+	(void)producer, (void)half;
+	return *(CTransactionStatus *)data;
+}
+
+static CTransactionStatus undecided = E_UNKNOWN_TRANSACTION, commit = E_COMMIT_TRANSACTION,
+			  roll_back = E_ROLLBACK_TRANSACTION;
+
+static void further_producers_cost_no_thread_and_no_descriptor(void **state)
+{
+	(void)state;
+	CProducer *first = started(create_producer(false)), *producers[MANY];
+	assert_ok(send_to(first, "Orders", NULL));
+	size_t descriptors = DESCRIPTORS, threads = THREADS;
+	for (int i = 0; i < MANY; i++) {
+		const char *group = numbered("task", i);
+		producers[i] = i % 2 ? CreateTransactionProducer(group, check, &commit)
+				     : CreateOrderlyProducer(group);
+		assert_ok(SetProducerCompressLevel(producers[i], i % 10));
+		assert_ok(SetProducerMessageTrace(producers[i], i % 50 == 0 ? OPEN : CLOSE));
+		assert_ok(send_to(started(producers[i]), "Orders", NULL));
+		assert_ok(use_once(create_producer(false)));
+	}
+	AWAIT(DESCRIPTORS <= descriptors && THREADS <= threads);
+	assert_ok(DestroyProducer(first));
+	n_calls = 0;
+	for (int i = 0; i < MANY; i++) {
+		send_async(producers[i], count_success);
+		AWAIT(n_calls == i + 1);
+	}
+	assert_true(THREADS <= threads + 20); /* a callback may be slow to return */
+	for (int i = 0; i < MANY; i++)
+		assert_ok(DestroyProducer(producers[i]));
+	AWAIT(DESCRIPTORS < descriptors && THREADS < threads);
+}
+
+static void blocked_callbacks_do_not_stall_another_producer(void **state)
+{
+	(void)state;
+	CProducer *blocked = started(create_producer(false));
+	CProducer *other = started(create_producer(false));
+	n_calls = 0;
+	for (int i = 0; i < 6; i++)
+		send_async(blocked, count_and_block);
+	AWAIT(n_calls == 4);
+	send_async(other, count_success);
+	assert_ok(DestroyProducer(other));
+	assert_int_equal(n_calls, 5);
+	for (int i = 0; i < 6; i++)
+		sem_post(&released);
+	assert_ok(DestroyProducer(blocked));
+	assert_int_equal(n_calls, 7);
+}
+
+static void credentials_and_renewed_tls_files_are_not_shared(void **state)
+{
+	(void)state;
+	assert_true(shell_run("cp node.pem trust.pem"));
+	write_text("tls.properties", "tls.client.trustCertPath=trust.pem");
+	CProducer *first = started(create_producer(true)), *second = create_producer(true);
+	assert_ok(send_to(first, "Orders", NULL));
+	assert_ok(SetProducerSessionCredentials(second, "admin", "wrong", ""));
+	assert_int_equal(use_once(second), PRODUCER_SEND_SYNC_FAILED);
+	assert_true(shell_run("mv other.pem trust.pem"));
+	assert_int_equal(use_once(create_producer(true)), PRODUCER_SEND_SYNC_FAILED);
+	assert_ok(DestroyProducer(first));
+}
+
+static int64_t count_stored(struct client *broker, const char *topic)
+{
+	int64_t n = 0;
+	for (int queue = 0; queue < 4; queue++)
+		n += client_pull_all(broker, topic, queue, NULL, NULL);
+	return n;
+}
+
+static void a_shutdown_delivers_buffered_oneway_messages(void **state)
+{
+	(void)state;
+	static char body[100000];
+	struct client broker;
+	CProducer *producer = started(create_producer(false));
+	CMessage *message = CreateMessage("Bulk");
+	assert_ok(SetMessageBody(message, memset(body, 'x', sizeof(body) - 1)));
+	assert_ok(SetProducerCompressLevel(producer, 0));
+	assert_ok(send_to(producer, "Bulk", NULL));
+	assert_int_equal(kill(server.pid, SIGSTOP), 0);
+	int n_sent = 1;
+	for (int i = 0; i < MANY; i++) /* more than the kernel buffers */
+		n_sent += SendMessageOneway(producer, message) == OK;
+	assert_int_equal(kill(server.pid, SIGCONT), 0);
+	assert_int_equal(n_sent, MANY + 1);
+	assert_ok(DestroyProducer(producer));
+	DestroyMessage(message);
+	client_open(&broker, server.broker[0]);
+	AWAIT(count_stored(&broker, "Bulk") == n_sent);
+	client_close(&broker);
+}
+
+/* ---- transactions ---- */
+
+static CTransactionStatus execute(CProducer *producer, CMessage *half, void *data)
+{
+	(void)producer, (void)half, (void)data;
+	return E_UNKNOWN_TRANSACTION;
+}
+
+static void leave_undecided(CProducer *producer, const char *topic)
+{
+	CSendResult result;
+	CMessage *message = CreateMessage(topic);
+	SetMessageBody(message, "body");
+	assert_ok(SendMessageTransaction(producer, message, execute, NULL, &result));
+	DestroyMessage(message);
+}
+
+static bool is_registered(struct client *broker, const char *group)
+{
+	struct answer a;
+	int32_t code = client_call(broker, &a, REQ_GET_PRODUCER_CONNECTION_LIST, NULL, 0,
+				   "producerGroup", group, NULL);
+	answer_free(&a);
+	return code == 0;
+}
+
+static void checks_reach_each_running_producer_of_their_group(void **state)
+{
+	(void)state;
+	struct client broker;
+	client_open(&broker, server.broker[0]);
+	CProducer *stranger = started(CreateTransactionProducer("other", check, &roll_back));
+	CProducer *gone = started(CreateTransactionProducer("bank", check, &roll_back));
+	CProducer *unaware = started(CreateTransactionProducer("bank", check, &undecided));
+	CProducer *owner = started(CreateTransactionProducer("bank", check, &commit));
+	assert_ok(DestroyProducer(gone));
+	leave_undecided(owner, "Payments");
+	AWAIT(count_stored(&broker, "Payments") > 0);
+	assert_ok(DestroyProducer(owner));
+	assert_true(is_registered(&broker, "bank"));
+	assert_ok(DestroyProducer(unaware));
+	AWAIT(!is_registered(&broker, "bank"));
+	assert_true(is_registered(&broker, "other"));
+	assert_ok(DestroyProducer(stranger));
+	client_close(&broker);
+}
+
+/* ---- consumers ---- */
+
+static int count_message(CPushConsumer *consumer, CMessageExt *message)
+{
+	(void)consumer, (void)message;
+	n_calls++;
+	return E_CONSUME_SUCCESS;
+}
+
+static CPushConsumer *start_consumer(const char *group, const char *topic, const char *secret)
+{
+	CPushConsumer *c = CreatePushConsumer(group);
+	assert_ok(SetPushConsumerSessionCredentials(c, "shop", secret, ""));
+	assert_ok(Subscribe(c, topic, "*"));
+	assert_ok(RegisterMessageCallback(c, count_message));
+	assert_ok(StartPushConsumer(c));
+	return c;
+}
+
+/* Stores one message in a new topic. */
+static void create_topic(const char *topic)
+{
+	CProducer *producer = started(create_producer(false));
+	assert_ok(send_to(producer, topic, NULL));
+	assert_ok(DestroyProducer(producer));
+	n_calls = 0;
+}
+
+static void many_consumers_need_few_descriptors(void **state)
+{
+	(void)state;
+	CPushConsumer *pushers[MANY];
+	CPullConsumer *pullers[MANY];
+	const CMessageQueue queue = { "Orders", "broker-a", 0 };
+	create_topic("News");
+	size_t descriptors = DESCRIPTORS;
+	for (int i = 0; i < MANY; i++) {
+		pushers[i] = start_consumer(numbered("push", i), "News", "");
+		pullers[i] = CreatePullConsumer(numbered("pull", i));
+		assert_ok(StartPullConsumer(pullers[i]));
+	}
+	AWAIT(n_calls == MANY);
+	assert_true(DESCRIPTORS <= descriptors + 60);
+	for (int i = 0; i < MANY; i++) {
+		assert_int_equal(Pull(pullers[i], &queue, "*", 1 << 30, 1).pullStatus,
+				 E_OFFSET_ILLEGAL);
+		assert_ok(DestroyPullConsumer(pullers[i]));
+		assert_ok(DestroyPushConsumer(pushers[i]));
+	}
+}
+
+static void a_denied_consumer_does_not_keep_another_from_its_group(void **state)
+{
+	(void)state;
+	create_topic("Offers");
+	CPushConsumer *denied = start_consumer("forbidden", "Missing", "the-shop-secret");
+	CPushConsumer *allowed = start_consumer("shop", "Offers", "the-shop-secret");
+	AWAIT(n_calls == 1);
+	assert_true(shell_run("grep -q 'request_denied.*code=%d' logs/*/*.log", REQ_HEART_BEAT));
+	assert_ok(DestroyPushConsumer(denied));
+	assert_ok(DestroyPushConsumer(allowed));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		cmocka_unit_test(further_producers_cost_no_thread_and_no_descriptor),
+		cmocka_unit_test(blocked_callbacks_do_not_stall_another_producer),
+		cmocka_unit_test(credentials_and_renewed_tls_files_are_not_shared),
+		cmocka_unit_test(a_shutdown_delivers_buffered_oneway_messages),
+		cmocka_unit_test(checks_reach_each_running_producer_of_their_group),
+		cmocka_unit_test(many_consumers_need_few_descriptors),
+		cmocka_unit_test(a_denied_consumer_does_not_keep_another_from_its_group),
+	};
+	sem_init(&released, 0, 0);
+	return cmocka_run_group_tests(tests, start_server, stop_server);
+}
