@@ -357,6 +357,11 @@ class SecuredPeer(Peer):
                                f'127.0.0.1:{self.names.port}'], env=self.client,
                               capture_output=True).returncode == 0
 
+    def admin(self, *arguments):
+        """Runs `mosaic admin`, and returns its JSON result."""
+        return finish(subprocess.Popen([BUILD + '/mosaic', 'admin', *arguments, '--json', '--namesrv',
+                                        f'127.0.0.1:{self.names.port}'], env=self.client, stdout=subprocess.PIPE))
+
     def load(self, topic, *options):
         return finish(bench(self.names.port, 'produce', topic, '--warmup', 0, *options,
                             environment=self.client))

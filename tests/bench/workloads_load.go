@@ -1,4 +1,5 @@
-// The load generator of tests/bench/workloads. It is built in the module examples/go.
+// The load generator of tests/bench/workloads, and of the loads of tests/bench/compare that have many
+// secured connections. It is built in the module examples/go.
 //
 // It prepares one load and prints "ready". After a line on standard input, it runs the load and
 // prints the result as JSON. It exits when its input ends. Any refused request is fatal, and so is
@@ -8,12 +9,17 @@ package main
 import (
 	"bufio"
 	"context"
+	"crypto/hmac"
+	"crypto/sha1"
+	"crypto/tls"
+	"encoding/base64"
 	"encoding/binary"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"math/rand"
 	"net"
 	"os"
@@ -21,6 +27,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	rocketmq "github.com/apache/rocketmq-clients/golang/v5"
@@ -30,11 +37,11 @@ import (
 const (
 	codeSend, codePull, codePop, codeAck        = 310, 11, 200050, 200051
 	codeNotFound, codeNoMatch, codePollTimedOut = 19, 20, 210
+	codeNoPermission                            = 16
 
 	grpcNoMessage = 40401
 
 	sendsInFlight = 4
-	queues        = 8
 	batch         = 32
 	pullFlags     = 6 // suspend, and the subscription is in the header
 	longPoll      = 15 * time.Second
@@ -44,17 +51,21 @@ const (
 )
 
 var (
-	broker   = flag.String("broker", "", "address for remoting")
-	endpoint = flag.String("endpoint", "", "address for gRPC")
-	topic    = flag.String("topic", "", "an empty topic with 8 queues")
-	prefix   = flag.String("prefix", "", "the name of each group, without its number")
-	client   = flag.String("client", "", "pull, pop, fifo, grpc, or grpc-send for a load without consumers")
-	nGroups  = flag.Int("groups", 1, "number of consumer groups")
-	filter   = flag.String("filter", "", "TAG or SQL92: each message matches only one group")
-	size     = flag.Int("size", 256, "bytes per message")
-	stored   = flag.Int("stored", 0, "number of messages to send before the measurement")
-	rate     = flag.Int("rate", 0, "messages per second to send during the measurement")
-	seconds  = flag.Float64("seconds", 2, "maximum duration")
+	broker     = flag.String("broker", "", "address for remoting")
+	endpoint   = flag.String("endpoint", "", "address for gRPC")
+	topic      = flag.String("topic", "", "an empty topic")
+	queues     = flag.Int("queues", 8, "the topic's number of queues")
+	prefix     = flag.String("prefix", "", "the name of each group, without its number")
+	client     = flag.String("client", "", "pull, pop, fifo, grpc, or grpc-send for a load without consumers")
+	nGroups    = flag.Int("groups", 1, "number of consumer groups")
+	filter     = flag.String("filter", "", "TAG or SQL92: each message matches only one group")
+	size       = flag.Int("size", 256, "bytes per message")
+	stored     = flag.Int("stored", 0, "number of messages to send before the measurement")
+	rate       = flag.Int("rate", 0, "messages per second to send during the measurement")
+	seconds    = flag.Float64("seconds", 2, "maximum duration")
+	nProducers = flag.Int("producers", 0, "number of connections that each keep one send in flight during the measurement")
+	user       = flag.String("user", "", "sign each remoting request as this user, and use TLS; $SSL_CERT_FILE names the authority")
+	secret     = flag.String("secret", "", "the user's secret")
 
 	epoch = time.Now()
 )
@@ -98,13 +109,20 @@ type command struct {
 
 type connection struct {
 	socket  net.Conn
+	secret  string
 	lock    sync.Mutex
 	opaque  int
 	waiting sync.Map // from an opaque to the channel for its response
 }
 
 func dial() *connection {
-	c := &connection{socket: must(net.Dial("tcp", *broker))}
+	c := &connection{socket: must(net.Dial("tcp", *broker)), secret: *secret}
+	if *user != "" {
+		host, _, _ := strings.Cut(*broker, ":")
+		secured := tls.Client(c.socket, &tls.Config{ServerName: host, MinVersion: tls.VersionTLS13, DynamicRecordSizingDisabled: true})
+		check(secured.Handshake())
+		c.socket = secured
+	}
 	go c.readResponses()
 	return c
 }
@@ -124,10 +142,23 @@ func (c *connection) readResponses() {
 	}
 }
 
-func (c *connection) call(code int, values fields, body []byte) command {
+func (c *connection) sign(values map[string]string, body []byte) {
+	values["AccessKey"] = *user
+	mac := hmac.New(sha1.New, []byte(c.secret))
+	for _, name := range slices.Sorted(maps.Keys(values)) {
+		mac.Write([]byte(values[name]))
+	}
+	mac.Write(body)
+	values["Signature"] = base64.StdEncoding.EncodeToString(mac.Sum(nil))
+}
+
+func (c *connection) exchange(code int, values fields, body []byte) command {
 	request, result := command{Code: code, Version: 479, Fields: map[string]string{}}, make(chan command, 1)
 	for name, value := range values {
 		request.Fields[name] = fmt.Sprint(value)
+	}
+	if *user != "" {
+		c.sign(request.Fields, body)
 	}
 	c.lock.Lock()
 	c.opaque++
@@ -135,13 +166,35 @@ func (c *connection) call(code int, values fields, body []byte) command {
 	c.waiting.Store(c.opaque, result)
 	header := must(json.Marshal(request))
 	lengths := binary.BigEndian.AppendUint64(nil, uint64(4+len(header)+len(body))<<32|uint64(len(header)))
-	must((&net.Buffers{lengths, header, body}).WriteTo(c.socket))
+	must(c.socket.Write(slices.Concat(lengths, header, body))) // TLS makes a record of each write
 	c.lock.Unlock()
-	response := <-result
+	return <-result
+}
+
+func (c *connection) call(code int, values fields, body []byte) command {
+	response := c.exchange(code, values, body)
 	if !slices.Contains([]int{0, codeNotFound, codeNoMatch, codePollTimedOut}, response.Code) {
 		log.Fatalf("request %d failed with code %d: %s", code, response.Code, response.Remark)
 	}
 	return response
+}
+
+// checkAccessControl exits unless the broker refuses a wrong signature, and a topic outside the user's rules.
+func checkAccessControl() {
+	for name, key := range map[string]string{*topic: "wrong", "Forbidden": *secret} {
+		c := dial()
+		c.secret = key
+		response := c.exchange(codeSend, sendFields(name, 0, 0), []byte("refused"))
+		if response.Code != codeNoPermission {
+			log.Fatalf("access control has not refused a send to %s: code %d: %s", name, response.Code, response.Remark)
+		}
+	}
+}
+
+func sendFields(topic string, queue, group int) fields {
+	return fields{"a": "bench", "b": topic, "c": "TBW102", "d": *queues, "e": queue, "f": 0,
+		"g": time.Now().UnixMilli(), "h": 0,
+		"i": fmt.Sprintf("TAGS\x01t%d\x02target\x01%[1]d\x02UNIQ_KEY\x01%032X", group, rand.Uint64())}
 }
 
 // send stores the message's number and due time in its body. A group's messages use all queues.
@@ -149,13 +202,11 @@ func (c *connection) send(number int, due time.Duration) {
 	body := make([]byte, *size)
 	binary.BigEndian.PutUint64(body, uint64(number))
 	binary.BigEndian.PutUint64(body[8:], uint64(due))
-	group, queue := number%*nGroups, number%queues
+	group, queue := number%max(1, *nGroups), number%*queues
 	if *filter != "" {
-		queue = (group + number / *nGroups) % queues
+		queue = (group + number / *nGroups) % *queues
 	}
-	c.call(codeSend, fields{"a": "bench", "b": *topic, "c": "TBW102", "d": queues, "e": queue, "f": 0,
-		"g": time.Now().UnixMilli(), "h": 0,
-		"i": fmt.Sprintf("TAGS\x01t%d\x02target\x01%[1]d\x02UNIQ_KEY\x01%032X", group, rand.Uint64())}, body)
+	c.call(codeSend, sendFields(*topic, queue, group), body)
 }
 
 type record struct {
@@ -189,6 +240,20 @@ func (t *tally) add(due time.Duration) {
 	t.latest = time.Since(epoch)
 	if t.latencies = append(t.latencies, t.latest-due); len(t.latencies) == t.expected {
 		close(t.complete)
+	}
+}
+
+// await returns when the tally has `expected` messages, a number that was unknown at the start.
+func (t *tally) await(expected int) {
+	t.Lock()
+	if t.expected = expected; len(t.latencies) == expected {
+		close(t.complete)
+	}
+	t.Unlock()
+	select {
+	case <-t.complete:
+	case <-time.After(patience):
+		log.Fatal("some acknowledged messages have not arrived")
 	}
 }
 
@@ -324,8 +389,8 @@ func connect(number int, results *tally) func() {
 	}
 	c := dial()
 	return map[string]func(){
-		"pull": func() { parallel(queues, func(queue int) { g.pull(c, queue) }) },
-		"fifo": func() { parallel(queues, func(queue int) { g.pop(c, queue) }) },
+		"pull": func() { parallel(*queues, func(queue int) { g.pull(c, queue) }) },
+		"fifo": func() { parallel(*queues, func(queue int) { g.pop(c, queue) }) },
 		"pop":  func() { g.pop(c, -1) },
 	}[*client]
 }
@@ -347,6 +412,21 @@ func (c *connection) sendAtRate(count int, began time.Duration) {
 	}
 }
 
+// sendUntil keeps one send in flight on each connection, and then waits for the consumers. Without
+// consumers, a message counts when it is acknowledged.
+func sendUntil(end time.Duration, producers []*connection, results *tally) {
+	var sent atomic.Int64
+	parallel(len(producers), func(i int) {
+		for now := time.Since(epoch); now < end; now = time.Since(epoch) {
+			producers[i].send(int(sent.Add(1)), now)
+			if *nGroups == 0 {
+				results.add(now)
+			}
+		}
+	})
+	results.await(int(sent.Load()) * max(1, *nGroups))
+}
+
 func main() {
 	flag.Parse()
 	rocketmq.EnableSsl = false
@@ -356,6 +436,13 @@ func main() {
 		results.expected *= *nGroups
 	}
 	producer, clients, input := dial(), make([]func(), *nGroups), bufio.NewScanner(os.Stdin)
+	if *user != "" {
+		checkAccessControl()
+	}
+	producers := make([]*connection, *nProducers)
+	for i := range producers {
+		producers[i] = dial()
+	}
 	producer.fill()
 	parallel(*nGroups, func(i int) { clients[i] = connect(i, results) })
 	start := sync.OnceFunc(func() { go parallel(*nGroups, func(i int) { clients[i]() }) })
@@ -368,6 +455,9 @@ func main() {
 	began := time.Since(epoch)
 	start()
 	producer.sendAtRate(live, began)
+	if *nProducers > 0 {
+		sendUntil(began+limit, producers, results)
+	}
 	select {
 	case <-results.complete:
 	case <-time.After(limit):
