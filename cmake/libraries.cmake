@@ -12,7 +12,6 @@ mosaic_library(deflate     libdeflate    1.0     libdeflate.h            libdefl
 mosaic_library(z           zlib          1.2     zlib.h                  zlib1g-dev)
 mosaic_library(lz4         liblz4        1.8     lz4frame.h              liblz4-dev)
 mosaic_library(zstd        libzstd       1.4     zstd.h                  libzstd-dev) # ZSTD_compress2
-mosaic_library(uring       liburing      2.1     liburing.h              liburing-dev)
 mosaic_library(yaml        yaml-0.1      0.1     yaml.h                  libyaml-dev)
 mosaic_library(ssl         libssl        3.0     openssl/ssl.h           libssl-dev) # SSL_get0_peer_certificate
 mosaic_library(crypto      libcrypto     3.0     openssl/core.h          libssl-dev) # EVP_PKEY_Q_keygen
@@ -20,12 +19,15 @@ mosaic_library(microhttpd  libmicrohttpd 0.9.71  microhttpd.h            libmicr
 mosaic_library(gnutls      gnutls        3.6.3   gnutls/gnutls.h         libgnutls28-dev) # gnutls_cert_retr_st
 mosaic_library(protobuf-c  libprotobuf-c 1.3.3   protobuf-c/protobuf-c.h libprotobuf-c-dev)
 mosaic_library(cmocka      cmocka        1.1.5   cmocka.h                libcmocka-dev)
-mosaic_library(curl        libcurl       7.85    curl/curl.h             libcurl4-gnutls-dev) # curl_easy_header
+mosaic_library(curl        libcurl       7.80    curl/curl.h             libcurl4-gnutls-dev) # CURLOPT_PREREQFUNCTION
+# The pkg-config file of liburing 2.1, which Ubuntu 22.04 has, reports 2.0.
+mosaic_library(uring       liburing      2.1     liburing.h              liburing-dev
+	OR_IF "sizeof(&io_uring_register_buffers_tags)")
 # Distributions have added these two defences against floods to older versions.
 mosaic_library(nghttp2     libnghttp2    1.61    nghttp2/nghttp2.h       libnghttp2-dev
 	OR_IF "sizeof(&nghttp2_option_set_max_continuations)
 		&& sizeof(&nghttp2_option_set_stream_reset_rate_limit)")
-# Debian 12's version loses committed entries, so ./dev unpacks the backport into build/raft-root.
+# Debian 12's version loses committed entries. There and on Ubuntu, ./dev unpacks a newer one into build/raft-root.
 mosaic_library(raft        raft          0.22    raft.h                  "libraft-dev, on 12 from backports"
 	OR_IF "RAFT_VERSION_MAJOR > 0 || RAFT_VERSION_MINOR >= 22"
 	PREFIX ${mosaic_SOURCE_DIR}/build/raft-root/usr)

@@ -15,6 +15,8 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <strings.h>
 #include <sys/queue.h>
 
 #define READ_CONNECTIONS 32
@@ -36,6 +38,7 @@ struct transfer {
 	uint64_t n_sent, n_received;
 	bool has_all; /* of a range that the server has ignored */
 	bool is_range; /* the response has Content-Range */
+	uint64_t range_start; /* from that header */
 	struct bytes start; /* of any other response to a get, which may be an error document */
 	uint32_t n_empty_pages;
 	bool uses_marker;
@@ -125,18 +128,36 @@ static int seek_body(void *data, curl_off_t offset, int origin)
 	return CURL_SEEKFUNC_OK;
 }
 
+/* Returns true if a header line, which need not end with a NUL, begins with `text`. */
+static bool header_begins(const char *line, size_t len, const char *text)
+{
+	return len >= strlen(text) && strncasecmp(line, text, strlen(text)) == 0;
+}
+
+/* Reads Content-Range. The libcurl of Ubuntu 22.04 lacks curl_easy_header(). */
+static size_t receive_header(char *line, size_t size, size_t n, void *data)
+{
+	struct transfer *t = data;
+	size_t len = size * n;
+	if (header_begins(line, len, "HTTP/")) { /* earlier headers were a proxy's, or interim */
+		t->is_range = false;
+		t->range_start = 0;
+	} else if (!t->is_range && t->n_received == 0 &&
+		   header_begins(line, len, "Content-Range:")) {
+		char text[128];
+		snprintf(text, sizeof(text), "%.*s", (int)len, line);
+		t->is_range = true;
+		t->range_start = strtoull(text + strcspn(text, "0123456789"), NULL, 10);
+	}
+	return len;
+}
+
 /* Sets n_received to the object's offset at which the body begins. OSS sends the whole object if
  * the range passes its end. Returns false if the body begins too late. */
 static bool begin_object(struct transfer *t)
 {
-	struct curl_header *range;
 	curl_off_t expected = 0;
-	t->is_range = curl_easy_header(t->curl, "Content-Range", 0, CURLH_HEADER, -1, &range) ==
-		      CURLHE_OK;
-	if (t->is_range) {
-		const char *first = range->value + strcspn(range->value, "0123456789");
-		t->n_received = strtoull(first, NULL, 10);
-	}
+	t->n_received = t->range_start;
 	curl_easy_getinfo(t->curl, CURLINFO_CONTENT_LENGTH_DOWNLOAD_T, &expected);
 	bytes_reserve(&t->response, MIN_OF((uint64_t)MAX_OF(expected, 0), t->request->length));
 	return t->n_received <= t->request->offset;
@@ -258,6 +279,8 @@ static bool prepare(const struct s3_client *c, struct transfer *t)
 	t->addresses = server_addresses(c);
 	curl_names_use(t->curl, t->addresses);
 	curl_easy_setopt(t->curl, CURLOPT_PRIVATE, t);
+	curl_easy_setopt(t->curl, CURLOPT_HEADERFUNCTION, receive_header);
+	curl_easy_setopt(t->curl, CURLOPT_HEADERDATA, t);
 	curl_easy_setopt(t->curl, CURLOPT_WRITEFUNCTION, receive_bytes);
 	curl_easy_setopt(t->curl, CURLOPT_WRITEDATA, t);
 	return set_signed_url(c, t) && set_method(t);
