@@ -10,10 +10,15 @@ set(web ${CMAKE_CURRENT_SOURCE_DIR}/console/web)
 file(GLOB_RECURSE web_files CONFIGURE_DEPENDS ${web}/*)
 add_custom_command(OUTPUT console_files.c DEPENDS ${web_files} ${mosaic_SOURCE_DIR}/cmake/embed.cmake
 	COMMAND ${CMAKE_COMMAND} -DFROM=${web} -DTO=console_files.c -P ${mosaic_SOURCE_DIR}/cmake/embed.cmake)
+set(alerts ${mosaic_SOURCE_DIR}/examples/monitoring/alerts.yml) # for mosaic init
+add_custom_command(OUTPUT alert_rules.c DEPENDS ${alerts} ${mosaic_SOURCE_DIR}/cmake/embed_text.cmake
+	COMMAND ${CMAKE_COMMAND} -DFROM=${alerts} -DTO=alert_rules.c -DNAME=init_alert_rules
+		-P ${mosaic_SOURCE_DIR}/cmake/embed_text.cmake)
 set(commit ${CMAKE_CURRENT_BINARY_DIR}/commit.c)
 add_custom_target(mosaic_commit BYPRODUCTS ${commit} COMMAND ${CMAKE_COMMAND} -DSOURCE=${mosaic_SOURCE_DIR}
 	-DTO=${commit} -P ${mosaic_SOURCE_DIR}/cmake/commit.cmake)
-add_executable(mosaic ${sources} ${CMAKE_CURRENT_BINARY_DIR}/console_files.c ${commit})
+add_executable(mosaic ${sources} ${CMAKE_CURRENT_BINARY_DIR}/console_files.c
+	${CMAKE_CURRENT_BINARY_DIR}/alert_rules.c ${commit})
 set_target_properties(mosaic PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${mosaic_BINARY_DIR})
 target_link_libraries(mosaic PRIVATE tools_describe module_node plugin_templates ${mosaic_BINARY_DIR}/sdk/client/libmosaic.a lib::ltdl
 	lib::uv lib::deflate lib::jansson module_codec pthread)

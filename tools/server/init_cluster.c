@@ -8,6 +8,10 @@
 #include <string.h>
 
 #define AUTHORITY "authority/"
+#define ALERT_RULES "alerts.yml"
+
+/* The text of examples/monitoring/alerts.yml, which cmake/embed_text.cmake compiles in. */
+extern const unsigned char init_alert_rules[];
 
 struct cluster_writer {
 	struct init *init;
@@ -257,13 +261,19 @@ static int write_client(const struct cluster_writer *w, const json_t *user, cons
 	return write_text(w->init, "env", 0644, &text);
 }
 
-static int write_admin(const struct cluster_writer *w)
+/* Prometheus resolves the file names relative to its configuration, so the files can be moved. */
+static int write_prometheus(const struct cluster_writer *w)
 {
 	struct buf text = BUF_INIT;
-	if (init_enter(w->init, "admin", NULL, 0700) != 0 ||
-	    write_client(w, find_user(w->users, w->names.admin), INIT_ADMIN_USER) != 0)
+	if (!init_create_file(w->init, ALERT_RULES, 0644, (const char *)init_alert_rules))
 		return w->init->err.code;
-	buf_append_str(&text, "scrape_configs:\n"
+	buf_append_str(&text, "# Keep " ALERT_RULES " and " INIT_CA " beside this file.\n"
+			      "global:\n"
+			      "  scrape_interval: 15s\n"
+			      "  evaluation_interval: 15s\n"
+			      "rule_files:\n"
+			      "  - " ALERT_RULES "\n"
+			      "scrape_configs:\n"
 			      "  - job_name: mosaic\n"
 			      "    scheme: https\n"
 			      "    tls_config:\n"
@@ -273,6 +283,14 @@ static int write_admin(const struct cluster_writer *w)
 	init_cluster_addresses(w->cluster, false, INIT_HTTP_PORT, "', '", &text);
 	buf_append_str(&text, "']\n");
 	return write_text(w->init, "prometheus.yml", 0644, &text);
+}
+
+static int write_admin(const struct cluster_writer *w)
+{
+	if (init_enter(w->init, "admin", NULL, 0700) != 0 ||
+	    write_client(w, find_user(w->users, w->names.admin), INIT_ADMIN_USER) != 0)
+		return w->init->err.code;
+	return write_prometheus(w);
 }
 
 static int write_tenants(const struct cluster_writer *w)

@@ -209,3 +209,6 @@ serviceMonitor:
   enabled: false
   interval: 30s
   labels: {}
+  # Alert rules, for a PrometheusRule with the same labels:
+  # --set-file serviceMonitor.rules=examples/monitoring/alerts.yml
+  rules: ""

@@ -24,4 +24,18 @@ spec:
         ca:
           secret: {name: {{ include "mosaic.trustSecret" . | quote }}, key: ca.crt}
       {{- end }}
+{{- if .Values.serviceMonitor.rules }}
+{{- $rules := fromYaml .Values.serviceMonitor.rules }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  {{- include "mosaic.metadata" (list . (include "mosaic.name" .)) | nindent 2 }}
+    {{- with .Values.serviceMonitor.labels }}
+    {{- toYaml . | nindent 4 }}
+    {{- end }}
+spec:
+  groups:
+    {{- required "serviceMonitor.rules must be the text of a Prometheus rule file; use --set-file" $rules.groups | toYaml | nindent 4 }}
+{{- end }}
 {{- end }}
