@@ -27,6 +27,7 @@ add_subdirectory(sdk/kit)
 add_subdirectory(sdk/librocketmq)
 add_subdirectory(sdk/plugin)
 add_subdirectory(tools)
+include(manual)    # installs docs/ and examples/
 
 # Everything that is installed.
 get_property(plugins GLOBAL PROPERTY MOSAIC_PLUGINS)

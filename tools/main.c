@@ -4,6 +4,7 @@
 #include "common/command.h"
 #include "common/commands_page.h"
 #include "common/completion.h"
+#include "common/installed.h"
 #include "common/output.h"
 #include "base/nearest.h"
 #include <fcntl.h>
@@ -73,6 +74,15 @@ static const struct command commands[] = {
 	{ "help", cmd_help, &help_syntax, "print this help, or the help for a command" },
 };
 
+static void print_manual_location(FILE *to)
+{
+	char path[PATH_MAX];
+	bool is_installed = installed_path("share/mosaic", "docs", path);
+	fprintf(to, "\nThe manual, with pages such as docs/security.md, is in this directory:\n");
+	fprintf(to, "  %s\n",
+		is_installed ? path : "PREFIX/share/mosaic/docs, or docs in the source tree");
+}
+
 static void print_usage(FILE *to)
 {
 	fprintf(to,
@@ -101,6 +111,7 @@ static void print_usage(FILE *to)
 		"\n"
 		"A DURATION is a number of seconds, or has units, as in 90s, 5m, 1h30m or 7d.\n"
 		"Run 'mosaic COMMAND --help' for the options of a command.\n");
+	print_manual_location(to);
 }
 
 static const struct command *find(const char *name)

@@ -1,6 +1,7 @@
 /* The certificates of `mosaic init --tls`. The openssl program creates them, so that the mosaic
  * program does not link OpenSSL. */
 #include "base/buf.h"
+#include "common/installed.h"
 #include "server/init.h"
 #include <arpa/inet.h>
 #include <errno.h>
@@ -37,12 +38,7 @@ bool init_is_host(const char *host)
  * Systems such as RHEL 8 have no OpenSSL 3. */
 static const char *prefer_bundled(const char *name, char path[PATH_MAX])
 {
-	char self[PATH_MAX];
-	if (!realpath("/proc/self/exe", self))
-		return name;
-	*strrchr(self, '/') = '\0';
-	int len = snprintf(path, PATH_MAX, "%s/../lib/mosaic/%s", self, name);
-	return len < PATH_MAX && access(path, X_OK) == 0 ? path : name;
+	return installed_path("lib/mosaic", name, path) && access(path, X_OK) == 0 ? path : name;
 }
 
 /* Returns 0 or an errno value. The program's messages go to the file `output`. */
