@@ -76,7 +76,7 @@ if(CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT CMAKE_CROSSCOMPILING)
 endif()
 
 # mosaic_test(NAME SOURCE LABEL [IN_ORDER] LIBS LIB...)   a cmocka program, with tests/support/cases.h
-# IN_ORDER is for libraries that define the same name, because mold does not search them in order.
+# IN_ORDER is for libraries that define the same symbol, because mold does not search them in order.
 function(mosaic_test name source label)
 	cmake_parse_arguments(T "IN_ORDER" "" "LIBS" ${ARGN})
 	add_executable(${name} ${source})

@@ -57,8 +57,8 @@ set(mosaic_exhaustive
 	"interop_mode_(single-master|two-masters|two-pairs-async-.*)"
 	# CI has containers_chart, without a kubelet, and production_failures, with nginx.
 	containers_pods production_balancer
-	# Compiles Mosaic again. CI has cmake_configure, with the same CMake, and cmake_jansson_names.
-	cmake_ubuntu22
+	# These compile Mosaic again. CI has cmake_configure, with the CMake of 22.04, and cmake_jansson_names.
+	package_ubuntu2[24]
 	# interop_why_mosaic has the same clients, and cli_why a broker without pull ranges.
 	interop_why_apache
 	# CI has the switch from DLedger. The mirror reads every source with the same requests.

@@ -4,5 +4,4 @@ target_include_directories(cmake_old_jansson SYSTEM PRIVATE ${CMAKE_SOURCE_DIR}/
 if(NOT MOSAIC_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
 	mosaic_run(cmake_configure lint COMMAND tests/cmake/configure)
 	mosaic_run(cmake_jansson_names lint COMMAND tests/cmake/jansson_names)
-	mosaic_run(cmake_ubuntu22 ubuntu22 COMMAND tests/cmake/ubuntu22)
 endif()

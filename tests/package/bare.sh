@@ -1,10 +1,22 @@
 # shellcheck shell=bash
-# Creates and enters a minimal Debian system in a directory. All functions need root.
+# Creates and enters a minimal Debian or Ubuntu system in a directory. All functions need root.
 
-# bare_bootstrap SUITE TARGET [MMDEBSTRAP-OPTION...]: uses the mirror, proxy and date checks of this machine's apt.
+# bare_ubuntu_sources SUITE
+bare_ubuntu_sources() {
+	local mirror=http://archive.ubuntu.com/ubuntu
+	[ "$HOSTTYPE" = x86_64 ] || mirror=http://ports.ubuntu.com/ubuntu-ports
+	printf "deb $mirror %s main universe\n" "$1" "$1-updates"
+}
+
+# bare_bootstrap SUITE TARGET [MMDEBSTRAP-OPTION...]: uses the Debian mirror, proxy and date checks of this machine's apt.
 bare_bootstrap() {
 	local mirror options=() line
-	mirror=$("$MOSAIC_SOURCE/tools/dev/debian-mirror")
+	if [[ $1 = @(jammy|noble) ]]; then
+		mirror=$(bare_ubuntu_sources "$1")
+		options=("--keyring=$MOSAIC_SOURCE/build/ubuntu-keyring/usr/share/keyrings/ubuntu-archive-keyring.gpg")
+	else
+		mirror=$("$MOSAIC_SOURCE/tools/dev/debian-mirror")
+	fi
 	while read -r line; do
 		options+=("--aptopt=$line")
 	done < <(apt-config dump | grep -E '^Acquire::(Check-|https?::Proxy)')
@@ -18,6 +30,29 @@ bare_create() {
 	chroot "$2" useradd --create-home --shell /bin/bash user
 	echo 'user ALL=(ALL) NOPASSWD: ALL' > "$2/etc/sudoers.d/user"
 	printf '127.0.0.1 localhost %s\n::1 localhost\n' "$(uname -n)" > "$2/etc/hosts"
+}
+
+# bare_copy_source ROOT: gives that account a copy of the source tree, in /home/user/mosaic.
+bare_copy_source() {
+	local tree=$1/home/user/mosaic
+	mkdir -p "$tree"
+	tar -C "$MOSAIC_SOURCE" --exclude=./build --exclude=./.git --exclude-tag-all=CMakeCache.txt -c . | tar -C "$tree" -x
+	chown -R --reference="$1/home/user" "$tree"
+}
+
+# bare_prepare SUITE: sets `root` to a new system with the source tree, which is removed at exit. Skips the test
+# if this machine cannot run it.
+bare_prepare() {
+	if [ "$(id -u)" != 0 ] || ! unshare --mount --pid --net --fork true; then
+		echo "skipped: creating the container needs root and namespaces"
+		exit 77
+	fi
+	# Not in /tmp, which may be small or mounted without devices and set-user-ID programs.
+	root=$(mktemp -d -p /var/tmp)/root
+	trap 'rm -rf --one-file-system "${root%/*}"' EXIT
+	bare_create "$1" "$root"
+	bare_copy_source "$root"
+	echo "==> the system was created in $SECONDS s"
 }
 
 # bare_run ROOT online|offline ACCOUNT COMMAND...: runs the command in /home/user/mosaic, with a container's seccomp
