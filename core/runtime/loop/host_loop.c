@@ -114,6 +114,11 @@ static void run_posted(struct host_loop *loop)
 static void on_again(uv_idle_t *idle)
 {
 	uv_idle_stop(idle); /* before: done() may post again */
+#if UV_VERSION_HEX < 0x012c02
+	/* Before 1.44.2, libuv would now wait for I/O, although done() may have completed the
+	 * request for which the caller of host_loop_turn() waits. host_loop_run() continues. */
+	uv_stop(idle->loop);
+#endif
 	run_posted(CONTAINER_OF(idle, struct host_loop, again));
 }
 
