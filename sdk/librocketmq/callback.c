@@ -28,9 +28,11 @@ bool callback_is_python_exiting(const struct rmq_session *s)
 				     (old_python_is_finalizing && old_python_is_finalizing()));
 }
 
-__attribute__((noinline)) void callback_preset_result(void)
+__attribute__((noinline)) void callback_preset_result(const struct rmq_session *s)
 {
 	char frames[512];
+	if (!s->is_from_python || s->wheel_callback)
+		return;
 	memset(frames, 0xff, sizeof(frames));
 	__asm__ volatile("" : : "r"(frames) : "memory"); /* keeps the compiler from omitting it */
 }
@@ -45,11 +47,12 @@ void session_callback(struct rmq_session *s, void (*call)(void *data), void *dat
 {
 	while (callback_is_python_exiting(s))
 		pause(); /* any result would acknowledge the message, or count as a failure */
-	/* A program that the callback starts inherits the mask, and must not ignore SIGTERM. */
+	/* A program that the callback starts inherits the mask, and must not ignore SIGTERM. The
+	 * idle thread must block all signals again: the application may since use sigwait(). */
 	sigset_t own_mask __attribute__((cleanup(leave)));
 	pthread_sigmask(SIG_SETMASK, &s->signal_mask, &own_mask);
 	current = s;
-	callback_preset_result();
+	callback_preset_result(s);
 	call(data);
 	if (!current)
 		exit(0); /* a forked child has nothing to return to */

@@ -11,10 +11,11 @@ void callback_after_fork(void);
 /* Returns true if the session's callbacks can no longer start or finish. */
 bool callback_is_python_exiting(const struct rmq_session *session);
 /*
- * Makes the next callback return -1 if it raises a Python exception. ctypes then leaves the result
- * uninitialized, in a stack slot that often still holds the previous result. A stale 0 would
- * acknowledge the message or commit the transaction. Call no other function before the callback.
+ * Makes the next callback of Apache's Python package return -1 if it raises an exception. CPython's
+ * ctypes then leaves the result uninitialized, in a stack slot that often still holds the previous
+ * result. A stale 0 would acknowledge the message or commit the transaction. Call no other function
+ * before the callback. Does nothing for C programs and for sdk/python, which need no such guess.
  */
-void callback_preset_result(void);
+void callback_preset_result(const struct rmq_session *session);
 
 #endif

@@ -1,5 +1,6 @@
 /*
- * The library learns of an exit in three ways:
+ * The library learns of an exit in four ways:
+ *   - The exit handler of sdk/python says so, for one session.
  *   - Python is finalizing. Its callbacks can no longer start or finish.
  *   - OpenSSL is about to clean up. Later exit handlers could not reach a broker over TLS.
  *   - The library's destructor runs. A shutdown that a callback has requested may be unfinished,
@@ -48,7 +49,8 @@ __attribute__((constructor)) static void install_fork_handler(void)
 
 bool exit_has_begun(const struct rmq_session *s)
 {
-	return is_in_destructor || s->has_lost_tls || callback_is_python_exiting(s);
+	return is_in_destructor || s->has_lost_tls || s->is_exiting ||
+	       callback_is_python_exiting(s);
 }
 
 void exit_add_shutdown(void)
@@ -116,6 +118,12 @@ int exit_shut_down(struct rmq_session *s)
 		usleep(200);
 	waited_ms += now_ms() - start_ms;
 	return OK;
+}
+
+void exit_announce(struct rmq_session *s)
+{
+	grace_end_ms = now_ms() + GRACE_MS;
+	s->is_exiting = true;
 }
 
 /* Runs after the exit handlers and static destructors of the program. */

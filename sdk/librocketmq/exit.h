@@ -10,6 +10,8 @@
 /* Returns true if the library knows that the process is exiting. The owner of the session must
  * then use exit_shut_down(), and must not free the session. */
 bool exit_has_begun(const struct rmq_session *session);
+/* Makes exit_has_begun() true for this session. */
+void exit_announce(struct rmq_session *session);
 /* Runs the session's shut_down() on another thread, and waits for a limited time. Returns OK. */
 int exit_shut_down(struct rmq_session *session);
 

@@ -1,8 +1,30 @@
 #include "message.h"
 #include "error.h"
+#include <search.h>
+#include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+
+struct property_block {
+	uint32_t slot; /* its index in the message's properties */
+	char name[];   /* followed by the value */
+};
+
+static struct property_block *block_of(const char *name)
+{
+	return (struct property_block *)((uintptr_t)name - offsetof(struct property_block, name));
+}
+
+static void free_block(void *name)
+{
+	free(block_of(name));
+}
+
+static int compare_names(const void *a, const void *b)
+{
+	return strcmp(a, b);
+}
 
 static void free_const(const void *block)
 {
@@ -33,8 +55,7 @@ int DestroyMessage(CMessage *message)
 {
 	if (!message)
 		return ERROR_NULL();
-	for (uint32_t i = 0; i < message->content.n_properties; i++)
-		free_const(message->properties[i].name);
+	tdestroy(message->names, free_block);
 	free(message->properties);
 	free_const(message->content.topic);
 	free_body(message);
@@ -97,16 +118,23 @@ static bool is_plain(const struct mosaic_property *property)
 	return property->value[0] != '\0';
 }
 
+static void fill_slot(CMessage *message, uint32_t at, struct mosaic_property property)
+{
+	message->properties[at] = property;
+	block_of(property.name)->slot = at;
+}
+
 /* Stores a property in the vacant slot `at`, or wherever keeps the plain properties first. */
 static void place_property(CMessage *message, uint32_t at, struct mosaic_property property)
 {
 	bool was_plain = at < message->n_plain;
 	if (is_plain(&property) != was_plain) {
 		uint32_t boundary = was_plain ? --message->n_plain : message->n_plain++;
-		message->properties[at] = message->properties[boundary];
+		if (boundary != at)
+			fill_slot(message, at, message->properties[boundary]);
 		at = boundary;
 	}
-	message->properties[at] = property;
+	fill_slot(message, at, property);
 	const char *value = property.value[0] != '\0' ? property.value : NULL;
 	if (strcmp(property.name, "TAGS") == 0)
 		message->content.tag = value;
@@ -114,33 +142,42 @@ static void place_property(CMessage *message, uint32_t at, struct mosaic_propert
 		message->content.keys = value;
 }
 
+/* Returns the new slot's index in *at, or false if there is not enough memory. */
+static bool add_slot(CMessage *message, const char *name, uint32_t *at)
+{
+	size_t count = message->content.n_properties;
+	void *grown = realloc(message->properties, (count + 1) * sizeof(*message->properties));
+	if (!grown)
+		return false;
+	message->content.properties = message->properties = grown;
+	if (!tsearch(name, &message->names, compare_names))
+		return false;
+	*at = message->content.n_properties++;
+	return true;
+}
+
 int SetMessageProperty(CMessage *message, const char *key, const char *value)
 {
 	if (!message || !key || !value)
 		return ERROR_NULL();
-	uint32_t at = 0, count = message->content.n_properties;
-	while (at < count && strcmp(message->properties[at].name, key) != 0)
-		at++;
-	if (at == count) {
-		void *grown = realloc(message->properties,
-				      (count + 1) * sizeof(*message->properties));
-		if (!grown)
-			return ERROR_NO_MEMORY();
-		message->content.properties = message->properties = grown;
-	} else if (strcmp(message->properties[at].value, value) == 0) {
+	char **known = (char **)tfind(key, &message->names, compare_names);
+	uint32_t at = known ? block_of(*known)->slot : 0;
+	if (known && strcmp(message->properties[at].value, value) == 0)
 		return OK;
-	}
 	size_t key_size = strlen(key) + 1, value_size = strlen(value) + 1;
-	char *block = malloc(key_size + value_size);
+	struct property_block *block = malloc(sizeof(*block) + key_size + value_size);
 	if (!block)
 		return ERROR_NO_MEMORY();
-	memcpy(block, key, key_size);
-	memcpy(block + key_size, value, value_size);
-	if (at == count)
-		message->content.n_properties++;
-	else
-		free_const(message->properties[at].name);
-	place_property(message, at, (struct mosaic_property){ block, block + key_size });
+	char *name = memcpy(block->name, key, key_size);
+	memcpy(name + key_size, value, value_size);
+	if (known) {
+		free_block(*known);
+		*known = name;
+	} else if (!add_slot(message, name, &at)) {
+		free(block);
+		return ERROR_NO_MEMORY();
+	}
+	place_property(message, at, (struct mosaic_property){ name, name + key_size });
 	return OK;
 }
 

@@ -9,10 +9,11 @@
 struct CMessage {
 	/* First, because Python's transaction executor uses the getters of CMessageExt. */
 	struct CMessageExt ext;
-	/* Owns the topic, the body and the properties. A property's name and value are one block,
-	 * which does not move until that property is set again. */
+	/* Owns the topic and the body. A property's name and value are one block, which does not
+	 * move until that property is set again. */
 	struct mosaic_received content;
 	struct mosaic_property *properties; /* content.properties, writable */
+	void *names;                        /* a tsearch() tree that owns those blocks */
 	uint32_t n_plain; /* the leading properties, which libmosaic gets as they are */
 	char id[40];      /* of the latest blocking send */
 };

@@ -216,7 +216,7 @@ static int32_t call_executor(void *data, const struct mosaic_message *view,
 	SetMessageProperty(message, "UNIQ_KEY", message->id);
 	SetMessageProperty(message, "__transactionId__", id);
 	SetMessageProperty(message, "TRAN_MSG", "true");
-	callback_preset_result();
+	callback_preset_result(&call->producer->session);
 	return transaction_outcome(call->executor(call->producer, message, call->data));
 }
 

@@ -14,6 +14,7 @@
 #define SESSION_NAME_BYTES 512 /* holds a topic or group with its namespace */
 
 struct rmq_session;
+struct wheel_call;
 
 struct session_ops {
 	enum connection_kind kind;
@@ -38,9 +39,10 @@ struct rmq_session {
 	bool uses_tls;
 	sigset_t signal_mask; /* of the thread that opened the session; callbacks get it */
 	_Atomic bool is_from_python;
+	void (*wheel_callback)(struct wheel_call *call); /* NULL except for sdk/python */
 	_Atomic int n_callbacks; /* running or scheduled; the owner counts them */
-	_Atomic bool has_lost_tls, has_exit_thread; /* see exit.c */
-	struct rmq_session *next;                   /* in the list of all sessions */
+	_Atomic bool has_lost_tls, is_exiting, has_exit_thread; /* see exit.c */
+	struct rmq_session *next; /* in the list of all sessions */
 };
 
 /* Initializes a zeroed session. */

@@ -23,7 +23,7 @@ foreach(source ${sources})
 	set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT HOME=${CMAKE_CURRENT_BINARY_DIR})
 endforeach()
 
-# tests/interop runs the cases in python/.
+# tests/interop and tests/dist run the cases in python/.
 if(NOT MOSAIC_SANITIZE)
 	mosaic_run(librocketmq_install client COMMAND tests/librocketmq/install $<TARGET_FILE:rocketmq>)
 	mosaic_run(librocketmq_python_exit client

@@ -195,6 +195,29 @@ static void properties_and_binary_bodies_arrive(void **state)
 	end();
 }
 
+/* Empty properties move behind the others. That must not confuse the index of the names. */
+static void many_properties_are_replaced_in_place(void **state)
+{
+	char name[16];
+	(void)state;
+	begin("ManyProperties", "1");
+	for (int round = 0; round < 3; round++)
+		for (int i = 0; i < 3000; i++) {
+			snprintf(name, sizeof(name), "%d", i);
+			SUCCEEDS(SetMessageProperty(message, name, (i + round) % 3 ? "" : name));
+		}
+	SUCCEEDS(send_sync());
+	struct message record = expect_in(A, 0);
+	for (int i = 0; i < 3000; i++) {
+		snprintf(name, sizeof(name), "%d", i);
+		if ((i + 2) % 3)
+			assert_int_equal(props_find(record.props, name).len, 0);
+		else
+			expect_property(record, name, name);
+	}
+	end();
+}
+
 static void size_and_compression_settings_apply_at_once(void **state)
 {
 	static const char large[(128 << 10) + 1];
@@ -575,6 +598,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(properties_and_binary_bodies_arrive),
+		cmocka_unit_test(many_properties_are_replaced_in_place),
 		cmocka_unit_test(size_and_compression_settings_apply_at_once),
 		cmocka_unit_test(a_batch_holds_copies),
 		cmocka_unit_test(topics_get_the_namespace_once),

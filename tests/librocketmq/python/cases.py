@@ -1,4 +1,4 @@
-"""Tests librocketmq.so through the unchanged package rocketmq-client-python. tests/interop/run starts the servers."""
+"""The cases that both rocketmq-client-python on librocketmq.so and mosaic-rocketmq pass. The caller starts the servers."""
 import os
 import queue
 import socket
@@ -38,10 +38,10 @@ def create_topic(name, n_queues):
 
 
 class Case(unittest.TestCase):
-    """Each case has a topic and a group with its name."""
+    """Each case has a topic and a group with its name. Several runs can share the servers."""
 
     def setUp(self):
-        self.name = self.id().rsplit('.', 1)[1]
+        self.name = f'{self._testMethodName}_{os.getpid()}'
         create_topic(self.name, 4)
 
     def start(self, client):
@@ -57,6 +57,12 @@ class Case(unittest.TestCase):
         producer = TransactionMQProducer(self.name, check)
         producer.set_timeout(SECONDS * 1000)
         return self.start(producer)
+
+    def run_program(self, name, status=0, script='programs.py'):
+        result = subprocess.run([sys.executable, '-B', HERE / script, name, self.name],
+                                stdout=subprocess.PIPE, text=True, timeout=SECONDS, check=False)
+        self.assertEqual(result.returncode, status)
+        return result.stdout.split()
 
     def subscribe(self, read=lambda m: m.body, expression='*', accept=lambda _: True, **options):
         """Returns a function that waits for the next n results of read()."""
@@ -169,12 +175,6 @@ class TransactionChecks(Case):
 
 
 class Processes(Case):
-    def run_program(self, name, status=0):
-        result = subprocess.run([sys.executable, '-B', HERE / 'programs.py', name, self.name],
-                                stdout=subprocess.PIPE, text=True, timeout=SECONDS, check=False)
-        self.assertEqual(result.returncode, status)
-        return result.stdout.split()
-
     def assert_stored_once(self, ids):
         self.assertEqual(len(set(ids)), len(ids))
         self.assertCountEqual(self.subscribe(lambda m: m.id)(len(ids)), ids)
@@ -210,4 +210,5 @@ class Processes(Case):
         self.run_program('exit_with_blocked_callback', 7)
 
 
-unittest.main()
+if __name__ == '__main__':
+    unittest.main()

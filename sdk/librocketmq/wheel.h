@@ -1,0 +1,42 @@
+/*
+ * What the Python package in sdk/python uses beyond RocketMQ's C API. It is private: that package
+ * always contains its own build of this library. rocketmq/ffi repeats these declarations.
+ *
+ * A ctypes callback that raises an exception returns an arbitrary value, and Ctrl-C can raise one
+ * anywhere. The package's callback therefore returns nothing. It overwrites a result that means
+ * failure until then.
+ */
+#ifndef LIBROCKETMQ_WHEEL_H
+#define LIBROCKETMQ_WHEEL_H
+
+#include <mosaic/client.h>
+#include <rocketmq/CProducer.h>
+#include <rocketmq/CPushConsumer.h>
+
+struct wheel_call {
+	void *object; /* the consumer or the producer */
+	const char *topic, *id;
+	const uint8_t *body;
+	const struct mosaic_property *properties;
+	int64_t body_bytes, n_properties;
+	int64_t delay_level, queue_id, reconsume_times, store_bytes, born_ms, store_ms;
+	int64_t queue_offset, log_offset, prepared_offset;
+	int64_t result; /* a CConsumeStatus or a CTransactionStatus */
+};
+
+typedef void (*wheel_callback)(struct wheel_call *call);
+
+/* Sets the callback of a producer or a push consumer. Call it before the start. */
+ROCKETMQCLIENT_API void MosaicSetCallback(void *object, wheel_callback callback);
+/* A MessageCallBack that calls the consumer's callback. */
+ROCKETMQCLIENT_API int MosaicConsume(CPushConsumer *consumer, CMessageExt *message);
+/* A transaction checker that calls the producer's callback. */
+ROCKETMQCLIENT_API CTransactionStatus MosaicCheck(CProducer *producer, CMessageExt *message,
+						  void *unused);
+/* A transaction executor that calls `callback`, which is a wheel_callback. */
+ROCKETMQCLIENT_API CTransactionStatus MosaicExecute(CProducer *producer, CMessage *message,
+						    void *callback);
+/* Shuts the consumer down for the exit of the process. Waits only briefly for its callbacks. */
+ROCKETMQCLIENT_API void MosaicLeaveGroup(CPushConsumer *consumer);
+
+#endif

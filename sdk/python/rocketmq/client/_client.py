@@ -1,0 +1,116 @@
+"""What producers and consumers share: the C object's lifetime, the connection settings, and the way into callbacks.
+
+A client frees its C object when it is garbage collected, so no method can meet a freed one. While the library may call
+a client, the set `started` keeps it alive.
+"""
+from __future__ import annotations
+
+import logging
+import weakref
+from enum import IntEnum
+from typing import Any, Callable, NoReturn, TypeVar
+
+from ..exceptions import MallocFailed, ffi_check
+from ..ffi import _Call, _Callback, dll
+from ._arguments import text
+from ._message import ReceivedMessage
+
+log = logging.getLogger('rocketmq')
+started: set[Client] = set()
+_by_handle: weakref.WeakValueDictionary[int, Client] = weakref.WeakValueDictionary()
+
+_Self = TypeVar('_Self', bound='Client')
+
+
+def _dispatch(pointer: Any) -> None:
+    call = pointer[0]
+    client = _by_handle.get(call.object)
+    if client is not None:
+        client._on_call(call)
+
+
+_dispatcher = _Callback(_dispatch)  # one for all clients, so that it is never freed while it runs
+
+
+def store_result(call: _Call, result: object, statuses: type[IntEnum]) -> None:
+    """Passes a callback's result to the library. False is refused, because it equals the statuses for success."""
+    if not isinstance(result, int) or isinstance(result, bool):
+        raise TypeError(f'the callback must return a {statuses.__name__}, not {result!r}')
+    call.result = statuses(result)
+
+
+def run_callback(callback: Callable[[ReceivedMessage], object], call: _Call, statuses: type[IntEnum], effect: str) -> None:
+    """Runs a callback on a thread of the library, which has no caller to raise an exception to."""
+    try:
+        store_result(call, callback(ReceivedMessage(call)), statuses)
+    except BaseException:
+        log_failure(call, effect)
+
+
+def log_failure(call: _Call, effect: str) -> None:
+    log.exception('The callback for message %s of topic %s failed; %s',
+                  call.id.decode(errors='replace'), call.topic.decode(errors='replace'), effect)
+
+
+class Client:
+    _kind: str  # as in the names of the C functions
+
+    def __init__(self, handle: int | None) -> None:
+        if not handle:
+            raise MallocFailed('out of memory')
+        self._handle = handle
+        # At exit, a callback may still run, and other exit handlers may still send.
+        weakref.finalize(self, getattr(dll, f'Destroy{self._kind}'), handle).atexit = False
+        _by_handle[handle] = self
+        dll.MosaicSetCallback(handle, _dispatcher)
+
+    def _call(self, function: str, *arguments: object) -> None:
+        ffi_check(getattr(dll, function.replace('*', self._kind))(self._handle, *arguments))
+
+    def _on_call(self, call: _Call) -> None:
+        """Handles a call from a thread of the library."""
+
+    def set_name_server_address(self, addr: str | bytes) -> None:
+        """Sets "host:port;host:port". The default is the environment variable NAMESRV_ADDR."""
+        self._call('Set*NameServerAddress', text(addr, 'the address'))
+
+    def set_name_server_domain(self, domain: str | bytes) -> None:
+        """Sets an HTTP URL that returns the addresses. It is used if no address is set."""
+        self._call('Set*NameServerDomain', text(domain, 'the domain'))
+
+    def set_session_credentials(self, access_key: str | bytes, access_secret: str | bytes,
+                                channel: str | bytes | None) -> None:
+        """Signs every request. The channel is ignored."""
+        self._call('Set*SessionCredentials', text(access_key, 'the access key'), text(access_secret, 'the secret'), b'')
+
+    def start(self) -> None:
+        self._call('Start*')
+
+    def shutdown(self) -> None:
+        """Waits for the sends in progress. Does nothing unless the client is running."""
+        self._call('Shutdown*')
+
+    def __enter__(self: _Self) -> _Self:
+        self.start()
+        return self
+
+    def __exit__(self, *exception: object) -> None:
+        self.shutdown()
+
+    def __reduce__(self) -> NoReturn:
+        raise TypeError(f'a {type(self).__name__} cannot be copied or pickled; create another one')
+
+
+class CalledClient(Client):
+    """A client with callbacks. It keeps running until its shutdown, even if the program drops it."""
+
+    def start(self) -> None:
+        started.add(self)
+        status = getattr(dll, f'Start{self._kind}')(self._handle)
+        if status != 0:
+            started.discard(self)
+        ffi_check(status)
+
+    def shutdown(self) -> None:
+        super().shutdown()
+        started.discard(self)

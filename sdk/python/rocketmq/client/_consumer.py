@@ -1,0 +1,154 @@
+"""The push consumer, and its end at the exit of the process.
+
+The library's shutdown waits for callbacks without a limit, and Python handles no signal meanwhile. So a shutdown first
+pauses the deliveries, and waits for the callbacks here.
+"""
+from __future__ import annotations
+
+import _thread
+import atexit
+import contextlib
+import math
+import os
+import sys
+import threading
+import time
+from enum import IntEnum
+from typing import Callable
+
+from ..ffi import MessageModel, _Call, dll
+from ._arguments import number, require_callable, text
+from ._client import CalledClient, run_callback, started
+from ._message import ReceivedMessage
+
+_EXIT_SECONDS = 3  # for the running callbacks
+_LEAVE_MS = 500  # for those that are just entering or leaving Python
+_POLL_SECONDS = 0.005
+
+
+class ConsumeStatus(IntEnum):
+    CONSUME_SUCCESS = 0
+    RECONSUME_LATER = 1
+
+
+class PushConsumer(CalledClient):
+    """Passes messages to callbacks on threads of the library, between start() and shutdown(), or inside `with`."""
+
+    _kind = 'PushConsumer'
+
+    def __init__(self, group_id: str | bytes, orderly: bool = False,
+                 message_model: MessageModel = MessageModel.CLUSTERING) -> None:
+        super().__init__(dll.CreatePushConsumer(text(group_id, 'the group')))
+        self._orderly = orderly
+        self._callbacks: dict[bytes, Callable[[ReceivedMessage], object]] = {}  # by topic
+        self._latest_topic = b''
+        self._calling_threads: set[int] = set()
+        self.set_message_model(message_model)
+
+    def set_message_model(self, model: MessageModel) -> None:
+        self._call('SetPushConsumerMessageModel', number(model, 'the message model'))
+
+    def set_group(self, group_id: str | bytes) -> None:
+        self._call('SetPushConsumerGroupID', text(group_id, 'the group'))
+
+    def set_thread_count(self, thread_count: int) -> None:
+        """Sets how many callbacks can run at once. The default is the number of processors."""
+        self._call('SetPushConsumerThreadCount', number(thread_count, 'the thread count'))
+
+    def set_message_batch_max_size(self, max_size: int) -> None:
+        """Has no effect: a callback receives one message."""
+        self._call('SetPushConsumerMessageBatchMaxSize', number(max_size, 'the batch size'))
+
+    def set_instance_name(self, name: str | bytes) -> None:
+        self._call('SetPushConsumerInstanceName', text(name, 'the instance name'))
+
+    def subscribe(self, topic: str | bytes, callback: Callable[[ReceivedMessage], ConsumeStatus],
+                  expression: str | bytes = '*') -> None:
+        """Passes the topic's messages that match "*" or tags such as "a || b" to the callback.
+
+        If the callback raises an exception or returns no ConsumeStatus, that is logged and the message is retried.
+        """
+        require_callable(callback, 'the callback')
+        name, tags, is_first = text(topic, 'the topic'), text(expression, 'the expression'), not self._callbacks
+        self._callbacks[name] = callback
+        self._latest_topic = name
+        if is_first:
+            self._call('RegisterMessageCallbackOrderly' if self._orderly else 'RegisterMessageCallback', dll.MosaicConsume)
+        self._call('Subscribe', name, tags)
+
+    def _on_call(self, call: _Call) -> None:
+        thread = _thread.get_ident()
+        self._calling_threads.add(thread)
+        try:
+            # The group's retry topic can hold messages of a topic that this consumer does not subscribe to.
+            callback = self._callbacks.get(call.topic, self._callbacks[self._latest_topic])
+            run_callback(callback, call, ConsumeStatus, 'the message will be retried')
+        finally:
+            self._calling_threads.discard(thread)
+
+    def start(self) -> None:
+        """Joins the group. A consumer cannot be restarted, and stays stopped in a forked child."""
+        _watch_worker_exit()
+        super().start()
+
+    def shutdown(self) -> None:
+        """Waits for the running callbacks, commits the offsets and leaves the group. In a callback, returns at once."""
+        if self not in started:
+            return
+        self._pause()
+        if _thread.get_ident() not in self._calling_threads:
+            self._finish_shutdown()
+            return
+        with contextlib.suppress(RuntimeError):  # an exiting interpreter starts no thread; _leave_groups() takes over
+            _thread.start_new_thread(self._finish_shutdown, ())
+
+    def _pause(self) -> None:
+        self._call('UnregisterMessageCallbackOrderly' if self._orderly else 'UnregisterMessageCallback')
+
+    def _await_callbacks(self, deadline: float = math.inf) -> None:
+        while self._calling_threads and time.monotonic() < deadline:
+            time.sleep(_POLL_SECONDS)
+
+    def _finish_shutdown(self) -> None:
+        self._await_callbacks()
+        super().shutdown()
+
+
+def _running_consumers() -> list[PushConsumer]:
+    return [client for client in started.copy() if isinstance(client, PushConsumer)]
+
+
+@atexit.register
+def _leave_groups() -> None:
+    """Commits the offsets of the consumers that the program has not shut down, while callbacks can still finish."""
+    consumers, deadline = _running_consumers(), time.monotonic() + _EXIT_SECONDS
+    try:
+        for consumer in consumers:
+            consumer._pause()
+        for consumer in consumers:
+            consumer._await_callbacks(deadline)
+    finally:  # also after Ctrl-C
+        for consumer in consumers:
+            dll.MosaicLeaveGroup(consumer._handle, _LEAVE_MS)
+            started.discard(consumer)
+
+
+def _leave_groups_in_worker() -> None:
+    """Runs when the target of a multiprocessing.Process has returned. Its other threads may still want messages."""
+    if all(thread.daemon or thread is threading.current_thread() for thread in threading.enumerate()):
+        _leave_groups()
+
+
+def _watch_worker_exit() -> None:
+    """A forked multiprocessing.Process ends without running the handlers of atexit."""
+    multiprocessing = sys.modules.get('multiprocessing')
+    if multiprocessing and multiprocessing.parent_process() and not _running_consumers():
+        multiprocessing.util.Finalize(None, _leave_groups_in_worker, exitpriority=100)
+
+
+def _forget_inherited_consumers() -> None:
+    for consumer in _running_consumers():
+        started.discard(consumer)
+
+
+os.register_at_fork(after_in_child=_forget_inherited_consumers)

@@ -1,0 +1,90 @@
+"""Loads the package's own librocketmq.so, and declares its functions and structs."""
+from __future__ import annotations
+
+import os
+from ctypes import (
+    CDLL,
+    CFUNCTYPE,
+    POINTER,
+    Structure,
+    c_char,
+    c_char_p,
+    c_int,
+    c_int64,
+    c_long,
+    c_longlong,
+    c_void_p,
+)
+from enum import IntEnum
+
+from .. import _mixture
+
+_mixture.refuse()  # rocketmq/__init__.py may be another distribution's
+
+
+class MessageModel(IntEnum):
+    BROADCASTING = 0
+    CLUSTERING = 1
+
+
+class _CLogLevel(IntEnum):
+    """For programs that call dll.SetProducerLogLevel() or dll.SetPushConsumerLogLevel() with a client's _handle."""
+
+    FATAL = 1
+    ERROR = 2
+    WARN = 3
+    INFO = 4
+    DEBUG = 5
+    TRACE = 6
+
+
+class _CSendResult(Structure):
+    _fields_ = (('sendStatus', c_int), ('msgId', c_char * 256), ('offset', c_longlong))
+
+
+class _Call(Structure):
+    """struct wheel_call. `properties` alternates names and values."""
+
+    _fields_ = (
+        ('object', c_void_p), ('topic', c_char_p), ('id', c_char_p), ('body', c_void_p), ('properties', POINTER(c_char_p)),
+        ('body_bytes', c_int64), ('n_properties', c_int64), ('delay_level', c_int64), ('queue_id', c_int64),
+        ('reconsume_times', c_int64), ('store_bytes', c_int64), ('born_ms', c_int64), ('store_ms', c_int64),
+        ('queue_offset', c_int64), ('log_offset', c_int64), ('prepared_offset', c_int64), ('result', c_int64))
+
+
+_Callback = CFUNCTYPE(None, POINTER(_Call))
+
+# An absolute path, so that no other librocketmq.so of the system is used.
+dll = CDLL(os.path.join(os.path.dirname(os.path.abspath(__file__)), 'librocketmq.so'))
+
+
+def _declare(names: str, *parameters: type, result: type | None = c_int) -> None:
+    """Declares functions with the same signature. A star stands for both Producer and PushConsumer."""
+    for name in names.split():
+        for kind in 'Producer', 'PushConsumer':
+            function = getattr(dll, name.replace('*', kind))
+            function.argtypes, function.restype = parameters, result
+
+
+_declare('GetLatestErrorMessage', result=c_char_p)
+_declare('CreateMessage Create*', c_char_p, result=c_void_p)
+_declare('CreateTransactionProducer', c_char_p, c_void_p, c_void_p, result=c_void_p)
+_declare('DestroyMessage Start* Shutdown* Destroy* UnregisterMessageCallback UnregisterMessageCallbackOrderly', c_void_p)
+
+_declare('SetByteMessageBody', c_void_p, c_char_p, c_int)
+_declare('SetMessageProperty Subscribe', c_void_p, c_char_p, c_char_p)
+_declare('Set*NameServerAddress Set*NameServerDomain Set*InstanceName Set*SslPropertyFile Set*LogPath '
+         'SetProducerGroupName SetPushConsumerGroupID', c_void_p, c_char_p)
+_declare('Set*SessionCredentials', c_void_p, c_char_p, c_char_p, c_char_p)
+_declare('Set*Ssl Set*LogLevel Set*MessageTrace SetProducerSendMsgTimeout SetProducerCompressLevel '
+         'SetProducerMaxMessageSize SetPushConsumerMessageModel SetPushConsumerThreadCount '
+         'SetPushConsumerMessageBatchMaxSize', c_void_p, c_int)
+_declare('Set*LogFileNumAndSize', c_void_p, c_int, c_long)
+
+_declare('SendMessageOneway RegisterMessageCallback RegisterMessageCallbackOrderly', c_void_p, c_void_p)
+_declare('SendMessageSync', c_void_p, c_void_p, POINTER(_CSendResult))
+_declare('SendMessageOrderlyByShardingKey', c_void_p, c_void_p, c_char_p, POINTER(_CSendResult))
+_declare('SendMessageTransaction', c_void_p, c_void_p, c_void_p, _Callback, POINTER(_CSendResult))
+
+_declare('MosaicSetCallback', c_void_p, _Callback, result=None)
+_declare('MosaicLeaveGroup', c_void_p, c_int, result=None)
