@@ -78,10 +78,9 @@ def test_tls_with_glibc_228_beside_another_openssl(lab):
     glibc = next(ROOT.glob('build/dist/tools/*-conda-linux-gnu/sysroot/lib64'))
     program = ('import os, sys; sys.setdlopenflags(os.RTLD_NOW | os.RTLD_GLOBAL); import ssl\n'
                f'print(os.confstr("CS_GNU_LIBC_VERSION"))\n{EXAMPLE}')
-    for trust, status, expected in ('keys/ca.pem', 0, "glibc 2.28\nb'one pizza'\n"), ('other/ca.pem', 1, 'ProducerSendSyncFailed'):
-        if status:
-            lab.run('init', 'other', '--tls')
-        (lab.dir / 'tls.properties').write_text(f'tls.client.trustCertPath={trust}\n')
+    lab.run('init', 'other', '--tls')
+    for trust, status, expected in ('keys', 0, "glibc 2.28\nb'one pizza'\n"), ('other', 1, 'ProducerSendSyncFailed'):
+        (lab.dir / 'tls.properties').write_text(f'tls.client.trustCertPath={trust}/ca.pem\n')
         assert expected in run(lab, next(glibc.glob('ld-linux*')), '--library-path', glibc, python, '-c', program,
                                status=status, ROCKETMQ_TLS_PROPERTIES='tls.properties',
                                PYTHONPATH=str(lab.dir / 'venv/lib/python3.8/site-packages'))
@@ -135,7 +134,8 @@ def test_missing_packages_are_named(lab):
     build = sys.executable, '-B', '-c', 'import wheel_backend; wheel_backend.build_wheel(".")'
     backend = str(ROOT / 'sdk/python')
     assert 'apt-get install gcc libc6-dev cmake ' in run(lab, *build, status=1, PYTHONPATH=backend, PATH='/nonexistent')
-    (lab.dir / 'toolchain.cmake').write_text('set(CMAKE_FIND_ROOT_PATH /nonexistent)\nset(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)\n')
+    (lab.dir / 'toolchain.cmake').write_text(
+        'set(CMAKE_FIND_ROOT_PATH /nonexistent)\nset(CMAKE_FIND_ROOT_PATH_MODE_INCLUDE ONLY)\n')
     error = run(lab, *build, status=1, PYTHONPATH=backend, CMAKE_TOOLCHAIN_FILE=str(lab.dir / 'toolchain.cmake'))
     assert set(error.split('apt-get install ')[1].split()) == {
         'libuv1-dev', 'libjansson-dev', 'libltdl-dev', 'nettle-dev', 'libssl-dev', 'libdeflate-dev', 'zlib1g-dev',

@@ -176,7 +176,8 @@ class Failures(Case):
                 signal.pthread_kill(threading.main_thread().ident, signal.SIGINT)
 
         self.addCleanup(signal.signal, signal.SIGINT, signal.signal(signal.SIGINT, signal.default_int_handler))
-        producer = TransactionMQProducer('interrupted', lambda _: checked.set() or TransactionStatus.ROLLBACK, timeout=SECONDS * 1000)
+        producer = TransactionMQProducer('interrupted', lambda _: checked.set() or TransactionStatus.ROLLBACK)
+        producer.set_timeout(SECONDS * 1000)
         with socket.create_server(('127.0.0.1', 0)) as listener:
             threading.Thread(target=relay, args=[listener, interrupt], daemon=True).start()
             producer.set_name_server_address(f'127.0.0.1:{listener.getsockname()[1]}')

@@ -1,7 +1,7 @@
 """What producers and consumers share: the C object's lifetime, the connection settings, and the way into callbacks.
 
 A client frees its C object when it is garbage collected, so no method can meet a freed one. While the library may call
-a client, the set `started` keeps it alive.
+a client, `started` keeps it alive.
 """
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from ._arguments import text
 from ._message import ReceivedMessage
 
 log = logging.getLogger('rocketmq')
-started: set[Client] = set()
+started: dict[int, Client] = {}  # by handle, because a subclass may be unhashable
 _by_handle: weakref.WeakValueDictionary[int, Client] = weakref.WeakValueDictionary()
 
 _Self = TypeVar('_Self', bound='Client')
@@ -26,7 +26,7 @@ def _dispatch(pointer: Any) -> None:
     call = pointer[0]
     client = _by_handle.get(call.object)
     if client is not None:
-        client._on_call(call)
+        client._on_library_call(call)
 
 
 _dispatcher = _Callback(_dispatch)  # one for all clients, so that it is never freed while it runs
@@ -43,7 +43,7 @@ def run_callback(callback: Callable[[ReceivedMessage], object], call: _Call, sta
     """Runs a callback on a thread of the library, which has no caller to raise an exception to."""
     try:
         store_result(call, callback(ReceivedMessage(call)), statuses)
-    except BaseException:
+    except BaseException:  # noqa: BLE001 (it is logged)
         log_failure(call, effect)
 
 
@@ -53,44 +53,46 @@ def log_failure(call: _Call, effect: str) -> None:
 
 
 class Client:
-    _kind: str  # as in the names of the C functions
+    # Programs derive classes from these, so private members have specific names.
+    _c_type: str  # as in the names of the C functions
 
     def __init__(self, handle: int | None) -> None:
         if not handle:
             raise MallocFailed('out of memory')
         self._handle = handle
         # At exit, a callback may still run, and other exit handlers may still send.
-        weakref.finalize(self, getattr(dll, f'Destroy{self._kind}'), handle).atexit = False
+        weakref.finalize(self, getattr(dll, f'Destroy{self._c_type}'), handle).atexit = False
         _by_handle[handle] = self
         dll.MosaicSetCallback(handle, _dispatcher)
 
-    def _call(self, function: str, *arguments: object) -> None:
-        ffi_check(getattr(dll, function.replace('*', self._kind))(self._handle, *arguments))
+    def _call_library(self, function: str, *arguments: object) -> None:
+        ffi_check(getattr(dll, function.replace('*', self._c_type))(self._handle, *arguments))
 
-    def _on_call(self, call: _Call) -> None:
+    def _on_library_call(self, call: _Call) -> None:
         """Handles a call from a thread of the library."""
 
     def set_name_server_address(self, addr: str | bytes) -> None:
         """Sets "host:port;host:port". The default is the environment variable NAMESRV_ADDR."""
-        self._call('Set*NameServerAddress', text(addr, 'the address'))
+        self._call_library('Set*NameServerAddress', text(addr, 'the address'))
 
     def set_name_server_domain(self, domain: str | bytes) -> None:
         """Sets an HTTP URL that returns the addresses. It is used if no address is set."""
-        self._call('Set*NameServerDomain', text(domain, 'the domain'))
+        self._call_library('Set*NameServerDomain', text(domain, 'the domain'))
 
     def set_session_credentials(self, access_key: str | bytes, access_secret: str | bytes,
                                 channel: str | bytes | None) -> None:
         """Signs every request. The channel is ignored."""
-        self._call('Set*SessionCredentials', text(access_key, 'the access key'), text(access_secret, 'the secret'), b'')
+        keys = text(access_key, 'the access key'), text(access_secret, 'the secret key')
+        self._call_library('Set*SessionCredentials', *keys, b'')
 
     def start(self) -> None:
-        self._call('Start*')
+        self._call_library('Start*')
 
     def shutdown(self) -> None:
         """Waits for the sends in progress. Does nothing unless the client is running."""
-        self._call('Shutdown*')
+        self._call_library('Shutdown*')
 
-    def __enter__(self: _Self) -> _Self:
+    def __enter__(self: _Self) -> _Self:  # noqa: PYI019 (typing.Self needs Python 3.11)
         self.start()
         return self
 
@@ -105,12 +107,12 @@ class CalledClient(Client):
     """A client with callbacks. It keeps running until its shutdown, even if the program drops it."""
 
     def start(self) -> None:
-        started.add(self)
-        status = getattr(dll, f'Start{self._kind}')(self._handle)
+        started[self._handle] = self
+        status = getattr(dll, f'Start{self._c_type}')(self._handle)
         if status != 0:
-            started.discard(self)
+            started.pop(self._handle, None)
         ffi_check(status)
 
     def shutdown(self) -> None:
         super().shutdown()
-        started.discard(self)
+        started.pop(self._handle, None)

@@ -34,33 +34,33 @@ class ConsumeStatus(IntEnum):
 class PushConsumer(CalledClient):
     """Passes messages to callbacks on threads of the library, between start() and shutdown(), or inside `with`."""
 
-    _kind = 'PushConsumer'
+    _c_type = 'PushConsumer'
 
     def __init__(self, group_id: str | bytes, orderly: bool = False,
                  message_model: MessageModel = MessageModel.CLUSTERING) -> None:
         super().__init__(dll.CreatePushConsumer(text(group_id, 'the group')))
         self._orderly = orderly
-        self._callbacks: dict[bytes, Callable[[ReceivedMessage], object]] = {}  # by topic
+        self._topic_callbacks: dict[bytes, Callable[[ReceivedMessage], object]] = {}  # by topic
         self._latest_topic = b''
         self._calling_threads: set[int] = set()
         self.set_message_model(message_model)
 
     def set_message_model(self, model: MessageModel) -> None:
-        self._call('SetPushConsumerMessageModel', number(model, 'the message model'))
+        self._call_library('SetPushConsumerMessageModel', number(model, 'the message model'))
 
     def set_group(self, group_id: str | bytes) -> None:
-        self._call('SetPushConsumerGroupID', text(group_id, 'the group'))
+        self._call_library('SetPushConsumerGroupID', text(group_id, 'the group'))
 
     def set_thread_count(self, thread_count: int) -> None:
         """Sets how many callbacks can run at once. The default is the number of processors."""
-        self._call('SetPushConsumerThreadCount', number(thread_count, 'the thread count'))
+        self._call_library('SetPushConsumerThreadCount', number(thread_count, 'the thread count'))
 
     def set_message_batch_max_size(self, max_size: int) -> None:
         """Has no effect: a callback receives one message."""
-        self._call('SetPushConsumerMessageBatchMaxSize', number(max_size, 'the batch size'))
+        self._call_library('SetPushConsumerMessageBatchMaxSize', number(max_size, 'the batch size'))
 
     def set_instance_name(self, name: str | bytes) -> None:
-        self._call('SetPushConsumerInstanceName', text(name, 'the instance name'))
+        self._call_library('SetPushConsumerInstanceName', text(name, 'the instance name'))
 
     def subscribe(self, topic: str | bytes, callback: Callable[[ReceivedMessage], ConsumeStatus],
                   expression: str | bytes = '*') -> None:
@@ -69,19 +69,20 @@ class PushConsumer(CalledClient):
         If the callback raises an exception or returns no ConsumeStatus, that is logged and the message is retried.
         """
         require_callable(callback, 'the callback')
-        name, tags, is_first = text(topic, 'the topic'), text(expression, 'the expression'), not self._callbacks
-        self._callbacks[name] = callback
+        name, tags, is_first = text(topic, 'the topic'), text(expression, 'the expression'), not self._topic_callbacks
+        self._topic_callbacks[name] = callback
         self._latest_topic = name
         if is_first:
-            self._call('RegisterMessageCallbackOrderly' if self._orderly else 'RegisterMessageCallback', dll.MosaicConsume)
-        self._call('Subscribe', name, tags)
+            register = 'RegisterMessageCallbackOrderly' if self._orderly else 'RegisterMessageCallback'
+            self._call_library(register, dll.MosaicConsume)
+        self._call_library('Subscribe', name, tags)
 
-    def _on_call(self, call: _Call) -> None:
+    def _on_library_call(self, call: _Call) -> None:
         thread = _thread.get_ident()
         self._calling_threads.add(thread)
         try:
             # The group's retry topic can hold messages of a topic that this consumer does not subscribe to.
-            callback = self._callbacks.get(call.topic, self._callbacks[self._latest_topic])
+            callback = self._topic_callbacks.get(call.topic, self._topic_callbacks[self._latest_topic])
             run_callback(callback, call, ConsumeStatus, 'the message will be retried')
         finally:
             self._calling_threads.discard(thread)
@@ -93,17 +94,17 @@ class PushConsumer(CalledClient):
 
     def shutdown(self) -> None:
         """Waits for the running callbacks, commits the offsets and leaves the group. In a callback, returns at once."""
-        if self not in started:
+        if self._handle not in started:
             return
-        self._pause()
+        self._pause_deliveries()
         if _thread.get_ident() not in self._calling_threads:
             self._finish_shutdown()
             return
         with contextlib.suppress(RuntimeError):  # an exiting interpreter starts no thread; _leave_groups() takes over
             _thread.start_new_thread(self._finish_shutdown, ())
 
-    def _pause(self) -> None:
-        self._call('UnregisterMessageCallbackOrderly' if self._orderly else 'UnregisterMessageCallback')
+    def _pause_deliveries(self) -> None:
+        self._call_library('UnregisterMessageCallbackOrderly' if self._orderly else 'UnregisterMessageCallback')
 
     def _await_callbacks(self, deadline: float = math.inf) -> None:
         while self._calling_threads and time.monotonic() < deadline:
@@ -115,7 +116,7 @@ class PushConsumer(CalledClient):
 
 
 def _running_consumers() -> list[PushConsumer]:
-    return [client for client in started.copy() if isinstance(client, PushConsumer)]
+    return [client for client in started.copy().values() if isinstance(client, PushConsumer)]
 
 
 @atexit.register
@@ -124,13 +125,13 @@ def _leave_groups() -> None:
     consumers, deadline = _running_consumers(), time.monotonic() + _EXIT_SECONDS
     try:
         for consumer in consumers:
-            consumer._pause()
+            consumer._pause_deliveries()
         for consumer in consumers:
             consumer._await_callbacks(deadline)
     finally:  # also after Ctrl-C
         for consumer in consumers:
             dll.MosaicLeaveGroup(consumer._handle, _LEAVE_MS)
-            started.discard(consumer)
+            started.pop(consumer._handle, None)
 
 
 def _leave_groups_in_worker() -> None:
@@ -148,7 +149,7 @@ def _watch_worker_exit() -> None:
 
 def _forget_inherited_consumers() -> None:
     for consumer in _running_consumers():
-        started.discard(consumer)
+        started.pop(consumer._handle, None)
 
 
 os.register_at_fork(after_in_child=_forget_inherited_consumers)

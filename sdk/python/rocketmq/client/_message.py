@@ -18,36 +18,36 @@ class Message:
     """A message to send. A str is encoded as UTF-8. Only the body may contain NUL bytes."""
 
     def __init__(self, topic: str | bytes) -> None:
-        self._topic = b'' if topic is None else text(topic, 'the topic')
-        self._body = b''
-        self._properties: dict[bytes, bytes] = {}
+        self.__topic = b'' if topic is None else text(topic, 'the topic')
+        self.__body = b''
+        self.__properties: dict[bytes, bytes] = {}
 
     def set_keys(self, keys: str | bytes) -> None:
         """Sets the keys for queries, separated by spaces."""
-        self._properties[b'KEYS'] = text(keys, 'the key')
+        self.__properties[b'KEYS'] = text(keys, 'the key')
 
     def set_tags(self, tags: str | bytes) -> None:
-        self._properties[b'TAGS'] = text(tags, 'the tag')
+        self.__properties[b'TAGS'] = text(tags, 'the tag')
 
     def set_body(self, body: str | bytes | bytearray | memoryview) -> None:
         encoded = binary(body, 'the body')
         number(len(encoded), 'the length of the body')
-        self._body = encoded
+        self.__body = encoded
 
     def set_property(self, key: str | bytes | MessageProperty, value: str | bytes) -> None:
-        self._properties[_property_name(key)] = text(value, 'the property value')
+        self.__properties[_property_name(key)] = text(value, 'the property value')
 
     def set_delay_time_level(self, delay_time_level: int) -> None:
-        self._properties[b'DELAY'] = b'%d' % number(delay_time_level, 'the delay level')
+        self.__properties[b'DELAY'] = b'%d' % number(delay_time_level, 'the delay level')
 
-    def _send(self, function: Callable[..., int], producer: int, *arguments: Any) -> None:
+    def _pass_to(self, function: Callable[..., int], producer: int, *arguments: Any) -> None:
         """Calls one of the C send functions with a temporary CMessage."""
-        body, handle = self._body, dll.CreateMessage(self._topic)
+        body, handle = self.__body, dll.CreateMessage(self.__topic)
         try:
             if not handle:
                 raise MallocFailed('out of memory')
             ffi_check(dll.SetByteMessageBody(handle, body, len(body)))
-            for name, value in self._properties.copy().items():
+            for name, value in self.__properties.copy().items():
                 ffi_check(dll.SetMessageProperty(handle, name, value))
             ffi_check(function(producer, handle, *arguments))
         finally:
@@ -59,11 +59,11 @@ class ReceivedMessage:
 
     def __init__(self, call: _Call) -> None:
         strings = call.properties[:2 * call.n_properties] if call.n_properties else []
-        self._properties: dict[bytes, bytes] = dict(zip(strings[::2], strings[1::2]))
+        self.__properties: dict[bytes, bytes] = dict(zip(strings[::2], strings[1::2]))
         self.topic: str = call.topic.decode(errors='replace')
         self.id: str = call.id.decode(errors='replace')
-        self.tags: bytes = self._properties.get(b'TAGS', b'')
-        self.keys: bytes = self._properties.get(b'KEYS', b'')
+        self.tags: bytes = self.__properties.get(b'TAGS', b'')
+        self.keys: bytes = self.__properties.get(b'KEYS', b'')
         self.body: bytes = string_at(call.body, call.body_bytes) if call.body_bytes else b''
         self.delay_time_level: int = call.delay_level
         self.queue_id: int = call.queue_id
@@ -77,7 +77,7 @@ class ReceivedMessage:
 
     def get_property(self, prop: str | bytes | MessageProperty) -> bytes:
         """Returns b'' if the message lacks the property."""
-        return self._properties.get(_property_name(prop), b'')
+        return self.__properties.get(_property_name(prop), b'')
 
     def __getitem__(self, key: str | bytes | MessageProperty) -> bytes:
         return self.get_property(key)

@@ -12,7 +12,8 @@ from ._client import CalledClient, Client, log_failure, run_callback, store_resu
 from ._message import Message, ReceivedMessage
 
 _UNDECIDED = 'the transaction is undecided, and the broker will check it'
-_oneway_senders: weakref.WeakSet[Producer] = weakref.WeakSet()  # running, and perhaps with unsent data
+# By handle: the running producers that may have unsent data.
+_oneway_senders: weakref.WeakValueDictionary[int, Producer] = weakref.WeakValueDictionary()
 
 
 class SendStatus(IntEnum):
@@ -37,11 +38,11 @@ class SendResult(NamedTuple):
 class Producer(Client):
     """Sends messages between start() and shutdown(), or inside `with`. Every producer can send in order."""
 
-    _kind = 'Producer'
+    _c_type = 'Producer'
 
     def __init__(self, group_id: str | bytes, orderly: bool = False, timeout: int | None = None,
                  compress_level: int | None = None, max_message_size: int | None = None) -> None:
-        super().__init__(self._create(text(group_id, 'the group')))
+        super().__init__(self._create_handle(text(group_id, 'the group')))
         if timeout is not None:
             self.set_timeout(timeout)
         if compress_level is not None:
@@ -49,59 +50,59 @@ class Producer(Client):
         if max_message_size is not None:
             self.set_max_message_size(max_message_size)
 
-    def _create(self, group: bytes) -> Any:
+    def _create_handle(self, group: bytes) -> Any:
         return dll.CreateProducer(group)
 
     def set_group(self, group_name: str | bytes) -> None:
-        self._call('SetProducerGroupName', text(group_name, 'the group'))
+        self._call_library('SetProducerGroupName', text(group_name, 'the group'))
 
     def set_timeout(self, timeout: int) -> None:
         """Sets the time limit of a send in milliseconds. The default is 3000."""
-        self._call('SetProducerSendMsgTimeout', number(timeout, 'the timeout'))
+        self._call_library('SetProducerSendMsgTimeout', number(timeout, 'the timeout'))
 
     def set_compress_level(self, level: int) -> None:
         """Sets zlib's level for bodies of 4 KiB or more."""
-        self._call('SetProducerCompressLevel', number(level, 'the compression level'))
+        self._call_library('SetProducerCompressLevel', number(level, 'the compression level'))
 
     def set_max_message_size(self, max_size: int) -> None:
         """Sets the largest body in bytes. The default is 128 KiB."""
-        self._call('SetProducerMaxMessageSize', number(max_size, 'the message size'))
+        self._call_library('SetProducerMaxMessageSize', number(max_size, 'the message size'))
 
     def send_sync(self, msg: Message) -> SendResult:
         """Returns when the broker has stored the message."""
-        return self._request(dll.SendMessageSync, msg)
+        return self._send_for_result(dll.SendMessageSync, msg)
 
     def send_oneway(self, msg: Message) -> None:
         """Requests no response, so the message can be lost."""
-        self._send(dll.SendMessageOneway, msg)
-        _oneway_senders.add(self)
+        self._send_with(dll.SendMessageOneway, msg)
+        _oneway_senders.setdefault(self._handle, self)
 
     def send_orderly_with_sharding_key(self, msg: Message, sharding_key: str | bytes) -> SendResult:
         """Like send_sync(), but messages with the same key go to the same queue."""
-        return self._request(dll.SendMessageOrderlyByShardingKey, msg, text(sharding_key, 'the sharding key'))
+        return self._send_for_result(dll.SendMessageOrderlyByShardingKey, msg, text(sharding_key, 'the sharding key'))
 
     def shutdown(self) -> None:
         super().shutdown()
-        _oneway_senders.discard(self)
+        _oneway_senders.pop(self._handle, None)
 
-    def _send(self, function: Callable[..., int], message: Message, *arguments: object) -> None:
+    def _send_with(self, function: Callable[..., int], message: Message, *arguments: object) -> None:
         if not isinstance(message, Message):
             raise TypeError(f'the message must be a Message, not {type(message).__name__}')
-        message._send(function, self._handle, *arguments)
+        message._pass_to(function, self._handle, *arguments)
 
-    def _request(self, function: Callable[..., int], message: Message, *arguments: object) -> SendResult:
+    def _send_for_result(self, function: Callable[..., int], message: Message, *arguments: object) -> SendResult:
         result = _CSendResult()
-        self._send(function, message, *arguments, result)
+        self._send_with(function, message, *arguments, result)
         return SendResult(SendStatus(result.sendStatus), result.msgId.decode(), result.offset)
 
 
 @atexit.register
 def _flush_oneway_sends() -> None:
     """Only a shutdown waits for the send buffers. Later exit handlers may still send, so the producer starts again."""
-    for producer in list(_oneway_senders):
+    for producer in list(_oneway_senders.values()):
         if not isinstance(producer, TransactionMQProducer):  # its shutdown would also wait for a blocked checker
-            producer.shutdown()
-            producer.start()
+            Client.shutdown(producer)
+            Client.start(producer)
 
 
 def _executor(execute: Callable[[ReceivedMessage], object], interrupts: list[BaseException]) -> Generator[None, Any, None]:
@@ -114,11 +115,11 @@ def _executor(execute: Callable[[ReceivedMessage], object], interrupts: list[Bas
         call = (yield)[0]
         try:
             store_result(call, execute(ReceivedMessage(call)), TransactionStatus)
-        except (Exception, GeneratorExit):
+        except (Exception, GeneratorExit):  # noqa: BLE001 (it is logged)
             log_failure(call, _UNDECIDED)
     except GeneratorExit:  # the half message was not sent
         raise
-    except BaseException as interrupt:
+    except BaseException as interrupt:  # noqa: BLE001 (the caller raises it)
         interrupts.append(interrupt)
     yield
 
@@ -129,28 +130,29 @@ class TransactionMQProducer(Producer, CalledClient):
     def __init__(self, group_id: str | bytes, checker_callback: Callable[[ReceivedMessage], TransactionStatus],
                  user_args: Any = None, timeout: int | None = None, compress_level: int | None = None,
                  max_message_size: int | None = None) -> None:
-        self._checker = checker_callback
+        self._checker_callback = checker_callback
         super().__init__(group_id, False, timeout, compress_level, max_message_size)
 
-    def _create(self, group: bytes) -> Any:
+    def _create_handle(self, group: bytes) -> Any:
         return dll.CreateTransactionProducer(group, dll.MosaicCheck, None)
 
-    def _on_call(self, call: _Call) -> None:
-        run_callback(self._checker, call, TransactionStatus, _UNDECIDED)
+    def _on_library_call(self, call: _Call) -> None:
+        run_callback(self._checker_callback, call, TransactionStatus, _UNDECIDED)
 
-    def send_message_in_transaction(self, message: Message, local_execute: Callable[[ReceivedMessage, Any], TransactionStatus],
+    def send_message_in_transaction(self, message: Message,
+                                    local_execute: Callable[[ReceivedMessage, Any], TransactionStatus],
                                     user_args: Any = None) -> SendResult:
         """Sends a half message, and lets local_execute(message, user_args) commit it or roll it back.
 
-        If local_execute raises an exception, the transaction is undecided. An Exception is logged. Any other, such as
-        KeyboardInterrupt or SystemExit, is raised again.
+        If local_execute raises an exception, the transaction is undecided. The exception is logged, or raised again if it
+        is meant to end the program, like KeyboardInterrupt and SystemExit.
         """
         require_callable(local_execute, 'local_execute')
         interrupts: list[BaseException] = []
         executor = _executor(lambda half: local_execute(half, user_args), interrupts)
         next(executor)
         try:
-            return self._request(dll.SendMessageTransaction, message, dll.MosaicExecute, _Callback(executor.send))
+            return self._send_for_result(dll.SendMessageTransaction, message, dll.MosaicExecute, _Callback(executor.send))
         finally:
             executor.close()
             if interrupts:
