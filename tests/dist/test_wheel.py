@@ -16,7 +16,7 @@ CASES = ROOT / 'tests/librocketmq/python/wheel_cases.py'
 OLDEST_PYTHON = ROOT / 'build/oldest-python/bin/python3.8'
 IS_UNOPTIMIZED = bool(os.environ.get('MOSAIC_DIST_UNOPTIMIZED'))
 EXAMPLE = re.findall(r'```python\n(.*?)```', (ROOT / 'docs/python.md').read_text(), re.DOTALL)[0]
-OTHER_PACKAGES = {'rocketmq-client-python': '2.0.0', 'rocketmq-python-client': '5.1.2', 'rocketmq': '0.4.4'}
+OTHER_PACKAGES = 'rocketmq', 'rocketmq-client-python', 'rocketmq-python-client'
 FAST_RETRIES = {'delayLevels': '1s 1s 1s', 'transactions': {'firstCheck': '1s', 'checkInterval': '1s'}}
 
 
@@ -50,7 +50,7 @@ def pip(lab, *words, **options):
 
 def install_wheel(lab, interpreter):
     python = create_venv(lab, interpreter)
-    pip(lab, 'install', '--no-index', wheel())
+    pip(lab, 'install', '--no-index', '--no-compile', wheel())
     return python
 
 
@@ -60,7 +60,7 @@ def run_cases(lab, python, *classes):
 
 
 def test_python_38(lab):
-    run_cases(lab, install_wheel(lab, OLDEST_PYTHON), 'Messages', 'BinaryMessages', 'Arguments', 'Failures', 'Exits')
+    run_cases(lab, install_wheel(lab, OLDEST_PYTHON), 'BinaryMessages', 'Arguments', 'Failures', 'Lifetimes', 'Exits')
 
 
 def test_pypy(lab):
@@ -74,6 +74,7 @@ def test_tls_with_glibc_228_beside_another_openssl(lab):
     tls = {'plugin': 'transport-tls', 'certificate': f'{lab.dir}/keys/node.pem', 'key': f'{lab.dir}/keys/node.key',
            'trust': f'{lab.dir}/keys/ca.pem'}
     lab.start(namesrv={'transport': tls}, broker={'transport': tls})
+    lab.environment['MOSAIC_TLS_TRUST'] = tls['trust']
     lab.run('admin', 'create-topic', 'Orders')
     glibc = next(ROOT.glob('build/dist/tools/*-conda-linux-gnu/sysroot/lib64'))
     program = ('import os, sys; sys.setdlopenflags(os.RTLD_NOW | os.RTLD_GLOBAL); import ssl\n'
@@ -98,21 +99,23 @@ def test_contents(lab):
     assert (lab.dir / 'rocketmq/py.typed').exists()
 
 
+def require_refusal(lab, python, *names):
+    for module in 'client', 'exceptions':
+        error = run(lab, python, '-c', f'import rocketmq.{module}', status=1)
+        assert f'{python} -m pip uninstall {" ".join(names)}\n' in error, error
+
+
 def test_mixtures(lab):
     """In either order, the error names the command that repairs the installation."""
-    python = create_venv(lab, OLDEST_PYTHON)
-    for name, version in OTHER_PACKAGES.items():
-        pip(lab, 'download', '--no-deps', '--dest', name, f'{name}=={version}')
-        other, = (lab.dir / name).iterdir()
-        for order in [other, wheel()], [wheel(), other]:
-            for package in order:
-                pip(lab, 'install', '--no-deps', '--no-compile', '--force-reinstall', package)
-            for module in 'client', 'exceptions':
-                error = run(lab, python, '-c', f'import rocketmq.{module}', status=1)
-                is_grpc_first = name == 'rocketmq-python-client' and order[1] == other  # its __init__.py needs grpcio
-                assert f'{python} -m pip uninstall {name}\n' in error or is_grpc_first, error
-            pip(lab, 'uninstall', '--yes', name)
-            run(lab, python, '-c', 'from rocketmq.client import Producer, dll; Producer("group"); dll.MosaicConsume')
+    python = install_wheel(lab, OLDEST_PYTHON)
+    pip(lab, 'install', '--no-compile', 'rocketmq-client-python==2.0.0')
+    require_refusal(lab, python, 'rocketmq-client-python')
+    pip(lab, 'install', '--no-compile', '--no-deps', 'rocketmq-python-client==5.1.2', 'rocketmq==0.4.4')
+    pip(lab, 'install', '--no-index', '--no-compile', '--force-reinstall', wheel())
+    require_refusal(lab, python, *OTHER_PACKAGES)
+    pip(lab, 'uninstall', '--yes', *OTHER_PACKAGES)
+    assert not (lab.dir / 'venv/lib/python3.8/site-packages/rocketmq/__init__.py').exists()
+    run(lab, python, '-c', 'from rocketmq.client import Producer, dll; Producer("group"); dll.MosaicConsume')
 
 
 def test_git_url(lab):

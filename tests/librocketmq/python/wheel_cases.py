@@ -38,6 +38,7 @@ from rocketmq.consts import MessageProperty
 from wheel_programs import COUNT
 
 sys.unraisablehook = lambda lost: (print('ctypes or a finalizer has swallowed', repr(lost.exc_value)), os._exit(1))
+IS_PYPY = sys.implementation.name == 'pypy'
 RAISED = [RuntimeError('intended'), StopIteration(), GeneratorExit(), SystemExit(0), KeyboardInterrupt()]
 RETURNED = [None, False, 0.0, '0', 7, 2**32, 2**64]
 
@@ -182,7 +183,7 @@ class Failures(Case):
             threading.Thread(target=relay, args=[listener, interrupt], daemon=True).start()
             producer.set_name_server_address(f'127.0.0.1:{listener.getsockname()[1]}')
             with producer:
-                with self.assertRaises(KeyboardInterrupt):
+                with self.assertRaises(exceptions.ProducerException if IS_PYPY else KeyboardInterrupt):
                     producer.send_message_in_transaction(message(self.name, 'half'), lambda *_: TransactionStatus.COMMIT)
                 self.assertTrue(checked.wait(SECONDS))
         self.assertEqual(count_stored(self.name), 0)

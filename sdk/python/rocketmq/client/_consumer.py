@@ -16,13 +16,13 @@ import time
 from enum import IntEnum
 from typing import Callable
 
+from ..exceptions import RocketMQException
 from ..ffi import MessageModel, _Call, dll
 from ._arguments import number, require_callable, text
 from ._client import CalledClient, run_callback, started
 from ._message import ReceivedMessage
 
 _EXIT_SECONDS = 3  # for the running callbacks
-_LEAVE_MS = 500  # for those that are just entering or leaving Python
 _POLL_SECONDS = 0.005
 
 
@@ -70,12 +70,17 @@ class PushConsumer(CalledClient):
         """
         require_callable(callback, 'the callback')
         name, tags, is_first = text(topic, 'the topic'), text(expression, 'the expression'), not self._topic_callbacks
-        self._topic_callbacks[name] = callback
+        previous = self._topic_callbacks.get(name, callback)
+        self._topic_callbacks[name] = callback  # first, because a running consumer may deliver at once
         self._latest_topic = name
         if is_first:
             register = 'RegisterMessageCallbackOrderly' if self._orderly else 'RegisterMessageCallback'
             self._call_library(register, dll.MosaicConsume)
-        self._call_library('Subscribe', name, tags)
+        try:
+            self._call_library('Subscribe', name, tags)
+        except RocketMQException:
+            self._topic_callbacks[name] = previous
+            raise
 
     def _on_library_call(self, call: _Call) -> None:
         thread = _thread.get_ident()
@@ -96,10 +101,11 @@ class PushConsumer(CalledClient):
         """Waits for the running callbacks, commits the offsets and leaves the group. In a callback, returns at once."""
         if self._handle not in started:
             return
-        self._pause_deliveries()
         if _thread.get_ident() not in self._calling_threads:
+            self._pause_deliveries()
             self._finish_shutdown()
             return
+        self._call_library('ShutdownPushConsumer')  # continues in the background
         with contextlib.suppress(RuntimeError):  # an exiting interpreter starts no thread; _leave_groups() takes over
             _thread.start_new_thread(self._finish_shutdown, ())
 
@@ -130,7 +136,7 @@ def _leave_groups() -> None:
             consumer._await_callbacks(deadline)
     finally:  # also after Ctrl-C
         for consumer in consumers:
-            dll.MosaicLeaveGroup(consumer._handle, _LEAVE_MS)
+            dll.MosaicLeaveGroup(consumer._handle)
             started.pop(consumer._handle, None)
 
 

@@ -6,6 +6,7 @@ import weakref
 from enum import IntEnum
 from typing import Any, Callable, Generator, NamedTuple
 
+from ..exceptions import ProducerException
 from ..ffi import _Call, _Callback, _CSendResult, dll
 from ._arguments import number, require_callable, text
 from ._client import CalledClient, Client, log_failure, run_callback, store_result
@@ -149,11 +150,21 @@ class TransactionMQProducer(Producer, CalledClient):
         """
         require_callable(local_execute, 'local_execute')
         interrupts: list[BaseException] = []
-        executor = _executor(lambda half: local_execute(half, user_args), interrupts)
+        has_run = False
+
+        def execute(half: ReceivedMessage) -> object:
+            nonlocal has_run
+            has_run = True
+            return local_execute(half, user_args)
+
+        executor = _executor(execute, interrupts)
         next(executor)
         try:
-            return self._send_for_result(dll.SendMessageTransaction, message, dll.MosaicExecute, _Callback(executor.send))
+            result = self._send_for_result(dll.SendMessageTransaction, message, dll.MosaicExecute, _Callback(executor.send))
         finally:
             executor.close()
             if interrupts:
                 raise interrupts.pop()
+        if not has_run:  # PyPy's ctypes runs Python code of its own first, and swallows what a signal handler raises there
+            raise ProducerException(f'the send was interrupted before the local transaction; {_UNDECIDED}')
+        return result

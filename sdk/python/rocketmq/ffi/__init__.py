@@ -87,4 +87,4 @@ _declare('SendMessageOrderlyByShardingKey', c_void_p, c_void_p, c_char_p, POINTE
 _declare('SendMessageTransaction', c_void_p, c_void_p, c_void_p, _Callback, POINTER(_CSendResult))
 
 _declare('MosaicSetCallback', c_void_p, _Callback, result=None)
-_declare('MosaicLeaveGroup', c_void_p, c_int, result=None)
+_declare('MosaicLeaveGroup', c_void_p, result=None)
