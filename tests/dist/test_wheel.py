@@ -70,19 +70,21 @@ def test_pypy(lab):
 
 def test_tls_with_glibc_228_beside_another_openssl(lab):
     python = install_wheel(lab, OLDEST_PYTHON)
-    lab.run('init', 'keys', '--tls')
     tls = {'plugin': 'transport-tls', 'certificate': f'{lab.dir}/keys/node.pem', 'key': f'{lab.dir}/keys/node.key',
            'trust': f'{lab.dir}/keys/ca.pem'}
-    lab.start(namesrv={'transport': tls}, broker={'transport': tls})
+    server = lab.server(namesrv={'transport': tls}, broker={'transport': tls})
+    lab.run('init', 'keys', '--tls', '--address', server.ip)
+    server.start()
     lab.environment['MOSAIC_TLS_TRUST'] = tls['trust']
     lab.run('admin', 'create-topic', 'Orders')
     glibc = next(ROOT.glob('build/dist/tools/*-conda-linux-gnu/sysroot/lib64'))
+    libraries = f'{glibc}:{OLDEST_PYTHON.parents[1]}/lib'  # this system's libgcc_s needs a later glibc
     program = ('import os, sys; sys.setdlopenflags(os.RTLD_NOW | os.RTLD_GLOBAL); import ssl\n'
                f'print(os.confstr("CS_GNU_LIBC_VERSION"))\n{EXAMPLE}')
     lab.run('init', 'other', '--tls')
     for trust, status, expected in ('keys', 0, "glibc 2.28\nb'one pizza'\n"), ('other', 1, 'ProducerSendSyncFailed'):
         (lab.dir / 'tls.properties').write_text(f'tls.client.trustCertPath={trust}/ca.pem\n')
-        assert expected in run(lab, next(glibc.glob('ld-linux*')), '--library-path', glibc, python, '-c', program,
+        assert expected in run(lab, next(glibc.glob('ld-linux*')), '--library-path', libraries, python, '-c', program,
                                status=status, ROCKETMQ_TLS_PROPERTIES='tls.properties',
                                PYTHONPATH=str(lab.dir / 'venv/lib/python3.8/site-packages'))
 
