@@ -12,7 +12,7 @@
 
 #define EXIT_POLL_NS 50000000
 
-static _Thread_local struct send_call *innermost_call;
+static uint32_t fork_generation; /* changes only in a forked child, while it has one thread */
 
 static void reset_run(CProducer *p)
 {
@@ -28,7 +28,7 @@ static void after_fork(struct rmq_session *session)
 {
 	CProducer *p = (CProducer *)session;
 	reset_run(p);
-	innermost_call = NULL;
+	fork_generation++;
 	if (p->state == PRODUCER_STOPPING)
 		p->state = PRODUCER_STOPPED;
 }
@@ -226,6 +226,34 @@ int StartProducer(CProducer *p)
 	return rc;
 }
 
+/* The caller holds the lock. */
+static int add_caller(CProducer *p, const struct send_call *call)
+{
+	if (p->run.n_calls == p->run.max_calls) {
+		uint32_t max_calls = 2 * p->run.max_calls + 4;
+		pthread_t *old = p->callers, *grown = calloc(max_calls, sizeof(*grown));
+		if (!grown)
+			return error_set(call->failure, "out of memory");
+		for (uint32_t i = 0; i < p->run.n_calls; i++)
+			grown[i] = old[i];
+		p->callers = grown;
+		p->run.max_calls = max_calls;
+		free(old);
+	}
+	p->callers[p->run.n_calls++] = call->thread;
+	return OK;
+}
+
+/* Returns NULL unless the thread has a call in progress. The caller holds the lock. */
+static pthread_t *find_caller(const CProducer *p, pthread_t thread)
+{
+	pthread_t *callers = p->callers;
+	for (uint32_t i = 0; i < p->run.n_calls; i++)
+		if (pthread_equal(callers[i], thread))
+			return &callers[i];
+	return NULL;
+}
+
 int producer_enter(CProducer *p, struct send_call *call)
 {
 	int rc = session_check_usable(&p->session, call->failure);
@@ -236,13 +264,14 @@ int producer_enter(CProducer *p, struct send_call *call)
 		rc = error_set(call->failure, "the producer is not started, or has been shut down");
 	else if (!p->run.sender)
 		rc = open_sender(p, call->failure);
+	call->thread = pthread_self();
+	if (rc == OK)
+		rc = add_caller(p, call);
 	if (rc == OK) {
-		p->run.n_calls++;
 		call->producer = p;
 		call->sender = p->run.sender;
 		call->max_body = p->max_body;
-		call->outer = innermost_call;
-		innermost_call = call;
+		call->fork_generation = fork_generation;
 	}
 	pthread_mutex_unlock(&p->session.lock);
 	return rc;
@@ -257,24 +286,27 @@ void topic_queues_release(struct topic_queues *list)
 void producer_leave(struct send_call *call)
 {
 	CProducer *p = call->producer;
-	if (innermost_call != call) /* it was never entered, or only before a fork */
-		return;
-	innermost_call = call->outer;
+	if (!p || call->fork_generation != fork_generation)
+		return; /* it was never entered, or only before a fork */
 	pthread_mutex_lock(&p->session.lock);
 	topic_queues_release(call->queues);
-	if (--p->run.n_calls == 0)
+	pthread_t *caller = find_caller(p, call->thread);
+	if (caller)
+		*caller = p->callers[--p->run.n_calls];
+	if (p->run.n_calls == 0)
 		pthread_cond_broadcast(&p->changed);
 	pthread_mutex_unlock(&p->session.lock);
 }
 
 /* ---- stopping ---- */
 
-static bool is_in_callback(const CProducer *p)
+/* Also true beside a suspended coroutine's call, which cannot end while this thread waits. */
+static bool is_in_callback(CProducer *p)
 {
-	for (const struct send_call *call = innermost_call; call; call = call->outer)
-		if (call->producer == p)
-			return true;
-	return session_is_in_callback(&p->session);
+	pthread_mutex_lock(&p->session.lock);
+	bool has_call = find_caller(p, pthread_self()) != NULL;
+	pthread_mutex_unlock(&p->session.lock);
+	return has_call || session_is_in_callback(&p->session);
 }
 
 /* The caller holds the lock. */
@@ -392,6 +424,7 @@ static void *destroy(void *producer)
 		return NULL;
 	session_free(&p->session);
 	pthread_cond_destroy(&p->changed);
+	free(p->callers);
 	free(p);
 	return NULL;
 }
@@ -400,7 +433,7 @@ int DestroyProducer(CProducer *p)
 {
 	if (!p)
 		return ERROR_NULL();
-	if (is_in_callback(p)) {
+	if (!exit_has_begun(&p->session) && is_in_callback(p)) {
 		int rc = ShutdownProducer(p); /* so that an exit knows of it at once */
 		return rc == OK ? run_detached(destroy, p) : rc;
 	}

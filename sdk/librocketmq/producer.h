@@ -13,7 +13,7 @@ enum producer_state { PRODUCER_STOPPED, PRODUCER_RUNNING, PRODUCER_STOPPING };
 /* What a running producer has in one process. A forked child starts again from zero. */
 struct producer_run {
 	struct mosaic_producer *sender;
-	uint32_t n_calls; /* threads inside a send function */
+	uint32_t n_calls, max_calls; /* send functions in progress, and the room in `callers` */
 	struct topic_queues *queues[CACHED_TOPICS]; /* by the hash of the topic */
 	/* Asynchronous sends: */
 	uint32_t n_in_flight, n_finished;
@@ -29,6 +29,9 @@ struct CProducer {
 	struct rmq_session session;
 	enum producer_state state;
 	struct producer_run run;
+	/* The thread of each call in progress. Coroutines end their calls in any order and swap
+	 * their stacks, so nothing may point to a call. It is atomic for a forked child's sake. */
+	pthread_t *_Atomic callers;
 	pthread_cond_t changed; /* the state has changed, or a counter has decreased */
 	char group[SESSION_NAME_BYTES];
 	int timeout_ms, max_body, compress_above, compress_level;
@@ -45,7 +48,8 @@ struct send_call {
 	int max_body;
 	struct topic_queues *queues;    /* a counted reference, or NULL */
 	char topic[SESSION_NAME_BYTES]; /* with the namespace */
-	struct send_call *outer;        /* a selector or an executor may send too */
+	pthread_t thread;
+	uint32_t fork_generation;
 };
 
 /* The writable queues of a topic. Only n_references changes. */
