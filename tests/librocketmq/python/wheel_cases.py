@@ -1,6 +1,7 @@
 """The cases of cases.py, and those that only mosaic-rocketmq passes. The caller starts the servers."""
 import contextlib
 import copy
+import ctypes
 import gc
 import json
 import os
@@ -13,6 +14,7 @@ import threading
 import unittest
 import weakref
 from concurrent.futures import ThreadPoolExecutor
+from unittest import mock
 
 from cases import (  # noqa: F401 (unittest finds the classes here)
     NAMESRV,
@@ -25,14 +27,16 @@ from cases import (  # noqa: F401 (unittest finds the classes here)
     until,
 )
 from programs import SECONDS, message
-from rocketmq import exceptions
+from rocketmq import client, exceptions
 from rocketmq.client import (
     ConsumeStatus,
     Message,
     Producer,
     PushConsumer,
+    ReceivedMessage,
     TransactionMQProducer,
     TransactionStatus,
+    dll,
 )
 from rocketmq.consts import MessageProperty
 from wheel_programs import COUNT
@@ -114,7 +118,7 @@ class Arguments(unittest.TestCase):
             (TypeError, 'body must be str or bytes, not int', lambda: sent.set_body(5)),
             (TypeError, 'must be a Message', lambda: producer.send_sync('text')),
             (TypeError, 'must be callable', lambda: consumer.subscribe('topic', '*')),
-            (TypeError, 'cannot be copied', lambda: copy.copy(producer)),
+            (TypeError, 'cannot be pickled', lambda: pickle.dumps(producer)),
             (exceptions.NullPointerException, 'group is None', lambda: Producer(None)),
             (exceptions.ProducerStartFailed, 'compression level', lambda: producer.set_compress_level(10)),
             (exceptions.ProducerSendOnewayFailed, 'not started', lambda: producer.send_oneway(sent)),
@@ -125,6 +129,19 @@ class Arguments(unittest.TestCase):
         ]:
             with self.subTest(text), self.assertRaisesRegex(error, text):
                 call()
+
+    def test_mocks(self):
+        self.assertEqual(mock.Mock(spec_set=ReceivedMessage, body=b'body').body, b'body')
+        for fake in mock.Mock(spec=ReceivedMessage), mock.create_autospec(ReceivedMessage, instance=True):
+            self.assertEqual([hasattr(fake, name) for name in ('body', 'id', 'queue_offset', 'absent')], [True] * 3 + [False])
+
+    def test_copies_and_names(self):
+        for original in Producer('group'), PushConsumer('group'):
+            self.assertIs(copy.copy(original), original)
+            self.assertIs(copy.deepcopy([original])[0], original)
+        self.assertEqual({kind.__module__ for kind in (Message, Producer, client.SendResult)}, {'rocketmq.client'})
+        self.assertEqual([client.maybe_decode(b'a'), client.maybe_decode('a'), client._to_bytes('a'), client._to_bytes(None)],
+                         ['a', 'a', b'a', None])
 
 
 class Failures(Case):
@@ -220,6 +237,45 @@ class Lifetimes(Case):
         del producer
         until('the descriptors', lambda: count_descriptors() <= before)
 
+    def test_finalizers_in_cycles(self):
+        """The first finalizer resurrects the producer, and the second shuts it down."""
+        topic, survivors = self.name, []
+
+        class Service:
+            def __init__(self, producer, finish):
+                self.producer, self.finish, self.cycle = producer, finish, self
+
+            def __del__(self):
+                self.producer.send_sync(message(topic, 'body'))
+                self.finish(self.producer)
+
+        producer = Producer(self.name, timeout=SECONDS * 1000)
+        address = int(producer._handle)
+        producer.start()
+        Service(producer, survivors.append)
+        del producer
+        until('the first finalizer', lambda: (gc.collect(), survivors)[1])
+        gc.collect()
+        self.assertIn(address, client._handle.owned)
+        Service(survivors.pop(), Producer.shutdown)
+        until('the release', lambda: (gc.collect(), address not in client._handle.owned)[1])
+        self.assertEqual(count_stored(self.name), 2)
+
+    def test_workarounds_for_apaches_package(self):
+        producer, sent, seen = self.producer(), Message(self.name), queue.Queue()
+        self.assertEqual(dll.SetByteMessageBody(sent._handle, b'a\0b', 3), 0)
+        producer.send_sync(sent)
+        consumer = PushConsumer(self.name)
+        consumer.subscribe(self.name, lambda m: seen.put(m.body) or ConsumeStatus.CONSUME_SUCCESS)
+        self.start(consumer)
+        self.assertEqual(seen.get(timeout=SECONDS), b'a\0b')
+        self.assertEqual([dll.DestroyMessage(sent), dll.DestroyMessage(sent._handle), dll.DestroyProducer(producer._handle),
+                          dll.DestroyProducer(ctypes.c_void_p(producer._handle)), dll.DestroyPushConsumer(consumer._handle),
+                          dll.DestroyProducer(dll.CreateProducer(b'group'))], [0] * 6)
+        self.assertEqual(count_committed(self.name), 1)
+        with self.assertRaisesRegex(exceptions.ProducerSendSyncFailed, 'shut down'):
+            producer.send_sync(sent)
+
     def test_use_after_shutdown(self):
         with Producer(self.name, timeout=SECONDS * 1000) as producer:
             producer.send_sync(message(self.name, 'body'))
@@ -245,6 +301,25 @@ class Lifetimes(Case):
         self.assertEqual(count_committed(self.name), 1)
 
 
+class Coroutines(Case if IS_PYPY else object):
+    """Only PyPy includes the module greenlet, on which gevent builds."""
+
+    def test_transactions_end_in_any_order(self):
+        from greenlet import getcurrent, greenlet
+        producer, main = self.transaction_producer(lambda _: TransactionStatus.UNKNOWN), getcurrent()
+
+        def send():
+            return producer.send_message_in_transaction(message(self.name, 'body'), lambda *_: main.switch())
+
+        senders = [greenlet(send) for _ in range(6)]
+        for sender in senders:
+            sender.switch()
+        self.assertEqual([sender.switch(TransactionStatus.COMMIT).status for sender in senders], [client.SendStatus.OK] * 6)
+        producer.shutdown()
+        producer.start()  # fails unless the shutdown has ended
+        until('the commits', lambda: count_stored(self.name) == 6)
+
+
 class Exits(Case):
     def assert_commits(self, program, count=COUNT):
         output = self.run_program(program, script='wheel_programs.py')
@@ -265,6 +340,13 @@ class Exits(Case):
 
     def test_ctrl_c_with_blocked_callback(self):
         self.assertEqual(self.assert_commits('interrupt_shutdown', COUNT - 1), ['interrupted'])
+
+    def test_ctrl_c_while_waiting(self):
+        self.assertEqual(self.assert_commits('interrupt_wait'), ['interrupted'])
+
+    def test_finalizer(self):
+        self.run_program('send_in_finalizer_at_exit', script='wheel_programs.py')
+        self.assertEqual(count_stored(self.name), 0 if IS_PYPY else 1)  # PyPy runs no finalizers at exit
 
     def test_oneway(self):
         self.run_program('send_oneway_and_exit', script='wheel_programs.py')

@@ -77,6 +77,28 @@ def interrupt_shutdown(topic):
         print('interrupted')
 
 
+def interrupt_wait(topic):
+    start_job(topic)
+    try:
+        threading.Timer(0.1, os.kill, [os.getpid(), signal.SIGINT]).start()
+        threading.Event().wait()
+    except KeyboardInterrupt:
+        print('interrupted')
+
+
+def send_in_finalizer_at_exit(topic):
+    class Service:
+        def __init__(self):
+            self.producer, self.cycle = Producer(topic, timeout=SECONDS * 1000), self
+            self.producer.start()
+
+        def __del__(self):
+            self.producer.send_sync(message(topic, 'body'))
+            self.producer.shutdown()
+
+    return Service()
+
+
 def send_oneway_and_exit(topic):
     producer = Producer(topic, timeout=SECONDS * 1000, compress_level=0)
     producer.start()

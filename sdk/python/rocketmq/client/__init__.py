@@ -2,6 +2,8 @@
 from ..consts import MessageProperty
 from ..exceptions import NullPointerException, ffi_check
 from ..ffi import MessageModel, dll
+from . import _workarounds
+from ._arguments import _to_bytes, maybe_decode  # noqa: F401 (programs import it)
 from ._consumer import ConsumeStatus, PushConsumer
 from ._message import Message, ReceivedMessage
 from ._producer import (
@@ -14,4 +16,10 @@ from ._producer import (
 
 __all__ = ['ConsumeStatus', 'Message', 'MessageModel', 'MessageProperty', 'NullPointerException', 'Producer',
            'PushConsumer', 'ReceivedMessage', 'SendResult', 'SendStatus', 'TransactionMQProducer', 'TransactionStatus',
-           'dll', 'ffi_check']
+           'dll', 'ffi_check', 'maybe_decode']
+
+# Pickles and logs name a class by its module.
+for _class in (ConsumeStatus, Message, Producer, PushConsumer, ReceivedMessage, SendResult, SendStatus,
+               TransactionMQProducer, TransactionStatus):
+    _class.__module__ = __name__
+_workarounds.install()

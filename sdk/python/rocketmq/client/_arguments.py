@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import operator
+from typing import Any
 
 from ..exceptions import NullPointerException
 
@@ -31,6 +32,17 @@ def number(value: int, what: str) -> int:
     if not -2**31 <= result < 2**31:
         raise ValueError(f'{what} does not fit in 32 bits: {result}')
     return result
+
+
+def maybe_decode(s: str | bytes) -> str:
+    """Like _to_bytes(), this exists only for programs that import it from rocketmq.client."""
+    if not isinstance(s, (str, bytes)):
+        raise TypeError(f'expected str or bytes, not {type(s).__name__}')
+    return s if isinstance(s, str) else s.decode()
+
+
+def _to_bytes(s: Any) -> Any:
+    return s.encode() if isinstance(s, str) else s
 
 
 def require_callable(value: object, what: str) -> None:

@@ -1,7 +1,7 @@
 """What producers and consumers share: the C object's lifetime, the connection settings, and the way into callbacks.
 
-A client frees its C object when it is garbage collected, so no method can meet a freed one. While the library may call
-a client, `started` keeps it alive.
+Only its Handle frees a client's C object, so no method can meet a freed one. While the library may call a client,
+`started` keeps it alive.
 """
 from __future__ import annotations
 
@@ -13,6 +13,8 @@ from typing import Any, Callable, NoReturn, TypeVar
 from ..exceptions import MallocFailed, ffi_check
 from ..ffi import _Call, _Callback, dll
 from ._arguments import text
+from ._gevent import prepare_for_callbacks
+from ._handle import Handle
 from ._message import ReceivedMessage
 
 log = logging.getLogger('rocketmq')
@@ -59,10 +61,7 @@ class Client:
     def __init__(self, handle: int | None) -> None:
         if not handle:
             raise MallocFailed('out of memory')
-        self._handle = handle
-        # At exit, a callback may still run, and other exit handlers may still send.
-        weakref.finalize(self, getattr(dll, f'Destroy{self._c_type}'), handle).atexit = False
-        _by_handle[handle] = self
+        self._handle = Handle.own(handle, self._c_type)
         dll.MosaicSetCallback(handle, _dispatcher)
 
     def _call_library(self, function: str, *arguments: object) -> None:
@@ -99,15 +98,22 @@ class Client:
     def __exit__(self, *exception: object) -> None:
         self.shutdown()
 
+    def __copy__(self: _Self) -> _Self:  # noqa: PYI019
+        return self
+
+    def __deepcopy__(self: _Self, memo: object) -> _Self:  # noqa: PYI019
+        return self
+
     def __reduce__(self) -> NoReturn:
-        raise TypeError(f'a {type(self).__name__} cannot be copied or pickled; create another one')
+        raise TypeError(f'a {type(self).__name__} cannot be pickled; create another one')
 
 
 class CalledClient(Client):
     """A client with callbacks. It keeps running until its shutdown, even if the program drops it."""
 
     def start(self) -> None:
-        started[self._handle] = self
+        prepare_for_callbacks()
+        started[self._handle] = _by_handle[int(self._handle)] = self
         status = getattr(dll, f'Start{self._c_type}')(self._handle)
         if status != 0:
             started.pop(self._handle, None)

@@ -5,7 +5,6 @@ pauses the deliveries, and waits for the callbacks here.
 """
 from __future__ import annotations
 
-import _thread
 import atexit
 import contextlib
 import math
@@ -20,6 +19,7 @@ from ..exceptions import RocketMQException
 from ..ffi import MessageModel, _Call, dll
 from ._arguments import number, require_callable, text
 from ._client import CalledClient, run_callback, started
+from ._gevent import start_real_thread
 from ._message import ReceivedMessage
 
 _EXIT_SECONDS = 3  # for the running callbacks
@@ -83,7 +83,7 @@ class PushConsumer(CalledClient):
             raise
 
     def _on_library_call(self, call: _Call) -> None:
-        thread = _thread.get_ident()
+        thread = threading.get_native_id()  # gevent makes get_ident() identify a greenlet
         self._calling_threads.add(thread)
         try:
             # The group's retry topic can hold messages of a topic that this consumer does not subscribe to.
@@ -101,13 +101,13 @@ class PushConsumer(CalledClient):
         """Waits for the running callbacks, commits the offsets and leaves the group. In a callback, returns at once."""
         if self._handle not in started:
             return
-        if _thread.get_ident() not in self._calling_threads:
+        if threading.get_native_id() not in self._calling_threads:
             self._pause_deliveries()
             self._finish_shutdown()
             return
         self._call_library('ShutdownPushConsumer')  # continues in the background
         with contextlib.suppress(RuntimeError):  # an exiting interpreter starts no thread; _leave_groups() takes over
-            _thread.start_new_thread(self._finish_shutdown, ())
+            start_real_thread(self._finish_shutdown)
 
     def _pause_deliveries(self) -> None:
         self._call_library('UnregisterMessageCallbackOrderly' if self._orderly else 'UnregisterMessageCallback')

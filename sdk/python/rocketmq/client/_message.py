@@ -40,6 +40,15 @@ class Message:
     def set_delay_time_level(self, delay_time_level: int) -> None:
         self.__properties[b'DELAY'] = b'%d' % number(delay_time_level, 'the delay level')
 
+    @property
+    def _handle(self) -> object:
+        """For the functions of _workarounds.py. A program may clear it after destroying the message."""
+        return self
+
+    @_handle.setter
+    def _handle(self, value: object) -> None:
+        pass
+
     def _pass_to(self, function: Callable[..., int], producer: int, *arguments: Any) -> None:
         """Calls one of the C send functions with a temporary CMessage."""
         body, handle = self.__body, dll.CreateMessage(self.__topic)
@@ -57,23 +66,39 @@ class Message:
 class ReceivedMessage:
     """A message for a callback. It stays valid afterwards. Timestamps are milliseconds since 1970."""
 
+    # With values, because unittest.mock looks for them in the class.
+    topic: str = ''
+    id: str = ''
+    tags: bytes = b''
+    keys: bytes = b''
+    body: bytes = b''
+    delay_time_level: int = 0
+    queue_id: int = 0
+    reconsume_times: int = 0
+    store_size: int = 0
+    born_timestamp: int = 0
+    store_timestamp: int = 0
+    queue_offset: int = 0
+    commit_log_offset: int = 0
+    prepared_transaction_offset: int = 0
+
     def __init__(self, call: _Call) -> None:
         strings = call.properties[:2 * call.n_properties] if call.n_properties else []
         self.__properties: dict[bytes, bytes] = dict(zip(strings[::2], strings[1::2]))
-        self.topic: str = call.topic.decode(errors='replace')
-        self.id: str = call.id.decode(errors='replace')
-        self.tags: bytes = self.__properties.get(b'TAGS', b'')
-        self.keys: bytes = self.__properties.get(b'KEYS', b'')
-        self.body: bytes = string_at(call.body, call.body_bytes) if call.body_bytes else b''
-        self.delay_time_level: int = call.delay_level
-        self.queue_id: int = call.queue_id
-        self.reconsume_times: int = call.reconsume_times
-        self.store_size: int = call.store_bytes
-        self.born_timestamp: int = call.born_ms
-        self.store_timestamp: int = call.store_ms
-        self.queue_offset: int = call.queue_offset
-        self.commit_log_offset: int = call.log_offset
-        self.prepared_transaction_offset: int = call.prepared_offset
+        self.topic = call.topic.decode(errors='replace')
+        self.id = call.id.decode(errors='replace')
+        self.tags = self.__properties.get(b'TAGS', b'')
+        self.keys = self.__properties.get(b'KEYS', b'')
+        self.body = string_at(call.body, call.body_bytes) if call.body_bytes else b''
+        self.delay_time_level = call.delay_level
+        self.queue_id = call.queue_id
+        self.reconsume_times = call.reconsume_times
+        self.store_size = call.store_bytes
+        self.born_timestamp = call.born_ms
+        self.store_timestamp = call.store_ms
+        self.queue_offset = call.queue_offset
+        self.commit_log_offset = call.log_offset
+        self.prepared_transaction_offset = call.prepared_offset
 
     def get_property(self, prop: str | bytes | MessageProperty) -> bytes:
         """Returns b'' if the message lacks the property."""

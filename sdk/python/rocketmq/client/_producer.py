@@ -76,7 +76,7 @@ class Producer(Client):
     def send_oneway(self, msg: Message) -> None:
         """Requests no response, so the message can be lost."""
         self._send_with(dll.SendMessageOneway, msg)
-        _oneway_senders.setdefault(self._handle, self)
+        _oneway_senders.setdefault(int(self._handle), self)
 
     def send_orderly_with_sharding_key(self, msg: Message, sharding_key: str | bytes) -> SendResult:
         """Like send_sync(), but messages with the same key go to the same queue."""
