@@ -29,11 +29,13 @@ METADATA = """Metadata-Version: 2.1
 Name: mosaic-rocketmq
 Version: {version}
 Summary: A RocketMQ client with the API of rocketmq-client-python 2.0.0
-License: Apache-2.0
+License: {licence}
 Requires-Python: >=3.8
 Classifier: Operating System :: POSIX :: Linux
 Classifier: Typing :: Typed
 """
+BUNDLED_LICENCE = ('Apache-2.0. The bundled libraries have their own licenses, including the LGPL for libltdl and Nettle; '
+                   'see licenses/bundled/README.')
 WHEEL = """Wheel-Version: 1.0
 Generator: mosaic
 Root-Is-Purelib: false
@@ -73,7 +75,7 @@ def pack(output: Path, library: Path, platform: str = THIS_PLATFORM, licences: P
         **read_tree(library.parent / 'bundled', '*', 'rocketmq/ffi/bundled'),
         **{f'{info}/licenses/{name}': (ROOT / name).read_bytes() for name in ('LICENSE', 'NOTICE')},
         **(read_tree(licences, '*', f'{info}/licenses/bundled') if licences else {}),
-        f'{info}/METADATA': METADATA.format(version=version).encode(),
+        f'{info}/METADATA': METADATA.format(version=version, licence=BUNDLED_LICENCE if licences else 'Apache-2.0').encode(),
         f'{info}/WHEEL': WHEEL.format(tag=tag).encode(),
     }
     files[f'{info}/RECORD'] = record(files, f'{info}/RECORD')

@@ -65,7 +65,7 @@ def test_python_38(lab):
 
 def test_pypy(lab):
     run_cases(lab, install_wheel(lab, 'pypy3'), 'Messages', 'BinaryMessages', 'Arguments', 'Failures', 'Lifetimes', 'Exits',
-              'Processes.test_exit_with_busy_callbacks', 'Processes.test_fork_while_sending')
+              'Coroutines', 'Processes.test_exit_with_busy_callbacks', 'Processes.test_fork_while_sending')
 
 
 def test_tls_with_glibc_228_beside_another_openssl(lab):
@@ -99,12 +99,13 @@ def test_contents(lab):
         assert f' {path.name.removeprefix("mosaic-")}' in licences, path
         assert not re.findall(r'^\w+ [^A] (?!bundled_)(.*)', run(lab, 'nm', '-D', '--defined-only', path), re.MULTILINE), path
     assert (lab.dir / 'rocketmq/py.typed').exists()
+    assert 'LGPL' in next(lab.dir.glob('*.dist-info/METADATA')).read_text()
 
 
 def require_refusal(lab, python, *names):
     for module in 'client', 'exceptions':
         error = run(lab, python, '-c', f'import rocketmq.{module}', status=1)
-        assert f'{python} -m pip uninstall {" ".join(names)}\n' in error, error
+        assert f'{python} -m pip uninstall mosaic-rocketmq {" ".join(names)}\n' in error, error
 
 
 def test_mixtures(lab):
@@ -115,8 +116,9 @@ def test_mixtures(lab):
     pip(lab, 'install', '--no-compile', '--no-deps', 'rocketmq-python-client==5.1.2', 'rocketmq==0.4.4')
     pip(lab, 'install', '--no-index', '--no-compile', '--force-reinstall', wheel())
     require_refusal(lab, python, *OTHER_PACKAGES)
-    pip(lab, 'uninstall', '--yes', *OTHER_PACKAGES)
-    assert not (lab.dir / 'venv/lib/python3.8/site-packages/rocketmq/__init__.py').exists()
+    pip(lab, 'uninstall', '--yes', 'mosaic-rocketmq', *OTHER_PACKAGES)
+    pip(lab, 'install', '--no-index', '--no-compile', wheel())
+    assert (lab.dir / 'venv/lib/python3.8/site-packages/rocketmq/__init__.py').exists()
     run(lab, python, '-c', 'from rocketmq.client import Producer, dll; Producer("group"); dll.MosaicConsume')
 
 

@@ -15,5 +15,5 @@ def refuse() -> None:
     if others:
         pip = f'{shlex.quote(sys.executable or "python3")} -m pip'
         raise ImportError(f'mosaic-rocketmq cannot be installed together with {others}: they share {package}.\n'
-                          f'To keep mosaic-rocketmq, run: {pip} uninstall {others}\n'
-                          f'To remove it, run: {pip} uninstall mosaic-rocketmq {others}, and install {others} again')
+                          f'Run: {pip} uninstall mosaic-rocketmq {others}\n'
+                          'Then reinstall the one that you want, because each uninstallation deletes shared files.')
