@@ -29,8 +29,8 @@ struct connection_settings {
 /* What one session adds to a connection. */
 struct connection_user {
 	size_t heartbeat_bytes; /* an estimate */
-	/* The consumer group that the session joins, or "". Brokers identify a member by its
-	 * client, so two members of a group never share one. */
+	/* The group of a push consumer or transactional producer, or "". Brokers assign queues and
+	 * send checks to a client, so two members of such a group never share one. */
 	char group[CONNECTION_GROUP_BYTES];
 	struct connection *connection; /* NULL unless it is attached */
 	struct connection_user *next;

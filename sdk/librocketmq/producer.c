@@ -65,6 +65,7 @@ CProducer *CreateTransactionProducer(const char *group, CLocalTransactionChecker
 	CProducer *p = CreateProducer(group);
 	if (p) {
 		p->is_transactional = true;
+		p->session.is_group_member = true;
 		p->checker = checker;
 		p->checker_data = data;
 	}

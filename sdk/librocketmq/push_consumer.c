@@ -123,6 +123,7 @@ CPushConsumer *CreatePushConsumer(const char *group)
 	};
 	pthread_cond_init(&c->stopped, NULL);
 	session_init(&c->session, &ops);
+	c->session.is_group_member = true;
 	(void)SetPushConsumerThreadCount(c, (int)sysconf(_SC_NPROCESSORS_ONLN));
 	return c;
 }

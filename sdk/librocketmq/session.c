@@ -94,8 +94,7 @@ int session_open(struct rmq_session *s, const char *group, size_t subscription_b
 	find_namespace(s);
 	callback_prepare(s);
 	const char *name = session_add_namespace(s, group, buffer);
-	snprintf(s->user.group, sizeof(s->user.group), "%s",
-		 s->ops->kind == FOR_PUSH_CONSUMERS ? name : "");
+	snprintf(s->user.group, sizeof(s->user.group), "%s", s->is_group_member ? name : "");
 	s->user.heartbeat_bytes = GROUP_FRAME_BYTES + strlen(name) + subscription_bytes;
 	int rc = attach(s, addresses, &error);
 	if (rc != 0)

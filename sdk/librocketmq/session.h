@@ -37,6 +37,7 @@ struct rmq_session {
 	char name_space[128];         /* "MQ_INST_...%" or ""; set by session_open() */
 	char *addresses, *domain, *instance, *access_key, *secret_key, *tls_file;
 	bool uses_tls;
+	bool is_group_member; /* see connection_user.group */
 	sigset_t signal_mask; /* of the thread that opened the session; callbacks get it */
 	_Atomic bool is_from_python;
 	void (*wheel_callback)(struct wheel_call *call); /* NULL except for sdk/python */

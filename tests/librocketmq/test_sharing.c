@@ -212,6 +212,31 @@ static void checks_reach_each_running_producer_of_their_group(void **state)
 	client_close(&broker);
 }
 
+/* `data` is the only topic whose transactions the producer knows. */
+static CTransactionStatus check_own(CProducer *producer, CMessageExt *half, void *data)
+{
+	(void)producer;
+	return strcmp(GetMessageTopic(half), data) == 0 ? commit : undecided;
+}
+
+static void each_producer_of_a_group_is_asked_about_its_own_transaction(void **state)
+{
+	(void)state;
+	static char loans[] = "Loans", fees[] = "Fees";
+	struct client broker;
+	client_open(&broker, server.broker[0]);
+	CProducer *first = started(CreateTransactionProducer("branches", check_own, loans));
+	size_t descriptors = DESCRIPTORS;
+	CProducer *second = started(CreateTransactionProducer("branches", check_own, fees));
+	assert_true(DESCRIPTORS > descriptors);
+	leave_undecided(second, fees);
+	leave_undecided(first, loans);
+	AWAIT(count_stored(&broker, loans) > 0 && count_stored(&broker, fees) > 0);
+	assert_ok(DestroyProducer(first));
+	assert_ok(DestroyProducer(second));
+	client_close(&broker);
+}
+
 /* ---- consumers ---- */
 
 static int count_message(CPushConsumer *consumer, CMessageExt *message)
@@ -283,6 +308,7 @@ int main(void)
 		cmocka_unit_test(credentials_and_renewed_tls_files_are_not_shared),
 		cmocka_unit_test(a_shutdown_delivers_buffered_oneway_messages),
 		cmocka_unit_test(checks_reach_each_running_producer_of_their_group),
+		cmocka_unit_test(each_producer_of_a_group_is_asked_about_its_own_transaction),
 		cmocka_unit_test(many_consumers_need_few_descriptors),
 		cmocka_unit_test(a_denied_consumer_does_not_keep_another_from_its_group),
 	};

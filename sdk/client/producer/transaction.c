@@ -272,16 +272,12 @@ static bool read_check(const struct request *req, const struct message *m, struc
 	return true;
 }
 
-/* The producers of a group take turns, because each may know only its own transactions. */
 static struct check_thread *checker_of(struct engine *e, struct mosaic_slice group)
 {
 	LIST_FOR(it, &e->checkers) {
 		struct check_thread *t = LIST_ENTRY(it, struct check_thread, link);
-		if (!slice_is(group, t->producer->group_name))
-			continue;
-		list_remove(it);
-		list_add_tail(&e->checkers, it);
-		return t;
+		if (slice_is(group, t->producer->group_name))
+			return t;
 	}
 	return NULL;
 }
