@@ -20,9 +20,13 @@
 
 #define GRACE_MS 500     /* for running callbacks and sends */
 #define BROKER_MS 2000   /* for the responses that one shutdown needs */
-#define WAIT_MS 5000     /* for all shutdowns together, at each of the three stages */
-#define LATE_WAIT_MS 20  /* for each further shutdown after that */
 #define POLL_MAX_US 10000
+
+/* A stage waits until the whole exit has waited this long. Each leaves some time to the next, in
+ * which the remaining shutdowns run in parallel. The program's own exit work does not count. */
+#define CALLS_END_MS 3000
+#define TLS_END_MS 4000
+#define EXIT_END_MS 5000
 
 static atomic_int n_shutdowns;
 static atomic_bool is_in_destructor;
@@ -111,8 +115,7 @@ static void start_shutdown(struct rmq_session *s)
 
 int exit_shut_down(struct rmq_session *s)
 {
-	int64_t start_ms = now_ms(), left_ms = WAIT_MS - waited_ms;
-	int64_t due_ms = start_ms + (left_ms > LATE_WAIT_MS ? left_ms : LATE_WAIT_MS);
+	int64_t start_ms = now_ms(), due_ms = start_ms + CALLS_END_MS - waited_ms;
 	start_shutdown(s);
 	while (s->has_exit_thread && now_ms() < due_ms)
 		usleep(200);
@@ -131,7 +134,8 @@ __attribute__((destructor)) static void finish_shutdowns(void)
 {
 	grace_end_ms = now_ms() + GRACE_MS;
 	is_in_destructor = true;
-	for (int64_t due_ms = now_ms() + WAIT_MS; n_shutdowns > 0 && now_ms() < due_ms;)
+	int64_t due_ms = now_ms() + EXIT_END_MS - waited_ms;
+	while (n_shutdowns > 0 && now_ms() < due_ms)
 		usleep(1000);
 }
 
@@ -162,8 +166,10 @@ static void *end_tls_sessions(void *unused)
 		start_shutdown(s);
 	}
 	process_unlock();
-	for (int64_t due_ms = now_ms() + WAIT_MS; is_openssl_in_use() && now_ms() < due_ms;)
+	int64_t start_ms = now_ms(), due_ms = start_ms + TLS_END_MS - waited_ms;
+	while (is_openssl_in_use() && now_ms() < due_ms)
 		usleep(1000);
+	waited_ms += now_ms() - start_ms;
 	return unused;
 }
 
@@ -194,6 +200,6 @@ static void run_for_at_most(void *(*run)(void *unused), int seconds)
 void exit_end_tls(void)
 {
 	grace_end_ms = now_ms() + GRACE_MS;
-	run_for_at_most(end_tls_sessions, WAIT_MS / 1000 + 1);
+	run_for_at_most(end_tls_sessions, TLS_END_MS / 1000 + 1);
 	run_for_at_most(pause_tls_clients, 2);
 }

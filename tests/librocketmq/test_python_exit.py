@@ -2,6 +2,7 @@
 import signal
 import subprocess
 import sys
+import time
 
 QUERY_CONSUMER_OFFSET = 14
 HANG_SECONDS = 120
@@ -44,6 +45,30 @@ for body in b'a', b'b', b'c', b'd':
 reached.wait()
 if 'frozen' in options:
     os.kill(int(options[-1]), signal.SIGSTOP)
+'''
+
+# The shutdown of each producer waits for the frozen broker to read its one-way message.
+MANY_PRODUCERS = r'''
+import ctypes, os, signal, sys, time
+lib = ctypes.CDLL(os.environ['LIBRARY'])
+class Handle(ctypes.c_void_p): pass
+lib.CreateProducer.restype = lib.CreateMessage.restype = Handle
+message = lib.CreateMessage(b'Orders')
+lib.SetMessageBody(message, b'a')
+
+class Sender:
+    def __init__(self):
+        self.producer = lib.CreateProducer(b'shop')
+        lib.SetProducerSendMsgTimeout(self.producer, 60000)
+        assert lib.StartProducer(self.producer) == 0 and lib.SendMessageOneway(self.producer, message) == 0
+
+    def __del__(self, shut_down=lib.ShutdownProducer, destroy=lib.DestroyProducer):
+        shut_down(self.producer)
+        destroy(self.producer)
+
+senders = [Sender() for _ in range(300)]
+os.kill(int(sys.argv[1]), signal.SIGSTOP)
+print(time.monotonic())
 '''
 
 
@@ -89,3 +114,14 @@ def test_a_frozen_broker_does_not_prevent_the_exit(lab):
         run_job(lab, server, 'frozen', str(server.process.pid))
     finally:
         server.process.send_signal(signal.SIGCONT)
+
+
+def test_the_wait_for_a_frozen_broker_does_not_grow_with_the_objects(lab):
+    server = lab.start()
+    lab.run('admin', 'create-topic', 'Orders', '--queues', 1)
+    try:
+        result = subprocess.run([sys.executable, '-c', MANY_PRODUCERS, str(server.process.pid)], capture_output=True,
+                                env={**lab.environment, 'NAMESRV_ADDR': server.namesrv}, timeout=HANG_SECONDS, check=True)
+    finally:
+        server.process.send_signal(signal.SIGCONT)
+    assert time.monotonic() - float(result.stdout) < 15  # three times the documented limit
