@@ -138,8 +138,10 @@ void log_event(CLogLevel level, const char *event, const char *text)
 	snprintf(plain, sizeof(plain), "%s", text);
 	for (char *at = plain; (at = strpbrk(at, "\"\\\r\n"));)
 		*at = *at == '"' ? '\'' : ' ';
-	snprintf(fields, sizeof(fields), "level=%s event=%s text=\"%s\"",
-		 level == E_LOG_LEVEL_ERROR ? "error" : "info", event, plain);
+	const char *name = level == E_LOG_LEVEL_ERROR  ? "error"
+			   : level == E_LOG_LEVEL_WARN ? "warn"
+						       : "info";
+	snprintf(fields, sizeof(fields), "level=%s event=%s text=\"%s\"", name, event, plain);
 	write_line(level, fields);
 }
 

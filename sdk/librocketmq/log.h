@@ -11,7 +11,7 @@ void log_set_directory(const char *path);
 void log_set_rotation(int count, long size_mib);
 void log_set_level(CLogLevel level);
 
-/* Logs at E_LOG_LEVEL_ERROR or E_LOG_LEVEL_INFO. */
+/* Logs at E_LOG_LEVEL_ERROR, E_LOG_LEVEL_WARN or E_LOG_LEVEL_INFO. */
 void log_event(CLogLevel level, const char *event, const char *text);
 /* Implements mosaic_client_options.log. */
 void log_from_client(void *unused, int32_t level, const char *line);

@@ -1,5 +1,6 @@
 #include "membership.h"
 #include "error.h"
+#include "log.h"
 #include "namesrv.h"
 #include <pthread.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 struct rmq_subscription {
 	struct rmq_subscription *next;
 	char *tags; /* "*", or distinct tags in sorted order; stored after the topic */
+	bool is_late, has_new_tags; /* it was added, or changed, after the join */
 	char topic[];
 };
 
@@ -71,6 +73,7 @@ static struct rmq_subscription *create_subscription(const char *topic, const cha
 	struct rmq_subscription *s = malloc(sizeof(*s) + topic_bytes + tags_bytes);
 	if (!s)
 		return NULL;
+	s->is_late = s->has_new_tags = false;
 	memcpy(s->topic, topic, topic_bytes);
 	s->tags = memcpy(s->topic + topic_bytes, tags, tags_bytes);
 	if (normalize(s->tags))
@@ -81,56 +84,97 @@ static struct rmq_subscription *create_subscription(const char *topic, const cha
 
 /* ---- comparing members ---- */
 
-static bool lists_differ(const struct rmq_subscription *own, const struct rmq_subscription *other,
-			 char text[DIFFERENCE_BYTES])
+enum agreement {
+	AGREED,
+	CHANGING, /* the program is probably changing one member after the other */
+	CONFLICTING
+};
+
+/* Only a change after a start can explain a difference. `own` or `other` may be NULL. */
+static bool is_explained(const struct rmq_membership *m, const struct rmq_subscription *own,
+			 const struct rmq_subscription *other)
 {
-	for (; own || other; own = own->next, other = other->next) {
-		int order = !own ? 1 : !other ? -1 : strcmp(own->topic, other->topic);
-		if (order < 0)
-			snprintf(text, DIFFERENCE_BYTES, "does not subscribe to topic \"%.255s\"",
-				 own->topic);
-		else if (order > 0)
-			snprintf(text, DIFFERENCE_BYTES,
-				 "subscribes to topic \"%.255s\", but this one does not",
-				 other->topic);
-		else if (strcmp(own->tags, other->tags) != 0)
-			snprintf(text, DIFFERENCE_BYTES,
-				 "subscribes to topic \"%.255s\" with the tags \"%.100s\" instead "
-				 "of \"%.100s\"", own->topic, other->tags, own->tags);
-		else
+	if (own && other)
+		return own->has_new_tags || other->has_new_tags;
+	return m->has_joined || (other && other->is_late);
+}
+
+static void describe(const struct rmq_subscription *own, const struct rmq_subscription *other,
+		     char text[DIFFERENCE_BYTES])
+{
+	if (!other)
+		snprintf(text, DIFFERENCE_BYTES, "does not subscribe to topic \"%.255s\"",
+			 own->topic);
+	else if (!own)
+		snprintf(text, DIFFERENCE_BYTES,
+			 "subscribes to topic \"%.255s\", but this one does not", other->topic);
+	else
+		snprintf(text, DIFFERENCE_BYTES,
+			 "subscribes to topic \"%.255s\" with the tags \"%.100s\" instead of "
+			 "\"%.100s\"", own->topic, other->tags, own->tags);
+}
+
+static enum agreement compare_lists(const struct rmq_membership *m,
+				    const struct rmq_subscription *others,
+				    char text[DIFFERENCE_BYTES])
+{
+	enum agreement result = AGREED;
+	bool has_more = false, has_fewer = false;
+	for (const struct rmq_subscription *owns = m->subscriptions; owns || others;) {
+		int order = !owns ? 1 : !others ? -1 : strcmp(owns->topic, others->topic);
+		const struct rmq_subscription *own = order <= 0 ? owns : NULL;
+		const struct rmq_subscription *other = order >= 0 ? others : NULL;
+		owns = own ? own->next : owns;
+		others = other ? other->next : others;
+		if (own && other && strcmp(own->tags, other->tags) == 0)
 			continue;
-		return true;
+		has_more |= !other;
+		has_fewer |= !own;
+		describe(own, other, text);
+		if (!is_explained(m, own, other) || (has_more && has_fewer))
+			return CONFLICTING;
+		result = CHANGING;
 	}
-	return false;
+	return result;
 }
 
 /* Brokers do not know a consumer without subscriptions. Broadcasting consumers read all queues. */
-static bool disagree(const struct rmq_membership *own, const struct rmq_membership *other,
-		     char text[DIFFERENCE_BYTES])
+static enum agreement compare(const struct rmq_membership *own, const struct rmq_membership *other,
+			      char text[DIFFERENCE_BYTES])
 {
 	if (!own->subscriptions || !other->subscriptions)
-		return false;
+		return AGREED;
 	if (own->is_broadcasting == other->is_broadcasting)
-		return !own->is_broadcasting &&
-		       lists_differ(own->subscriptions, other->subscriptions, text);
+		return own->is_broadcasting ? AGREED
+					    : compare_lists(own, other->subscriptions, text);
 	snprintf(text, DIFFERENCE_BYTES, "uses the message model %s",
 		 other->is_broadcasting ? "BROADCASTING" : "CLUSTERING");
-	return true;
+	return CONFLICTING;
 }
 
 /* The caller holds the lock. */
 static int check_agreement(const struct rmq_membership *m)
 {
-	char difference[DIFFERENCE_BYTES];
-	for (const struct rmq_membership *other = members; other; other = other->next)
-		if (other != m && strcmp(other->group, m->group) == 0 &&
-		    disagree(m, other, difference) &&
-		    namesrv_lists_overlap(m->addresses, other->addresses))
+	char difference[DIFFERENCE_BYTES], warning[2 * DIFFERENCE_BYTES] = "";
+	for (const struct rmq_membership *other = members; other; other = other->next) {
+		if (other == m || strcmp(other->group, m->group) != 0)
+			continue;
+		enum agreement agreement = compare(m, other, difference);
+		if (agreement == AGREED || !namesrv_lists_overlap(m->addresses, other->addresses))
+			continue;
+		if (agreement == CONFLICTING)
 			return error_set(PUSHCONSUMER_START_FAILED,
 					 "another consumer of group %s in this process %s, so "
 					 "messages would be lost; use another group, or give both "
 					 "the same model and subscriptions before they start",
 					 m->group, difference);
+		snprintf(warning, sizeof(warning),
+			 "another consumer of group %.255s in this process %s; some messages reach "
+			 "no callback until both have the same subscriptions", m->group,
+			 difference);
+	}
+	if (warning[0] != '\0')
+		log_event(E_LOG_LEVEL_WARN, "subscriptions_differ", warning);
 	return OK;
 }
 
@@ -143,7 +187,11 @@ static void put(struct rmq_membership *m, struct rmq_subscription *s)
 		at = &(*at)->next;
 	free(m->replaced);
 	m->replaced = *at && strcmp((*at)->topic, s->topic) == 0 ? *at : NULL;
-	s->next = m->replaced ? m->replaced->next : *at;
+	const struct rmq_subscription *old = m->replaced;
+	s->next = old ? old->next : *at;
+	s->is_late = old ? old->is_late : m->has_joined;
+	s->has_new_tags = old && m->has_joined &&
+			  (old->has_new_tags || strcmp(old->tags, s->tags) != 0);
 	*at = s;
 	m->latest = at;
 }

@@ -1,5 +1,6 @@
 /* Push and pull consumers. The cases share one broker; each has its own topic and group. */
 #include "robust.h"
+#include "support/shell.h"
 #include <glob.h>
 #include <pthread.h>
 #include <rocketmq/CErrorMessage.h>
@@ -418,14 +419,34 @@ static void a_late_subscription_must_agree_too(void **state)
 	assert_ok(StartPushConsumer(second));
 	assert_ok(Subscribe(first, "A", "x"));
 	assert_error(Subscribe(first, "A", "||"), PUSHCONSUMER_START_FAILED, "no tags");
-	assert_refused(Subscribe(second, "B", "*"), "subscribes to topic \"A\"");
+	assert_refused(Subscribe(second, "B", "*"), "does not subscribe to topic \"B\"");
+	assert_refused(Subscribe(second, "A", "y"), "subscribes to topic \"A\" with the tags");
 	assert_ok(Subscribe(second, "A", "x"));
-	assert_refused(Subscribe(first, "A", "y"), "subscribes to topic \"A\" with the tags");
-	assert_refused(Subscribe(first, "B", "*"), "does not subscribe to topic \"B\"");
+	assert_ok(Subscribe(first, "C", "*"));
+	assert_refused(Subscribe(second, "B", "*"), "subscribes to topic \"C\"");
 	assert_ok(Subscribe(second, "A", " x"));
 	assert_ok(DestroyPushConsumer(second));
 	assert_ok(Subscribe(first, "B", "*"));
 	assert_ok(DestroyPushConsumer(first));
+}
+
+static void running_consumers_can_change_one_after_the_other(void **state)
+{
+	(void)state;
+	CPushConsumer *twins[] = { twin("A", "x"), twin("A", "x"), twin("A", "x") };
+	SetPushConsumerLogPath(twins[0], server.dir);
+	assert_ok(StartPushConsumer(twins[0]));
+	assert_ok(StartPushConsumer(twins[1]));
+	for (int i = 0; i < 3; i++) {
+		assert_ok(StartPushConsumer(twins[i]));
+		assert_ok(Subscribe(twins[i], "A", "y"));
+		assert_ok(Subscribe(twins[i], "B", "*"));
+	}
+	assert_true(shell_run("grep -q 'warn.*subscriptions_differ.*Twins.*subscribe to topic .B' "
+			      "%s/rocketmq_client.log", server.dir));
+	assert_refused(try_start(twin("B", "*")), "subscribes to topic \"A\", but this one");
+	for (int i = 0; i < 3; i++)
+		assert_ok(DestroyPushConsumer(twins[i]));
 }
 
 static void *start_on_thread(void *consumer)
@@ -487,6 +508,7 @@ int main(void)
 		cmocka_unit_test(consumers_of_a_group_must_agree),
 		cmocka_unit_test(consumers_that_lose_no_messages_may_have_one_group_name),
 		cmocka_unit_test(a_late_subscription_must_agree_too),
+		cmocka_unit_test(running_consumers_can_change_one_after_the_other),
 		cmocka_unit_test(one_of_two_concurrent_starts_is_refused),
 	};
 	return cmocka_run_group_tests(tests, start_server, stop_server);
