@@ -1,8 +1,9 @@
-# librocketmq.so: RocketMQ's C API. It contains libmosaic, but uses only its public headers. Like
-# Apache's library, it has no version in its SONAME.
+# librocketmq.so: RocketMQ's C API. It contains libmosaic, but uses only its public headers and
+# engine/sharing.h. Like Apache's library, it has no version in its SONAME.
 file(GLOB sources CONFIGURE_DEPENDS *.c)
 add_library(rocketmq SHARED ${sources})
-target_include_directories(rocketmq PUBLIC include PRIVATE ${mosaic_SOURCE_DIR}/sdk/include)
+target_include_directories(rocketmq PUBLIC include
+	PRIVATE ${mosaic_SOURCE_DIR}/sdk/include ${mosaic_SOURCE_DIR}/sdk/client)
 # Cleanup handlers must run if a callback throws or ends its thread.
 target_compile_options(rocketmq PRIVATE -fexceptions)
 target_link_libraries(rocketmq PRIVATE client_objects)

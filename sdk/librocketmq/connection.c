@@ -1,4 +1,5 @@
 #include "connection.h"
+#include "engine/sharing.h"
 #include "log.h"
 #include "namesrv.h"
 #include "process.h"
@@ -11,6 +12,7 @@
 
 /* Each start sends a heartbeat with all groups of the connection, and brokers limit its size. */
 #define HEARTBEAT_BYTES_MAX (32 << 10)
+#define EXTRA_SOCKETS 32 /* per broker */
 
 /* Returns a text that is equal for equal settings, or NULL. Lengths separate the users' texts. */
 static char *create_key(const struct connection_settings *s, const struct rmq_tls *tls)
@@ -86,6 +88,8 @@ static int start_client(struct connection *c, const struct connection_settings *
 							.access_key = s->access_key,
 							.secret_key = s->secret_key };
 	int rc = mosaic_client_create(&options, &c->client, error);
+	if (rc == 0)
+		client_share(c->client, s->kind == FOR_PRODUCERS ? EXTRA_SOCKETS : 0);
 	if (rc == 0 && s->access_key[0] != '\0' && s->secret_key[0] != '\0')
 		rc = mosaic_client_use_credentials(c->client, &credentials, error);
 	if (rc == 0 && s->uses_tls)
@@ -157,12 +161,26 @@ int connection_attach(struct connection_user *user, const struct connection_sett
 	int rc = find_or_create(user, settings, &c, error);
 	if (rc == 0) {
 		user->connection = c;
+		user->socket = 0;
 		user->next = c->users;
 		c->users = user;
 		c->n_active++;
 	}
 	process_unlock();
 	return rc;
+}
+
+void connection_assign_socket(struct connection_user *user)
+{
+	unsigned n_users[1 + EXTRA_SOCKETS] = { 0 };
+	process_lock();
+	for (const struct connection_user *u = user->connection->users; u; u = u->next)
+		n_users[u->socket]++;
+	user->socket = 1;
+	for (uint32_t i = 2; i <= EXTRA_SOCKETS; i++)
+		if (n_users[i] < n_users[user->socket])
+			user->socket = i;
+	process_unlock();
 }
 
 /* ---- closing ---- */

@@ -32,6 +32,7 @@ struct connection_user {
 	/* The group of a push consumer or transactional producer, or "". Brokers assign queues and
 	 * send checks to a client, so two members of such a group never share one. */
 	char group[CONNECTION_GROUP_BYTES];
+	uint32_t socket; /* from connection_assign_socket(), or 0 */
 	struct connection *connection; /* NULL unless it is attached */
 	struct connection_user *next;
 };
@@ -54,6 +55,8 @@ struct connection {
 /* Attaches the user to a running connection, or to a new one. Returns 0 or a libmosaic status. */
 int connection_attach(struct connection_user *user, const struct connection_settings *settings,
 		      struct mosaic_error *error);
+/* Sets user->socket to the extra socket that has the fewest users. */
+void connection_assign_socket(struct connection_user *user);
 /* Declares that one user needs no more requests. The last one stops the client, which cancels all
  * requests. The user's libmosaic producer or consumer must already be stopped. */
 void connection_leave(struct connection *connection);

@@ -4,6 +4,7 @@
  * itself, so it leaves a shutdown or destruction to a new thread.
  */
 #include "producer.h"
+#include "engine/sharing.h"
 #include "error.h"
 #include "exit.h"
 #include "message_ext.h"
@@ -255,6 +256,14 @@ static pthread_t *find_caller(const CProducer *p, pthread_t thread)
 	return NULL;
 }
 
+/* Sends that wait for no response can queue megabytes, which must not delay other producers. The
+ * producer's blocking sends move too, so that they keep their order. The caller holds the lock. */
+static void use_own_socket(CProducer *p)
+{
+	connection_assign_socket(&p->session.user);
+	producer_use_socket(p->run.sender, p->session.user.socket);
+}
+
 int producer_enter(CProducer *p, struct send_call *call)
 {
 	int rc = session_check_usable(&p->session, call->failure);
@@ -269,6 +278,8 @@ int producer_enter(CProducer *p, struct send_call *call)
 	if (rc == OK)
 		rc = add_caller(p, call);
 	if (rc == OK) {
+		if (call->is_streaming && p->session.user.socket == 0)
+			use_own_socket(p);
 		call->producer = p;
 		call->sender = p->run.sender;
 		call->max_body = p->max_body;

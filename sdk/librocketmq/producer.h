@@ -45,6 +45,7 @@ struct send_call {
 	CProducer *producer; /* NULL unless producer_enter() has succeeded */
 	struct mosaic_producer *sender;
 	int failure; /* the function's error code */
+	bool is_streaming; /* it does not wait for a response; set before producer_enter() */
 	int max_body;
 	struct topic_queues *queues;    /* a counted reference, or NULL */
 	char topic[SESSION_NAME_BYTES]; /* with the namespace */

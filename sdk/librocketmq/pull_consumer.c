@@ -11,6 +11,7 @@
 struct CPullConsumer {
 	struct rmq_session session;
 	char group[SESSION_NAME_BYTES]; /* constant while the session is open */
+	struct engine_user *user;
 	bool was_started, is_running;
 	unsigned n_requests; /* calls that use the client without holding the lock */
 	pthread_cond_t idle;
@@ -36,10 +37,12 @@ static void shut_down(struct rmq_session *session)
 {
 	CPullConsumer *c = (CPullConsumer *)session;
 	pthread_mutex_lock(&c->session.lock);
-	if (c->is_running)
-		session_leave(&c->session); /* cancels the requests, unless the client is shared */
+	if (c->is_running) {
+		client_user_cancel(c->session.client, c->user);
+		session_leave(&c->session);
+	}
 	c->is_running = false;
-	while (c->n_requests > 0) /* each has a timeout */
+	while (c->n_requests > 0)
 		pthread_cond_wait(&c->idle, &c->session.lock);
 	if (c->session.client)
 		session_detach(&c->session);
@@ -53,6 +56,12 @@ CPullConsumer *CreatePullConsumer(const char *group)
 	CPullConsumer *c = group ? calloc(1, sizeof(*c)) : NULL;
 	if (!c) {
 		(void)(group ? ERROR_NO_MEMORY() : ERROR_NULL());
+		return NULL;
+	}
+	c->user = client_user_create();
+	if (!c->user) {
+		free(c);
+		ERROR_NO_MEMORY();
 		return NULL;
 	}
 	pthread_cond_init(&c->idle, NULL);
@@ -103,6 +112,7 @@ int DestroyPullConsumer(CPullConsumer *c)
 	if (exit_has_begun(&c->session))
 		return OK;
 	session_free(&c->session);
+	client_user_destroy(c->user);
 	pthread_cond_destroy(&c->idle);
 	free(c);
 	return OK;
@@ -153,7 +163,7 @@ static int list_queues(CPullConsumer *c, const char *topic, struct topic_queues 
 	struct mosaic_error error = { .struct_size = sizeof(error) };
 	char buffer[SESSION_NAME_BYTES];
 	const char *name = session_add_namespace(&c->session, topic, buffer);
-	int status = queues_fetch(c->session.client, NULL, name, list, &error);
+	int status = queues_fetch(c->session.client, c->user, NULL, name, list, &error);
 	if (status == 0)
 		return OK;
 	if (status == MOSAIC_E_NOMEM)
@@ -253,7 +263,7 @@ static void pull(CPullConsumer *c, const CMessageQueue *from, struct mosaic_pull
 	    !memccpy(queue.broker, from->brokerName, '\0', sizeof(queue.broker)))
 		error_set(PULLCONSUMER_FETCH_MESSAGE_FAILED,
 			  "cannot pull: the queue's topic or broker name is too long");
-	else if (mosaic_client_pull(c->session.client, &request, &result, &error) != 0)
+	else if (client_user_pull(c->session.client, c->user, &request, &result, &error) != 0)
 		error_set(PULLCONSUMER_FETCH_MESSAGE_FAILED, "cannot pull from topic \"%s\": %s",
 			  queue.topic, error.text);
 	else

@@ -32,8 +32,9 @@ static uint64_t string_hash(const char *text)
 	return hash ^ (hash >> 47);
 }
 
-int queues_fetch(struct mosaic_client *client, struct mosaic_producer *sender, const char *topic,
-		 struct topic_queues **out, struct mosaic_error *error)
+int queues_fetch(struct mosaic_client *client, struct engine_user *user,
+		 struct mosaic_producer *sender, const char *topic, struct topic_queues **out,
+		 struct mosaic_error *error)
 {
 	for (uint32_t count = 16;;) {
 		uint32_t capacity = count;
@@ -42,7 +43,7 @@ int queues_fetch(struct mosaic_client *client, struct mosaic_producer *sender, c
 			return MOSAIC_E_NOMEM;
 		struct mosaic_queue *queues = list->queues;
 		int rc = sender ? mosaic_producer_queues(sender, topic, queues, &count, error)
-				: mosaic_client_queues(client, topic, 0, queues, &count, error);
+				: client_user_queues(client, user, topic, queues, &count, error);
 		if (rc == 0 && count <= capacity) {
 			list->count = count;
 			*out = list;
@@ -58,7 +59,7 @@ static struct topic_queues *fetch(const struct send_call *call)
 {
 	struct mosaic_error error = { .struct_size = sizeof(error) };
 	struct topic_queues *list = NULL;
-	int rc = queues_fetch(NULL, call->sender, call->topic, &list, &error);
+	int rc = queues_fetch(NULL, NULL, call->sender, call->topic, &list, &error);
 	if (rc == MOSAIC_E_NOMEM)
 		ERROR_NO_MEMORY();
 	else if (rc != 0)

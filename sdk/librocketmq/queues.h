@@ -2,12 +2,14 @@
 #ifndef LIBROCKETMQ_QUEUES_H
 #define LIBROCKETMQ_QUEUES_H
 
+#include "engine/sharing.h"
 #include "producer.h"
 
-/* Lists the queues that `sender` can write or, if it is NULL, that `client` can read. Returns
- * libmosaic's status. If that is 0, the caller frees *out. */
-int queues_fetch(struct mosaic_client *client, struct mosaic_producer *sender, const char *topic,
-		 struct topic_queues **out, struct mosaic_error *error);
+/* Lists the queues that `sender` can write or, if it is NULL, that `user` of `client` can read.
+ * Returns libmosaic's status. If that is 0, the caller frees *out. */
+int queues_fetch(struct mosaic_client *client, struct engine_user *user,
+		 struct mosaic_producer *sender, const char *topic, struct topic_queues **out,
+		 struct mosaic_error *error);
 /* Sets call->queues to the queues of call->topic. Returns OK or call->failure. */
 int queues_find(struct send_call *call);
 /* Like queues_find(), but also calls the selector. The queue is valid during the call. */

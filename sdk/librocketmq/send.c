@@ -136,6 +136,7 @@ static int send_oneway(CProducer *producer, CMessage *message, QueueSelectorCall
 		       void *data)
 {
 	SEND_CALL(call, PRODUCER_SEND_ONEWAY_FAILED);
+	call.is_streaming = true;
 	struct mosaic_message view;
 	struct mosaic_send_result sent;
 	int rc = send_prepare(&call, producer, message, selector, data, &view);

@@ -186,6 +186,7 @@ static int submit(const struct send_call *call, const struct async_send *request
 static int send_to_any_queue(const struct async_send *request)
 {
 	SEND_CALL(call, PRODUCER_SEND_ASYNC_FAILED);
+	call.is_streaming = true;
 	struct mosaic_message view;
 	int rc = send_prepare(&call, request->producer, request->message, NULL, NULL, &view);
 	if (rc != OK)
@@ -225,6 +226,7 @@ int SendMessageOrderlyAsync(CProducer *producer, CMessage *message, QueueSelecto
 	if (!producer || !message || !selector || !on_success || !on_failure)
 		return ERROR_NULL();
 	SEND_CALL(call, PRODUCER_SEND_ORDERLYASYNC_FAILED);
+	call.is_streaming = true;
 	const struct async_send request = { .producer = producer, .on_success = on_success,
 					    .on_failure = on_failure };
 	struct mosaic_message view;

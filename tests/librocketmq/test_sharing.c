@@ -165,6 +165,63 @@ static void a_shutdown_delivers_buffered_oneway_messages(void **state)
 	client_close(&broker);
 }
 
+static void send_oneway(CProducer *producer, const char *topic)
+{
+	CMessage *message = CreateMessage(topic);
+	SetMessageBody(message, "body");
+	assert_ok(SendMessageOneway(producer, message));
+	DestroyMessage(message);
+}
+
+static void producers_that_can_queue_much_output_have_their_own_socket(void **state)
+{
+	(void)state;
+	CProducer *quiet = started(create_producer(false));
+	CProducer *oneway = started(create_producer(false));
+	assert_ok(send_to(quiet, "Orders", NULL));
+	size_t descriptors = DESCRIPTORS;
+	send_oneway(oneway, "Orders");
+	AWAIT(DESCRIPTORS == descriptors + 1);
+	for (int i = 0; i < 3; i++) { /* the next producer reuses the socket */
+		CProducer *async = started(create_producer(false));
+		send_async(async, count_success);
+		assert_ok(DestroyProducer(async));
+		AWAIT(DESCRIPTORS == descriptors + 2);
+	}
+	assert_ok(DestroyProducer(oneway));
+	assert_ok(DestroyProducer(quiet));
+}
+
+static void timeouts_of_a_neighbor_or_a_shutdown_discard_no_oneway_message(void **state)
+{
+	(void)state;
+	static char body[100000];
+	struct client broker;
+	CProducer *quiet = started(create_producer(false)), *loud = started(create_producer(false));
+	CMessage *message = CreateMessage("Burst");
+	assert_ok(SetMessageBody(message, memset(body, 'x', sizeof(body) - 1)));
+	assert_ok(SetProducerCompressLevel(loud, 0));
+	assert_ok(send_to(quiet, "Orders", NULL));
+	assert_ok(send_to(loud, "Burst", NULL));
+	send_oneway(loud, "Burst");
+	assert_int_equal(kill(server.pid, SIGSTOP), 0);
+	int n_sent = 2;
+	for (int i = 0; i < MANY; i++) /* more than the kernel buffers */
+		n_sent += SendMessageOneway(loud, message) == OK;
+	SetProducerSendMsgTimeout(quiet, 50);
+	SetProducerSendMsgTimeout(loud, 50);
+	int quiet_result = send_to(quiet, "Orders", NULL);
+	DestroyProducer(loud);
+	assert_int_equal(kill(server.pid, SIGCONT), 0);
+	assert_int_equal(quiet_result, PRODUCER_SEND_SYNC_FAILED);
+	assert_int_equal(n_sent, MANY + 2);
+	client_open(&broker, server.broker[0]);
+	AWAIT(count_stored(&broker, "Burst") == n_sent);
+	client_close(&broker);
+	DestroyMessage(message);
+	assert_ok(DestroyProducer(quiet));
+}
+
 /* ---- transactions ---- */
 
 static CTransactionStatus execute(CProducer *producer, CMessage *half, void *data)
@@ -197,9 +254,11 @@ static void checks_reach_each_running_producer_of_their_group(void **state)
 	struct client broker;
 	client_open(&broker, server.broker[0]);
 	CProducer *stranger = started(CreateTransactionProducer("other", check, &roll_back));
+	assert_ok(send_to(stranger, "Orders", NULL));
 	CProducer *gone = started(CreateTransactionProducer("bank", check, &roll_back));
 	CProducer *unaware = started(CreateTransactionProducer("bank", check, &undecided));
 	CProducer *owner = started(CreateTransactionProducer("bank", check, &commit));
+	assert_ok(send_to(unaware, "Orders", NULL)); /* so that it knows the broker */
 	assert_ok(DestroyProducer(gone));
 	leave_undecided(owner, "Payments");
 	AWAIT(count_stored(&broker, "Payments") > 0);
@@ -300,6 +359,133 @@ static void a_denied_consumer_does_not_keep_another_from_its_group(void **state)
 	assert_ok(DestroyPushConsumer(allowed));
 }
 
+/* Another access key gives it another connection. */
+static CPullConsumer *start_puller(const char *access_key)
+{
+	CPullConsumer *c = CreatePullConsumer("pullers");
+	assert_ok(SetPullConsumerSessionCredentials(c, access_key, "", ""));
+	assert_ok(StartPullConsumer(c));
+	return c;
+}
+
+static int count_queues(CPullConsumer *c, const char *topic)
+{
+	CMessageQueue *queues;
+	int n;
+	assert_ok(FetchSubscriptionMessageQueues(c, topic, &queues, &n));
+	assert_ok(ReleaseSubscriptionMessageQueue(queues));
+	return n;
+}
+
+static int count_queues_once(const char *access_key, const char *topic)
+{
+	CPullConsumer *c = start_puller(access_key);
+	int n = count_queues(c, topic);
+	assert_ok(DestroyPullConsumer(c));
+	return n;
+}
+
+static void resize_topic(struct client *broker, const char *topic, int n_queues)
+{
+	struct answer a;
+	char n[16];
+	snprintf(n, sizeof(n), "%d", n_queues);
+	assert_int_equal(client_call(broker, &a, REQ_UPDATE_AND_CREATE_TOPIC, NULL, 0, "topic",
+				     topic, "defaultTopic", "TBW102", "readQueueNums", n,
+				     "writeQueueNums", n, "perm", "6", "topicFilterType",
+				     "SINGLE_TAG", "order", "false", NULL), 0);
+	answer_free(&a);
+	AWAIT(count_queues_once("separate", topic) == n_queues);
+}
+
+static int select_last(int n_queues, CMessage *message, void *seen)
+{
+	(void)message;
+	*(int *)seen = n_queues;
+	return n_queues - 1;
+}
+
+/* Returns the number of queues that the selector has seen. */
+static int send_to_last_queue(CProducer *producer, const char *topic)
+{
+	CSendResult result;
+	int n_queues = 0;
+	CMessage *message = CreateMessage(topic);
+	SetMessageBody(message, "body");
+	assert_ok(SendMessageOrderly(producer, message, select_last, &n_queues, 0, &result));
+	DestroyMessage(message);
+	return n_queues;
+}
+
+static void the_first_lookup_of_each_object_finds_new_queues(void **state)
+{
+	(void)state;
+	struct client broker;
+	client_open(&broker, server.broker[0]);
+	resize_topic(&broker, "Growing", 4);
+	CProducer *old = started(create_producer(false)), *idle = started(create_producer(false));
+	CPullConsumer *puller = start_puller("");
+	CPushConsumer *early = start_consumer("early", "Growing", "");
+	n_calls = 0;
+	assert_int_equal(send_to_last_queue(old, "Growing"), 4);
+	assert_int_equal(count_queues(puller, "Growing"), 4);
+	AWAIT(n_calls == 1);
+	resize_topic(&broker, "Growing", 8);
+	assert_int_equal(count_queues_once("", "Growing"), 8);
+	assert_int_equal(send_to_last_queue(idle, "Growing"), 8);
+	CPushConsumer *late = start_consumer("late", "Growing", "");
+	AWAIT(n_calls == 4); /* each group receives both messages */
+	assert_ok(DestroyPushConsumer(early));
+	assert_ok(DestroyPushConsumer(late));
+	assert_ok(DestroyPullConsumer(puller));
+	assert_ok(DestroyProducer(old));
+	assert_ok(DestroyProducer(idle));
+	client_close(&broker);
+}
+
+/* These return the consumer if its request was canceled. */
+static void *pull_on_thread(void *consumer)
+{
+	const CMessageQueue queue = { "Orders", "broker-a", 0 };
+	(void)Pull(consumer, &queue, "*", 1 << 30, 1);
+	return strstr(GetLatestErrorMessage(), "canceled") ? consumer : NULL;
+}
+
+static void *list_on_thread(void *consumer)
+{
+	CMessageQueue *queues;
+	int n;
+	(void)FetchSubscriptionMessageQueues(consumer, "Unknown", &queues, &n);
+	return strstr(GetLatestErrorMessage(), "canceled") ? consumer : NULL;
+}
+
+/* Also returns false if the shutdown has come before the request. */
+static bool is_canceled_by_shutdown(void *(*request)(void *consumer))
+{
+	pthread_t thread;
+	void *canceled;
+	CPullConsumer *c = start_puller("");
+	assert_int_equal(count_queues(c, "Orders"), 4);
+	assert_int_equal(kill(server.pid, SIGSTOP), 0);
+	assert_int_equal(pthread_create(&thread, NULL, request, c), 0);
+	usleep(20000);
+	ShutdownPullConsumer(c);
+	pthread_join(thread, &canceled);
+	assert_int_equal(kill(server.pid, SIGCONT), 0);
+	assert_ok(DestroyPullConsumer(c));
+	return canceled != NULL;
+}
+
+static void a_pull_consumer_cancels_its_own_requests(void **state)
+{
+	(void)state;
+	CPullConsumer *other = start_puller("");
+	AWAIT(is_canceled_by_shutdown(pull_on_thread));
+	AWAIT(is_canceled_by_shutdown(list_on_thread));
+	assert_int_equal(count_queues(other, "Orders"), 4);
+	assert_ok(DestroyPullConsumer(other));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -307,10 +493,14 @@ int main(void)
 		cmocka_unit_test(blocked_callbacks_do_not_stall_another_producer),
 		cmocka_unit_test(credentials_and_renewed_tls_files_are_not_shared),
 		cmocka_unit_test(a_shutdown_delivers_buffered_oneway_messages),
+		cmocka_unit_test(producers_that_can_queue_much_output_have_their_own_socket),
+		cmocka_unit_test(timeouts_of_a_neighbor_or_a_shutdown_discard_no_oneway_message),
 		cmocka_unit_test(checks_reach_each_running_producer_of_their_group),
 		cmocka_unit_test(each_producer_of_a_group_is_asked_about_its_own_transaction),
 		cmocka_unit_test(many_consumers_need_few_descriptors),
 		cmocka_unit_test(a_denied_consumer_does_not_keep_another_from_its_group),
+		cmocka_unit_test(the_first_lookup_of_each_object_finds_new_queues),
+		cmocka_unit_test(a_pull_consumer_cancels_its_own_requests),
 	};
 	sem_init(&released, 0, 0);
 	return cmocka_run_group_tests(tests, start_server, stop_server);

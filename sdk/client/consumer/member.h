@@ -60,6 +60,7 @@ struct member_topic {
 	bool is_busy, is_due;
 	struct buf question; /* what is asked of a broker that shares queues out */
 	struct topic_stats stats;
+	bool has_begun; /* its first rebalance */
 };
 
 /* Set by the owner before member_init. */

@@ -4,6 +4,7 @@
 #include "consumer/received_set.h"
 #include "engine/memory.h"
 #include "engine/options.h"
+#include "engine/sharing.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 
@@ -17,6 +18,7 @@ struct owned_pull_result {
 
 struct single_pull {
 	struct mosaic_pull_request request;
+	struct engine_user *user;
 	struct member_sub *sub;
 	struct mosaic_pull_result result;
 	struct process_queue records;
@@ -83,7 +85,7 @@ static int send_request(struct mosaic_client *client, struct single_pull *p,
 		.ask = { .code = REQ_PULL_MESSAGE, .fill = put_header, .data = p,
 			 .room = pull_request_room(&fields) },
 		.topic = queue->topic, .broker_name = queue->broker, .retry = RETRY_ALWAYS,
-		.may_use_slave = true, .needs_queues = true,
+		.may_use_slave = true, .needs_queues = true, .user = p->user,
 	};
 	return client_ask_broker(client, &request, PULL_NS, read_response, error);
 }
@@ -113,10 +115,11 @@ static int create_result(struct single_pull *p, struct mosaic_pull_result **out,
 	return 0;
 }
 
-int32_t mosaic_client_pull(struct mosaic_client *client, const struct mosaic_pull_request *request,
-			   struct mosaic_pull_result **out, struct mosaic_error *error)
+int client_user_pull(struct mosaic_client *client, struct engine_user *user,
+		     const struct mosaic_pull_request *request, struct mosaic_pull_result **out,
+		     struct mosaic_error *error)
 {
-	struct single_pull p = { .sub = NULL };
+	struct single_pull p = { .user = user };
 	const struct mosaic_pull_request *r = &p.request;
 	int rc = OPTIONS_TAKE(&p.request, request, REQUEST_LEAST, error);
 	if (rc != 0)
@@ -137,6 +140,12 @@ int32_t mosaic_client_pull(struct mosaic_client *client, const struct mosaic_pul
 	process_queue_restart(&p.records, -1);
 	subscription_free(p.sub);
 	return rc;
+}
+
+int32_t mosaic_client_pull(struct mosaic_client *client, const struct mosaic_pull_request *request,
+			   struct mosaic_pull_result **out, struct mosaic_error *error)
+{
+	return client_user_pull(client, NULL, request, out, error);
 }
 
 void mosaic_client_pull_free(struct mosaic_pull_result *result)

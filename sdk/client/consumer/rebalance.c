@@ -286,7 +286,9 @@ static void begin(struct member_topic *t)
 {
 	t->is_busy = true;
 	t->is_due = false;
-	t->wait = (struct route_wait){ .done = routed, .data = t };
+	t->wait = (struct route_wait){ .done = routed, .data = t,
+				       .is_anew = t->member->engine->is_shared && !t->has_begun };
+	t->has_begun = true;
 	route_get(t->member->engine, t->sub->topic, &t->wait);
 }
 

@@ -262,6 +262,11 @@ void broker_request_start(struct engine *e, struct broker_request *r, uint64_t t
 	r->engine = r->ask.engine = e;
 	r->has_failed = false;
 	list_add_tail(&e->broker_requests, &r->link);
+	if (r->user && r->user->is_canceled) {
+		set_failure(r, MOSAIC_E_CANCELED, "the request was canceled");
+		finish(r);
+		return;
+	}
 	if (r->retry == RETRY_NEVER && r->broker && !r->needs_queues) {
 		attempt(r, timeout_ns); /* the path of every send and pull */
 		return;

@@ -36,6 +36,7 @@ struct broker_request {
 	bool may_use_slave; /* if the route does not list that replica */
 	/* Fails at once with MOSAIC_E_NOTFOUND if the topic has no readable queue on the broker. */
 	bool needs_queues;
+	const struct engine_user *user; /* who can cancel it; may be NULL */
 
 	/* Private. */
 	bool has_failed;

@@ -124,6 +124,7 @@ struct queue_query {
 	bool for_write;
 	uint32_t default_queues; /* maximum per broker, if the topic does not exist yet */
 	uint64_t timeout_ns;     /* 0: until every NameServer has been tried */
+	struct engine_user *user; /* may be NULL */
 };
 /* Lists queues as mosaic_client_queues() does. [blocks] */
 int client_list_queues(struct mosaic_client *c, const struct queue_query *query,

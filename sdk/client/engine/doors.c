@@ -246,7 +246,8 @@ int client_list_queues(struct mosaic_client *c, const struct queue_query *query,
 		       struct mosaic_queue *queues, uint32_t *count, struct mosaic_error *error)
 {
 	struct queue_list l = { .task = { .begin = begin_listing }, .query = query,
-				.wait = { .done = list_queues, .for_write = query->for_write },
+				.wait = { .done = list_queues, .for_write = query->for_write,
+					  .user = query->user },
 				.deadline = { .fire = listing_timed_out },
 				.queues = queues, .capacity = *count, .error = error };
 	int rc = client_check_topic(query->topic, error);

@@ -84,6 +84,13 @@ struct engine {
 	void (*greet)(struct engine *e, struct peer *peer); /* before the first request to it */
 	struct numbers numbers;
 	bool is_closing;
+	bool is_shared; /* see sharing.h; constant after the start, so any thread may read it */
+};
+
+/* One of the independent objects that share an engine. All zero at first. */
+struct engine_user {
+	struct map topics; /* whose routes have been fetched for it; the values mean nothing */
+	bool is_canceled;
 };
 
 /* Replaces the NameServer addresses, or returns MOSAIC_E_INVAL and keeps them. */
@@ -164,6 +171,7 @@ struct route_wait {
 	void *data;
 	bool for_write; /* set before route_get: takes the queues of TBW102 for a new topic */
 	bool is_anew;   /* the same: what is known was wrong, so a new answer is waited for */
+	struct engine_user *user; /* may be NULL; its first wait for a topic implies is_anew */
 };
 void route_get(struct engine *e, const char *topic, struct route_wait *wait);
 void route_wait_cancel(struct route_wait *wait); /* ends without done(); no-op when not waiting */

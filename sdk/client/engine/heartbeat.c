@@ -16,6 +16,7 @@
 
 #define FORGET_REFRESHES 5   /* a broker that was in no route for so long is left alone */
 #define MISSING_NS SECOND_NS /* between two tries to reach a broker that is away */
+#define NO_GROUPS "{\"clientID\":\"probe\",\"consumerDataSet\":[],\"producerDataSet\":[]}"
 #define BEAT_TIMEOUT_NS (3 * SECOND_NS)
 
 static void write_producers(struct engine *e, struct json_writer *w)
@@ -82,6 +83,7 @@ void heartbeat_lost(struct engine *e)
 struct beat {
 	struct ask ask;
 	struct heartbeat_round *round; /* may be NULL */
+	struct list link;              /* in the round */
 	uint8_t body[];
 };
 
@@ -162,10 +164,44 @@ void heartbeat_missing(struct mosaic_timer *timer)
 	beat_all(timer->data, true);
 }
 
+/* A group member has one connection, so a heartbeat on another one lists no groups. Returns NULL
+ * unless the connection is open. */
+static struct beat *beat_create_on(struct engine *e, uint32_t connection, const char *address,
+				   void (*done)(struct ask *a))
+{
+	struct buf body = BUF_INIT;
+	if (!dialer_peek(connection == 0 ? &e->dialer : &e->extra_dialers[connection - 1], address))
+		return NULL;
+	if (connection == 0)
+		write_body(e, NULL, &body);
+	else
+		buf_append_slice(&body, slice_str(NO_GROUPS));
+	struct beat *b = beat_create(e, &body, done);
+	b->ask.connection = connection;
+	buf_free(&body);
+	return b;
+}
+
+/* Otherwise one-way messages could vanish in a socket that a firewall has forgotten. */
+static void beat_extra_sockets(struct engine *e)
+{
+	struct map_entry *m;
+	for (uint32_t pos = 0; (m = map_next(&e->brokers, &pos));) {
+		const char *address = broker_address(m->value, 0);
+		for (uint32_t i = 1; address && i <= e->n_extra_dialers; i++) {
+			struct beat *b = beat_create_on(e, i, address, beaten);
+			if (b)
+				engine_ask(e, &b->ask, address, e->heartbeat_ns);
+		}
+	}
+}
+
 void heartbeat_tick(struct mosaic_timer *timer)
 {
 	struct engine *e = timer->data;
 	engine_beat(e);
+	if (e->is_shared)
+		beat_extra_sockets(e);
 	e->host->timer_start(e->host, &e->beat, e->heartbeat_ns);
 }
 
@@ -184,38 +220,52 @@ void heartbeat_greet(struct engine *e, struct peer *peer)
 	buf_free(&body);
 }
 
-static void round_advance(struct heartbeat_round *round)
+static void round_advance(struct engine *e, struct heartbeat_round *round)
 {
-	if (--round->n_pending == 0)
-		round->done(round);
+	if (--round->n_pending > 0)
+		return;
+	e->host->timer_stop(e->host, &round->deadline);
+	round->done(round);
 }
 
 static void round_beaten(struct ask *a)
 {
-	struct heartbeat_round *round = ((struct beat *)a->data)->round;
+	struct engine *e = a->engine;
+	struct beat *b = a->data;
+	struct heartbeat_round *round = b->round;
+	list_remove(&b->link);
 	beaten(a);
-	round_advance(round);
+	round_advance(e, round);
+}
+
+/* A request that timed out would close its connection, and discard the output. */
+static void round_cancel(struct mosaic_timer *timer)
+{
+	struct heartbeat_round *round = CONTAINER_OF(timer, struct heartbeat_round, deadline);
+	struct engine *e = timer->data;
+	round->n_pending++;
+	LIST_FOR_SAFE(it, &round->beats)
+		ask_cancel(&LIST_ENTRY(it, struct beat, link)->ask);
+	round_advance(e, round);
 }
 
 void heartbeat_round_start(struct engine *e, struct heartbeat_round *round, uint64_t timeout_ns)
 {
-	struct buf body = BUF_INIT;
 	struct map_entry *m;
-	write_body(e, NULL, &body);
+	list_init(&round->beats);
 	round->n_pending = 1;
-	for (uint32_t pos = 0; (m = map_next(&e->brokers, &pos));) {
-		const struct known_broker *broker = m->value;
-		const char *address = broker->addresses[0].text; /* sorted by id */
-		if (broker->n_addresses == 0 || broker->addresses[0].id != 0 ||
-		    !dialer_peek(&e->dialer, address))
+	round->deadline = (struct mosaic_timer){ .fire = round_cancel, .data = e };
+	e->host->timer_start(e->host, &round->deadline, timeout_ns);
+	for (uint32_t pos = 0; (m = map_next(round->addresses, &pos));) {
+		struct beat *b = beat_create_on(e, round->connection, m->value, round_beaten);
+		if (!b)
 			continue;
-		struct beat *b = beat_create(e, &body, round_beaten);
 		b->round = round;
+		list_add_tail(&round->beats, &b->link);
 		round->n_pending++;
-		engine_ask(e, &b->ask, address, timeout_ns);
+		engine_ask(e, &b->ask, m->value, timeout_ns + BEAT_TIMEOUT_NS);
 	}
-	buf_free(&body);
-	round_advance(round);
+	round_advance(e, round);
 }
 
 static void leave(struct engine *e, const char *producer, const char *consumer)

@@ -28,6 +28,7 @@
 #define AGAIN_NS (SECOND_NS / 10) /* errors come in crowds: one question for all of them */
 #define AGAIN_MAX 5 /* after a loss: 31 s, in which Apache's brokers register once */
 #define UNUSED_MAX 10 /* periods: then a topic that nobody asks for is forgotten */
+#define USER_TOPICS_MAX 4096 /* for further topics, a user accepts a cached route */
 
 enum perm {
 	PERM_WRITE = 2,
@@ -294,6 +295,12 @@ static bool has_what(const struct route *r, const struct route_wait *w)
 	return w->for_write ? r->n_writes > 0 : r->n_reads > 0;
 }
 
+static bool is_first_use(const struct route *r, const struct route_wait *w)
+{
+	return w->user && map_count(&w->user->topics) < USER_TOPICS_MAX &&
+	       !map_get(&w->user->topics, slice_str(r->topic));
+}
+
 /* After a loss. */
 static void ask_later(struct route *r)
 {
@@ -315,6 +322,8 @@ static void end(struct route *r, int status, const char *why, bool is_changed)
 	while (!list_empty(&now)) {
 		struct route_wait *w = LIST_ENTRY(now.next, struct route_wait, link);
 		list_remove(&w->link);
+		if (is_first_use(r, w)) /* only now, so that no later send overtakes this one */
+			map_put(&w->user->topics, slice_str(r->topic), w->user);
 		w->done(w, r, has_what(r, w) ? 0 : status, why);
 	}
 	if (is_changed)
@@ -505,11 +514,15 @@ void route_get(struct engine *e, const char *topic, struct route_wait *wait)
 		wait->done(wait, r, MOSAIC_E_CANCELED, "the client is shutting down");
 		return;
 	}
+	if (wait->user && wait->user->is_canceled) {
+		wait->done(wait, r, MOSAIC_E_CANCELED, "the request was canceled");
+		return;
+	}
 	if (!r)
 		r = route_make(e, topic);
 	r->n_unused = 0;
 	r->wants_default |= wait->for_write;
-	if (has_what(r, wait) && !wait->is_anew) {
+	if (has_what(r, wait) && !wait->is_anew && !is_first_use(r, wait)) {
 		wait->done(wait, r, 0, "");
 		return;
 	}

@@ -4,6 +4,7 @@
 #include "engine/heartbeat_round.h"
 #include "engine/memory.h"
 #include "engine/options.h"
+#include "engine/sharing.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 
@@ -11,6 +12,7 @@
 #define TURNS "lb-roundrobin"
 #define DEFAULT_TIMEOUT_MS 3000
 #define DEFAULT_COMPRESS_ABOVE 4096
+#define FLUSH_MAX_NS (5 * SECOND_NS) /* a stop without a time limit must survive a hung broker */
 
 /* ---- life ---- */
 
@@ -66,6 +68,7 @@ static void fill_sender(struct mosaic_producer *p)
 				     .hook = o->hook,
 				     .hook_data = o->hook_data };
 	list_init(&p->sender.sends);
+	p->sender.user = p->client->engine.is_shared ? &p->user : NULL;
 	tracer_init(&p->tracer, &p->client->engine, &p->balance);
 	p->sender.tracer = o->trace != 0 ? &p->tracer : NULL;
 	p->sender.trace = trace_sent;
@@ -116,6 +119,8 @@ static void producer_free(struct mosaic_producer *p)
 	tracer_free(&p->tracer);
 	balancer_free(&p->balance);
 	balancer_free(&p->by_key);
+	map_free(&p->user.topics);
+	map_free(&p->oneway_addresses);
 	pthread_cond_destroy(&p->idle);
 	pthread_mutex_destroy(&p->lock);
 	free(p->group_name);
@@ -201,13 +206,19 @@ int32_t mosaic_producer_set_compression(struct mosaic_producer *p, uint32_t comp
 	return 0;
 }
 
+void producer_use_socket(struct mosaic_producer *p, uint32_t number)
+{
+	p->sender.connection = number;
+}
+
 int32_t mosaic_producer_queues(struct mosaic_producer *p, const char *topic,
 			       struct mosaic_queue *queues, uint32_t *count,
 			       struct mosaic_error *error)
 {
 	const struct queue_query query = { .topic = topic, .for_write = true,
 					   .default_queues = p->sender.default_queues,
-					   .timeout_ns = p->sender.timeout_ns };
+					   .timeout_ns = p->sender.timeout_ns,
+					   .user = p->sender.user };
 	return client_list_queues(p->client, &query, queues, count, error);
 }
 
@@ -235,8 +246,10 @@ static void begin_flush(struct client_task *task)
 	struct oneway_flush *flush = CONTAINER_OF(task, struct oneway_flush, task);
 	struct engine *e = &task->client->engine;
 	uint64_t now = host_now_ns(e->host);
-	if (now < flush->due_ns)
-		heartbeat_round_start(e, &flush->round, flush->due_ns - now);
+	uint64_t left_ns = now < flush->due_ns ? flush->due_ns - now : 0;
+	if (left_ns > 0)
+		heartbeat_round_start(e, &flush->round,
+				      left_ns < FLUSH_MAX_NS ? left_ns : FLUSH_MAX_NS);
 	else
 		client_task_end(task, 0);
 }
@@ -245,7 +258,9 @@ void mosaic_producer_stop(struct mosaic_producer *p, uint32_t timeout_ms)
 {
 	struct client_task cancel = { .begin = begin_cancel, .data = p };
 	struct oneway_flush flush = { .task = { .begin = begin_flush },
-				      .round = { .done = end_flush },
+				      .round = { .done = end_flush,
+						 .addresses = &p->oneway_addresses,
+						 .connection = p->sender.connection },
 				      .due_ns = host_loop_now_ns() + timeout_ms * MS_NS };
 	if (client_on_thread(p->client))
 		return;

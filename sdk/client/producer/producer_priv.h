@@ -16,6 +16,8 @@ struct mosaic_producer {
 	struct beat_producer group; /* [core] */
 	struct linger_set lingers;   /* [core] */
 	struct tracer tracer;        /* [core] used with options.trace */
+	struct engine_user user;     /* [core] used in a shared engine */
+	struct map oneway_addresses; /* [core] that its one-way messages went to: text -> text */
 	char *group_name;
 	pthread_mutex_t lock; /* guards what follows */
 	pthread_cond_t idle;  /* n_busy has become 0 */

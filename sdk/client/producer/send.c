@@ -339,7 +339,9 @@ static void ask_broker(struct client_send *s, const struct route *r)
 	ask->room = HEADER_FIELD_ROOM(1, s->props.len) + HEADER_FIELD_ROOM(1, strlen(s->topic)) +
 		    HEADER_FIELD_ROOM(1, strlen(s->sender->group)) +
 		    HEADER_FIELD_ROOM(1, strlen(s->to->name)) + 11 * HEADER_FIELD_ROOM(1, 20);
-	if (e->n_extra_dialers > 0) {
+	if (e->is_shared) {
+		ask->connection = s->sender->connection;
+	} else if (e->n_extra_dialers > 0) {
 		s->to->last_connection = (s->to->last_connection + 1) % (e->n_extra_dialers + 1);
 		ask->connection = s->to->last_connection;
 	}
@@ -496,7 +498,8 @@ static void routed(struct route_wait *wait, struct route *r, int status, const c
 static void attempt(struct client_send *s, bool is_anew)
 {
 	s->wait = (struct route_wait){
-		.done = routed, .data = s, .for_write = true, .is_anew = is_anew
+		.done = routed, .data = s, .for_write = true, .is_anew = is_anew,
+		.user = s->sender->user
 	};
 	route_get(s->sender->engine, s->topic, &s->wait);
 }

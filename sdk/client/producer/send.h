@@ -23,6 +23,8 @@ struct sender {
 	bool unchecked_names, broker_selects_queue;
 	_Atomic uint64_t timeout_ns;
 	_Atomic uint32_t compress_above, compress_level;
+	_Atomic uint32_t connection; /* the ask.connection of its sends in a shared engine */
+	struct engine_user *user;    /* may be NULL */
 	uint32_t max_message, compression;
 	mosaic_send_hook hook;
 	void *hook_data;

@@ -18,6 +18,10 @@ static void finished(struct client_send *s)
 	struct mosaic_producer *p = s->data;
 	atomic_fetch_sub_explicit(&p->client->engine.numbers.bytes_held, s->weight,
 				  memory_order_relaxed);
+	if (s->is_oneway && s->result.status == 0) {
+		const char *address = s->request.ask.address; /* the engine's permanent copy */
+		map_put(&p->oneway_addresses, slice_str(address), (void *)(uintptr_t)address);
+	}
 	pthread_mutex_lock(&p->lock);
 	p->count--;
 	p->bytes -= s->weight;
