@@ -1,10 +1,13 @@
-"""Shutdowns from __del__ while Python finalizes, which the simulator lacks. LIBRARY is librocketmq.so."""
+"""Shutdowns from __del__ while Python finalizes, and with frozen brokers, which the simulator lacks.
+LIBRARY is librocketmq.so."""
 import signal
 import subprocess
 import sys
 import time
 
-QUERY_CONSUMER_OFFSET = 14
+from fixture import until
+
+QUERY_CONSUMER_OFFSET, CREATE_TOPIC, ROUTE = 14, 17, 105
 HANG_SECONDS = 120
 
 # Sends a, b, c and d. The callback for c never finishes: it blocks, or runs until Python ends its thread.
@@ -71,6 +74,29 @@ os.kill(int(sys.argv[1]), signal.SIGSTOP)
 print(time.monotonic())
 '''
 
+# Prints how long a shutdown takes while a broker is frozen that only an earlier producer has used.
+OTHER_BROKER = r'''
+import ctypes, os, signal, sys, time
+lib = ctypes.CDLL(os.environ['LIBRARY'])
+class Handle(ctypes.c_void_p): pass
+lib.CreateProducer.restype = lib.CreateMessage.restype = Handle
+
+def start_and_send(topic):
+    producer, message = lib.CreateProducer(b'shop'), lib.CreateMessage(topic)
+    lib.SetMessageBody(message, b'a')
+    lib.SetProducerSendMsgTimeout(producer, 60000)
+    assert lib.StartProducer(producer) == 0 and lib.SendMessageOneway(producer, message) == 0
+    return producer
+
+keeps_connection = start_and_send(b'Orders')
+lib.DestroyProducer(start_and_send(b'Refunds'))
+producer = start_and_send(b'Orders')
+os.kill(int(sys.argv[1]), signal.SIGSTOP)
+start = time.monotonic()
+lib.ShutdownProducer(producer)
+print(time.monotonic() - start)
+'''
+
 
 def run_job(lab, server, *options, **variables):
     lab.run('admin', 'create-topic', 'Orders', '--queues', 1)
@@ -116,12 +142,29 @@ def test_a_frozen_broker_does_not_prevent_the_exit(lab):
         server.process.send_signal(signal.SIGCONT)
 
 
+def run_and_freeze(lab, program, server, frozen):
+    """Returns the number that the program prints."""
+    try:
+        result = subprocess.run([sys.executable, '-c', program, str(frozen.process.pid)], stdout=subprocess.PIPE,
+                                env={**lab.environment, 'NAMESRV_ADDR': server.namesrv}, timeout=HANG_SECONDS, check=True)
+    finally:
+        frozen.process.send_signal(signal.SIGCONT)
+    return float(result.stdout)
+
+
 def test_the_wait_for_a_frozen_broker_does_not_grow_with_the_objects(lab):
     server = lab.start()
     lab.run('admin', 'create-topic', 'Orders', '--queues', 1)
-    try:
-        result = subprocess.run([sys.executable, '-c', MANY_PRODUCERS, str(server.process.pid)], capture_output=True,
-                                env={**lab.environment, 'NAMESRV_ADDR': server.namesrv}, timeout=HANG_SECONDS, check=True)
-    finally:
-        server.process.send_signal(signal.SIGCONT)
-    assert time.monotonic() - float(result.stdout) < 15  # three times the documented limit
+    exit_began = run_and_freeze(lab, MANY_PRODUCERS, server, server)
+    assert time.monotonic() - exit_began < 15  # three times the documented limit
+
+
+def test_a_shutdown_does_not_wait_for_the_broker_of_another_producer(lab):
+    first = lab.start()
+    lab.run('admin', 'create-topic', 'Orders', '--queues', 1)
+    second = lab.start(namesrv=None, broker={'name': 'broker-b'})
+    lab.client(second.address).call(CREATE_TOPIC, {'topic': 'Refunds', 'readQueueNums': 1, 'writeQueueNums': 1, 'perm': 6,
+                                                   'topicFilterType': 'SINGLE_TAG'})
+    namesrv = lab.client(first.namesrv)
+    until('the route', lambda: namesrv.call(ROUTE, {'topic': 'Refunds'})['code'] == 0)
+    assert run_and_freeze(lab, OTHER_BROKER, first, second) < 5  # what a wait for that broker would take

@@ -425,6 +425,7 @@ static void the_first_lookup_of_each_object_finds_new_queues(void **state)
 	resize_topic(&broker, "Growing", 4);
 	CProducer *old = started(create_producer(false)), *idle = started(create_producer(false));
 	CPullConsumer *puller = start_puller("");
+	uint64_t refresh_ns = now_ns() + 30 * UINT64_C(1000000000); /* the first periodic one */
 	CPushConsumer *early = start_consumer("early", "Growing", "");
 	n_calls = 0;
 	assert_int_equal(send_to_last_queue(old, "Growing"), 4);
@@ -435,6 +436,7 @@ static void the_first_lookup_of_each_object_finds_new_queues(void **state)
 	assert_int_equal(send_to_last_queue(idle, "Growing"), 8);
 	CPushConsumer *late = start_consumer("late", "Growing", "");
 	AWAIT(n_calls == 4); /* each group receives both messages */
+	assert_true(now_ns() < refresh_ns);
 	assert_ok(DestroyPushConsumer(early));
 	assert_ok(DestroyPushConsumer(late));
 	assert_ok(DestroyPullConsumer(puller));
