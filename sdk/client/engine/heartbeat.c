@@ -187,8 +187,9 @@ static void beat_extra_sockets(struct engine *e)
 {
 	struct map_entry *m;
 	for (uint32_t pos = 0; (m = map_next(&e->brokers, &pos));) {
-		const char *address = broker_address(m->value, 0);
-		for (uint32_t i = 1; address && i <= e->n_extra_dialers; i++) {
+		const struct known_broker *broker = m->value;
+		const char *address = broker->addresses[0].text; /* the master is first */
+		for (uint32_t i = 1; broker->n_addresses > 0 && i <= e->n_extra_dialers; i++) {
 			struct beat *b = beat_create_on(e, i, address, beaten);
 			if (b)
 				engine_ask(e, &b->ask, address, e->heartbeat_ns);
