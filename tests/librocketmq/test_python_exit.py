@@ -1,4 +1,4 @@
-"""Shutdowns from __del__ while Python finalizes, and with frozen brokers, which the simulator lacks.
+"""Shutdowns from __del__ while Python finalizes, and frozen servers, which the simulator lacks.
 LIBRARY is librocketmq.so."""
 import signal
 import subprocess
@@ -97,6 +97,25 @@ lib.ShutdownProducer(producer)
 print(time.monotonic() - start)
 '''
 
+# Prints the status of a new producer's send while the NameServer is frozen.
+SILENT_NAMESRV = r'''
+import ctypes, os, signal, sys
+lib = ctypes.CDLL(os.environ['LIBRARY'])
+class Handle(ctypes.c_void_p): pass
+lib.CreateProducer.restype = lib.CreateMessage.restype = Handle
+
+def start_and_send(timeout_ms):
+    producer, message = lib.CreateProducer(b'shop'), lib.CreateMessage(b'Refunds')
+    lib.SetMessageBody(message, b'a')
+    lib.SetProducerSendMsgTimeout(producer, timeout_ms)
+    assert lib.StartProducer(producer) == 0
+    return lib.SendMessageSync(producer, message, ctypes.create_string_buffer(512))
+
+assert start_and_send(60000) == 0
+os.kill(int(sys.argv[1]), signal.SIGSTOP)
+print(start_and_send(2900))  # a route lookup takes 3 s to fail
+'''
+
 
 def run_job(lab, server, *options, **variables):
     lab.run('admin', 'create-topic', 'Orders', '--queues', 1)
@@ -159,7 +178,8 @@ def test_the_wait_for_a_frozen_broker_does_not_grow_with_the_objects(lab):
     assert time.monotonic() - exit_began < 15  # three times the documented limit
 
 
-def test_a_shutdown_does_not_wait_for_the_broker_of_another_producer(lab):
+def start_two_servers(lab):
+    """The first has the NameServer and the topic Orders. The second has the topic Refunds."""
     first = lab.start()
     lab.run('admin', 'create-topic', 'Orders', '--queues', 1)
     second = lab.start(namesrv=None, broker={'name': 'broker-b'})
@@ -167,4 +187,14 @@ def test_a_shutdown_does_not_wait_for_the_broker_of_another_producer(lab):
                                                    'topicFilterType': 'SINGLE_TAG'})
     namesrv = lab.client(first.namesrv)
     until('the route', lambda: namesrv.call(ROUTE, {'topic': 'Refunds'})['code'] == 0)
+    return first, second
+
+
+def test_a_shutdown_does_not_wait_for_the_broker_of_another_producer(lab):
+    first, second = start_two_servers(lab)
     assert run_and_freeze(lab, OTHER_BROKER, first, second) < 5  # what a wait for that broker would take
+
+
+def test_a_new_producer_uses_the_cached_route_if_the_namesrv_is_silent(lab):
+    first, _ = start_two_servers(lab)
+    assert run_and_freeze(lab, SILENT_NAMESRV, first, first) == 0

@@ -154,6 +154,8 @@ struct route {
 	uint32_t n_lost_from; /* queues that there were before some were lost; 0: none were */
 	uint32_t n_again;     /* times it was asked for since */
 	struct mosaic_timer again;
+	struct mosaic_timer patience; /* of the first uses that the cached route could serve */
+	bool is_overdue;              /* that timer has fired during this round */
 	uint32_t n_unused; /* periods in which nobody asked for it */
 	uint64_t asked_ns, body_hash;
 	uint64_t next, first; /* turns of the balance plugin; where the default one begins */

@@ -29,6 +29,7 @@
 #define AGAIN_MAX 5 /* after a loss: 31 s, in which Apache's brokers register once */
 #define UNUSED_MAX 10 /* periods: then a topic that nobody asks for is forgotten */
 #define USER_TOPICS_MAX 4096 /* for further topics, a user accepts a cached route */
+#define FIRST_USE_NS SECOND_NS /* how long a user waits for a fresh route if one is cached */
 
 enum perm {
 	PERM_WRITE = 2,
@@ -301,6 +302,38 @@ static bool is_first_use(const struct route *r, const struct route_wait *w)
 	       !map_get(&w->user->topics, slice_str(r->topic));
 }
 
+static bool accepts_cache(const struct route *r, const struct route_wait *w)
+{
+	return has_what(r, w) && !w->is_anew && (r->is_overdue || !is_first_use(r, w));
+}
+
+/* Ends the waits in their order: all of them, or those that accept the cached route. */
+static void end_waits(struct route *r, bool ends_all, int status, const char *why)
+{
+	struct list now;
+	list_init(&now);
+	LIST_FOR_SAFE(it, &r->waits) {
+		if (!ends_all && !accepts_cache(r, LIST_ENTRY(it, struct route_wait, link)))
+			continue;
+		list_remove(it);
+		list_add_tail(&now, it);
+	}
+	while (!list_empty(&now)) {
+		struct route_wait *w = LIST_ENTRY(now.next, struct route_wait, link);
+		list_remove(&w->link);
+		if (is_first_use(r, w)) /* only now, so that no later send overtakes this one */
+			map_put(&w->user->topics, slice_str(r->topic), w->user);
+		w->done(w, r, has_what(r, w) ? 0 : status, why);
+	}
+}
+
+static void become_overdue(struct mosaic_timer *timer)
+{
+	struct route *r = timer->data;
+	r->is_overdue = true;
+	end_waits(r, false, 0, "");
+}
+
 /* After a loss. */
 static void ask_later(struct route *r)
 {
@@ -311,21 +344,9 @@ static void ask_later(struct route *r)
 
 static void end(struct route *r, int status, const char *why, bool is_changed)
 {
-	struct list now;
-	r->is_asking = false;
-	list_init(&now);
-	while (!list_empty(&r->waits)) {
-		struct list *node = r->waits.next;
-		list_remove(node);
-		list_add_tail(&now, node);
-	}
-	while (!list_empty(&now)) {
-		struct route_wait *w = LIST_ENTRY(now.next, struct route_wait, link);
-		list_remove(&w->link);
-		if (is_first_use(r, w)) /* only now, so that no later send overtakes this one */
-			map_put(&w->user->topics, slice_str(r->topic), w->user);
-		w->done(w, r, has_what(r, w) ? 0 : status, why);
-	}
+	r->is_asking = r->is_overdue = false;
+	r->engine->host->timer_stop(r->engine->host, &r->patience);
+	end_waits(r, true, status, why);
 	if (is_changed)
 		tell_watches(r);
 	ask_later(r);
@@ -500,6 +521,7 @@ static struct route *route_make(struct engine *e, const char *topic)
 	r->topic = mem_strdup(topic);
 	list_init(&r->waits);
 	r->again = (struct mosaic_timer){ .fire = again, .data = r };
+	r->patience = (struct mosaic_timer){ .fire = become_overdue, .data = r };
 	/* Programs that send one message and end are not all to send it to the first queue. */
 	r->first = e->host->random(e->host) >> 32;
 	map_put(&e->routes, slice_str(topic), r);
@@ -522,10 +544,12 @@ void route_get(struct engine *e, const char *topic, struct route_wait *wait)
 		r = route_make(e, topic);
 	r->n_unused = 0;
 	r->wants_default |= wait->for_write;
-	if (has_what(r, wait) && !wait->is_anew && !is_first_use(r, wait)) {
+	if (accepts_cache(r, wait)) {
 		wait->done(wait, r, 0, "");
 		return;
 	}
+	if (has_what(r, wait) && !wait->is_anew && r->patience.due_ns == 0)
+		e->host->timer_start(e->host, &r->patience, FIRST_USE_NS);
 	list_add_tail(&r->waits, &wait->link);
 	refresh(r);
 }
