@@ -30,14 +30,12 @@ int consumer_group_open(struct rmq_session *session, char group[SESSION_NAME_BYT
 	return rc;
 }
 
-int consumer_group_keep(const struct rmq_session *session, const char *group, const char *name,
-			int failure)
+void consumer_group_keep(const struct rmq_session *session, const char *group, const char *name)
 {
 	char buffer[SESSION_NAME_BYTES];
-	if (strcmp(session_add_namespace(session, name, buffer), group) == 0)
-		return OK;
-	return error_set(failure, "the consumer is running in group %s; set the group before the "
-				  "start", group);
+	if (strcmp(session_add_namespace(session, name, buffer), group) != 0)
+		error_set(OK, "the consumer stays in group %s; set the group before the start",
+			  group);
 }
 
 /* Apache's library uses the last address of the host name, or "" if the name does not resolve. */

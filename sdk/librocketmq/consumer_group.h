@@ -10,10 +10,9 @@ void consumer_group_set(char group[SESSION_NAME_BYTES], const char *name);
  * `failure`. */
 int consumer_group_open(struct rmq_session *session, char group[SESSION_NAME_BYTES],
 			size_t subscription_bytes, int failure);
-/* Returns OK if `name` is the group of the running consumer, which cannot change. Otherwise sets
- * the error text and returns `failure`. */
-int consumer_group_keep(const struct rmq_session *session, const char *group, const char *name,
-			int failure);
+/* Sets the error text unless `name` is the group of the running consumer, which cannot change. The
+ * setter still returns OK, on which existing programs rely. */
+void consumer_group_keep(const struct rmq_session *session, const char *group, const char *name);
 /* Returns the path at which Apache's library keeps a broadcasting consumer's offsets, or NULL if
  * there is not enough memory. The caller frees it. */
 char *consumer_group_offset_file(const struct rmq_session *session, const char *group);

@@ -120,16 +120,15 @@ int DestroyPullConsumer(CPullConsumer *c)
 
 int SetPullConsumerGroupID(CPullConsumer *c, const char *group)
 {
-	int rc = OK;
 	if (!c || !group)
 		return ERROR_NULL();
 	pthread_mutex_lock(&c->session.lock);
 	if (c->session.client)
-		rc = consumer_group_keep(&c->session, c->group, group, PULLCONSUMER_START_FAILED);
+		consumer_group_keep(&c->session, c->group, group);
 	else
 		consumer_group_set(c->group, group);
 	pthread_mutex_unlock(&c->session.lock);
-	return rc;
+	return OK;
 }
 
 const char *GetPullConsumerGroupID(CPullConsumer *c)

@@ -423,16 +423,15 @@ int UnregisterMessageCallbackOrderly(CPushConsumer *c)
 
 int SetPushConsumerGroupID(CPushConsumer *c, const char *group)
 {
-	int rc = OK;
 	if (!c || !group)
 		return ERROR_NULL();
 	pthread_mutex_lock(&c->session.lock);
 	if (c->state == PUSH_RUNNING)
-		rc = consumer_group_keep(&c->session, c->group, group, PUSHCONSUMER_START_FAILED);
+		consumer_group_keep(&c->session, c->group, group);
 	else
 		consumer_group_set(c->group, group);
 	pthread_mutex_unlock(&c->session.lock);
-	return rc;
+	return OK;
 }
 
 const char *GetPushConsumerGroupID(CPushConsumer *c)
