@@ -155,7 +155,7 @@ struct route {
 	uint32_t n_again;     /* times it was asked for since */
 	struct mosaic_timer again;
 	struct mosaic_timer patience; /* of the first uses that the cached route could serve */
-	bool is_overdue;              /* that timer has fired during this round */
+	bool is_overdue;              /* that timer has fired, and every lookup since has failed */
 	uint32_t n_unused; /* periods in which nobody asked for it */
 	uint64_t asked_ns, body_hash;
 	uint64_t next, first; /* turns of the balance plugin; where the default one begins */
@@ -173,7 +173,9 @@ struct route_wait {
 	void *data;
 	bool for_write; /* set before route_get: takes the queues of TBW102 for a new topic */
 	bool is_anew;   /* the same: what is known was wrong, so a new answer is waited for */
-	struct engine_user *user; /* may be NULL; its first wait for a topic implies is_anew */
+	/* May be NULL. A user's first wait for a topic requests a fresh route, and accepts the
+	 * cached one only if the response is overdue. */
+	struct engine_user *user;
 };
 void route_get(struct engine *e, const char *topic, struct route_wait *wait);
 void route_wait_cancel(struct route_wait *wait); /* ends without done(); no-op when not waiting */

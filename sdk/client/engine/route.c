@@ -307,6 +307,16 @@ static bool accepts_cache(const struct route *r, const struct route_wait *w)
 	return has_what(r, w) && !w->is_anew && (r->is_overdue || !is_first_use(r, w));
 }
 
+/* Returns true for a first use. Call it only as the wait ends, so that no later send of the user
+ * overtakes this one. */
+static bool record_use(const struct route *r, const struct route_wait *w)
+{
+	if (!is_first_use(r, w))
+		return false;
+	map_put(&w->user->topics, slice_str(r->topic), w->user);
+	return true;
+}
+
 /* Ends the waits in their order: all of them, or those that accept the cached route. */
 static void end_waits(struct route *r, bool ends_all, int status, const char *why)
 {
@@ -321,8 +331,7 @@ static void end_waits(struct route *r, bool ends_all, int status, const char *wh
 	while (!list_empty(&now)) {
 		struct route_wait *w = LIST_ENTRY(now.next, struct route_wait, link);
 		list_remove(&w->link);
-		if (is_first_use(r, w)) /* only now, so that no later send overtakes this one */
-			map_put(&w->user->topics, slice_str(r->topic), w->user);
+		record_use(r, w);
 		w->done(w, r, has_what(r, w) ? 0 : status, why);
 	}
 }
@@ -344,7 +353,8 @@ static void ask_later(struct route *r)
 
 static void end(struct route *r, int status, const char *why, bool is_changed)
 {
-	r->is_asking = r->is_overdue = false;
+	r->is_asking = false;
+	r->is_overdue &= status == MOSAIC_E_CLOSED;
 	r->engine->host->timer_stop(r->engine->host, &r->patience);
 	end_waits(r, true, status, why);
 	if (is_changed)
@@ -545,6 +555,8 @@ void route_get(struct engine *e, const char *topic, struct route_wait *wait)
 	r->n_unused = 0;
 	r->wants_default |= wait->for_write;
 	if (accepts_cache(r, wait)) {
+		if (r->is_overdue && record_use(r, wait))
+			refresh(r); /* the NameServers may be back */
 		wait->done(wait, r, 0, "");
 		return;
 	}
