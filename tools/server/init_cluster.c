@@ -4,14 +4,11 @@
  */
 #include "server/init_cluster.h"
 #include "common/output.h"
+#include "server/init_monitoring.h"
 #include <errno.h>
 #include <string.h>
 
 #define AUTHORITY "authority/"
-#define ALERT_RULES "alerts.yml"
-
-/* The text of examples/monitoring/alerts.yml, which cmake/embed_text.cmake compiles in. */
-extern const unsigned char init_alert_rules[];
 
 struct cluster_writer {
 	struct init *init;
@@ -181,9 +178,10 @@ static int write_authority(struct cluster_writer *w)
 	char key[INIT_KEY_TEXT_BYTES];
 	if (init_enter(init, "authority", NULL, 0700) != 0 || write_users(w) != 0)
 		return init->err.code;
-	if (init_write_json(init, INIT_RECORD, 0644,
-			    json_pack("{s:O, s:O, s:i}", "options", w->cluster->options, "hosts",
-				      w->generated, RECORD_RIGHTS, TENANT_REPLIES)) != 0)
+	json_t *record = json_pack("{s:O, s:O, s:i, s:o}", "options", w->cluster->options,
+				   "hosts", w->generated, RECORD_RIGHTS, TENANT_REPLIES,
+				   INIT_RECORD_MONITORING, init_monitoring_record(w->cluster));
+	if (init_write_json(init, INIT_RECORD, 0644, record) != 0)
 		return init->err.code;
 	json_t *migration = json_incref(w->cluster->migration.record);
 	if (migration && init_write_json(init, INIT_MIGRATION, 0600, migration) != 0)
@@ -261,36 +259,12 @@ static int write_client(const struct cluster_writer *w, const json_t *user, cons
 	return write_text(w->init, "env", 0644, &text);
 }
 
-/* Prometheus resolves the file names relative to its configuration, so the files can be moved. */
-static int write_prometheus(const struct cluster_writer *w)
-{
-	struct buf text = BUF_INIT;
-	if (!init_create_file(w->init, ALERT_RULES, 0644, (const char *)init_alert_rules))
-		return w->init->err.code;
-	buf_append_str(&text, "# Keep " ALERT_RULES " and " INIT_CA " beside this file.\n"
-			      "global:\n"
-			      "  scrape_interval: 15s\n"
-			      "  evaluation_interval: 15s\n"
-			      "rule_files:\n"
-			      "  - " ALERT_RULES "\n"
-			      "scrape_configs:\n"
-			      "  - job_name: mosaic\n"
-			      "    scheme: https\n"
-			      "    tls_config:\n"
-			      "      ca_file: " INIT_CA "\n"
-			      "    static_configs:\n"
-			      "      - targets: ['");
-	init_cluster_addresses(w->cluster, false, INIT_HTTP_PORT, "', '", &text);
-	buf_append_str(&text, "']\n");
-	return write_text(w->init, "prometheus.yml", 0644, &text);
-}
-
 static int write_admin(const struct cluster_writer *w)
 {
-	if (init_enter(w->init, "admin", NULL, 0700) != 0 ||
+	if (init_enter(w->init, INIT_ADMIN_DIR, NULL, 0700) != 0 ||
 	    write_client(w, find_user(w->users, w->names.admin), INIT_ADMIN_USER) != 0)
 		return w->init->err.code;
-	return write_prometheus(w);
+	return init_monitoring_write(w->init, w->cluster);
 }
 
 static int write_tenants(const struct cluster_writer *w)

@@ -331,3 +331,24 @@ int init_earlier_copy_files(struct init *init, const struct init_earlier *e, con
 	free(text);
 	return rc;
 }
+
+int init_earlier_copy_admin_files(struct init *init, const struct init_earlier *e, const char *text)
+{
+	char path[FILE_PATH_BYTES];
+	snprintf(path, sizeof(path), "%s/" INIT_ADMIN_DIR, e->dir);
+	json_t *names = list_directory(path), *unused;
+	const char *name;
+	struct stat st;
+	int rc = 0;
+	json_object_foreach(names, name, unused) {
+		if (rc != 0 || init_has_file(init, name))
+			continue;
+		snprintf(path, sizeof(path), "%s/" INIT_ADMIN_DIR "/%s", e->dir, name);
+		if (strstr(text, name) && stat(path, &st) == 0 && S_ISREG(st.st_mode))
+			rc = init_copy_file(init, path, name, st.st_mode & 0777);
+		else
+			buf_printf(&init->notes, "  " INIT_ADMIN_DIR ": NOT copied: %s\n", name);
+	}
+	json_decref(names);
+	return rc;
+}

@@ -1,0 +1,68 @@
+"""`mosaic init --from` and the operator's edits of the Prometheus files. The simulator lacks this command."""
+import json
+
+ALERTING = "alerting:\n  alertmanagers:\n    - static_configs:\n        - targets: ['alerts:9093']\n"
+
+
+def generate(lab, name, hosts, earlier=None):
+    options = ['--from', lab.dir / earlier] if earlier else ['--layout', 'masters']
+    return lab.run('init', lab.dir / name, '--hosts', hosts, *options)
+
+
+def edit(path, change):
+    path.write_text(change(path.read_text()))
+
+
+def edit_record(lab, change):
+    path = lab.dir / 'first/authority/generated.json'
+    record = json.loads(path.read_text())
+    change(record)
+    path.write_text(json.dumps(record))
+
+
+def test_edits_and_added_files_survive_two_host_changes(lab):
+    first, third = lab.dir / 'first/admin', lab.dir / 'third/admin'
+    generate(lab, 'first', 'a,b')
+    edit(first / 'prometheus.yml', lambda text: text.replace('rule_files:', 'rule_files:\n  - own.yml') + ALERTING)
+    edit(first / 'alerts.yml', lambda text: text + '# reviewed\n')
+    (first / 'prometheus.yml').chmod(0o600)
+    (first / 'own.yml').write_text('groups: []\n')
+    (first / 'notes.txt').write_text('')
+    assert 'admin: NOT copied: notes.txt' in generate(lab, 'second', 'a,c', 'first')
+    output = generate(lab, 'third', 'a,c,d', 'second')
+    assert 'admin: kept: prometheus.yml' in output and 'NOT' not in output, output
+    assert (third / 'prometheus.yml').read_text().endswith("['a:5557', 'c:5557', 'd:5557']\n" + ALERTING)
+    assert (third / 'prometheus.yml').stat().st_mode & 0o777 == 0o600
+    for name in 'alerts.yml', 'own.yml':
+        assert (third / name).read_text() == (first / name).read_text()
+
+
+def test_another_encoding_is_not_an_edit(lab):
+    generate(lab, 'first', 'a,b')
+    for name, encoding in ('prometheus.yml', 'utf-8-sig'), ('alerts.yml', 'utf-16'):
+        path = lab.dir / 'first/admin' / name
+        path.write_bytes(path.read_text().replace('\n', '\r\n').encode(encoding))
+    assert 'admin:' not in generate(lab, 'second', 'a,c', 'first')
+
+
+def test_edited_targets_are_reported_if_the_hosts_change(lab):
+    generate(lab, 'first', 'a,b')
+    edit(lab.dir / 'first/admin/prometheus.yml', lambda text: text.replace('a:5557', 'proxy:5557'))
+    assert 'NOT' not in generate(lab, 'second', 'a,b', 'first')
+    assert "NOT updated in prometheus.yml; set them to: 'a:5557', 'c:5557'" in generate(lab, 'third', 'a,c', 'second')
+    assert "['proxy:5557', 'b:5557']" in (lab.dir / 'third/admin/prometheus.yml').read_text()
+
+
+def test_edited_rules_of_another_release_are_reported(lab):
+    generate(lab, 'first', 'a,b')
+    edit_record(lab, lambda record: record['monitoring'].update({'alerts.yml': 1}))
+    assert "this release's rules NOT merged" in generate(lab, 'second', 'a,b', 'first')
+
+
+def test_a_directory_without_checksums_gets_new_files_and_a_note(lab):
+    generate(lab, 'first', 'a,b')
+    edit_record(lab, lambda record: record.pop('monitoring'))
+    (lab.dir / 'first/admin/prometheus.yml').write_text('scrape_configs: []\n')
+    (lab.dir / 'first/admin/alerts.yml').unlink()
+    assert 'without any edits of yours: prometheus.yml' in generate(lab, 'second', 'a,b', 'first')
+    assert 'rule_files' in (lab.dir / 'second/admin/prometheus.yml').read_text()

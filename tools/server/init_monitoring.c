@@ -1,0 +1,165 @@
+#include "server/init_monitoring.h"
+#include "base/hash.h"
+#include <errno.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#define ALERT_RULES "alerts.yml"
+#define PROMETHEUS "prometheus.yml"
+
+/* The text of examples/monitoring/alerts.yml, which cmake/embed_text.cmake compiles in. */
+extern const unsigned char init_alert_rules[];
+
+struct monitoring_file {
+	const char *name;
+	struct buf text;
+	mode_t mode;
+};
+
+static void append_targets(const struct init_cluster *cluster, struct buf *text)
+{
+	buf_append_byte(text, '\'');
+	init_cluster_addresses(cluster, false, INIT_HTTP_PORT, "', '", text);
+	buf_append_byte(text, '\'');
+}
+
+/* Prometheus resolves the file names relative to its configuration, so the files can be moved. */
+static void append_configuration(const struct init_cluster *cluster, struct buf *text)
+{
+	buf_append_str(text, "# Keep " ALERT_RULES " and " INIT_CA " beside this file.\n"
+			     "global:\n"
+			     "  scrape_interval: 15s\n"
+			     "  evaluation_interval: 15s\n"
+			     "rule_files:\n"
+			     "  - " ALERT_RULES "\n"
+			     "scrape_configs:\n"
+			     "  - job_name: mosaic\n"
+			     "    scheme: https\n"
+			     "    tls_config:\n"
+			     "      ca_file: " INIT_CA "\n"
+			     "    static_configs:\n"
+			     "      - targets: [");
+	append_targets(cluster, text);
+	buf_append_str(text, "]\n");
+}
+
+/* Ignores line endings, which editors and version control change. */
+static json_int_t checksum(const char *text)
+{
+	uint32_t crc = 0;
+	while (*text) {
+		size_t len = strcspn(text, "\r\n");
+		crc = hash_crc32_on(crc, text, len);
+		text += len + strspn(text + len, "\r\n");
+	}
+	return crc;
+}
+
+json_t *init_monitoring_record(const struct init_cluster *cluster)
+{
+	struct buf targets = BUF_INIT, configuration = BUF_INIT;
+	append_targets(cluster, &targets);
+	append_configuration(cluster, &configuration);
+	json_t *record = json_pack("{s:s, s:I, s:I}", "targets", buf_cstr(&targets),
+				   PROMETHEUS, checksum(buf_cstr(&configuration)),
+				   ALERT_RULES, checksum((const char *)init_alert_rules));
+	buf_free(&targets);
+	buf_free(&configuration);
+	return record;
+}
+
+static const json_t *earlier_record(const struct init_cluster *cluster)
+{
+	return json_object_get(cluster->earlier.record, INIT_RECORD_MONITORING);
+}
+
+static void note(struct init *init, const char *what, const char *detail)
+{
+	buf_printf(&init->notes, "  " INIT_ADMIN_DIR ": %s: %s\n", what, detail);
+}
+
+/* If the operator has edited the earlier file, puts its text into `file` and returns true. */
+static bool keep_edits(struct init *init, const struct init_cluster *cluster,
+		       struct monitoring_file *file)
+{
+	char path[PATH_MAX + 1];
+	struct buf earlier = BUF_INIT;
+	struct stat st = { .st_mode = 0 };
+	struct mosaic_error err = ERR_INIT;
+	bool is_edited = false;
+	if (!cluster->earlier.dir)
+		return false;
+	snprintf(path, sizeof(path), "%s/" INIT_ADMIN_DIR "/%s", cluster->earlier.dir, file->name);
+	if (stat(path, &st) != 0 && errno == ENOENT)
+		return false;
+	if (init_read_file(path, &earlier, &err) != 0) {
+		note(init, "NOT kept", err.text);
+	} else if (!earlier_record(cluster)) {
+		note(init, "generated again, without any edits of yours", file->name);
+	} else if (checksum(buf_cstr(&earlier)) !=
+		   json_get_i64(earlier_record(cluster), file->name, -1)) {
+		note(init, "kept", file->name);
+		buf_clear(&file->text);
+		buf_append_str(&file->text, buf_cstr(&earlier));
+		file->mode &= st.st_mode | 0600; /* the edits may contain secrets */
+		is_edited = true;
+	}
+	buf_free(&earlier);
+	return is_edited;
+}
+
+static void update_targets(struct init *init, const struct init_cluster *cluster, struct buf *text)
+{
+	const char *before = init_text(earlier_record(cluster), "targets");
+	const char *rest = buf_cstr(text), *found;
+	struct buf targets = BUF_INIT, updated = BUF_INIT;
+	append_targets(cluster, &targets);
+	for (; *before && (found = strstr(rest, before)); rest = found + strlen(before))
+		buf_printf(&updated, "%.*s%s", (int)(found - rest), rest, buf_cstr(&targets));
+	if (updated.len == 0 && strcmp(before, buf_cstr(&targets)) != 0)
+		note(init, "edited targets NOT updated in " PROMETHEUS "; set them to",
+		     buf_cstr(&targets));
+	buf_append_str(&updated, rest);
+	buf_free(&targets);
+	buf_free(text);
+	*text = updated;
+}
+
+static int write_file(struct init *init, struct monitoring_file *file)
+{
+	bool is_written = init_create_file(init, file->name, file->mode, buf_cstr(&file->text));
+	return is_written ? 0 : init->err.code;
+}
+
+static int write_rules(struct init *init, const struct init_cluster *cluster)
+{
+	struct monitoring_file file = { .name = ALERT_RULES, .mode = 0644 };
+	const char *rules = (const char *)init_alert_rules;
+	buf_append_str(&file.text, rules);
+	if (keep_edits(init, cluster, &file) &&
+	    json_get_i64(earlier_record(cluster), ALERT_RULES, -1) != checksum(rules))
+		note(init, "this release's rules NOT merged", "examples/monitoring/" ALERT_RULES);
+	int rc = write_file(init, &file);
+	buf_free(&file.text);
+	return rc;
+}
+
+static int write_configuration(struct init *init, const struct init_cluster *cluster)
+{
+	struct monitoring_file file = { .name = PROMETHEUS, .mode = 0644 };
+	append_configuration(cluster, &file.text);
+	bool is_edited = keep_edits(init, cluster, &file);
+	if (is_edited)
+		update_targets(init, cluster, &file.text);
+	int rc = write_file(init, &file);
+	if (rc == 0 && is_edited) /* it may name further rules, or a password file */
+		rc = init_earlier_copy_admin_files(init, &cluster->earlier, buf_cstr(&file.text));
+	buf_free(&file.text);
+	return rc;
+}
+
+int init_monitoring_write(struct init *init, const struct init_cluster *cluster)
+{
+	int rc = write_rules(init, cluster);
+	return rc != 0 ? rc : write_configuration(init, cluster);
+}
