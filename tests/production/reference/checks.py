@@ -94,6 +94,7 @@ def check_everything(cluster, share):
     cluster.workload.check()
     cluster.audit.append()  # the oldest and the newest unconsumed message now differ in age
     cluster.audit.check_replicas()
+    cluster.past.renew_old_pops()
     eventually(check_doctor, cluster)
     pass_all(cluster.past.checks())
     cluster.past.renew_pops()

@@ -13,6 +13,7 @@ HALF_MESSAGE = 4
 LITE_TOPIC = '__LITE_TOPIC'
 RELOADED = 'event=reloaded'
 HOURS_12 = 12 * 3600
+OLD_POP_SECONDS = 180  # leaves two minutes until the doctor reports them
 RETAINED_SEGMENTS = 4
 LITE_TOPICS_OF_LAST = 5
 DEFINITIONS_PER_REQUEST = 5000  # each request saves the whole table
@@ -28,7 +29,7 @@ class Past:
     def __init__(self, cluster):
         self.cluster, self.size = cluster, LARGE if cluster.is_large else SMALL
         self.history = set()  # the bodies in shop_history
-        self.held_key = None  # of the unacknowledged pops
+        self.held_key = self.held_since = None  # of the unacknowledged pops
         self.samples = {}  # for each broker, the response to a send to shop_history, whose key is "sample"
 
     def request(self, broker, code, body=b'', **fields):
@@ -143,7 +144,7 @@ class Past:
 
     def renew_pops(self, acknowledges_next=True):
         """Replaces the unacknowledged pops, because the doctor rightly reports them after five minutes."""
-        self.held_key = uuid.uuid4().hex
+        self.held_key, self.held_since = uuid.uuid4().hex, time.monotonic()
         for broker in BROKERS:
             queue = {'consumerGroup': 'shop_holding', 'topic': 'shop_held', 'queueId': 0}
             sent = self.send(broker, 'shop_held', self.held_key)
@@ -157,11 +158,19 @@ class Past:
             if acknowledges_next:
                 self.request(broker, ACK_MESSAGE, **queue, offset=finished, extraInfo=receipt)
 
+    def renew_old_pops(self):
+        """After a long step, checks that the pops have survived it, and replaces them."""
+        if time.monotonic() - self.held_since > OLD_POP_SECONDS:
+            self.check_pops()
+            self.renew_pops()
+
     def checks(self):
         return [self.check_old_messages, self.check_dead_letters, self.check_lite_topics,
                 partial(self.check_waiting, 'timer', 'scheduled'), partial(self.check_waiting, 'half', 'in_transaction'),
-                partial(self.check_delivery, 'shop_pending', 'retry', 'shop_failing', 'retrying'),
-                partial(self.check_delivery, 'shop_held', self.held_key, 'shop_holding', 'invisible')]
+                partial(self.check_delivery, 'shop_pending', 'retry', 'shop_failing', 'retrying'), self.check_pops]
+
+    def check_pops(self):
+        self.check_delivery('shop_held', self.held_key, 'shop_holding', 'invisible')
 
     def check_old_messages(self):
         require((found := self.cluster.bodies('shop_history')) == self.history, f'shop_history has {found}')
