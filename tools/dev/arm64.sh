@@ -2,9 +2,9 @@
 # The part of ./dev that sets up the cross build for 64-bit Arm, and its two emulators.
 # shellcheck disable=SC2154,SC2086 # `dev` sets the lists of packages
 
-# The first five tests compile code with this machine's compiler. The others need what the emulator
+# The first four tests compile code with this machine's compiler. The others need what the emulator
 # lacks: errors from posix_spawn(), 64 GiB mappings and a second user, epoll_pwait2(), or TCP_INFO.
-not_emulated='cli_warnings|cli_matrix|cli_manual_readme|plugins_macro|plugins_outside'
+not_emulated='cli_warnings|cli_matrix|plugins_macro|plugins_outside'
 not_emulated+='|cli_init|cli_store|bench_compare|monitoring_listener'
 
 # The libraries of an Arm server lie in a folder of their own: the packages of this machine stay as
