@@ -5,6 +5,7 @@
 #include <limits.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -44,19 +45,24 @@ static void serve(void)
 	sigwait(&signals, &received);
 }
 
-static void *write_number(void *unused)
+static void *write_number(void *is_written)
 {
 	number = 0;
-	return unused;
+	atomic_store_explicit((atomic_bool *)is_written, true, memory_order_relaxed);
+	return NULL;
 }
 
+/* ThreadSanitizer can miss simultaneous accesses. A relaxed flag separates them in time, without
+ * synchronizing the threads. */
 static void race(void)
 {
+	atomic_bool is_written = false;
 	pthread_t thread;
-	if (pthread_create(&thread, NULL, write_number, NULL) != 0)
+	if (pthread_create(&thread, NULL, write_number, &is_written) != 0)
 		abort();
-	while (number != 0)
+	while (!atomic_load_explicit(&is_written, memory_order_relaxed))
 		continue;
+	number = 1;
 	pthread_join(thread, NULL);
 }
 
