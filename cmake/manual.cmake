@@ -7,6 +7,7 @@ install(DIRECTORY docs examples DESTINATION share/mosaic
 	PATTERN __pycache__ EXCLUDE
 	REGEX "/examples/clusters/(cluster|production|segment-size)$"
 	PERMISSIONS OWNER_READ OWNER_WRITE OWNER_EXECUTE GROUP_READ GROUP_EXECUTE WORLD_READ WORLD_EXECUTE)
-install(FILES README.md README.zh-CN.md CHANGELOG.md SECURITY.md DESTINATION share/mosaic OPTIONAL)
+install(FILES README.md README.zh-CN.md CHANGELOG.md SECURITY.md LICENSE NOTICE
+	DESTINATION share/mosaic OPTIONAL)
 install(CODE "set(source [[${mosaic_SOURCE_DIR}]])
 	include([[${CMAKE_CURRENT_LIST_DIR}/manual_links.cmake]])")
