@@ -56,7 +56,7 @@ function(mosaic_run name label)
 	endif()
 	set(timeout 1200)
 	if(label MATCHES "^(seeds|linters|dist|debian13)$")
-		set(timeout 7200) # CI gives them only spare processor time
+		set(timeout 14400) # they get only spare processor time, and `--all` leaves little for two hours
 	endif()
 	set_tests_properties(${name} PROPERTIES LABELS "${labels}" TIMEOUT ${timeout} SKIP_RETURN_CODE 77
 		ENVIRONMENT "MOSAIC_BUILD=${CMAKE_BINARY_DIR};MOSAIC_SOURCE=${CMAKE_SOURCE_DIR};${R_ENV}")
