@@ -27,14 +27,26 @@ def test_edits_and_added_files_survive_two_host_changes(lab):
     edit(first / 'alerts.yml', lambda text: text + '# reviewed\n')
     (first / 'prometheus.yml').chmod(0o600)
     (first / 'own.yml').write_text('groups: []\n')
-    (first / 'notes.txt').write_text('')
-    assert 'admin: NOT copied: notes.txt' in generate(lab, 'second', 'a,c', 'first')
+    generate(lab, 'second', 'a,c', 'first')
     output = generate(lab, 'third', 'a,c,d', 'second')
     assert 'admin: kept: prometheus.yml' in output and 'NOT' not in output, output
     assert (third / 'prometheus.yml').read_text().endswith("['a:5557', 'c:5557', 'd:5557']\n" + ALERTING)
     assert (third / 'prometheus.yml').stat().st_mode & 0o777 == 0o600
     for name in 'alerts.yml', 'own.yml':
         assert (third / name).read_text() == (first / name).read_text()
+
+
+def test_added_files_are_copied_or_reported(lab):
+    first = lab.dir / 'first/admin'
+    generate(lab, 'first', 'a,b')
+    (first / 'notes.txt').write_text('on call')
+    (first / 'rules').mkdir()
+    with (first / 'backup.tar').open('wb') as backup:
+        backup.truncate(65 << 20)
+    output = generate(lab, 'second', 'a,c', 'first')
+    assert (lab.dir / 'second/admin/notes.txt').read_text() == 'on call'
+    assert 'admin: NOT copied, because it is not a file: rules' in output
+    assert 'admin: NOT copied, because it is too large: backup.tar' in output
 
 
 def test_another_encoding_is_not_an_edit(lab):
@@ -45,12 +57,15 @@ def test_another_encoding_is_not_an_edit(lab):
     assert 'admin:' not in generate(lab, 'second', 'a,c', 'first')
 
 
-def test_edited_targets_are_reported_if_the_hosts_change(lab):
+def test_edited_targets_are_reported_until_they_are_the_hosts(lab):
     generate(lab, 'first', 'a,b')
     edit(lab.dir / 'first/admin/prometheus.yml', lambda text: text.replace('a:5557', 'proxy:5557'))
-    assert 'NOT' not in generate(lab, 'second', 'a,b', 'first')
-    assert "NOT updated in prometheus.yml; set them to: 'a:5557', 'c:5557'" in generate(lab, 'third', 'a,c', 'second')
-    assert "['proxy:5557', 'b:5557']" in (lab.dir / 'third/admin/prometheus.yml').read_text()
+    for name, earlier in ('second', 'first'), ('third', 'second'):
+        assert "NOT updated in prometheus.yml; the cluster has: 'a:5557', 'c:5557'" in generate(lab, name, 'a,c', earlier)
+    path = lab.dir / 'third/admin/prometheus.yml'
+    assert "['proxy:5557', 'b:5557']" in path.read_text()
+    edit(path, lambda text: text.replace("'proxy:5557', 'b:5557'", "'a:5557', 'd:5557'"))
+    assert 'NOT' not in generate(lab, 'fourth', 'a,d', 'third')
 
 
 def test_edited_rules_of_another_release_are_reported(lab):
@@ -64,5 +79,5 @@ def test_a_directory_without_checksums_gets_new_files_and_a_note(lab):
     edit_record(lab, lambda record: record.pop('monitoring'))
     (lab.dir / 'first/admin/prometheus.yml').write_text('scrape_configs: []\n')
     (lab.dir / 'first/admin/alerts.yml').unlink()
-    assert 'without any edits of yours: prometheus.yml' in generate(lab, 'second', 'a,b', 'first')
+    assert 'repeat any edits: prometheus.yml' in generate(lab, 'second', 'a,b', 'first')
     assert 'rule_files' in (lab.dir / 'second/admin/prometheus.yml').read_text()

@@ -60,12 +60,16 @@ struct init {
 	struct mosaic_error err;
 };
 
+#define INIT_READ_BYTES_MAX (64 << 20)
+
 /* Creates the file `name` in the subdirectory and syncs it. Fails if the file exists. Returns its
  * path, which `init` owns, or NULL after setting init->err. */
 const char *init_create_file(struct init *init, const char *name, mode_t mode, const char *text);
 /* Like init_create_file(), with the bytes of the file `from`. */
 NODISCARD int init_copy_file(struct init *init, const char *from, const char *name, mode_t mode);
 bool init_has_file(const struct init *init, const char *name);
+/* Releases `text`. */
+NODISCARD int init_write_text(struct init *init, const char *name, mode_t mode, struct buf *text);
 /* Releases `value`. */
 NODISCARD int init_write_json(struct init *init, const char *name, mode_t mode, json_t *value);
 /* Creates `parent`, and `child` in it unless that is NULL, and makes the result the subdirectory.

@@ -230,14 +230,6 @@ static int write_host(const struct cluster_writer *w, const struct init_machine 
 
 /* ---- clients ---- */
 
-/* Releases `text`. */
-static int write_text(struct init *init, const char *name, mode_t mode, struct buf *text)
-{
-	int rc = init_create_file(init, name, mode, buf_cstr(text)) ? 0 : init->err.code;
-	buf_free(text);
-	return rc;
-}
-
 static int write_client(const struct cluster_writer *w, const json_t *user, const char *file_stem)
 {
 	struct buf text = BUF_INIT;
@@ -245,7 +237,7 @@ static int write_client(const struct cluster_writer *w, const json_t *user, cons
 	char file[128];
 	snprintf(file, sizeof(file), "%s.credentials", file_stem);
 	buf_printf(&text, "accessKey: %s\nsecretKey: %s\n", name, init_text(user, "password"));
-	if (write_text(w->init, file, 0600, &text) != 0 ||
+	if (init_write_text(w->init, file, 0600, &text) != 0 ||
 	    copy_from_authority(w->init, w->init->dir, INIT_CA, 0644) != 0)
 		return w->init->err.code;
 	buf_append_str(&text, "# For the mosaic commands. Load it in bash or zsh: . PATH/env\n"
@@ -256,15 +248,16 @@ static int write_client(const struct cluster_writer *w, const json_t *user, cons
 		   INIT_CA "\nexport MOSAIC_TLS_TRUST MOSAIC_CREDENTIALS=\"${MOSAIC_TLS_TRUST%%/*}/"
 		   "%s\"\n", file);
 	init_migration_environment(&w->cluster->migration, &text);
-	return write_text(w->init, "env", 0644, &text);
+	return init_write_text(w->init, "env", 0644, &text);
 }
 
 static int write_admin(const struct cluster_writer *w)
 {
 	if (init_enter(w->init, INIT_ADMIN_DIR, NULL, 0700) != 0 ||
-	    write_client(w, find_user(w->users, w->names.admin), INIT_ADMIN_USER) != 0)
+	    write_client(w, find_user(w->users, w->names.admin), INIT_ADMIN_USER) != 0 ||
+	    init_monitoring_write(w->init, w->cluster) != 0)
 		return w->init->err.code;
-	return init_monitoring_write(w->init, w->cluster);
+	return init_earlier_copy_admin_files(w->init, &w->cluster->earlier);
 }
 
 static int write_tenants(const struct cluster_writer *w)

@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #define SAME_GROUP 2 /* the highest likeness() */
 #define FILE_PATH_BYTES (PATH_MAX + 2 * HOST_NAME_BYTES)
@@ -292,28 +293,55 @@ mode_t init_earlier_mode(const struct init_earlier *e)
 	return mode;
 }
 
-/* Unless `config_text` is NULL, copies only the files that it names. */
-static int copy_files_of(struct init *init, const struct init_earlier *e, const char *host,
-			 const char *config_text)
+struct added_files {
+	const char *dir;	 /* ends with a slash */
+	const char *owner;	 /* for the notes */
+	const char *config_text; /* unless it is NULL, only the files that it names are copied */
+	bool are_optional;	 /* an unreadable file causes a note instead of an error */
+};
+
+/* Returns NULL if the file is to be copied. */
+static const char *reason_to_skip(const struct added_files *files, const char *path,
+				  struct stat *st)
 {
-	char from[FILE_PATH_BYTES], named[NAME_MAX + 3];
-	json_t *names = list_directory(host_file(from, e, host, "")), *unused;
+	if (stat(path, st) != 0 || !S_ISREG(st->st_mode))
+		return "not a file";
+	if (files->are_optional && st->st_size > INIT_READ_BYTES_MAX)
+		return "too large";
+	return files->are_optional && access(path, R_OK) != 0 ? "not readable" : NULL;
+}
+
+static int copy_added_files(struct init *init, const struct added_files *files)
+{
+	char from[FILE_PATH_BYTES + NAME_MAX], named[NAME_MAX + 3];
+	json_t *names = list_directory(files->dir), *unused;
 	const char *name;
 	struct stat st;
 	int rc = 0;
 	json_object_foreach(names, name, unused) {
 		snprintf(named, sizeof(named), "/%s\"", name);
 		if (rc != 0 || init_has_file(init, name) ||
-		    (config_text && !strstr(config_text, named)))
+		    (files->config_text && !strstr(files->config_text, named)))
 			continue;
-		if (stat(host_file(from, e, host, name), &st) == 0 && S_ISREG(st.st_mode))
-			rc = init_copy_file(init, from, name, st.st_mode & 0777);
+		snprintf(from, sizeof(from), "%s%s", files->dir, name);
+		const char *reason = reason_to_skip(files, from, &st);
+		if (reason)
+			buf_printf(&init->notes, "  %s: NOT copied, because it is %s: %s\n",
+				   files->owner, reason, name);
 		else
-			buf_printf(&init->notes, "  %s: NOT copied, because it is not a file: %s\n",
-				   host, name);
+			rc = init_copy_file(init, from, name, st.st_mode & 0777);
 	}
 	json_decref(names);
 	return rc;
+}
+
+static int copy_files_of(struct init *init, const struct init_earlier *e, const char *host,
+			 const char *config_text)
+{
+	char dir[FILE_PATH_BYTES];
+	struct added_files files = { .dir = host_file(dir, e, host, ""), .owner = host,
+				     .config_text = config_text };
+	return copy_added_files(init, &files);
 }
 
 int init_earlier_copy_files(struct init *init, const struct init_earlier *e, const char *host,
@@ -332,23 +360,12 @@ int init_earlier_copy_files(struct init *init, const struct init_earlier *e, con
 	return rc;
 }
 
-int init_earlier_copy_admin_files(struct init *init, const struct init_earlier *e, const char *text)
+int init_earlier_copy_admin_files(struct init *init, const struct init_earlier *e)
 {
-	char path[FILE_PATH_BYTES];
-	snprintf(path, sizeof(path), "%s/" INIT_ADMIN_DIR, e->dir);
-	json_t *names = list_directory(path), *unused;
-	const char *name;
-	struct stat st;
-	int rc = 0;
-	json_object_foreach(names, name, unused) {
-		if (rc != 0 || init_has_file(init, name))
-			continue;
-		snprintf(path, sizeof(path), "%s/" INIT_ADMIN_DIR "/%s", e->dir, name);
-		if (strstr(text, name) && stat(path, &st) == 0 && S_ISREG(st.st_mode))
-			rc = init_copy_file(init, path, name, st.st_mode & 0777);
-		else
-			buf_printf(&init->notes, "  " INIT_ADMIN_DIR ": NOT copied: %s\n", name);
-	}
-	json_decref(names);
-	return rc;
+	char dir[FILE_PATH_BYTES];
+	struct added_files files = { .dir = dir, .owner = INIT_ADMIN_DIR, .are_optional = true };
+	if (!e->dir)
+		return 0;
+	snprintf(dir, sizeof(dir), "%s/" INIT_ADMIN_DIR "/", e->dir);
+	return copy_added_files(init, &files);
 }

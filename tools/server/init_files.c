@@ -13,8 +13,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define READ_BYTES_MAX (64 << 20)
-
 /* Returns 0 or an errno value. */
 static int write_and_close(int fd, const char *text, size_t len)
 {
@@ -75,16 +73,21 @@ bool init_has_file(const struct init *init, const char *name)
 	return exists;
 }
 
+int init_write_text(struct init *init, const char *name, mode_t mode, struct buf *text)
+{
+	int rc = init_create_file(init, name, mode, buf_cstr(text)) ? 0 : init->err.code;
+	buf_free(text);
+	return rc;
+}
+
 int init_write_json(struct init *init, const char *name, mode_t mode, json_t *value)
 {
 	struct buf text = BUF_INIT;
 	char *json = json_dumps(value, JSON_INDENT(2));
 	buf_printf(&text, "%s\n", json);
-	int rc = init_create_file(init, name, mode, buf_cstr(&text)) ? 0 : init->err.code;
-	buf_free(&text);
 	free(json);
 	json_decref(value);
-	return rc;
+	return init_write_text(init, name, mode, &text);
 }
 
 int init_enter(struct init *init, const char *parent, const char *child, mode_t mode)
@@ -108,11 +111,11 @@ static int read_bytes(const char *path, struct buf *bytes, struct mosaic_error *
 	FILE *file = fopen(path, "rbe");
 	if (!file)
 		return err_set_os(err, MOSAIC_E_IO, errno, "cannot read %s", path);
-	for (size_t n = 1; n > 0 && bytes->len <= READ_BYTES_MAX; bytes->len += n)
+	for (size_t n = 1; n > 0 && bytes->len <= INIT_READ_BYTES_MAX; bytes->len += n)
 		n = fread(buf_room(bytes, BUFSIZ), 1, BUFSIZ, file);
-	const char *fault = ferror(file)		  ? strerror(errno)
-			    : bytes->len > READ_BYTES_MAX ? "it is larger than 64 MiB"
-							  : NULL;
+	const char *fault = ferror(file)		       ? strerror(errno)
+			    : bytes->len > INIT_READ_BYTES_MAX ? "it is larger than 64 MiB"
+							       : NULL;
 	(void)fclose(file);
 	return fault ? err_set(err, MOSAIC_E_IO, "cannot read %s: %s", path, fault) : 0;
 }

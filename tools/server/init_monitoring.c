@@ -95,7 +95,7 @@ static bool keep_edits(struct init *init, const struct init_cluster *cluster,
 	if (init_read_file(path, &earlier, &err) != 0) {
 		note(init, "NOT kept", err.text);
 	} else if (!earlier_record(cluster)) {
-		note(init, "generated again, without any edits of yours", file->name);
+		note(init, "regenerated, so repeat any edits", file->name);
 	} else if (checksum(buf_cstr(&earlier)) !=
 		   json_get_i64(earlier_record(cluster), file->name, -1)) {
 		note(init, "kept", file->name);
@@ -116,19 +116,13 @@ static void update_targets(struct init *init, const struct init_cluster *cluster
 	append_targets(cluster, &targets);
 	for (; *before && (found = strstr(rest, before)); rest = found + strlen(before))
 		buf_printf(&updated, "%.*s%s", (int)(found - rest), rest, buf_cstr(&targets));
-	if (updated.len == 0 && strcmp(before, buf_cstr(&targets)) != 0)
-		note(init, "edited targets NOT updated in " PROMETHEUS "; set them to",
+	if (updated.len == 0 && !strstr(rest, buf_cstr(&targets)))
+		note(init, "edited targets NOT updated in " PROMETHEUS "; the cluster has",
 		     buf_cstr(&targets));
 	buf_append_str(&updated, rest);
 	buf_free(&targets);
 	buf_free(text);
 	*text = updated;
-}
-
-static int write_file(struct init *init, struct monitoring_file *file)
-{
-	bool is_written = init_create_file(init, file->name, file->mode, buf_cstr(&file->text));
-	return is_written ? 0 : init->err.code;
 }
 
 static int write_rules(struct init *init, const struct init_cluster *cluster)
@@ -139,23 +133,16 @@ static int write_rules(struct init *init, const struct init_cluster *cluster)
 	if (keep_edits(init, cluster, &file) &&
 	    json_get_i64(earlier_record(cluster), ALERT_RULES, -1) != checksum(rules))
 		note(init, "this release's rules NOT merged", "examples/monitoring/" ALERT_RULES);
-	int rc = write_file(init, &file);
-	buf_free(&file.text);
-	return rc;
+	return init_write_text(init, file.name, file.mode, &file.text);
 }
 
 static int write_configuration(struct init *init, const struct init_cluster *cluster)
 {
 	struct monitoring_file file = { .name = PROMETHEUS, .mode = 0644 };
 	append_configuration(cluster, &file.text);
-	bool is_edited = keep_edits(init, cluster, &file);
-	if (is_edited)
+	if (keep_edits(init, cluster, &file))
 		update_targets(init, cluster, &file.text);
-	int rc = write_file(init, &file);
-	if (rc == 0 && is_edited) /* it may name further rules, or a password file */
-		rc = init_earlier_copy_admin_files(init, &cluster->earlier, buf_cstr(&file.text));
-	buf_free(&file.text);
-	return rc;
+	return init_write_text(init, file.name, file.mode, &file.text);
 }
 
 int init_monitoring_write(struct init *init, const struct init_cluster *cluster)
