@@ -12,6 +12,7 @@
  */
 #include "exit.h"
 #include "callback.h"
+#include "clock.h"
 #include "error.h"
 #include "process.h"
 #include <stdatomic.h>
@@ -31,13 +32,6 @@
 static atomic_int n_shutdowns;
 static atomic_bool is_in_destructor;
 static _Atomic int64_t grace_end_ms, waited_ms;
-
-static int64_t now_ms(void)
-{
-	struct timespec now;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
-}
 
 static void after_fork_in_child(void)
 {

@@ -1,4 +1,5 @@
 #include "namesrv.h"
+#include "clock.h"
 #include "error.h"
 #include "session.h"
 #include <errno.h>
@@ -88,13 +89,6 @@ bool namesrv_lists_overlap(const char *a, const char *b)
 {
 	return has_pair(a, b, first_entries_are_equal) ||
 	       has_pair(a, b, first_entries_resolve_alike);
-}
-
-static int64_t now_ms(void)
-{
-	struct timespec now;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
 }
 
 static bool await_socket(int fd, short events, int64_t deadline_ms)
