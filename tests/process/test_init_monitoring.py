@@ -1,5 +1,6 @@
 """`mosaic init --from` and the operator's edits of the Prometheus files. The simulator lacks this command."""
 import json
+import os
 
 ALERTING = "alerting:\n  alertmanagers:\n    - static_configs:\n        - targets: ['alerts:9093']\n"
 
@@ -39,14 +40,18 @@ def test_edits_and_added_files_survive_two_host_changes(lab):
 def test_added_files_are_copied_or_reported(lab):
     first = lab.dir / 'first/admin'
     generate(lab, 'first', 'a,b')
-    (first / 'notes.txt').write_text('on call')
+    names = 'notes.txt', '.password', os.fsdecode(b'caf\xe9.yml')
+    for name in names:
+        (first / name).write_text('added')
     (first / 'rules').mkdir()
     with (first / 'backup.tar').open('wb') as backup:
         backup.truncate(65 << 20)
     output = generate(lab, 'second', 'a,c', 'first')
-    assert (lab.dir / 'second/admin/notes.txt').read_text() == 'on call'
+    for name in names:
+        assert (lab.dir / 'second/admin' / name).read_text() == 'added'
+    assert output.count('NOT') == 2, output
     assert 'admin: NOT copied, because it is not a file: rules' in output
-    assert 'admin: NOT copied, because it is too large: backup.tar' in output
+    assert 'admin: NOT copied, because it is larger than 64 MiB: backup.tar' in output
 
 
 def test_another_encoding_is_not_an_edit(lab):
@@ -61,11 +66,22 @@ def test_edited_targets_are_reported_until_they_are_the_hosts(lab):
     generate(lab, 'first', 'a,b')
     edit(lab.dir / 'first/admin/prometheus.yml', lambda text: text.replace('a:5557', 'proxy:5557'))
     for name, earlier in ('second', 'first'), ('third', 'second'):
-        assert "NOT updated in prometheus.yml; the cluster has: 'a:5557', 'c:5557'" in generate(lab, name, 'a,c', earlier)
+        assert "NOT updated in prometheus.yml; make sure that they reach: 'a:5557', 'c:5557'" in generate(lab, name, 'a,c', earlier)
     path = lab.dir / 'third/admin/prometheus.yml'
     assert "['proxy:5557', 'b:5557']" in path.read_text()
     edit(path, lambda text: text.replace("'proxy:5557', 'b:5557'", "'a:5557', 'd:5557'"))
     assert 'NOT' not in generate(lab, 'fourth', 'a,d', 'third')
+
+
+def test_only_a_whole_list_outside_comments_is_updated(lab):
+    generate(lab, 'first', 'a,b')
+    others = "# ['a:5557', 'b:5557']\n- targets: ['a:5557', 'b:5557', 'c:5557']\n"
+    path = lab.dir / 'first/admin/prometheus.yml'
+    path.write_text(others)
+    assert 'NOT updated' in generate(lab, 'second', 'a', 'first')
+    path.write_text(others + '- targets: [ "a:5557",\n    b:5557 ]\n')
+    assert 'NOT' not in generate(lab, 'third', 'a,c', 'first')
+    assert (lab.dir / 'third/admin/prometheus.yml').read_text() == others + "- targets: ['a:5557', 'c:5557']\n"
 
 
 def test_edited_rules_of_another_release_are_reported(lab):
@@ -77,7 +93,9 @@ def test_edited_rules_of_another_release_are_reported(lab):
 def test_a_directory_without_checksums_gets_new_files_and_a_note(lab):
     generate(lab, 'first', 'a,b')
     edit_record(lab, lambda record: record.pop('monitoring'))
-    (lab.dir / 'first/admin/prometheus.yml').write_text('scrape_configs: []\n')
     (lab.dir / 'first/admin/alerts.yml').unlink()
-    assert 'repeat any edits: prometheus.yml' in generate(lab, 'second', 'a,b', 'first')
+    assert 'NOT' not in generate(lab, 'unedited', 'a,b', 'first')
+    (lab.dir / 'first/admin/prometheus.yml').write_text('scrape_configs: []\n')
+    os.mkfifo(lab.dir / 'first/admin/alerts.yml')  # reading it would block
+    assert 'NOT kept; repeat your edits: prometheus.yml' in generate(lab, 'second', 'a,b', 'first')
     assert 'rule_files' in (lab.dir / 'second/admin/prometheus.yml').read_text()

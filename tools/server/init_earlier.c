@@ -20,14 +20,14 @@ static const char *host_file(char path[FILE_PATH_BYTES], const struct init_earli
 }
 
 /* Returns the sorted names in a directory as the keys of a new object. */
-static json_t *list_directory(const char *path)
+static json_t *list_directory(const char *path, bool includes_hidden)
 {
 	struct dirent **entries = NULL;
 	json_t *names = json_object();
 	int n = scandir(path, &entries, NULL, alphasort);
 	for (int i = 0; i < n; i++) {
-		if (entries[i]->d_name[0] != '.')
-			json_object_set_new(names, entries[i]->d_name, json_true());
+		if (includes_hidden || entries[i]->d_name[0] != '.')
+			json_object_set_new_nocheck(names, entries[i]->d_name, json_true());
 		free(entries[i]);
 	}
 	free((void *)entries);
@@ -37,7 +37,7 @@ static json_t *list_directory(const char *path)
 int init_earlier_load(struct init *init, struct init_earlier *e)
 {
 	char path[FILE_PATH_BYTES];
-	json_t *hosts = list_directory(host_file(path, e, "", "")), *config;
+	json_t *hosts = list_directory(host_file(path, e, "", ""), false), *config;
 	const char *host;
 	int rc = init_read_json(&e->record, &init->err, "%s/authority/" INIT_RECORD, e->dir);
 	e->configs = json_object();
@@ -298,6 +298,7 @@ struct added_files {
 	const char *owner;	 /* for the notes */
 	const char *config_text; /* unless it is NULL, only the files that it names are copied */
 	bool are_optional;	 /* an unreadable file causes a note instead of an error */
+	bool includes_hidden;
 };
 
 /* Returns NULL if the file is to be copied. */
@@ -307,14 +308,14 @@ static const char *reason_to_skip(const struct added_files *files, const char *p
 	if (stat(path, st) != 0 || !S_ISREG(st->st_mode))
 		return "not a file";
 	if (files->are_optional && st->st_size > INIT_READ_BYTES_MAX)
-		return "too large";
+		return "larger than 64 MiB";
 	return files->are_optional && access(path, R_OK) != 0 ? "not readable" : NULL;
 }
 
 static int copy_added_files(struct init *init, const struct added_files *files)
 {
 	char from[FILE_PATH_BYTES + NAME_MAX], named[NAME_MAX + 3];
-	json_t *names = list_directory(files->dir), *unused;
+	json_t *names = list_directory(files->dir, files->includes_hidden), *unused;
 	const char *name;
 	struct stat st;
 	int rc = 0;
@@ -363,7 +364,8 @@ int init_earlier_copy_files(struct init *init, const struct init_earlier *e, con
 int init_earlier_copy_admin_files(struct init *init, const struct init_earlier *e)
 {
 	char dir[FILE_PATH_BYTES];
-	struct added_files files = { .dir = dir, .owner = INIT_ADMIN_DIR, .are_optional = true };
+	struct added_files files = { .dir = dir, .owner = INIT_ADMIN_DIR, .are_optional = true,
+				     .includes_hidden = true };
 	if (!e->dir)
 		return 0;
 	snprintf(dir, sizeof(dir), "%s/" INIT_ADMIN_DIR "/", e->dir);

@@ -34,7 +34,8 @@ mode_t init_earlier_mode(const struct init_earlier *e);
 /* Copies the files that the operator has added for a host into the current subdirectory. */
 NODISCARD int init_earlier_copy_files(struct init *init, const struct init_earlier *e,
 				      const char *host, const json_t *config);
-/* Likewise for INIT_ADMIN_DIR. No server needs these files, so an unreadable one is only noted. */
+/* Copies those added to INIT_ADMIN_DIR. No server needs them, so an unreadable one only causes
+ * a note. */
 NODISCARD int init_earlier_copy_admin_files(struct init *init, const struct init_earlier *e);
 /* Returns true if the host's copy of a file is at least as recent as the authority's original. */
 bool init_earlier_is_newer(const struct init_earlier *e, const char *host, const char *name);

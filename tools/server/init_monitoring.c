@@ -90,12 +90,13 @@ static bool keep_edits(struct init *init, const struct init_cluster *cluster,
 	if (!cluster->earlier.dir)
 		return false;
 	snprintf(path, sizeof(path), "%s/" INIT_ADMIN_DIR "/%s", cluster->earlier.dir, file->name);
-	if (stat(path, &st) != 0 && errno == ENOENT)
+	if (stat(path, &st) == 0 ? !S_ISREG(st.st_mode) : errno == ENOENT)
 		return false;
 	if (init_read_file(path, &earlier, &err) != 0) {
 		note(init, "NOT kept", err.text);
 	} else if (!earlier_record(cluster)) {
-		note(init, "regenerated, so repeat any edits", file->name);
+		if (checksum(buf_cstr(&earlier)) != checksum(buf_cstr(&file->text)))
+			note(init, "older release's file NOT kept; repeat your edits", file->name);
 	} else if (checksum(buf_cstr(&earlier)) !=
 		   json_get_i64(earlier_record(cluster), file->name, -1)) {
 		note(init, "kept", file->name);
@@ -108,18 +109,41 @@ static bool keep_edits(struct init *init, const struct init_cluster *cluster,
 	return is_edited;
 }
 
+/* `list` is the text after a "[". If the list holds exactly `targets`, with any quotes and spaces,
+ * returns its "]". Otherwise, returns NULL. */
+static const char *match_list(const char *list, const char *targets)
+{
+	static const char ignored[] = "'\" \t\r\n";
+	for (;; list++, targets++) {
+		list += strspn(list, ignored);
+		targets += strspn(targets, ignored);
+		if (!*targets || *list != *targets)
+			return !*targets && *list == ']' ? list : NULL;
+	}
+}
+
 static void update_targets(struct init *init, const struct init_cluster *cluster, struct buf *text)
 {
 	const char *before = init_text(earlier_record(cluster), "targets");
-	const char *rest = buf_cstr(text), *found;
 	struct buf targets = BUF_INIT, updated = BUF_INIT;
+	bool is_current = false, is_comment = false;
 	append_targets(cluster, &targets);
-	for (; *before && (found = strstr(rest, before)); rest = found + strlen(before))
-		buf_printf(&updated, "%.*s%s", (int)(found - rest), rest, buf_cstr(&targets));
-	if (updated.len == 0 && !strstr(rest, buf_cstr(&targets)))
-		note(init, "edited targets NOT updated in " PROMETHEUS "; the cluster has",
+	for (const char *rest = buf_cstr(text); *rest;) {
+		char c = *rest++;
+		buf_append_byte(&updated, (uint8_t)c);
+		is_comment = c == '#' || (is_comment && c != '\n' && c != '\r');
+		if (c != '[' || is_comment)
+			continue;
+		const char *end = *before ? match_list(rest, before) : NULL;
+		is_current |= end || match_list(rest, buf_cstr(&targets));
+		if (end) {
+			buf_append_str(&updated, buf_cstr(&targets));
+			rest = end;
+		}
+	}
+	if (!is_current)
+		note(init, "edited targets NOT updated in " PROMETHEUS "; make sure that they reach",
 		     buf_cstr(&targets));
-	buf_append_str(&updated, rest);
 	buf_free(&targets);
 	buf_free(text);
 	*text = updated;
@@ -132,7 +156,8 @@ static int write_rules(struct init *init, const struct init_cluster *cluster)
 	buf_append_str(&file.text, rules);
 	if (keep_edits(init, cluster, &file) &&
 	    json_get_i64(earlier_record(cluster), ALERT_RULES, -1) != checksum(rules))
-		note(init, "this release's rules NOT merged", "examples/monitoring/" ALERT_RULES);
+		note(init, "this release's rules NOT merged; compare yours with the manual's",
+		     "examples/monitoring/" ALERT_RULES);
 	return init_write_text(init, file.name, file.mode, &file.text);
 }
 
