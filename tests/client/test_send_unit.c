@@ -723,6 +723,35 @@ static void a_topic_that_is_gone_stays_known_for_half_a_minute(void **state)
 	rig_close(&r);
 }
 
+static void a_send_creates_a_topic_that_has_left_the_routes(void **state)
+{
+	struct rig r;
+	struct outcome o;
+	struct fake_frame f;
+	(void)state;
+
+	rig_open(&r, NS_A);
+	rig_send(&r, "T", &o);
+	r.ns = rig_accept(&r, NS_A);
+	rig_route(&r, 0, ONE_BROKER);
+	struct mosaic_conn *broker = rig_take(&r);
+	for (int i = 0; i < 70; i++) {
+		fake_host_advance_ms(&r.host, 1000);
+		while (fake_conn_next(r.ns, &f)) {
+			bool exists = slice_is(header_str(&f.header, "topic"), "TBW102");
+			fake_conn_respond(r.ns, f.header.opaque, exists ? 0 : RES_TOPIC_NOT_EXIST,
+					  slice_str(ONE_BROKER), NULL);
+			fake_host_run(&r.host);
+		}
+	}
+	assert_true(route_peek(&r.engine, "T")->is_default);
+	rig_send(&r, "T", &o);
+	f = rig_next(broker, REQ_SEND_MESSAGE_V2);
+	assert_true(slice_is(header_str(&f.header, "b"), "T"));
+	assert_true(slice_is(header_str(&f.header, "c"), "TBW102"));
+	rig_close(&r);
+}
+
 static void a_nameserver_that_has_lost_a_topic_is_followed_by_the_next(void **state)
 {
 	struct rig r;
@@ -1154,6 +1183,7 @@ int main(void)
 		cmocka_unit_test(lost_queues_are_asked_for_again_soon),
 		cmocka_unit_test(every_loss_is_looked_for_from_the_beginning),
 		cmocka_unit_test(a_topic_that_is_gone_stays_known_for_half_a_minute),
+		cmocka_unit_test(a_send_creates_a_topic_that_has_left_the_routes),
 		cmocka_unit_test(a_nameserver_that_has_lost_a_topic_is_followed_by_the_next),
 		cmocka_unit_test(a_suspended_nameserver_leaves_time_for_the_send),
 		cmocka_unit_test(a_slow_nameserver_is_waited_for_when_it_is_the_only_one_left),
