@@ -40,7 +40,7 @@ def test_edits_and_added_files_survive_two_host_changes(lab):
 def test_added_files_are_copied_or_reported(lab):
     first = lab.dir / 'first/admin'
     generate(lab, 'first', 'a,b')
-    names = 'notes.txt', '.password', os.fsdecode(b'caf\xe9.yml')
+    names = 'notes.txt', '.password', '../hosts/a/.password', os.fsdecode(b'caf\xe9.yml')
     for name in names:
         (first / name).write_text('added')
     (first / 'rules').mkdir()
@@ -66,7 +66,7 @@ def test_edited_targets_are_reported_until_they_are_the_hosts(lab):
     generate(lab, 'first', 'a,b')
     edit(lab.dir / 'first/admin/prometheus.yml', lambda text: text.replace('a:5557', 'proxy:5557'))
     for name, earlier in ('second', 'first'), ('third', 'second'):
-        assert "NOT updated in prometheus.yml; make sure that they reach: 'a:5557', 'c:5557'" in generate(lab, name, 'a,c', earlier)
+        assert "NOT updated in prometheus.yml; the hosts are now: 'a:5557', 'c:5557'" in generate(lab, name, 'a,c', earlier)
     path = lab.dir / 'third/admin/prometheus.yml'
     assert "['proxy:5557', 'b:5557']" in path.read_text()
     edit(path, lambda text: text.replace("'proxy:5557', 'b:5557'", "'a:5557', 'd:5557'"))
@@ -78,9 +78,10 @@ def test_only_a_whole_list_outside_comments_is_updated(lab):
     others = "# ['a:5557', 'b:5557']\n- targets: ['a:5557', 'b:5557', 'c:5557']\n"
     path = lab.dir / 'first/admin/prometheus.yml'
     path.write_text(others)
+    assert 'NOT' not in generate(lab, 'grown', 'a,b,c', 'first')
     assert 'NOT updated' in generate(lab, 'second', 'a', 'first')
-    path.write_text(others + '- targets: [ "a:5557",\n    b:5557 ]\n')
-    assert 'NOT' not in generate(lab, 'third', 'a,c', 'first')
+    path.write_text(others + '- targets: [ "a:5557", # first\n    b:5557, ]\n')
+    assert 'NOT updated' in generate(lab, 'third', 'a,c', 'first')  # the longer list still has b
     assert (lab.dir / 'third/admin/prometheus.yml').read_text() == others + "- targets: ['a:5557', 'c:5557']\n"
 
 
@@ -97,5 +98,5 @@ def test_a_directory_without_checksums_gets_new_files_and_a_note(lab):
     assert 'NOT' not in generate(lab, 'unedited', 'a,b', 'first')
     (lab.dir / 'first/admin/prometheus.yml').write_text('scrape_configs: []\n')
     os.mkfifo(lab.dir / 'first/admin/alerts.yml')  # reading it would block
-    assert 'NOT kept; repeat your edits: prometheus.yml' in generate(lab, 'second', 'a,b', 'first')
+    assert 'NOT kept; repeat any edits: prometheus.yml' in generate(lab, 'second', 'a,b', 'first')
     assert 'rule_files' in (lab.dir / 'second/admin/prometheus.yml').read_text()

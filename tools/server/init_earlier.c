@@ -298,24 +298,22 @@ struct added_files {
 	const char *owner;	 /* for the notes */
 	const char *config_text; /* unless it is NULL, only the files that it names are copied */
 	bool are_optional;	 /* an unreadable file causes a note instead of an error */
-	bool includes_hidden;
 };
 
 /* Returns NULL if the file is to be copied. */
-static const char *reason_to_skip(const struct added_files *files, const char *path,
-				  struct stat *st)
+static const char *reason_to_skip(const char *path, bool is_optional, struct stat *st)
 {
 	if (stat(path, st) != 0 || !S_ISREG(st->st_mode))
 		return "not a file";
-	if (files->are_optional && st->st_size > INIT_READ_BYTES_MAX)
+	if (is_optional && st->st_size > INIT_READ_BYTES_MAX)
 		return "larger than 64 MiB";
-	return files->are_optional && access(path, R_OK) != 0 ? "not readable" : NULL;
+	return is_optional && access(path, R_OK) != 0 ? "not readable" : NULL;
 }
 
 static int copy_added_files(struct init *init, const struct added_files *files)
 {
 	char from[FILE_PATH_BYTES + NAME_MAX], named[NAME_MAX + 3];
-	json_t *names = list_directory(files->dir, files->includes_hidden), *unused;
+	json_t *names = list_directory(files->dir, true), *unused;
 	const char *name;
 	struct stat st;
 	int rc = 0;
@@ -325,7 +323,8 @@ static int copy_added_files(struct init *init, const struct added_files *files)
 		    (files->config_text && !strstr(files->config_text, named)))
 			continue;
 		snprintf(from, sizeof(from), "%s%s", files->dir, name);
-		const char *reason = reason_to_skip(files, from, &st);
+		bool is_hidden = name[0] == '.'; /* it may be an editor's swap file */
+		const char *reason = reason_to_skip(from, files->are_optional || is_hidden, &st);
 		if (reason)
 			buf_printf(&init->notes, "  %s: NOT copied, because it is %s: %s\n",
 				   files->owner, reason, name);
@@ -364,8 +363,7 @@ int init_earlier_copy_files(struct init *init, const struct init_earlier *e, con
 int init_earlier_copy_admin_files(struct init *init, const struct init_earlier *e)
 {
 	char dir[FILE_PATH_BYTES];
-	struct added_files files = { .dir = dir, .owner = INIT_ADMIN_DIR, .are_optional = true,
-				     .includes_hidden = true };
+	struct added_files files = { .dir = dir, .owner = INIT_ADMIN_DIR, .are_optional = true };
 	if (!e->dir)
 		return 0;
 	snprintf(dir, sizeof(dir), "%s/" INIT_ADMIN_DIR "/", e->dir);

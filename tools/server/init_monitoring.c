@@ -6,6 +6,7 @@
 
 #define ALERT_RULES "alerts.yml"
 #define PROMETHEUS "prometheus.yml"
+#define SEPARATORS "'\", \t\r\n" /* of the items in a YAML list */
 
 /* The text of examples/monitoring/alerts.yml, which cmake/embed_text.cmake compiles in. */
 extern const unsigned char init_alert_rules[];
@@ -96,7 +97,7 @@ static bool keep_edits(struct init *init, const struct init_cluster *cluster,
 		note(init, "NOT kept", err.text);
 	} else if (!earlier_record(cluster)) {
 		if (checksum(buf_cstr(&earlier)) != checksum(buf_cstr(&file->text)))
-			note(init, "older release's file NOT kept; repeat your edits", file->name);
+			note(init, "older release's file NOT kept; repeat any edits", file->name);
 	} else if (checksum(buf_cstr(&earlier)) !=
 		   json_get_i64(earlier_record(cluster), file->name, -1)) {
 		note(init, "kept", file->name);
@@ -109,44 +110,79 @@ static bool keep_edits(struct init *init, const struct init_cluster *cluster,
 	return is_edited;
 }
 
-/* `list` is the text after a "[". If the list holds exactly `targets`, with any quotes and spaces,
- * returns its "]". Otherwise, returns NULL. */
+/* Skips the characters in `ignored`, and YAML comments. */
+static const char *skip(const char *text, const char *ignored)
+{
+	while (*(text += strspn(text, ignored)) == '#')
+		text += strcspn(text, "\r\n");
+	return text;
+}
+
+/* `list` is the text after a "[". Returns its "]" if it holds exactly `targets`, or else NULL. */
 static const char *match_list(const char *list, const char *targets)
 {
-	static const char ignored[] = "'\" \t\r\n";
 	for (;; list++, targets++) {
-		list += strspn(list, ignored);
-		targets += strspn(targets, ignored);
+		list = skip(list, SEPARATORS);
+		targets = skip(targets, SEPARATORS);
 		if (!*targets || *list != *targets)
 			return !*targets && *list == ']' ? list : NULL;
 	}
 }
 
+static void replace_lists(struct buf *text, const char *before, const char *targets)
+{
+	struct buf updated = BUF_INIT;
+	const char *rest = buf_cstr(text), *end;
+	for (const char *at = rest; *before && *(at = skip(at, ""));) {
+		if (*at++ == '[' && (end = match_list(at, before))) {
+			buf_printf(&updated, "%.*s%s", (int)(at - rest), rest, targets);
+			at = rest = end;
+		}
+	}
+	buf_append_str(&updated, rest);
+	buf_free(text);
+	*text = updated;
+}
+
+/* Returns the next word outside comments, which is empty at the end of the text. */
+static struct mosaic_slice take_word(const char **text)
+{
+	const char *word = skip(*text, SEPARATORS "[]");
+	*text = word + strcspn(word, SEPARATORS "[]");
+	return slice(word, (size_t)(*text - word));
+}
+
+static bool has_word(const char *text, struct mosaic_slice word)
+{
+	while (*text)
+		if (slice_eq(take_word(&text), word))
+			return true;
+	return false;
+}
+
+/* Returns true if the text lacks a current target, or still has a removed one. */
+static bool is_outdated(const char *text, const char *before, const char *targets)
+{
+	struct mosaic_slice target;
+	for (const char *rest = targets; (target = take_word(&rest)).len > 0;)
+		if (!has_word(text, target))
+			return true;
+	while ((target = take_word(&before)).len > 0)
+		if (!has_word(targets, target) && has_word(text, target))
+			return true;
+	return false;
+}
+
 static void update_targets(struct init *init, const struct init_cluster *cluster, struct buf *text)
 {
 	const char *before = init_text(earlier_record(cluster), "targets");
-	struct buf targets = BUF_INIT, updated = BUF_INIT;
-	bool is_current = false, is_comment = false;
+	struct buf targets = BUF_INIT;
 	append_targets(cluster, &targets);
-	for (const char *rest = buf_cstr(text); *rest;) {
-		char c = *rest++;
-		buf_append_byte(&updated, (uint8_t)c);
-		is_comment = c == '#' || (is_comment && c != '\n' && c != '\r');
-		if (c != '[' || is_comment)
-			continue;
-		const char *end = *before ? match_list(rest, before) : NULL;
-		is_current |= end || match_list(rest, buf_cstr(&targets));
-		if (end) {
-			buf_append_str(&updated, buf_cstr(&targets));
-			rest = end;
-		}
-	}
-	if (!is_current)
-		note(init, "edited targets NOT updated in " PROMETHEUS "; make sure that they reach",
+	replace_lists(text, before, buf_cstr(&targets));
+	if (is_outdated(buf_cstr(text), before, buf_cstr(&targets)))
+		note(init, "edited targets NOT updated in " PROMETHEUS "; the hosts are now",
 		     buf_cstr(&targets));
 	buf_free(&targets);
-	buf_free(text);
-	*text = updated;
 }
 
 static int write_rules(struct init *init, const struct init_cluster *cluster)
