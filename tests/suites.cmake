@@ -1,6 +1,5 @@
-# A suite selects tests across their labels. Each suite is a further ctest label; see CONTRIBUTING.md.
+# A suite selects tests across their labels. Each suite is a further ctest label; see tests/README.md.
 # The lists hold regular expressions for the name of a test, or of a target that tests need.
-# CMake allows each list eight pairs of parentheses.
 
 # `default`: what `./dev test` and plain ctest run. These tests take three minutes on two cores,
 # compilation included, and need nothing outside a clone.
@@ -51,8 +50,18 @@ set(mosaic_apache "interop_.*apache.*" "interop_(index|move|replica|timers|trans
 	interop_mosaic_namesrv_mosaic_broker_proxy_client "interop_mirror_(dledger|grpc|rocksdb|proxy)"
 	"production_migration_[45]")
 
-# `exhaustive`: repetitions that only `./dev test --all` runs.
+# `exhaustive`: what only `./dev test --all` runs. Of the tests of durability, access control and released formats,
+# only repetitions belong here.
 set(mosaic_exhaustive
+	# These test the test tools. Run them by name after you change one.
+	"dev_(setup|stages)" lint_selftest.* launchers_selftest kit_mutants bench_compare
+	"sim_(fixes_are_tested|mutants_are_found|same_seed_same_run|sweep)" "robust_matrix_(failures|broken_plugins)"
+	# CI has plugins_new and plugins_wrappers, and dist_tarball builds programs against an installation.
+	client_cmake plugins_checkout plugins_wrappers_matrix
+	# With Apache RocketMQ's servers as peers, CI has libmosaic's sends, a mixed cluster, the mirror and
+	# the stored formats. It runs these clients and replication against Mosaic.
+	"interop_apache_namesrv_apache_broker_(c_client_(consume|pull|mixed).*|pair_client|tools_client)"
+	interop_mosaic_namesrv_apache_broker_java_client interop_replica
 	# robust_mode_* runs the same script for every mode, without the Java and Go clients.
 	"interop_mode_(single-master|two-masters|two-pairs-async-.*)"
 	# CI has containers_chart, without a kubelet, and production_failures, with nginx.
@@ -71,8 +80,12 @@ set(mosaic_exhaustive
 	production_second_site
 	# production_reference has the same steps, with lowered limits and without the Java clients.
 	production_large_reference
-	# production_migration_5 follows the same guide.
-	production_migration_4
+	# CI has the guide's tools: interop_move, interop_mirror_dledger and cli_convert.
+	"production_migration_[45]"
+	# Needs the whole machine. production_failures has the same clients, and production_reference the restarts.
+	production_clients
+	# These repeat one step of production_reference with a sanitizer.
+	"production_reference_[at]san"
 	# Waits ten minutes for the clients' intervals. console_definitions runs the same commands.
 	production_ledger
 	# Each release takes a build. CI upgrades from the oldest and the newest, and covers release, order and
@@ -83,28 +96,30 @@ set(mosaic_exhaustive
 )
 if(MOSAIC_SANITIZE) # CI runs these only in the plain build
 	list(APPEND mosaic_exhaustive
-		# sim_scenarios and sim_replicas_scenes run the same code with the sanitizer.
-		sim_same_seed_same_run sim_sweep sim_replicas_chaos
+		# The longest scenes. sim_scenarios and the other scenes run with the sanitizer.
+		sim_replicas_chaos "sim_(churn|give_way|health|identity|metadata|mirror|namesrv_query|promote|state)"
 		# The sanitizer makes these up to twenty times slower: they repeat an operation or start hundreds of processes.
 		broker_test_sliced broker_test_transaction_bounds cli_convert cli_init_cluster cli_why console_definitions
-		monitoring_advice
+		"monitoring_(advice|doctor|remedies)"
 		# The sanitizer sees the same cases with store-mmap, and store-uring in the contract and fault tests.
 		"robust_(disk|life|lost_files)_uring" fault_flips_uring
 	)
 endif()
 
-if(MOSAIC_SANITIZE STREQUAL "thread") # CI has kit_transport_proxy and failover_secured_threads
-	list(APPEND mosaic_exhaustive "kit_transport_(tcp_)?threads")
+if(MOSAIC_SANITIZE STREQUAL "thread")
+	# CI checks these contracts in the other builds, and has kit_transport_proxy and the label `thread` in this one.
+	list(APPEND mosaic_exhaustive "kit_transport_(tcp_)?threads" kit_store.* kit_ours)
 endif()
 
 # mosaic_suites(RESULT NAME LABEL)   returns the suites of a test or target
 function(mosaic_suites result name label)
 	foreach(list not_default slow platform_of_default platform plain twice exhaustive apache)
-		list(JOIN mosaic_${list} "|" names)
 		set(is_${list} OFF)
-		if(name MATCHES "^(${names})$")
-			set(is_${list} ON)
-		endif()
+		foreach(pattern IN LISTS mosaic_${list}) # one by one: CMake allows an expression only nine groups
+			if(name MATCHES "^(${pattern})$")
+				set(is_${list} ON)
+			endif()
+		endforeach()
 	endforeach()
 	set(suites)
 	if(label IN_LIST mosaic_default_labels AND NOT is_not_default)

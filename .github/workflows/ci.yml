@@ -5,18 +5,20 @@ on:
     branches: [main]
   pull_request:
   workflow_dispatch:
+  schedule:
+    - cron: '17 2 * * *'
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
   test:
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: ${{ github.event_name == 'schedule' && 360 || 180 }}
     container:
       image: debian:12
       # The tests create namespaces and mounts. The volume keeps their stores off the overlay file system.
@@ -25,7 +27,7 @@ jobs:
       - name: Install Git
         run: |
           apt-get update
-          apt-get install -y --no-install-recommends ca-certificates git
+          apt-get install -y --no-install-recommends ca-certificates git zstd
           git config --system --add safe.directory '*'
       - uses: actions/checkout@v5
         with:
@@ -35,7 +37,18 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run
+      - name: Keep the compiler cache, the linters' results and the builds of earlier releases
+        uses: actions/cache@v4
+        with:
+          path: |
+            ~/.cache/ccache
+            ~/.cache/mosaic
+          key: build-${{ github.sha }}
+          restore-keys: build-
+      - if: github.event_name != 'schedule'
+        run: .ci/run
+      - if: github.event_name == 'schedule'
+        run: ./dev test --all < /dev/null
 
   image:
     name: image (${{ matrix.platform }})

@@ -42,8 +42,8 @@ tests_with_crashes() {
 		/Segmentation fault|Bus error|Illegal instruction| Aborted  |SIG(SEGV|ABRT|BUS)|^mosaic: (assertion failed|at work)/ { print name }' "$1"
 }
 
-# count REPORT: adds the results of a stage to the totals, and lists its tests in REPORT/passed (at the first
-# attempt) and REPORT/failed. If ctest was killed or found no test, the stage itself is the failure.
+# count REPORT: adds the results of a stage to the totals. If ctest was killed or found no test,
+# the stage itself is the failure.
 count() {
 	local n_reported n_all n_bad n_left wrong bad
 	[ ! -e "$1/has_nothing_to_run" ] || return 0
@@ -57,8 +57,6 @@ count() {
 	bad=$({ tests_that_failed "$1.txt" | without "$(tests_that_passed "$1/retry.txt")"; cut -d ' ' -f 1 <<< "$wrong"; } | sort -u)
 	n_bad=$(wc -w <<< "$bad") n_left=$(tests_that_skipped "$1.txt" | without "$bad" | wc -l)
 	passed=$((passed + n_all - n_bad - n_left)) failed=$((failed + n_bad)) skipped=$((skipped + n_left))
-	tests_that_passed "$1.txt" | without "$bad" > "$1/passed"
-	echo "$bad" > "$1/failed"
 }
 
 # ---- skips
@@ -100,15 +98,6 @@ wrong_skips() {
 # print_section TITLE TEXT: prints nothing if TEXT is empty
 print_section() { [ -z "$2" ] || printf '%s\n%s\n' "$1" "$2"; }
 
-# A test that another needs as its fixture runs even if its own inputs are unchanged.
-unchanged_tests() {
-	local list
-	for list in build/reports/*/unchanged; do
-		[ ! -s "$list" ] || without "$(cut -d ' ' -f 1 "${list%/*}/times" 2> /dev/null)" < "$list" |
-			sed "s/.*/    & ($(preset_of "${list%/*}"))/"
-	done
-}
-
 retried_tests() {
 	local report
 	for report in build/reports/*/; do tests_that_passed "$report/retry.txt" | sed 's/^/    /'; done
@@ -116,7 +105,6 @@ retried_tests() {
 
 summarize() {
 	echo "==> total time: $SECONDS s; the full output is in build/reports"
-	print_section 'These tests were left out, because they have passed with the same inputs (tests/inputs.ini):' "$(unchanged_tests)"
 	print_section 'These tests failed once, and passed at their second attempt:' "$(retried_tests)"
 	print_section 'These tests were skipped in whole or in part:' "$(say_skipped build/reports/*.log)"
 	[ -z "$seeds" ] || echo "This run used $seeds"

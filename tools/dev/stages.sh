@@ -6,7 +6,7 @@
 # shellcheck disable=SC2154 # `dev` sets jobs and attempted, arm64.sh not_emulated, lanes.sh job and last_job_of
 
 chosen_presets='' chosen_labels='' has_run_default=''
-is_ci='' # leaves out repetitions, and tests whose inputs are unchanged
+is_ci='' # leaves out the suite `exhaustive`
 is_complete='' # --ci or --all: the machine must be able to run every test
 background_reports=()
 declare -A configure_job build_job is_built planned_labels
@@ -38,8 +38,7 @@ any_of() { (IFS='|'; echo "^($*)\$"); }
 
 # test_tables TABLE...: reads the tables twice, to plan and to run
 test_tables() {
-	local table label pass=plan_stage planned_presets=() machine_before is_recordable=$is_ci
-	[[ ! -e build/release && -z $chosen_presets$chosen_labels ]] || is_recordable=
+	local table label pass=plan_stage planned_presets=() machine_before
 	for table; do "$table"; done
 	for label in $chosen_labels; do
 		[[ "${planned_labels[*]} " = *" $label "* ]] || fail "no chosen stage has the label \"$label\"; see test_more in ./dev"
@@ -56,8 +55,7 @@ test_tables() {
 	for table; do "$table"; done
 	finish_background
 	echo "$SECONDS $jobs $machine_before $(machine_seconds)" > build/reports/machine
-	[ -z "$is_complete" ] || { tools/dev/costs report && tools/dev/inputs finish; } || failed=$((failed + 1))
-	[ -z "$is_recordable" ] || touch build/reports/complete
+	[ -z "$is_complete" ] || tools/dev/costs report || failed=$((failed + 1))
 	summarize
 }
 
@@ -103,7 +101,6 @@ work_ahead() {
 	read -ra needs <<< "${planned_labels[*]}"
 	timed step install-packages setup_packages ccache "${needs[@]}"
 	[ "$attempted" = 0 ] || return 0
-	tools/dev/inputs start || failed=$((failed + 1))
 	share_compiler_cache
 	in_lane downloads build/reports/downloads.out timed step downloads download_ahead "${needs[@]}"
 	for preset in "${planned_presets[@]:1}"; do
@@ -170,7 +167,7 @@ run_stage() {
 	mkdir "$report" # two runs of ctest cannot share a directory for their logs
 	touch "$report.txt" "$report.log"
 	prepare_stage
-	[ -n "$is_ready" ] || { is_recordable=; return 0; }
+	[ -n "$is_ready" ] || return 0
 	echo "$preset $lane" > "$report/stage"
 	if [ "$lane" = front ]; then
 		await_jobs "${configure_job[asan]:-}"
@@ -196,17 +193,10 @@ sanitized_elsewhere() {
 	list_tests build/asan -L "$(any_of "${sanitized[@]}")" -LE "$(any_of default plain twice exhaustive)" || true
 }
 
-# Prints the tests of this stage that have passed with the same declared inputs; see tests/inputs.ini.
-unchanged_since_passing() {
-	[ -n "$is_ci" ] || return 0
-	list_tests "build/$preset" -L "$(any_of "${labels[@]}")" -LE "$(any_of "${left_out[@]}")" |
-		tools/dev/inputs unchanged "$preset" | tee "$report/unchanged" || true
-}
-
 write_test_file() {
 	echo "subdirs([[$PWD/build/$preset]])"
-	tools/dev/costs properties "$preset" || slots=$jobs # the test dev_costs reports a damaged file
-	{ sanitized_elsewhere; unchanged_since_passing; } | sed 's/.*/set_tests_properties(& PROPERTIES LABELS left_out)/'
+	tools/dev/costs properties "$preset" "$lane"
+	sanitized_elsewhere | sed 's/.*/set_tests_properties(& PROPERTIES LABELS left_out)/'
 }
 
 run_ctest() {
@@ -222,7 +212,8 @@ run_ctest() {
 	esac
 	write_test_file > "$report/CTestTestfile.cmake"
 	options+=(-L "$(any_of "${labels[@]}")" -LE "$(any_of "${left_out[@]}")")
-	if [[ -s $report/unchanged && -z $(list_tests "$report" "${options[@]}") ]]; then
+	# In one of its builds, a chosen label may have only tests that CI leaves out.
+	if [[ -n $is_ci && -n $chosen_labels && -z $(list_tests "$report" "${options[@]}") ]]; then
 		touch "$report/has_nothing_to_run"
 	elif ctest_stage "$report" "${options[@]}"; then
 		touch "$report/succeeded"
