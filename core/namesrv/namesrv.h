@@ -81,6 +81,11 @@ void namesrv_start(struct namesrv *n); /* the expiry scan */
  * saved and answered. */
 void namesrv_stop(struct namesrv *n, struct mosaic_req *req);
 void namesrv_destroy(struct namesrv *n);
+/* Returns true while clients' route requests wait for a replica group that was registered before
+ * the restart. That ends at most NAMESRV_SETTLED_MS after namesrv_start(). */
+bool namesrv_delays_routes(const struct namesrv *n);
+/* Returns the reason why clients get no routes yet, as a static text, or NULL. */
+const char *namesrv_why_no_routes(const struct namesrv *n);
 /* Reports the numbers of registered brokers and topics. */
 void namesrv_measure(const struct namesrv *n, struct samples *out);
 /* From the node's peer handler: brokers registered over this connection are gone at once. */

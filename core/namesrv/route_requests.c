@@ -255,6 +255,20 @@ static bool is_starting(const struct namesrv *n)
 	return host_now_ns(n->host) - n->started_ns < NAMESRV_SETTLED_MS * MS_NS;
 }
 
+bool namesrv_delays_routes(const struct namesrv *n)
+{
+	return is_starting(n) && awaits_brokers(n);
+}
+
+const char *namesrv_why_no_routes(const struct namesrv *n)
+{
+	if (!is_ready(n))
+		return "the NameServer serves no routes until waitSecondsForService has passed";
+	if (namesrv_delays_routes(n))
+		return "the NameServer has just restarted, and waits for its brokers to register";
+	return NULL;
+}
+
 static bool expects_master(const struct route_query *q)
 {
 	const struct namesrv *n = q->n;
@@ -300,7 +314,7 @@ static bool respond_with_route(void *service, struct request *req, bool may_wait
 	q.wants_placement = header_bool(h, FIELD_PLACEMENT, false);
 	q.topic = find_topic(q);
 	/* A client would place keys by an incomplete route, or create a missing topic again. */
-	bool is_early = !q.wants_placement && is_starting(n) && awaits_brokers(n);
+	bool is_early = !q.wants_placement && namesrv_delays_routes(n);
 	if (may_wait && is_ready(n) && !q.wants_placement && (is_early || expects_master(&q)))
 		return false;
 	if (is_early || !is_ready(n)) {

@@ -24,6 +24,7 @@
 
 #define NODE_MAGIC OBJECT_WORD('n', 'o', 'd', 'e')
 #define DESCRIPTOR_TABLE_MAX 65536 /* entries; 512 KiB of kernel memory */
+#define READY_POLL_NS (20 * MS_NS)
 
 struct node {
 	uint32_t magic;
@@ -37,6 +38,7 @@ struct node {
 	struct mosaic_ext_certificates *certificates;
 	struct own_names names;
 	struct manager manager; /* of the service */
+	struct mosaic_timer ready_poll;
 	struct reload reload;
 	struct start_check start_check;
 	struct web web;
@@ -140,10 +142,9 @@ static void on_reloaded(struct mosaic_req *req)
 		reload_if_wanted(n);
 }
 
-static void node_ready(struct node *n)
+static void call_with_ports(struct node *n, void (*hook)(void *ctx, const struct node_ports *ports))
 {
 	const char *gateways[CONFIG_BROKERS_MAX][CONFIG_GATEWAYS_MAX] = { 0 };
-	n->was_ready = true;
 	struct node_ports ports = { .n_brokers = n->config->n_brokers, .brokers = n->broker_ports };
 	ports.http = n->web.port;
 	if (n->roles.namesrv)
@@ -155,9 +156,30 @@ static void node_ready(struct node *n)
 			gateways[i][g] = roles_gateway_address(&n->roles, i, g);
 	}
 	ports.gateways = gateways;
+	hook(n->hooks->ctx, &ports);
+}
+
+/* Scripts start clients as soon as the process reports that it is ready. */
+static void report_when_ready(struct mosaic_timer *timer)
+{
+	struct node *n = OBJECT_OF(timer->data, node, NODE_MAGIC);
+	const struct mosaic_host *host = &n->threads[0].core_host.api;
+	if (n->roles.namesrv && namesrv_delays_routes(n->roles.namesrv->namesrv)) {
+		host->timer_start(host, timer, READY_POLL_NS);
+		return;
+	}
 	tell_manager(n, "READY=1\nSTATUS=serving", false);
 	if (n->hooks && n->hooks->ready)
-		n->hooks->ready(n->hooks->ctx, &ports);
+		call_with_ports(n, n->hooks->ready);
+}
+
+static void node_ready(struct node *n)
+{
+	n->was_ready = true;
+	if (n->hooks && n->hooks->started)
+		call_with_ports(n, n->hooks->started);
+	n->ready_poll = (struct mosaic_timer){ .fire = report_when_ready, .data = n };
+	report_when_ready(&n->ready_poll);
 	start_check_start(&n->start_check);
 	reload_if_wanted(n);
 }
@@ -251,7 +273,9 @@ static void on_thread_left(struct core_thread *t, int status)
 
 static void node_stop(struct node *n)
 {
+	const struct mosaic_host *host = &n->threads[0].core_host.api;
 	n->is_stopping = true;
+	host->timer_stop(host, &n->ready_poll);
 	start_check_stop(&n->start_check);
 	if (n->monitor)
 		n->monitoring->begin_stop(n->monitor);

@@ -29,6 +29,9 @@ struct node_ports {
 struct node_hooks {
 	void *ctx;
 	/* Everything runs; once. May be NULL. */
+	void (*started)(void *ctx, const struct node_ports *ports);
+	/* Follows started() as soon as the NameServer, if there is one, no longer delays routes.
+	 * Is not called if the process stops first. May be NULL. */
 	void (*ready)(void *ctx, const struct node_ports *ports);
 	/* Reads the configuration again, as config_load_file(). NULL: no reloads. [worker] */
 	int (*load)(void *ctx, struct config **out, struct problems *problems);
@@ -40,7 +43,7 @@ struct node_hooks {
 	/* A reload has changed the running configuration. May be NULL. */
 	void (*reloaded)(void *ctx);
 	/* Further routes for the HTTP listener, searched after /metrics and /health. Handlers may
-	 * run from before ready() until node_run() returns. */
+	 * run from before started() until node_run() returns. */
 	struct http_routes routes;
 	/* If false, a second SIGTERM or SIGINT ends the process immediately. */
 	bool finishes_stop;

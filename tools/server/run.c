@@ -158,13 +158,18 @@ static void mark_stores(const struct config *c, struct logger *logger)
 	}
 }
 
-static void on_ready(void *ctx, const struct node_ports *ports)
+static void on_started(void *ctx, const struct node_ports *ports)
 {
 	struct run_source *source = ctx;
-	const struct config *c = source->config;
 	source->namesrv_port = ports->namesrv;
-	mark_stores(c, source->logger);
+	mark_stores(source->config, source->logger);
 	update_console(source);
+}
+
+static void on_ready(void *ctx, const struct node_ports *ports)
+{
+	const struct run_source *source = ctx;
+	const struct config *c = source->config;
 	if (source->plan->ready)
 		source->plan->ready(source->plan->ctx, c, ports);
 	else
@@ -233,8 +238,9 @@ int run_process(const struct run_plan *plan)
 		plan->starting(plan->ctx, &logger);
 	struct run_source source = { plan, config, &logger,
 				     config->has_http ? console_create(config, &logger) : NULL, 0 };
-	struct node_hooks hooks = { .ctx = &source, .ready = on_ready, .load = load_again,
-				    .check_start = check_start, .reloaded = update_console,
+	struct node_hooks hooks = { .ctx = &source, .started = on_started, .ready = on_ready,
+				    .load = load_again, .check_start = check_start,
+				    .reloaded = update_console,
 				    .finishes_stop = plan->finishes_stop };
 	if (source.console)
 		hooks.routes = console_routes(source.console);

@@ -44,8 +44,10 @@ static const char *why_not_ready(const struct monitored *s)
 	if (!why && has_wrong_key(s))
 		return "users cannot log in, because the server cannot decrypt their secrets; set "
 		       "'access.keyFile' to the cluster's key file (users.key) and restart";
-	if (why || s->namesrv)
+	if (why)
 		return why;
+	if (s->namesrv)
+		return namesrv_why_no_routes(s->namesrv->namesrv);
 	const struct broker *b = s->broker->broker;
 	struct replica_summary replica = { 0 };
 	if (s->broker->replication)
