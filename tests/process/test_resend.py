@@ -1,6 +1,7 @@
 """The queues of resent dead letters, exports and test messages. The simulator lacks the command line and the console."""
 import json
 import os
+import time
 import urllib.request
 
 from fixture import until
@@ -59,8 +60,14 @@ class Cluster:
         with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request) as response:
             return json.load(response)
 
-    def resend(self, group='G'):
-        output = self.lab.run('admin', 'dlq', group, '--resend', 'topic', '--json')
+    def count_requests(self, name):
+        """Returns the number of responses that the first process has sent to requests of this type."""
+        with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(f'http://{self.http}/metrics') as response:
+            lines = response.read().decode().splitlines()
+        return sum(int(line.split()[-1]) for line in lines if line.startswith('rocketmq_rpc_latency_milliseconds_count') and f'"{name}"' in line)
+
+    def resend(self, group='G', to='topic'):
+        output = self.lab.run('admin', 'dlq', group, '--resend', to, '--json')
         return [row['outcome'] for row in json.loads(output.stdout)]
 
     def resend_in_console(self, group='G'):
@@ -80,6 +87,33 @@ def test_a_copy_returns_to_the_queue_of_its_original(lab):
         assert resend('G' + topic) == ['resent'] * 6
         assert resend('G' + topic) == [repeated] * 6
         assert cluster.queues(topic, 12) == {('broker-a', 1): steps * 2, ('broker-b', 1): steps * 2}
+
+
+def test_the_letters_of_a_command_share_their_routes(lab):
+    cluster, letters = Cluster(lab), 40
+    cluster.create('Orders', 'normal')
+    names = 'get_routeinfo_by_topic', 'mosaic_get_own_summary'
+    for group, resend in ('A', cluster.resend), ('B', cluster.resend_in_console), ('C', lambda group: cluster.resend(group, 'group')):
+        for _ in range(letters):
+            cluster.bury('broker-a', cluster.send('broker-a', 'Orders', 0, 'x')['msgId'], group)
+        before, began = [cluster.count_requests(name) for name in names], time.monotonic()
+        assert resend(group) == ['resent'] * letters
+        routes, summaries = (cluster.count_requests(name) - count for name, count in zip(names, before, strict=True))
+        allowed = 5 + time.monotonic() - began  # a few at the start, and then one per second
+        assert routes <= allowed and summaries <= allowed, (group, routes, summaries)
+    assert all(cluster.count_requests(name) > 0 for name in names)
+
+
+def test_a_shared_route_belongs_to_one_topic(lab):
+    cluster = Cluster(lab)
+    cluster.create('Wide', 'fifo')
+    lab.run('admin', 'create-topic', 'Narrow', '--queues', 1, '--type', 'fifo', '--broker', 'broker-a')
+    until('the route', lambda: lab.run('admin', 'route', 'Narrow', status=(0, 1)).status == 0)
+    for topic in 'Wide', 'Narrow', 'Wide':
+        cluster.write_letter('broker-a', topic, 'x', __SHARDINGKEY='session-4712')
+    assert cluster.resend() == ['resent'] * 3
+    assert cluster.queues('Wide', 2) == {HOMES['session-4712']: ['x', 'x']}
+    assert cluster.queues('Narrow', 1) == {('broker-a', 0): ['x']}
 
 
 def test_without_an_original_the_key_selects_the_queue(lab):

@@ -27,6 +27,7 @@ struct dlq_walk {
 	char topic[TOPIC_NAME_LOADED_MAX + 1];
 	struct admin_broker *broker;
 	struct table table;
+	json_t *route_cache;
 	uint64_t n_letters, n_failed;
 };
 
@@ -128,6 +129,7 @@ static void take_letter(void *walk, const struct message *m)
 	const char *key = w->options->key;
 	struct dead_letter d;
 	dead_letter_init(&d, w->group, w->broker, m);
+	d.route_cache = w->route_cache;
 	if (!key || admin_has_key(m, key) || strcmp(key, d.offset_id) == 0) {
 		w->n_letters++;
 		if (w->options->exports)
@@ -156,6 +158,7 @@ struct resent_walk {
 	struct admin admin; /* a copy, because a failure here does not fail the command */
 	struct admin_queue queue;
 	const char *group;
+	json_t *route_cache;
 	int64_t mark;
 	bool has_ended;
 };
@@ -165,6 +168,7 @@ static void advance_mark(void *walk, const struct message *m)
 	struct resent_walk *w = walk;
 	struct dead_letter d;
 	dead_letter_init(&d, w->group, w->queue.broker, m);
+	d.route_cache = w->route_cache;
 	w->has_ended = w->has_ended || !dead_letter_was_resent(&w->admin, &d);
 	if (!w->has_ended)
 		w->mark = m->queue_offset + 1;
@@ -183,6 +187,7 @@ void dead_letters_mark_resent(const struct admin *a, struct admin_broker *b, con
 		return;
 	snprintf(topic, sizeof(topic), "%s%s", DLQ_PREFIX, group);
 	w.admin.warnings = json_array();
+	w.route_cache = json_object();
 	if (admin_ask(&w.admin, b->address, REQ_QUERY_CONSUMER_OFFSET, fields, slice(NULL, 0),
 		      &answer) == 0)
 		w.queue.begin = num_max(strtoll(answer.value, NULL, 10), 0);
@@ -190,6 +195,7 @@ void dead_letters_mark_resent(const struct admin *a, struct admin_broker *b, con
 	const struct offset_change mark = { ADMIN_GROUP, topic, 0, w.mark };
 	if (w.mark > 0)
 		(void)!change_offset(&w.admin, b->address, &mark);
+	json_decref(w.route_cache);
 	json_decref(w.admin.warnings);
 	buf_free(&answer.body);
 }
@@ -253,6 +259,7 @@ static int run_dlq(struct admin *a, const struct admin_input *in)
 		return rc;
 	snprintf(w.topic, sizeof(w.topic), "%s%s", DLQ_PREFIX, w.group);
 	table_init(&w.table, columns);
+	w.route_cache = json_object();
 	json_t *offsets = query_offsets(a, w.topic);
 	ADMIN_EACH_BROKER(a, b) {
 		w.broker = b;
@@ -260,6 +267,7 @@ static int run_dlq(struct admin *a, const struct admin_input *in)
 			    admin_has_group(a, b, w.group);
 	}
 	json_decref(offsets);
+	json_decref(w.route_cache);
 	if (is_known && !o->exports)
 		admin_show(a, &w.table);
 	else

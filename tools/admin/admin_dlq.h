@@ -13,6 +13,9 @@ struct dead_letter {
 	char *id;     /* the producer's; the offset id where it made none */
 	char *origin; /* the topic that it was sent to; "": it does not say */
 	bool is_origin_claimed; /* by a user who may not publish to that topic */
+	/* An object, initially empty, in which the letters of one command share the routes of their
+	 * topics and their group. It is borrowed. If it is NULL, each use sends a request. */
+	json_t *route_cache;
 };
 
 /* Describes the message `m`, which must outlive `d`. */
@@ -25,6 +28,8 @@ json_t *dead_letter_json(struct admin *a, const struct dead_letter *d);
 struct resend_route {
 	char name[16];
 	char reason[160]; /* why no retry topic reaches the group; may be empty */
+	bool reads_pop_retries;
+	bool is_guess; /* the broker is too old to decide */
 };
 NODISCARD int dead_letter_route(struct admin *a, const struct dead_letter *d,
 				struct resend_route *route);

@@ -5,7 +5,8 @@
  */
 #include "admin/admin_dlq.h"
 #include "admin/admin_send.h"
-#include "admin/admin_summary.h"
+#include "base/host.h"
+#include "common/progress.h"
 #include "wire/props.h"
 #include "wire/props_names.h"
 #include "wire/remedy_requests.h"
@@ -13,6 +14,54 @@
 #include <stdlib.h>
 
 #define TOPIC_BYTES (TOPIC_NAME_LOADED_MAX + 1)
+#define ROUTE_FRESH_NS SECOND_NS /* a long command must notice changed queues and consumers */
+
+/* Returns a new reference to the cached response, or NULL if there is no fresh one. */
+static json_t *cache_get(const struct dead_letter *d, const char *key)
+{
+	const json_t *entry = json_object_get(d->route_cache, key);
+	bool is_fresh = progress_now_ns() < (uint64_t)json_get_i64(entry, "until", 0);
+	return is_fresh ? json_incref(json_object_get(entry, "response")) : NULL;
+}
+
+/* Returns `response`. NULL is not cached, so that a brief fault fails only one letter. */
+static json_t *cache_put(const struct dead_letter *d, const char *key, json_t *response)
+{
+	json_int_t until_ns = (json_int_t)(progress_now_ns() + ROUTE_FRESH_NS);
+	if (response && d->route_cache)
+		json_object_set_new_nocheck(
+			d->route_cache, key,
+			json_pack("{sI sO}", "until", until_ns, "response", response));
+	return response;
+}
+
+/* Returns the route of the letter's original topic, like admin_query_route(). */
+static json_t *query_origin_route(struct admin *a, const struct dead_letter *d)
+{
+	struct buf key = BUF_INIT;
+	buf_printf(&key, "topic %s", d->origin);
+	json_t *route = cache_get(d, buf_cstr(&key));
+	if (!route)
+		route = cache_put(d, buf_cstr(&key), admin_query_route(a, d->origin));
+	buf_free(&key);
+	return route;
+}
+
+/* Returns the group's summary at the letter's broker, like admin_ask_json(). */
+static json_t *query_group_summary(struct admin *a, const struct dead_letter *d)
+{
+	const char *const fields[] = { "of", "groups", "group", d->group, FIELD_ROUTE_OF, d->origin,
+				       NULL };
+	const char *address = d->broker->address;
+	struct buf key = BUF_INIT;
+	buf_printf(&key, "group %s %s %s", address, d->group, d->origin);
+	json_t *root = cache_get(d, buf_cstr(&key));
+	if (!root)
+		root = cache_put(d, buf_cstr(&key),
+				 admin_ask_json(a, address, REQ_MOSAIC_GET_OWN_SUMMARY, fields));
+	buf_free(&key);
+	return root;
+}
 
 struct copy_look {
 	const char *offset_id;
@@ -44,19 +93,18 @@ static struct copy_look find_copy(struct admin *a, const struct dead_letter *d, 
 /* Release 0.7 reports only flags. Earlier releases and Apache RocketMQ report nothing. */
 int dead_letter_route(struct admin *a, const struct dead_letter *d, struct resend_route *route)
 {
-	const char *const fields[] = { "of", "groups", "group", d->group, FIELD_ROUTE_OF, d->origin,
-				       NULL };
 	struct admin quiet = *a;
 	quiet.code = 0;
-	json_t *root =
-		admin_ask_json(&quiet, d->broker->address, REQ_MOSAIC_GET_OWN_SUMMARY, fields);
+	json_t *root = query_group_summary(&quiet, d);
 	const json_t *row = json_array_get(json_object_get(root, "rows"), 0);
 	const char *name = json_string_value(json_object_get(row, "route"));
+	route->is_guess = !name;
 	if (!name)
 		name = json_get_bool(row, "ignoresRetryTopic", false) ? ROUTE_POP : ROUTE_RETRY;
 	snprintf(route->name, sizeof(route->name), "%s", name);
 	const char *reason = json_string_value(json_object_get(row, "routeReason"));
 	snprintf(route->reason, sizeof(route->reason), "%s", reason ? reason : "");
+	route->reads_pop_retries = json_get_bool(row, "readsPopRetries", false);
 	bool has_failed = !root && (quiet.code == 0 || quiet.code == RES_SYSTEM_BUSY);
 	json_decref(root);
 	if (has_failed)
@@ -93,10 +141,11 @@ static bool has_useful_retry(struct admin *a, const struct dead_letter *d)
 /* A user who may not search the pop retry topic can still list and resend dead letters. */
 static bool has_pop_retry(struct admin *a, const struct dead_letter *d)
 {
-	if (!has_route(a, d, ROUTE_POP) &&
-	    !admin_group_has_flag(a, d->broker, d->group, "readsPopRetries"))
-		return false;
 	struct admin quiet = *a;
+	struct resend_route route;
+	if (dead_letter_route(&quiet, d, &route) != 0 ||
+	    (strcmp(route.name, ROUTE_POP) != 0 && !route.reads_pop_retries))
+		return false;
 	struct buf name = BUF_INIT;
 	buf_printf(&name, "%s+%s", d->group, d->origin);
 	quiet.warnings = json_array();
@@ -226,6 +275,14 @@ static void find_original(const struct admin *a, const struct dead_letter *d, st
 	json_decref(quiet.warnings);
 }
 
+static int send_to_origin(struct admin *a, const struct dead_letter *d, struct admin_target to)
+{
+	json_t *route = query_origin_route(a, d);
+	int rc = admin_select_queue(a, d->origin, route, d->m->props, &to);
+	json_decref(route);
+	return rc == 0 ? send_copy(a, d, to, d->origin) : rc;
+}
+
 /* Prefers the original's queue to that of its key, because clients hash keys differently. */
 static int resend_to_topic(struct admin *a, const struct dead_letter *d)
 {
@@ -247,8 +304,8 @@ static int resend_to_topic(struct admin *a, const struct dead_letter *d)
 			     "--resend group, or --export",
 			     SLICE_ARG(props_find(d->m->props, PROP_RETRY_TOPIC_CLAIMED_BY)),
 			     d->origin);
-	else if ((rc = admin_select_queue(a, d->origin, copy.m->props, &to)) == 0)
-		rc = send_copy(a, &copy, to, d->origin);
+	else
+		rc = send_to_origin(a, &copy, to);
 	buf_free(&o.props);
 	buf_free(&o.body);
 	return rc;
@@ -297,8 +354,10 @@ int dead_letter_resend(struct admin *a, const struct dead_letter *d, const char 
 		return resend_to_poppers(a, d);
 	snprintf(retry, sizeof(retry), "%s%s", RETRY_PREFIX, d->group);
 	rc = send_copy(a, d, (struct admin_target){ d->broker, -1 }, retry);
-	/* Brokers make a dead letter of any retry for a group that holds locks, and answer 0. */
-	if (rc == 0 && find_copy(a, d, DLQ_PREFIX, d->group).is_found)
+	/* Brokers make a dead letter of any retry for a group that holds locks, and answer 0. The
+	 * user of a redelivery may lack the right to search for it, so a known route suffices. */
+	bool checks = route.is_guess || slice_has_prefix(d->m->topic, DLQ_PREFIX);
+	if (rc == 0 && checks && find_copy(a, d, DLQ_PREFIX, d->group).is_found)
 		return err_set(&a->err, MOSAIC_E_IO,
 			       "the broker put the resent message straight back into the "
 			       "dead-letter queue. This happens if the group consumes in order; "

@@ -42,14 +42,18 @@ static struct admin_broker *master_with_topic(const struct admin *a, const json_
 	return NULL;
 }
 
-int admin_select_queue(struct admin *a, const char *topic, struct mosaic_slice props,
-		       struct admin_target *to)
+json_t *admin_query_route(struct admin *a, const char *topic)
 {
 	const char *const fields[] = { "topic", topic, NULL };
+	return admin_query_namesrv(a, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
+}
+
+int admin_select_queue(struct admin *a, const char *topic, const json_t *route,
+		       struct mosaic_slice props, struct admin_target *to)
+{
 	struct mosaic_slice key = props_find(props, PROP_LITE_TOPIC);
 	if (!key.ptr)
 		key = props_find(props, PROP_SHARDING_KEY);
-	json_t *route = admin_query_namesrv(a, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
 	/* A static topic's queue IDs differ from those in its records. */
 	bool is_static = json_object_size(json_object_get(route, "topicQueueMappingByBroker")) > 0;
 	if (is_static || !to->broker || to->queue_id >= write_queues_of(route, to->broker))
@@ -61,7 +65,6 @@ int admin_select_queue(struct admin *a, const char *topic, struct mosaic_slice p
 	if (route && !to->broker)
 		(void)err_set(&a->err, MOSAIC_E_NOTFOUND, "no master accepts messages for topic %s",
 			      topic);
-	json_decref(route);
 	return to->broker ? 0 : a->err.code;
 }
 

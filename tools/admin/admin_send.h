@@ -9,10 +9,13 @@ struct admin_target {
 	int32_t queue_id;            /* -1: the broker selects the queue */
 };
 
+/* Returns the topic's route, which the caller owns, or NULL with a->err. */
+json_t *admin_query_route(struct admin *a, const char *topic);
 /* Keeps a target that names a writable queue. Otherwise, selects the queue of the lite topic or
- * sharding key in `props`. Without a key, keeps or selects only the broker. */
-NODISCARD int admin_select_queue(struct admin *a, const char *topic, struct mosaic_slice props,
-				 struct admin_target *to);
+ * sharding key in `props`. Without a key, keeps or selects only the broker. `route` is the result
+ * of admin_query_route(), even if that is NULL. */
+NODISCARD int admin_select_queue(struct admin *a, const char *topic, const json_t *route,
+				 struct mosaic_slice props, struct admin_target *to);
 /* Sends the body, the flags and the birth time of `m` as the producer group `group`. */
 NODISCARD int admin_send(struct admin *a, struct admin_target to, const char *group,
 			 const char *topic, const char *props, const struct message *m,

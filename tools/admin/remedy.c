@@ -314,9 +314,11 @@ static void redeliver_message(void *redelivering, const struct message *m)
 		free(d.origin);
 		d.origin = slice_dup(m->topic);
 	}
+	d.route_cache = json_object();
 	r->rc = check_consumes(r->admin, &d);
 	if (r->rc == 0)
 		r->rc = follow_route(r->admin, &d);
+	json_decref(d.route_cache);
 	dead_letter_fini(&d);
 }
 

@@ -81,6 +81,7 @@ struct resending {
 	struct admin_broker *broker;
 	const char *outcome; /* "failed" leaves the reason in admin->err */
 	const char *to;
+	json_t *route_cache;
 };
 
 static void resend_letter(void *resending, const struct message *m)
@@ -96,6 +97,7 @@ static void resend_letter(void *resending, const struct message *m)
 		return;
 	}
 	dead_letter_init(&d, r->group, r->broker, m);
+	d.route_cache = r->route_cache;
 	if (dead_letter_was_resent(r->admin, &d))
 		r->outcome = "resent_earlier";
 	else if (r->admin->n_missing == n_missing && dead_letter_resend(r->admin, &d, r->to) == 0)
@@ -103,12 +105,13 @@ static void resend_letter(void *resending, const struct message *m)
 	dead_letter_fini(&d);
 }
 
-static json_t *resend_one(struct api_call *c, const char *group, const json_t *letter)
+static json_t *resend_one(struct api_call *c, const char *group, const json_t *letter,
+			  json_t *route_cache)
 {
 	const char *id = json_string_value(json_object_get(letter, "offset_id"));
 	const char *broker = json_string_value(json_object_get(letter, "broker"));
 	struct resending r = { &c->admin, group, api_find_broker(c, broker), "failed",
-			       api_text(c, "to") };
+			       api_text(c, "to"), route_cache };
 	if (!id || !r.broker)
 		(void)err_set(&c->admin.err, MOSAIC_E_INVAL,
 			      "each entry of \"letters\" needs the field \"offset_id\" (the dead "
@@ -133,9 +136,10 @@ json_t *api_resend_dead_letters(struct api_call *c)
 	if (json_array_size(letters) == 0 || json_array_size(letters) > RESEND_LETTERS_MAX)
 		return api_fail(c, API_INVALID, "\"letters\" must list 1 to %d dead letters",
 				RESEND_LETTERS_MAX);
-	json_t *outcomes = json_array();
+	json_t *outcomes = json_array(), *route_cache = json_object();
 	json_array_foreach(letters, i, letter)
-		json_array_append_new(outcomes, resend_one(c, group, letter));
+		json_array_append_new(outcomes, resend_one(c, group, letter, route_cache));
+	json_decref(route_cache);
 	ADMIN_EACH_BROKER(&c->admin, b)
 		dead_letters_mark_resent(&c->admin, b, group);
 	c->admin.refusal.code = 0; /* each outcome has its own reason */

@@ -159,10 +159,12 @@ json_t *api_send_message(struct api_call *c)
 	const struct message m = { .body = slice_str(body ? body : ""),
 				   .born_ms = (int64_t)time(NULL) * 1000 };
 	struct admin_target to = { NULL, -1 };
-	bool is_sent = c->failure == API_NO_FAILURE &&
-		       admin_select_queue(&c->admin, topic, buf_slice(&props), &to) == 0 &&
+	json_t *route = c->failure == API_NO_FAILURE ? admin_query_route(&c->admin, topic) : NULL;
+	bool is_sent = route &&
+		       admin_select_queue(&c->admin, topic, route, buf_slice(&props), &to) == 0 &&
 		       admin_send(&c->admin, to, "mosaic-console", topic, buf_cstr(&props), &m,
 				  &answer) == 0;
+	json_decref(route);
 	buf_free(&answer.body);
 	buf_free(&props);
 	return is_sent ? json_pack("{ss ss}", "broker", to.broker->name, "offset_id", answer.value)
