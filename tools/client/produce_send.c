@@ -71,6 +71,26 @@ static int check_topic(struct produce *p)
 	return rc;
 }
 
+/* Returns the topic's configuration with at least its type, or NULL. The caller owns it. `group` is
+ * an element of the route's brokerDatas. An endpoint needs the broker's name to relay a request. */
+static json_t *query_type(struct admin *a, const json_t *group, const char *topic)
+{
+	const char *master =
+		json_string_value(json_object_get(json_object_get(group, "brokerAddrs"), "0"));
+	const char *name = json_string_value(json_object_get(group, "brokerName"));
+	const char *const fields[] = { "topic", topic, "bname", name, "action", "Pub", NULL };
+	if (!master || !name)
+		return NULL;
+	json_t *root = admin_ask_json(a, master, REQ_MOSAIC_GET_SETTINGS, fields);
+	json_t *config = json_incref(admin_config_in(root, "topic", topic));
+	json_decref(root);
+	/* Apache RocketMQ and releases before 0.9 have only a request that needs the right Get. */
+	if (a->code == RES_REQUEST_CODE_NOT_SUPPORTED || a->code == RES_SYSTEM_ERROR ||
+	    admin_failed_for(a, REASON_UNKNOWN_REQUEST))
+		return admin_ask_json(a, master, REQ_GET_TOPIC_CONFIG, fields);
+	return config;
+}
+
 /* Returns false also if no master tells the topic's type. */
 static bool is_fifo_topic(const struct produce *p)
 {
@@ -80,12 +100,9 @@ static bool is_fifo_topic(const struct produce *p)
 	json_t *route = admin_query_namesrv(&a, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
 	json_t *group, *config = NULL;
 	size_t i;
-	json_array_foreach(json_object_get(route, "brokerDatas"), i, group) {
-		const json_t *addresses = json_object_get(group, "brokerAddrs");
-		const char *master = json_string_value(json_object_get(addresses, "0"));
-		if (master && !config)
-			config = admin_ask_json(&a, master, REQ_GET_TOPIC_CONFIG, fields);
-	}
+	json_array_foreach(json_object_get(route, "brokerDatas"), i, group)
+		if (!config)
+			config = query_type(&a, group, p->topic);
 	bool is_fifo = settings_topic_is(config, "FIFO");
 	json_decref(config);
 	json_decref(route);

@@ -5,9 +5,12 @@
  * GET_SUBSCRIPTIONGROUP_CONFIG creates the group. The field `action` (Create, Delete or Get) names
  * what the caller intends, and the caller needs only that action. The response has the form of
  * GET_ALL_TOPIC_CONFIG or GET_ALL_SUBSCRIPTIONGROUP_CONFIG, with at most one entry.
+ *
+ * With the action Pub, a producer gets only the topic's message type, which its messages must fit.
  */
 #include "handlers/control.h"
 #include "handlers/requests.h"
+#include "metadata/attributes.h"
 #include "rpc/caller.h"
 #include "wire/codes.h"
 
@@ -20,15 +23,32 @@ static const struct intent {
 	{ "Get", RIGHT_TO_GET_TOPIC, RIGHT_TO_GET_GROUP },
 };
 
+static bool is_for_producer(const struct header *h)
+{
+	return header_find(h, "topic") && slice_is(header_str(h, "action"), "Pub");
+}
+
 /* Returns false after responding. */
 static bool is_allowed(const struct request *req, bool is_topic, struct mosaic_slice name)
 {
 	struct mosaic_slice action = header_str(&req->header, "action");
+	if (name.len > 0 && is_for_producer(&req->header))
+		return request_allows(req, RIGHT_TO_PUBLISH_TO_TOPIC, name);
 	for (const struct intent *i = intents; i < intents + ARRAY_LEN(intents); i++)
 		if (name.len > 0 && slice_is(action, i->action))
 			return request_allows(req, is_topic ? i->on_topic : i->on_group, name);
 	reply_missing(&req->ticket, name.len > 0 ? "action" : "topic");
 	return false;
+}
+
+static void write_message_type(const struct topic *topic, struct json_writer *w)
+{
+	struct mosaic_slice type = attributes_message_type(topic->attributes);
+	jw_key(w, "attributes");
+	jw_object(w);
+	if (type.len > 0)
+		jw_put_str(w, "message.type", type);
+	jw_object_end(w);
 }
 
 static enum sliced_result write_settings(struct sliced *s)
@@ -47,7 +67,10 @@ static enum sliced_result write_settings(struct sliced *s)
 		jw_key_slice(&s->w, name);
 	if (topic) {
 		jw_object(&s->w);
-		topic_write_members(topic, -1, &s->w);
+		if (is_for_producer(h))
+			write_message_type(topic, &s->w);
+		else
+			topic_write_members(topic, -1, &s->w);
 		jw_object_end(&s->w);
 	} else if (group) {
 		group_write(group, &s->w);

@@ -1,0 +1,96 @@
+"""Commands cause no refusal for a user who has the rules that the manual lists. The simulator lacks the command line."""
+import json
+
+import remoting
+from fixture import until
+from mock_cluster import NAME, NOT_SUPPORTED, SYSTEM_ERROR, Cluster
+
+GET_SETTINGS, NO_PERMISSION = 700044, 16
+CONSUMER = {'Topic:Orders': ['Sub'], 'Group:TOOLS_CONSUMER': ['Sub']}
+RULES = {
+    'producer': {'Topic:Orders': ['Pub']},
+    'browser': CONSUMER,
+    'consumer': {'Topic:Orders': ['Sub'], 'Group:G': ['Sub']},
+    'resender': {**CONSUMER, 'Topic:Orders': ['Sub', 'Pub'], 'Topic:%DLQ%G': ['Get', 'Sub'], 'Group:G': ['Get', 'Sub']},
+    'repairer': {**CONSUMER, 'Topic:Orders': ['Get', 'Sub', 'Update'], 'Group:G': ['Get', 'Sub', 'Update']},
+}
+
+
+def credentials(user):
+    return {'MOSAIC_ACCESS_KEY': user, 'MOSAIC_SECRET_KEY': f'the-secret-of-{user}'}
+
+
+def start(lab, kind, brokers=1):
+    """Creates the topic Orders. The first broker has an endpoint. Commands run as a super user by default."""
+    users = [{'username': 'admin', 'userType': 'Super'}]
+    users += [{'username': name, 'policies': [{'policyType': 'Custom', 'entries': [{'resource': r, 'actions': a} for r, a in rules.items()]}]}
+              for name, rules in RULES.items()]
+    file = lab.dir / 'users.json'
+    file.write_text(json.dumps({'users': [{**user, 'password': f'the-secret-of-{user["username"]}'} for user in users]}))
+    file.chmod(0o600)
+    access = {'plugin': 'auth-acl', 'users': str(file), 'nodeUser': 'admin', 'anonymous': 'none'}
+    first = lab.server(access=access, broker={'name': 'broker-0', 'checkMessageType': True})
+    endpoint = first.new_address()
+    first.config['broker']['endpoint'] = {'listen': endpoint, 'advertise': endpoint}
+    first.start()
+    for i in range(1, brokers):
+        lab.start(access=access, namesrv=None, broker={'name': f'broker-{i}', 'checkMessageType': True})
+    lab.environment.update(credentials('admin'))
+    until('the brokers', lambda: lab.run('admin', 'cluster', status=(0, 1)).stdout.count('Cluster ') == brokers)
+    lab.run('admin', 'create-topic', 'Orders', '--queues', 1, '--type', kind)
+    until('the route', lambda: lab.run('admin', 'route', 'Orders', status=(0, 1)).count('writeQueueNums') == brokers)
+    return first, endpoint
+
+
+def run_as(lab, user, *words):
+    output = lab.run(*words, env=credentials(user))
+    refusals = lab.run('admin', 'refusals', '--json').stdout
+    assert f'"{user}"' not in refusals, (words, refusals)
+    return output
+
+
+def test_the_listed_rules_cause_no_refusal(lab):
+    start(lab, 'normal')
+    lab.run('admin', 'create-group', 'G')
+    for options in [], ['--sharding-key', 'k'], ['--broker-selects']:
+        run_as(lab, 'producer', 'produce', 'Orders', 'x', *options)
+    run_as(lab, 'browser', 'consume', 'Orders', '--from', 'first', '--count', 1)
+    run_as(lab, 'consumer', 'consume', 'Orders', '--group', 'G', '--from', 'first', '--count', 1)
+    lab.run('admin', 'reset-offsets', 'G', 'Orders', '--to', 'first')
+    run_as(lab, 'repairer', 'admin', 'skip', 'G', 'Orders', 0, 0, '--yes')
+    assert 'dead' in run_as(lab, 'resender', 'admin', 'dlq', 'G')
+    assert 'resent' in run_as(lab, 'resender', 'admin', 'dlq', 'G', '--resend', 'topic')
+    run_as(lab, 'repairer', 'admin', 'redeliver', 'G', 'Orders', 0, 1, '--yes')
+    run_as(lab, 'consumer', 'consume', 'Orders', '--group', 'G', '--pop', '--from', 'first', '--count', 1)
+
+
+def test_a_producer_sends_to_a_fifo_topic_directly_and_through_an_endpoint(lab):
+    server, endpoint = start(lab, 'fifo', brokers=2)
+    until('the endpoint', lambda: lab.run('admin', 'route', 'Orders', '--namesrv', endpoint, status=(0, 1)).count('writeQueueNums') == 2)
+    for namesrv in server.namesrv, endpoint:  # the topic refuses a message without a group
+        run_as(lab, 'producer', 'produce', 'Orders', 'x', '--sharding-key', 'k', '--namesrv', namesrv)
+    assert 'endpoint_needs_broker_name' not in server.log.read_text()
+
+
+def test_a_producer_learns_only_the_type_and_only_of_its_topics(lab):
+    client = lab.client(start(lab, 'fifo')[0].address)
+    client.sign = lambda fields, body: remoting.signed('producer', 'the-secret-of-producer', fields, body)
+    code, _, body = client.ask(GET_SETTINGS, topic='Orders', action='Pub')
+    assert (code, json.loads(body)) == (0, {'topicConfigTable': {'Orders': {'attributes': {'message.type': 'FIFO'}}}})
+    assert client.ask(GET_SETTINGS, topic='Other', action='Pub')[0] == NO_PERMISSION
+    assert client.ask(GET_SETTINGS, topic='Orders', action='Get')[0] == NO_PERMISSION
+    assert client.ask(GET_SETTINGS, group='G', action='Pub')[0] == SYSTEM_ERROR
+
+
+def test_an_older_broker_reports_the_type_in_the_topic_configuration(lab):
+    cluster, sent = Cluster(lab), []
+    master = cluster.master
+    for namesrv in cluster.namesrvs:
+        namesrv.on_105 = lambda *_: {'brokerDatas': [{'brokerName': NAME, 'brokerAddrs': {0: master.address}}],
+                                     'queueDatas': [{'brokerName': NAME, 'perm': 6, 'readQueueNums': 1, 'writeQueueNums': 1}]}
+    master.on_351 = lambda *_: {'attributes': {'message.type': 'FIFO'}}
+    master.on_310 = lambda fields, _: (sent.append(fields['i']), ({'msgId': '0' * 32, 'queueId': '0', 'queueOffset': '0'}, b''))[1]
+    for code in SYSTEM_ERROR, NOT_SUPPORTED:  # from release 0.8, and from Apache RocketMQ
+        master.refusals = {GET_SETTINGS: code}
+        cluster.run('produce', 'Orders', 'x', '--sharding-key', 'k')
+        assert '__SHARDINGKEY\1k' in sent.pop()
