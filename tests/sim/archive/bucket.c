@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #define LIST_NAMES 100 /* in one page; few, so that listings have many pages */
+#define HOLD_NS (10 * MS_NS) /* between two calls of holds_put */
 
 /* Belongs to the world, because it may outlive its node. */
 struct bucket_request {
@@ -106,10 +107,22 @@ static void list_objects(struct bucket_request *r)
 
 /* ---- requests ---- */
 
+static void postpone(struct bucket_request *r)
+{
+	struct sim *sim = r->bucket->sim;
+	sim_at(sim, &r->effect, sim->now_ns + HOLD_NS);
+	if (r->reply.at != 0 && !r->is_canceled)
+		sim_at(sim, &r->reply, r->reply.due_ns + HOLD_NS);
+}
+
 static void take_effect(struct sim_event *event)
 {
 	struct bucket_request *r = event->data;
 	struct bucket *b = r->bucket;
+	if (r->copy.op == MOSAIC_OBJECT_PUT && b->holds_put && b->holds_put(r->copy.name)) {
+		postpone(r);
+		return;
+	}
 	if (b->is_down)
 		r->status = MOSAIC_E_IO;
 	else if (b->throttle_one_in > 0 && sim_chance(b->sim, b->throttle_one_in))

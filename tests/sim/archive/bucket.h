@@ -30,6 +30,8 @@ struct bucket {
 	/* A master's plugin does not learn that its broker was fenced, as if the process had been
 	 * paused right after each such check. */
 	bool hides_fence;
+	/* If set, a PUT stays in transit for as long as this returns true for its object. */
+	bool (*holds_put)(const char *name);
 };
 
 /* The options of bucket_plugin. */

@@ -1,7 +1,8 @@
 /*
  * One archive through many failovers, while masters are paused, cut off or killed and requests to
- * the bucket stall. FAILOVERS sets their number, and SEED the seed. With MUTANTS=1, the program
- * instead checks that the rules below catch a plugin without A2, A3 or A6 (CMakeLists.txt).
+ * the bucket stall. FAILOVERS sets their number, and SEED the seed. Two scenes each hold back an
+ * index to produce a rare order of events. With MUTANTS=1, the program instead checks that the
+ * rules below catch a plugin without A2, A3 or A6 (CMakeLists.txt).
  *
  *   abandoned  the chain contains every batch that a replica has reported as committed
  *   skipped    a lagging consumer gets every offset once, with the acknowledged message
@@ -63,14 +64,18 @@ static void note_committed(struct run *r)
 	}
 }
 
+static void send_next(struct run *r, enum who master)
+{
+	int32_t code = send_numbered(r->w, master, TOPIC, 0, r->n_sent++);
+	buf_append_byte(&r->acknowledged, code == RES_SUCCESS);
+}
+
 static void run_for(struct run *r, uint64_t ms, bool sends)
 {
 	for (uint64_t end_ns = r->sim->now_ns + ms * MS_NS; r->sim->now_ns < end_ns;) {
 		enum who master = sends && sim_chance(r->sim, 3) ? serving_master(r->w) : NOBODY;
 		if (is_responsive(r, master))
-			buf_append_byte(&r->acknowledged,
-					send_numbered(r->w, master, TOPIC, 0, r->n_sent++) ==
-						RES_SUCCESS);
+			send_next(r, master);
 		pass_ms(r->w, STEP_MS);
 		note_committed(r);
 	}
@@ -261,6 +266,16 @@ static void start_group(struct run *r)
 	make_topic(w, serving_master(w));
 }
 
+static void end_run(struct run *r)
+{
+	if (r->failure[0] != '\0' && archive_mutant == 0)
+		sim_print_lines(r->sim);
+	archive_world_destroy(r->w);
+	buf_free(&r->acknowledged);
+	buf_free(&r->committed);
+	buf_free(&r->chain);
+}
+
 /* Returns the number of failovers before the first violation, which it stores in r->failure. */
 static uint64_t run_failovers(struct run *r, uint64_t n_failovers)
 {
@@ -279,13 +294,93 @@ static uint64_t run_failovers(struct run *r, uint64_t n_failovers)
 	}
 	if (r->failure[0] == '\0')
 		check_leaks(r);
-	if (r->failure[0] != '\0' && archive_mutant == 0)
-		sim_print_lines(r->sim);
-	archive_world_destroy(r->w);
-	buf_free(&r->acknowledged);
-	buf_free(&r->committed);
-	buf_free(&r->chain);
+	end_run(r);
 	return n;
+}
+
+/* ---- late indexes ---- */
+
+/* The terms whose indexes stay in transit. */
+static struct {
+	uint64_t first, last;
+} held;
+
+static bool is_held_index(const char *name)
+{
+	struct object_id id;
+	assert_true(object_parse(name + strlen(PREFIX), &id));
+	return id.kind == OBJECT_INDEX && id.writer.term >= held.first &&
+	       id.writer.term <= held.last;
+}
+
+static uint64_t current_term(struct run *r)
+{
+	return (uint64_t)current_record(r->w).term;
+}
+
+/* Starts the group, and lets the master store a batch whose index stays in transit. */
+static enum who start_with_held_index(struct run *r)
+{
+	start_group(r);
+	send_next(r, serving_master(r->w));
+	enum who master = calm_down(r);
+	held.first = held.last = current_term(r);
+	setup.bucket.holds_put = is_held_index;
+	send_next(r, master);
+	run_for(r, 3000, false);
+	return master;
+}
+
+/* A3: the index of a deposed master arrives after its successor has archived the same range. */
+static void run_superseded_index(struct run *r)
+{
+	enum who old = start_with_held_index(r);
+	send_next(r, old); /* so that the successor's batch ends elsewhere */
+	setup.bucket.hides_fence = true;
+	isolate(r->w, old);
+	await_set(r->w, 2);
+	run_for(r, 3000, false);
+	setup.bucket.holds_put = NULL;
+	run_for(r, 1000, false);
+	heal(r->w);
+	enum who master = calm_down(r);
+	check_committed(r);
+	consume(r, master);
+	end_run(r);
+}
+
+static void await_successor_and_restart(struct run *r, enum who old)
+{
+	await_set(r->w, 2);
+	start(r->w, old);
+	await_set(r->w, 3);
+}
+
+/*
+ * A6: the first master dies while an index is in transit. To the second master, that batch's data
+ * looks like garbage, but it dies before its own first commit. The index arrives then, so the third
+ * master continues the chain from that batch. A consumer reads it once the local log has lost it.
+ */
+static void run_inherited_index(struct run *r)
+{
+	enum who first = start_with_held_index(r);
+	held.last = UINT64_MAX;
+	crash(r->w, first, MOSAIC_CRASH_PROCESS);
+	await_successor_and_restart(r, first);
+	run_for(r, 3 * setup.options.common.grace_ns / MS_NS, false); /* time for a sweep */
+
+	enum who second = serving_master(r->w);
+	held.first = held.last = current_term(r);
+	crash(r->w, second, MOSAIC_CRASH_PROCESS);
+	await_successor_and_restart(r, second);
+
+	enum who master = serving_master(r->w);
+	for (int i = 0; local_min_offset(r->w, master, TOPIC, 0) < 2; i++) {
+		assert_true(i < 1000);
+		run_for(r, 1000, true);
+	}
+	consume(r, calm_down(r));
+	end_run(r);
 }
 
 static void one_archive_survives_the_failovers(void **state)
@@ -300,18 +395,49 @@ static void one_archive_survives_the_failovers(void **state)
 	       (unsigned long long)n, (long long)r.consumed, (long long)r.n_from_archive);
 }
 
+static void expect_every_message(void (*scene)(struct run *r))
+{
+	struct run r = { 0 };
+	scene(&r);
+	assert_string_equal(r.failure, "");
+	assert_int_equal(r.consumed, r.n_sent);
+}
+
+static void a_superseded_index_is_not_committed(void **state)
+{
+	(void)state;
+	expect_every_message(run_superseded_index);
+}
+
+static void an_inherited_index_keeps_its_data(void **state)
+{
+	(void)state;
+	expect_every_message(run_inherited_index);
+}
+
+static void run_random_failovers(struct run *r)
+{
+	run_failovers(r, 3000);
+}
+
 static void each_mutant_is_caught(void **state)
 {
-	static const int invariants[] = { 2, 3, 6 };
+	static const struct {
+		int invariant;
+		void (*scene)(struct run *r);
+	} mutants[] = {
+		{ 2, run_random_failovers },
+		{ 3, run_superseded_index },
+		{ 6, run_inherited_index },
+	};
 	(void)state;
-	for (size_t i = 0; i < ARRAY_LEN(invariants); i++) {
+	for (size_t i = 0; i < ARRAY_LEN(mutants); i++) {
 		struct run r = { 0 };
-		archive_mutant = invariants[i];
-		uint64_t n = run_failovers(&r, 3000);
+		archive_mutant = mutants[i].invariant;
+		mutants[i].scene(&r);
 		if (r.failure[0] == '\0')
 			fail_msg("a plugin without A%d passes", archive_mutant);
-		printf("A%d after %llu failovers: %s\n", archive_mutant, (unsigned long long)n,
-		       r.failure);
+		printf("A%d: %s\n", archive_mutant, r.failure);
 	}
 }
 
@@ -326,7 +452,11 @@ static void a_plugin_that_never_sweeps_is_caught(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest plain[] = { cmocka_unit_test(one_archive_survives_the_failovers) };
+	const struct CMUnitTest plain[] = {
+		cmocka_unit_test(one_archive_survives_the_failovers),
+		cmocka_unit_test(a_superseded_index_is_not_committed),
+		cmocka_unit_test(an_inherited_index_keeps_its_data),
+	};
 	const struct CMUnitTest mutants[] = {
 		cmocka_unit_test(each_mutant_is_caught),
 		cmocka_unit_test(a_plugin_that_never_sweeps_is_caught),
