@@ -531,7 +531,7 @@ static void lengths_of_zero_negative_or_too_much_close(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
+	struct CMUnitTest tests[] = {
 		TEST(many_frames_in_one_segment_make_one_burst),
 		TEST(frames_cut_anywhere_arrive_whole),
 		TEST(no_frame_follows_a_close_by_the_core),

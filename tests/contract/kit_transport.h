@@ -78,9 +78,9 @@ void kit_listen_for_bytes(struct kit *kit);
 void kit_turn(struct kit *kit); /* one turn that does not wait */
 bool kit_logged(struct kit *kit, const char *text);
 
-/* Runs the cases. With I/O threads, runs only the first `n_shared`. The others rely on one thread:
- * they count its iterations or allocations, or act between two of its steps. */
-int kit_run(const struct CMUnitTest *tests, size_t n_shared, size_t n);
+/* Runs the cases. With I/O threads, reports all but the first `n_shared` as skipped. They rely on
+ * one thread: they count its iterations or allocations, or act between two of its steps. */
+int kit_run(struct CMUnitTest *tests, size_t n_shared, size_t n);
 
 extern const struct mosaic_conn_events kit_events; /* user: struct side */
 struct side *kit_side(struct kit *kit, uint32_t i);   /* the i-th accepted; waits for it */

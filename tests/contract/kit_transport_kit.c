@@ -201,11 +201,18 @@ static void create_on_threads(struct kit *kit, const struct mosaic_plugin *plugi
 	assert_int_equal(io_threads_start(kit->threads, &err), 0);
 }
 
-int kit_run(const struct CMUnitTest *tests, size_t n_shared, size_t n)
+static void skip_with_threads(void **state)
 {
-	return _cmocka_run_group_tests("tests", tests,
-				       case_number("TEST_IO_THREADS", 0) > 0 ? n_shared : n, NULL,
-				       NULL);
+	case_skip("%s runs only without I/O threads", (const char *)*state);
+}
+
+int kit_run(struct CMUnitTest *tests, size_t n_shared, size_t n)
+{
+	for (size_t i = n_shared; i < n && case_number("TEST_IO_THREADS", 0) > 0; i++) {
+		tests[i].test_func = skip_with_threads;
+		tests[i].initial_state = (void *)(uintptr_t)tests[i].name;
+	}
+	return _cmocka_run_group_tests("tests", tests, n, NULL, NULL);
 }
 
 void kit_start(struct kit *kit, const struct mosaic_plugin *plugin,

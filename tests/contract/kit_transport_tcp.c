@@ -630,7 +630,7 @@ static void a_dial_times_out_and_a_close_cancels_it(void **state)
 
 int main(void)
 {
-	const struct CMUnitTest tests[] = {
+	struct CMUnitTest tests[] = {
 		TEST(a_proxy_header_is_taken_and_names_the_peer),
 		TEST(a_bad_proxy_header_closes),
 		TEST(a_tls_hello_closes_with_a_clear_line),
