@@ -405,6 +405,7 @@ static void life_start(void *service, struct mosaic_req *req, struct mosaic_erro
 	life->start = req;
 	life->start_err = err;
 	life->start_wait = (struct mosaic_timer){ .fire = start_takes_long, .data = life };
+	broker_plugins_start(&life->plugins);
 	offer_kept_queues(life);
 	broker_service_kind.start(&life->service, then(life, started), &life->err);
 }

@@ -76,14 +76,25 @@ int broker_plugins_create(struct broker_plugins *p, struct broker_service_config
 	return rc;
 }
 
-void broker_plugins_reload(struct broker_plugins *p)
+static void reload_client_transports(const struct broker_service_config *c)
 {
-	const struct broker_service_config *c = p->config;
-	server_plugins_reload(&p->server, &c->endpoint.access);
 	if (c->endpoint.client_port)
 		client_port_reload(c->endpoint.client_port);
 	if (c->gateways)
 		c->modules.gateway->reload(c->gateways);
+}
+
+void broker_plugins_start(struct broker_plugins *p)
+{
+	if (p->server.ops->reload)
+		p->server.ops->reload(p->server.transport);
+	reload_client_transports(p->config);
+}
+
+void broker_plugins_reload(struct broker_plugins *p)
+{
+	server_plugins_reload(&p->server, &p->config->endpoint.access);
+	reload_client_transports(p->config);
 }
 
 static void on_closed(struct mosaic_req *step)

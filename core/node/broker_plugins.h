@@ -34,6 +34,9 @@ struct broker_plugins {
  * either case. [main] */
 NODISCARD int broker_plugins_create(struct broker_plugins *p, struct broker_service_config *config,
 				    struct broker_service *service, struct mosaic_error *err);
+/* Lets every transport instance begin to watch its files. Some are first used days later, and with
+ * I/O threads, the instance that reads the files may never be used. */
+void broker_plugins_start(struct broker_plugins *p);
 /* Applies config->endpoint.access, and makes the plugins read their files again. */
 void broker_plugins_reload(struct broker_plugins *p);
 /* Closes the instances after the gateways and the last opening have stopped. Calls req->done later,

@@ -86,10 +86,15 @@ void tls_reload_stop(struct mosaic_transport *t)
 	t->host->timer_stop(t->host, &tls->reload.timer);
 }
 
+/* The call at a broker's start only begins the watch, because create() has just read the files. */
 void tls_reload_now(struct mosaic_transport *t)
 {
 	struct tls *tls = t->layer_state;
+	if (!t->is_started) {
+		tcp_start(t);
+		return;
+	}
 	tls->reload.is_requested = true;
-	if (t->is_started && !t->close_req && !tls->reload.is_checking)
+	if (!t->close_req && !tls->reload.is_checking)
 		schedule(tls);
 }

@@ -219,9 +219,10 @@ struct mosaic_transport_ops {
 			       struct mosaic_error *error);
 	int32_t (*connect_with)(struct mosaic_transport *transport, struct mosaic_connect *req,
 				const struct mosaic_conn_options *options);
-	/* [core] Starts reading certificates and similar files again; the host calls it at SIGHUP.
-	 * Open connections are not affected. If the new files are unusable, the old ones stay in
-	 * use. */
+	/* [core] Starts reading certificates and similar files again. Open connections are not
+	 * affected. If the new files are unusable, the old ones stay in use. The host calls it at
+	 * SIGHUP. A broker also calls it at its start, before any other [core] operation, so that
+	 * an instance which neither listens nor connects can begin to watch its files. */
 	void (*reload)(struct mosaic_transport *transport);
 };
 
