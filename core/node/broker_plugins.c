@@ -13,8 +13,11 @@ static void on_transport_failed(void *service, const struct mosaic_error *error)
 static void on_rules_changed(void *service)
 {
 	struct broker_service *n = service;
-	if (n->is_open)
-		auth_enforce_rules(n->broker->control);
+	if (!n->is_open)
+		return;
+	auth_enforce_rules(n->broker->control);
+	if (n->config.gateways)
+		n->config.modules.gateway->apply_rules(n->config.gateways);
 }
 
 static int create_server_plugins(struct broker_plugins *p, struct broker_service_config *c,

@@ -56,6 +56,8 @@ struct gateway_module {
 	int (*open)(struct gateway_set *set, struct mosaic_error *err);
 	/* Makes the transports read their certificates again. */
 	void (*reload)(struct gateway_set *set);
+	/* Call it when the access rules may have withdrawn a right. */
+	void (*apply_rules)(struct gateway_set *set);
 	/* Closes plugins and transports. Calls req->done, possibly before returning. */
 	void (*close)(struct gateway_set *set, struct mosaic_req *req);
 	/* Call it after the broker has been destroyed. [main] */

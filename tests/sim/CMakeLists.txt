@@ -149,7 +149,8 @@ mosaic_test(sim_features test_features.c sim LIBS sim_cluster)
 target_link_libraries(sim_features PRIVATE sim_gateway_scene)
 
 # The host side of gateways, in a cluster with two masters.
-foreach(name gateway gateway_balance gateway_calls gateway_cluster gateway_repeats)
+foreach(name gateway gateway_balance gateway_calls gateway_cluster gateway_repeats
+		gateway_revocation)
 	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_cluster)
 	target_link_libraries(sim_${name} PRIVATE sim_gateway_scene)
 endforeach()

@@ -6,7 +6,7 @@ struct site sites[MEMBERS];
 struct world *w;
 bool has_access;
 const struct loaded_plugin *balance_plugin;
-const char *user, *secret, *eves_secret;
+const char *user, *secret;
 struct result last;
 
 /* ---- the plugins ---- */
@@ -73,39 +73,63 @@ static void auth_destroy(struct mosaic_auth *auth)
 	(void)auth;
 }
 
-/* A user's proof is the user's name, unless it has been replaced. */
-static struct mosaic_slice proof_of(struct mosaic_slice name)
+static struct site *site_of(struct mosaic_auth *auth)
 {
-	return eves_secret && slice_is(name, "eve") ? slice_str(eves_secret) : name;
+	return (struct site *)(void *)auth;
+}
+
+static void auth_open(struct mosaic_auth *auth, const struct mosaic_auth_events *events)
+{
+	site_of(auth)->auth_events = events;
+}
+
+void reload_rules(enum who who)
+{
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[who]->node);
+	sites[who].generation++;
+	sites[who].auth_events->changed(sites[who].auth_events);
+	sim_leave(&w->cluster.sim, was);
+}
+
+/* A user's proof is the user's name, unless it has been replaced. */
+static struct mosaic_slice proof_of(const struct site *s, struct mosaic_slice name)
+{
+	return s->eves_secret && slice_is(name, "eve") ? slice_str(s->eves_secret) : name;
 }
 
 static uint64_t auth_generation(struct mosaic_auth *auth)
 {
-	(void)auth;
-	return eves_secret != NULL;
+	return site_of(auth)->generation;
+}
+
+static bool is_user(struct mosaic_slice name, const char *wanted)
+{
+	return wanted && slice_is(name, wanted);
 }
 
 static int32_t auth_identify(struct mosaic_auth *auth, struct mosaic_login *login)
 {
-	(void)auth;
-	login->verdict = MOSAIC_VERDICT_WRONG_PROOF;
+	bool is_removed = is_user(login->name, site_of(auth)->removed_user);
+	login->verdict = is_removed ? MOSAIC_VERDICT_UNKNOWN_USER : MOSAIC_VERDICT_WRONG_PROOF;
 	login->is_super = slice_is(login->name, "node");
 	snprintf(login->user, sizeof(login->user), "%.*s", SLICE_ARG(login->name));
-	return slice_eq(proof_of(login->name), login->proof) ? 0 : MOSAIC_E_DENIED;
+	return !is_removed && slice_eq(proof_of(site_of(auth), login->name), login->proof)
+		       ? 0
+		       : MOSAIC_E_DENIED;
 }
 
 static uint32_t auth_allows(struct mosaic_auth *auth, struct mosaic_permission *p)
 {
-	return slice_is(p->user, ((struct site *)(void *)auth)->denied_user)
-		       ? MOSAIC_VERDICT_DENIED
-		       : MOSAIC_VERDICT_ALLOWED;
+	if (is_user(p->user, site_of(auth)->removed_user))
+		return MOSAIC_VERDICT_UNKNOWN_USER;
+	return is_user(p->user, site_of(auth)->denied_user) ? MOSAIC_VERDICT_DENIED
+							    : MOSAIC_VERDICT_ALLOWED;
 }
 
 static int32_t auth_sign(struct mosaic_auth *auth, struct mosaic_signing *signing)
 {
-	(void)auth;
 	snprintf(signing->signature, sizeof(signing->signature), "%.*s",
-		 SLICE_ARG(proof_of(signing->user)));
+		 SLICE_ARG(proof_of(site_of(auth), signing->user)));
 	return 0;
 }
 
@@ -119,7 +143,7 @@ void configure(struct member *m, struct broker_service_config *config)
 		.desc.name = "auth-test",
 		.ops.auth = { .create = auth_create, .destroy = auth_destroy, .sign = auth_sign,
 			      .identify = auth_identify, .allows = auth_allows,
-			      .generation = auth_generation } };
+			      .open = auth_open, .generation = auth_generation } };
 	struct site *s = &sites[m->index];
 	s->config.instance = (struct plugin_instance){ &gateway, s };
 	config->modules.gateway = &mosaic_module_gateway;
@@ -297,6 +321,6 @@ int stop_cluster(void **state)
 	memset(sites, 0, sizeof(sites));
 	has_access = false;
 	balance_plugin = NULL;
-	user = secret = eves_secret = NULL;
+	user = secret = NULL;
 	return 0;
 }

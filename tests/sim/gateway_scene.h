@@ -14,6 +14,10 @@ struct site {
 	struct mosaic_gateway_client *client;
 	struct config_gateway config;
 	const char *advertised, *denied_user;
+	const char *removed_user;
+	const char *eves_secret; /* of the user "eve"; NULL until a case replaces it */
+	const struct mosaic_auth_events *auth_events;
+	uint64_t generation; /* of the rules */
 	char checked_id[256];
 };
 
@@ -30,7 +34,6 @@ extern struct world *w;
 extern bool has_access;
 extern const struct loaded_plugin *balance_plugin; /* of all brokers; NULL: none */
 extern const char *user, *secret;
-extern const char *eves_secret; /* of the user "eve"; NULL until a case replaces it */
 extern struct result last;
 
 /* Runs a statement at a broker, with that gateway's `api` and `client`. */
@@ -60,6 +63,9 @@ struct mosaic_receive *begin_receive(enum who who, uint64_t wait_ms, uint32_t fl
 uint32_t receive(enum who who, uint64_t wait_ms, uint32_t flags);
 uint32_t ack(enum who who, struct result received);
 uint32_t describe(enum who who, const char *topic, uint32_t create);
+
+/* Reports to the broker that a case has changed the rules of its site. */
+void reload_rules(enum who who);
 
 /* For cluster_config.configure. */
 void configure(struct member *m, struct broker_service_config *config);

@@ -240,36 +240,6 @@ static void forwarding_gives_no_further_rights(void **state)
 	assert_int_equal(receive(A, 100, 0) + receive(A, 100, 0) + receive(A, 100, 0), 2);
 }
 
-static void join_as_producer(enum who who)
-{
-	struct mosaic_join j = { .call = call_with(on_done), .topic = slice_str(TOPIC) };
-	AT(who, api->join(client, &j));
-	assert_int_equal(await(), OK);
-}
-
-/* A has a local link and a remote one. */
-static void a_replaced_secret_gets_no_check_backs(void **state)
-{
-	(void)state;
-	has_access = true;
-	start_cluster();
-	user = secret = "eve";
-	join_as_producer(A);
-	for (int i = 0; i < 2 * QUEUES; i++)
-		assert_int_equal(publish_message(A, message(MOSAIC_TYPE_TRANSACTION, NULL, "t")),
-				 OK);
-	eves_secret = "new";
-	sites[A].checked_id[0] = '\0';
-	pass_ms(w, 70000);
-	assert_string_equal(sites[A].checked_id, "");
-	secret = eves_secret;
-	join_as_producer(A);
-	assert_int_equal(publish(A, A, "x"), OK);
-	assert_int_equal(publish(A, OTHER, "x"), OK);
-	pass_ms(w, 10000);
-	assert_string_not_equal(sites[A].checked_id, "");
-}
-
 static void bad_input_and_excess_are_refused(void **state)
 {
 	static struct mosaic_receive calls[4097];
@@ -418,7 +388,6 @@ int main(void)
 		CASE(a_message_becomes_a_dead_letter_after_its_attempts),
 		CASE(a_checked_transaction_ends_at_another_gateway),
 		CASE(forwarding_gives_no_further_rights),
-		CASE(a_replaced_secret_gets_no_check_backs),
 		CASE(bad_input_and_excess_are_refused),
 		CASE(local_pop_responses_count_towards_the_memory_limit),
 		CASE(receives_take_turns_to_decompress),

@@ -14,6 +14,7 @@
 #include "base/buf.h"
 #include "base/ip_range.h"
 #include "dispatch/dispatch.h"
+#include "rpc/caller.h"
 #include "wire/signature.h"
 #include <mosaic/auth.h>
 
@@ -92,8 +93,15 @@ void access_peer_acts_for(struct access *a, struct peer *peer, struct mosaic_sli
 			  uint64_t fingerprint);
 /* Returns the fingerprint of the secret that the caller has proven, or 0 if it has proven none. */
 uint64_t access_ticket_fingerprint(const struct ticket *ticket);
-/* Returns true if the user's secret had this nonzero fingerprint, but has been replaced. */
-bool access_is_secret_replaced(const struct access *a, const char *user, uint64_t fingerprint);
+/* A user whom a gateway has verified. */
+struct access_user {
+	const char *name;
+	uint64_t fingerprint; /* of the secret that the client has proven, or 0 */
+	const struct mosaic_address *address;
+};
+/* Like peer_has_right(), for a user without a connection to this broker. */
+bool access_user_has_right(struct access *a, const struct access_user *user, enum peer_right right,
+			   struct mosaic_slice name);
 /* Returns true if the caller was admitted without credentials because it is local. */
 bool access_ticket_is_local(const struct ticket *ticket);
 

@@ -18,11 +18,6 @@ static uint64_t fingerprint_of(const struct access *a, const char *user)
 			  strnlen(signing.signature, sizeof(signing.signature))) | 1;
 }
 
-bool access_is_secret_replaced(const struct access *a, const char *user, uint64_t fingerprint)
-{
-	return fingerprint != 0 && fingerprint_of(a, user) != fingerprint;
-}
-
 void fingerprint_record(const struct access *a, struct login *login)
 {
 	uint64_t generation = access_generation(a);
@@ -37,8 +32,8 @@ bool fingerprint_is_outdated(const struct access *a, struct login *login)
 {
 	uint64_t generation = access_generation(a);
 	if (login->fingerprint_generation != generation)
-		login->is_secret_replaced =
-			access_is_secret_replaced(a, login->user, login->fingerprint);
+		login->is_secret_replaced = login->fingerprint != 0 &&
+					    fingerprint_of(a, login->user) != login->fingerprint;
 	login->fingerprint_generation = generation;
 	return login->is_secret_replaced && !login->is_by_certificate;
 }

@@ -548,6 +548,18 @@ static bool has_right(const struct peer *peer, enum peer_right right, struct mos
 	return is_allowed;
 }
 
+bool access_user_has_right(struct access *a, const struct access_user *user, enum peer_right right,
+			   struct mosaic_slice name)
+{
+	struct login login = { .kind = LOGIN_USER,
+			       .fingerprint = user->fingerprint,
+			       .fingerprint_generation = UINT64_MAX };
+	struct client c = { .access = a, .origin.ip = client_ip_of(user->address),
+			    .logins = &login, .n_logins = 1 };
+	snprintf(login.user, sizeof(login.user), "%s", user->name);
+	return a->config.policy.only_reports || login_has_right(&c, 1, right, name);
+}
+
 static const char *user_of(const struct ticket *ticket)
 {
 	return login_of(ticket)->user;

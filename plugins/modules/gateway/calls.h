@@ -53,6 +53,9 @@ void settle_end_leases(struct session *session);
 void call_join(struct mosaic_gateway_client *client, struct mosaic_join *call);
 /* Sends the session's heartbeats if they are due. */
 void memberships_announce(struct session *session, uint64_t now_ns);
+/* Suspends the memberships that the access rules forbid, and resumes the others. Returns true if
+ * it has suspended one. */
+bool memberships_apply_rules(struct session *session);
 void memberships_free(struct session *session);
 
 /* ---- events.c ---- */

@@ -1,5 +1,6 @@
 #include "gateway/check.h"
 #include "base/mem.h"
+#include "gateway/rights.h"
 #include "metadata/names.h"
 #include "rpc/caller.h"
 #include "wire/codes.h"
@@ -156,11 +157,29 @@ static void send_check(struct gw_job *job, enum right right, struct mosaic_slice
 	link_send(client->check_link, job, &o);
 }
 
+static bool check_again(struct gw_job *job, enum right right, struct mosaic_slice topic,
+			struct mosaic_slice group)
+{
+	const struct session *s = job->session;
+	if (!session_may_connect(s))
+		job_error(job, MOSAIC_OUTCOME_UNAUTHENTICATED,
+			  "the user has been removed or disabled, or its secret has been replaced");
+	else if ((right == RIGHT_PUBLISH && !session_may_publish(s, topic)) ||
+		 (right == RIGHT_CONSUME && !session_may_consume(s, topic, group)))
+		job_error(job, MOSAIC_OUTCOME_FORBIDDEN,
+			  "the user has lost the permission for this topic or group");
+	return !job->is_finished;
+}
+
 bool check_access(struct gw_job *job, enum right right, struct mosaic_slice topic,
 		  struct mosaic_slice group)
 {
 	if (job->session)
-		return true;
+		return !job->session->has_lost_right || check_again(job, right, topic, group);
+	if (right == RIGHT_CONSUME) {
+		job->topic = topic;
+		job->group = group;
+	}
 	if ((right != RIGHT_READ_GROUP && !check_topic(job, topic)) ||
 	    ((right == RIGHT_CONSUME || right == RIGHT_READ_GROUP) && !check_group(job, group)))
 		return false;

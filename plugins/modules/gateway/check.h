@@ -19,7 +19,7 @@ bool check_group(struct gw_job *job, struct mosaic_slice group);
 bool check_lite_topic(struct gw_job *job, struct mosaic_slice name);
 bool check_filter(struct gw_job *job, struct mosaic_slice type, struct mosaic_slice filter);
 /* Checks the names that the right refers to, and has access control check the call's credentials.
- * Sets job->session, and returns true at once if the job already has a session. */
+ * Sets job->session. A job that has a session passes at once, unless it has lost the right. */
 bool check_access(struct gw_job *job, enum right right, struct mosaic_slice topic,
 		  struct mosaic_slice group);
 

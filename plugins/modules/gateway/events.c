@@ -2,6 +2,7 @@
 #include "gateway/calls.h"
 #include "gateway/handle.h"
 #include "gateway/resubscribe.h"
+#include "gateway/rights.h"
 #include "wire/codes.h"
 #include "wire/gateway_fields.h"
 
@@ -20,7 +21,8 @@ static void report_check(const struct gw_link *link, const struct header *h,
 	const struct mosaic_gateway_message *m =
 		message_of_record(&record, link->port->api.max_body, &memory);
 	t.id = m->id;
-	client->events.check_transaction(client->user, m, transaction_id_text(&t, &memory));
+	if (session_may_publish(link->session, m->topic))
+		client->events.check_transaction(client->user, m, transaction_id_text(&t, &memory));
 	arena_free(&memory);
 }
 

@@ -124,6 +124,12 @@ void gateway_set_reload(struct gateway_set *set)
 		client_endpoint_reload(set->endpoint);
 }
 
+void gateway_set_apply_rules(struct gateway_set *set)
+{
+	EACH_SLOT (slot, set)
+		gateway_port_apply_rules(slot->port);
+}
+
 void gateway_set_attach(struct gateway_set *set, const struct gateway_target *broker)
 {
 	EACH_SLOT (slot, set)

@@ -52,6 +52,8 @@ NODISCARD int gateway_set_init(struct gateway_set *set, const struct node_hosts 
 NODISCARD int gateway_set_open(struct gateway_set *set, struct mosaic_error *err);
 /* Makes the transports read their certificates again. */
 void gateway_set_reload(struct gateway_set *set);
+/* Calls gateway_port_apply_rules() for every port. */
+void gateway_set_apply_rules(struct gateway_set *set);
 /* Closes plugins and transports. Calls req->done, possibly before returning. */
 void gateway_set_close(struct gateway_set *set, struct mosaic_req *req);
 /* Call it after the broker has been destroyed. [main] */

@@ -41,6 +41,7 @@ struct gw_job {
 	struct mosaic_gateway_client *client;
 	struct session *session; /* NULL until the call is authorized */
 	struct mosaic_gateway_call *call;
+	struct mosaic_slice topic, group; /* that the call consumes; otherwise `group` is empty */
 	bool is_internal, is_finished;
 	bool has_failed;   /* an attempt has failed, so lookups must be newer than since_ns */
 	uint64_t since_ns; /* when the job began, or when its last attempt failed */

@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "gateway/link.h"
+#include "gateway/rights.h"
 #include "rpc/node_transport.h"
 #include "wire/codes.h"
 #include "wire/frame.h"
@@ -119,11 +120,9 @@ static void send_handshake(struct remote_link *r)
 {
 	const struct session *session = r->link.session;
 	struct outgoing o;
-	const struct access *access = r->link.port->broker.access;
 	/* The other master would assume that the client has the current secret. */
-	if (access_enforces(access) &&
-	    access_is_secret_replaced(access, session->user, session->fingerprint)) {
-		link_end(&r->link, "the user's secret has been replaced");
+	if (!session_may_connect(session)) {
+		link_end(&r->link, "the client's credentials are no longer valid");
 		return;
 	}
 	outgoing_begin(&o, REQ_MOSAIC_RELAY);

@@ -7,6 +7,7 @@
 #include "gateway/calls.h"
 #include "gateway/check.h"
 #include "gateway/handle.h"
+#include "gateway/rights.h"
 #include "gateway/route.h"
 #include "wire/codes.h"
 #include "wire/gateway_fields.h"
@@ -23,6 +24,7 @@ struct membership {
 	struct mosaic_slice topic, group, filter_type, filter;
 	int64_t version;
 	bool is_not_lite;
+	bool is_forbidden; /* by the current rules, so heartbeats omit it */
 };
 
 static size_t weight_of(const struct mosaic_join *m)
@@ -80,8 +82,11 @@ static void write_consumers(struct json_writer *w, struct map_entry **entries, u
 static void write_heartbeat(const struct session *session, struct buf *body)
 {
 	struct map_entry **entries = map_sorted(&session->memberships);
-	uint32_t n = map_count(&session->memberships);
+	uint32_t n = 0;
 	struct json_writer w;
+	for (uint32_t i = 0; i < map_count(&session->memberships); i++)
+		if (!((const struct membership *)entries[i]->value)->is_forbidden)
+			entries[n++] = entries[i];
 	jw_init(&w, body);
 	jw_object(&w);
 	jw_put_cstr(&w, "clientID", session->client->id);
@@ -152,6 +157,8 @@ static bool collect_brokers(struct gw_job *job, struct map *brokers)
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&job->session->memberships, &pos));) {
 		const struct membership *m = e->value;
+		if (m->is_forbidden)
+			continue;
 		const struct gw_route *route = route_find(job, m->topic);
 		if (!route)
 			return false;
@@ -244,6 +251,24 @@ static bool membership_add(struct session *session, const struct mosaic_join *wh
 	session->heartbeat_due_ns = 0;
 	memberships_announce(session, host_now_ns(port->host));
 	return true;
+}
+
+bool memberships_apply_rules(struct session *session)
+{
+	struct map_entry *e;
+	bool has_lost = false;
+	for (uint32_t pos = 0; (e = map_next(&session->memberships, &pos));) {
+		struct membership *m = e->value;
+		bool is_forbidden = m->group.len > 0
+					    ? !session_may_consume(session, m->topic, m->group)
+					    : !session_may_publish(session, m->topic);
+		if (is_forbidden == m->is_forbidden)
+			continue;
+		m->is_forbidden = is_forbidden;
+		session->heartbeat_due_ns = 0;
+		has_lost |= is_forbidden;
+	}
+	return has_lost;
 }
 
 void memberships_free(struct session *session)

@@ -82,6 +82,7 @@ const struct gateway_module mosaic_module_gateway = {
 	.create = create,
 	.open = gateway_set_open,
 	.reload = gateway_set_reload,
+	.apply_rules = gateway_set_apply_rules,
 	.close = gateway_set_close,
 	.destroy = destroy,
 	.attach = gateway_set_attach,

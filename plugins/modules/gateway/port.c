@@ -11,6 +11,7 @@
 #include "gateway/check.h"
 #include "gateway/lookup.h"
 #include "gateway/resubscribe.h"
+#include "gateway/rights.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -271,6 +272,44 @@ static void on_flush(struct mosaic_req *req)
 	}
 }
 
+/* ---- changed access rules ---- */
+
+static bool consumes_without_right(const struct session *s)
+{
+	LIST_FOR (it, &s->client->jobs) {
+		const struct gw_job *job = LIST_ENTRY(it, struct gw_job, in_client);
+		if (job->session == s && !job->is_finished && job->group.len > 0 &&
+		    !session_may_consume(s, job->topic, job->group))
+			return true;
+	}
+	return false;
+}
+
+/* A master forgets the memberships and long polls of a link that ends. The jobs then run again, and
+ * those without the right fail. The broker itself applies the rules to local links. */
+static void apply_rules_to(struct session *s)
+{
+	struct map_entry *e;
+	if (!memberships_apply_rules(s) && session_may_connect(s) && !consumes_without_right(s))
+		return;
+	s->has_lost_right = true;
+	for (uint32_t pos = 0; (e = map_next(&s->links, &pos));)
+		if (((const struct gw_link *)e->value)->address)
+			link_end(e->value, "the client's user has lost a permission");
+}
+
+void gateway_port_apply_rules(struct mosaic_gateway_port *port)
+{
+	struct list *const lists[] = { &port->clients, &port->closed_clients,
+				       &port->silent_clients };
+	if (!port->is_attached || !port->broker.access)
+		return;
+	for (size_t i = 0; i < ARRAY_LEN(lists); i++)
+		LIST_FOR (it, lists[i])
+			LIST_FOR (at, &LIST_ENTRY(it, struct mosaic_gateway_client, link)->sessions)
+				apply_rules_to(LIST_ENTRY(at, struct session, link));
+}
+
 /* ---- the broker ---- */
 
 void gateway_port_attach(struct mosaic_gateway_port *port, const struct gateway_target *broker)
@@ -285,6 +324,7 @@ void gateway_port_attach(struct mosaic_gateway_port *port, const struct gateway_
 		access_front_init(&port->check_front, broker->access, &check_handler);
 	dialer_init(&port->dialer, port->host, nodes->transport_ops, nodes->transport, NULL);
 	port->dialer.period_ns = JOB_RETRY_NS;
+	gateway_port_apply_rules(port); /* they may have changed while no broker was attached */
 	job_resume_all(&port->attach_waiters);
 }
 

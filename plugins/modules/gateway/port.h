@@ -51,6 +51,8 @@ const struct gateway_status *gateway_port_status(const struct mosaic_gateway_por
 const char *gateway_outcome_name(uint32_t outcome);
 
 void gateway_port_attach(struct mosaic_gateway_port *port, const struct gateway_target *broker);
+/* Ends what the broker's access rules no longer allow the clients at other masters. */
+void gateway_port_apply_rules(struct mosaic_gateway_port *port);
 /* Call it before the broker's connections close. Does nothing if no broker is attached. */
 void gateway_port_detach(struct mosaic_gateway_port *port);
 /* Call it after the broker's connections have closed. */

@@ -114,6 +114,7 @@ struct session {
 	char user[MOSAIC_USER_BYTES];
 	bool is_local;       /* no user, but a loopback address that access control admits */
 	uint64_t fingerprint; /* of the secret that the client has proven; 0: none */
+	bool has_lost_right;  /* so a job that has passed the access check is checked again */
 	struct map links;    /* broker name -> struct gw_link */
 	struct list leases;  /* struct gw_lease.in_session */
 	uint32_t n_watches;  /* that use this session's links */
