@@ -1,27 +1,35 @@
 # What must survive a power cut, a full or broken disk and flipped bits. Label `fault`: README.md.
-add_library(fault_support STATIC disk.c calls.c fibers.c uring.c world.c chain.c)
+add_library(fault_disk STATIC disk.c calls.c fibers.c)
+target_compile_options(fault_disk PRIVATE -Wno-conversion)
+add_library(fault_support STATIC uring.c world.c chain.c)
 target_include_directories(fault_support PUBLIC ${CMAKE_SOURCE_DIR}/tests)
 target_compile_options(fault_support PRIVATE -Wno-conversion)
 target_link_libraries(fault_support PUBLIC plugin_store_mmap plugin_store_uring plugin_flush_sync plugin_flush_async
-	module_log module_plugin module_base test_support test_files)
+	module_log module_plugin module_base test_support test_files fault_disk)
 mosaic_inside(fault_support PUBLIC log)
 foreach(call open openat close write pwrite pwritev ftruncate fallocate posix_fallocate fsync
-	fdatasync syncfs fstatfs msync posix_fadvise mmap munmap renameat linkat unlinkat mkdirat
+	fdatasync syncfs fstatfs msync posix_fadvise mmap munmap rename renameat linkat unlinkat mkdirat
 	pthread_create pthread_join pthread_setname_np pthread_cond_wait pthread_cond_signal setpriority
 	pthread_cond_broadcast nanosleep io_uring_queue_init_params io_uring_queue_exit
 	io_uring_register_probe io_uring_submit __io_uring_sqring_wait __io_uring_get_cqe io_uring_register_eventfd
 	io_uring_register_buffers io_uring_register_files io_uring_register_files_update)
-	target_link_options(fault_support INTERFACE -Wl,--wrap=${call})
+	target_link_options(fault_disk INTERFACE -Wl,--wrap=${call})
 endforeach()
 if(MOSAIC_COVERAGE) # gcov's runtime calls mkdir(), which the simulated disk lacks
-	target_compile_definitions(fault_support PUBLIC __real_mkdir=mkdir)
+	target_compile_definitions(fault_disk PUBLIC __real_mkdir=mkdir)
 else()
-	target_link_options(fault_support INTERFACE -Wl,--wrap=mkdir)
+	target_link_options(fault_disk INTERFACE -Wl,--wrap=mkdir)
 endif()
 
 mosaic_test(fault_power test_power.c fault LIBS fault_support)
 mosaic_test(fault_errors test_errors.c fault LIBS fault_support)
 mosaic_test(fault_state test_state.c fault LIBS all_features fault_support)
+mosaic_test(fault_replace test_replace.c unit LIBS client_objects plugin_archive_dir test_files)
+if(TARGET coord-raft)
+	target_link_libraries(fault_replace PRIVATE plugin_coord_raft)
+	target_compile_definitions(fault_replace PRIVATE HAS_RAFT)
+endif()
+target_link_libraries(fault_replace PRIVATE fault_disk) # last, because the others call its wrappers
 
 # The real program.
 if(TARGET mosaic)
@@ -49,6 +57,16 @@ if(TARGET mosaic)
 	mosaic_label(fault fault_caseless mosaic_product)
 	mosaic_run(fault_letter_case fault
 		COMMAND tests/fault/letter_case $<TARGET_FILE:mosaic> $<TARGET_FILE:fault_caseless>)
+
+	if(NOT CMAKE_CROSSCOMPILING)
+		add_library(fault_sync_trace MODULE sync_trace.c)
+		set_target_properties(fault_sync_trace PROPERTIES PREFIX "" C_VISIBILITY_PRESET default)
+		target_link_libraries(fault_sync_trace PRIVATE ${CMAKE_DL_LIBS})
+		mosaic_label(fault fault_sync_trace mosaic_program)
+		mosaic_run(fault_sync_order fault
+			COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/fault/test_sync_order.py
+			ENV SYNC_TRACE_LIBRARY=$<TARGET_FILE:fault_sync_trace>)
+	endif()
 
 	add_library(fault_machine MODULE machine.c)
 	set_target_properties(fault_machine PROPERTIES PREFIX "" C_VISIBILITY_PRESET default)

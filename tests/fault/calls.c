@@ -280,6 +280,11 @@ WRAP(int, renameat, int from_fd, const char *from, int to_fd, const char *to)
 	return rc;
 }
 
+WRAP(int, rename, const char *from, const char *to)
+{
+	return __wrap_renameat(AT_FDCWD, from, AT_FDCWD, to);
+}
+
 WRAP(int, linkat, int from_fd, const char *from, int to_fd, const char *to, int flags)
 {
 	char inside[PATH_MOST], target[PATH_MOST];

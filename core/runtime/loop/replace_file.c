@@ -73,12 +73,12 @@ static int write_beside(const char *path, const char *tmp, struct mosaic_slice c
 	return os;
 }
 
-int replace_file(const char *link, struct mosaic_slice content)
+int replace_file_with_suffix(const char *link, const char *suffix, struct mosaic_slice content)
 {
 	char *path = follow_links(link);
 	struct buf tmp = BUF_INIT;
 	buf_append_str(&tmp, path);
-	buf_append_str(&tmp, ".tmp");
+	buf_append_str(&tmp, suffix);
 	int os = write_beside(path, buf_cstr(&tmp), content);
 	if (os == 0 && rename(buf_cstr(&tmp), path) != 0)
 		os = errno;
@@ -87,4 +87,9 @@ int replace_file(const char *link, struct mosaic_slice content)
 	buf_free(&tmp);
 	free(path);
 	return os;
+}
+
+int replace_file(const char *path, struct mosaic_slice content)
+{
+	return replace_file_with_suffix(path, ".tmp", content);
 }

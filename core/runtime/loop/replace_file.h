@@ -11,5 +11,8 @@
  * so it is for threads that may. 0 or an errno.
  */
 NODISCARD int replace_file(const char *path, struct mosaic_slice content);
+/* Like replace_file(), but the temporary file's name ends in `suffix` instead of ".tmp". */
+NODISCARD int replace_file_with_suffix(const char *path, const char *suffix,
+				       struct mosaic_slice content);
 
 #endif

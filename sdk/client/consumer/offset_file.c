@@ -243,7 +243,7 @@ static void write_text(const struct offset_file *f, struct buf *out)
 /* Writes this consumer's offsets and keeps those of other queues. Returns 0 or an errno value. */
 static int write_shared(struct offset_file *f)
 {
-	struct buf text = BUF_INIT, own = BUF_INIT;
+	struct buf text = BUF_INIT, suffix = BUF_INIT;
 	struct map_entry *e;
 	int os = 0;
 	(void)load_shared(f, NULL); /* a damaged file is replaced */
@@ -255,12 +255,10 @@ static int write_shared(struct offset_file *f)
 	}
 	cpp_offsets_format(f->shared, &text);
 	/* Concurrent writers must not use the same temporary file. */
-	buf_printf(&own, "%s.%d.%p", f->path, (int)getpid(), (void *)f);
+	buf_printf(&suffix, ".%d.%p.tmp", (int)getpid(), (void *)f);
 	if (os == 0)
-		os = replace_file(buf_cstr(&own), buf_slice(&text));
-	if (os == 0 && rename(buf_cstr(&own), f->path) != 0)
-		os = errno;
-	buf_free(&own);
+		os = replace_file_with_suffix(f->path, buf_cstr(&suffix), buf_slice(&text));
+	buf_free(&suffix);
 	buf_free(&text);
 	return os;
 }
