@@ -81,6 +81,9 @@ bool lite_walk(const struct lite *l, uint32_t *position, uint32_t budget,
 
 /* Returns the offset after the last message that consumers may see. */
 int64_t lite_visible_end(const struct lite *l, const struct lite_topic *t);
+/* Returns an offset below which retention has deleted all messages. Reads nothing, and therefore
+ * returns 0 if a page may list the first stored message. */
+int64_t lite_deleted_below(const struct lite *l, const struct lite_topic *t);
 
 struct lite_entry {
 	uint64_t phys_offset; /* of the message's record in the commit log */

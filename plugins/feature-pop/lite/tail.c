@@ -79,19 +79,31 @@ uint64_t tail_last_at(const struct lite_topic *t)
 	return t->n_tail > 0 ? tail_entry(t, t->next - 1).phys_offset : tail_link(t, 0);
 }
 
-/* Only published messages are written to pages, so all others are in the tail. */
-int64_t lite_visible_end(const struct lite *l, const struct lite_topic *t)
+/* Returns the offset of the tail's first message at or after a log offset, or t->next. */
+static int64_t search_tail(const struct lite_topic *t, uint64_t phys_offset)
 {
-	uint64_t published = log_revealed(l->tables.log);
-	if (published == log_end(l->tables.log))
-		return t->next;
 	int64_t low = tail_first(t), high = t->next;
 	while (low < high) {
 		int64_t middle = low + (high - low) / 2;
-		if (tail_entry(t, middle).phys_offset < published)
+		if (tail_entry(t, middle).phys_offset < phys_offset)
 			low = middle + 1;
 		else
 			high = middle;
 	}
 	return low;
+}
+
+/* Only published messages are written to pages, so all others are in the tail. */
+int64_t lite_visible_end(const struct lite *l, const struct lite_topic *t)
+{
+	uint64_t published = log_revealed(l->tables.log);
+	return published == log_end(l->tables.log) ? t->next : search_tail(t, published);
+}
+
+int64_t lite_deleted_below(const struct lite *l, const struct lite_topic *t)
+{
+	uint64_t begin = log_begin(l->tables.log);
+	int64_t first = search_tail(t, begin);
+	/* A page follows its messages in the log, and they precede those of the tail. */
+	return first > tail_first(t) || tail_link(t, 0) < begin ? first : 0;
 }

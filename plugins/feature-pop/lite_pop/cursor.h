@@ -28,12 +28,7 @@ static inline uint32_t lite_cursor_leases(const struct lite_cursor *c)
 }
 
 /* Returns the number of unread and unacknowledged messages (handlers/lag.h). */
-static inline int64_t lite_cursor_lag(const struct lite_pops *p, const struct lite_cursor *c)
-{
-	int64_t next = c->has_flight ? c->flight->lane.next : c->offset;
-	int64_t end = lite_visible_end(p->lite, c->topic);
-	return (end > next ? end - next : 0) + lite_cursor_leases(c);
-}
+int64_t lite_cursor_lag(const struct lite_pops *p, const struct lite_cursor *c);
 
 /* Returns the next alias of the same cursor, or NULL. */
 static inline struct lite_cursor *lite_cursor_next_alias(const struct lite_cursor *c)

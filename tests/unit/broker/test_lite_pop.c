@@ -875,6 +875,43 @@ static void assert_info(const char *part)
 	free(body);
 }
 
+static void expect_total_lag(int lag)
+{
+	char part[32];
+	snprintf(part, sizeof(part), "\"totalLagCount\":%d,", lag);
+	fake_conn_request(x.c, REQ_GET_LITE_GROUP_INFO, NO_BODY, "group", "G", NULL);
+	assert_info(part);
+	fake_conn_request(x.c, REQ_GET_LITE_GROUP_INFO, NO_BODY, "group", "G", "liteTopic", "a",
+			  NULL);
+	assert_info(part);
+}
+
+/* Retention deletes the first n_deleted messages, of which the group has popped two. */
+static void check_lag_after_retention(int n_deleted, int n_kept, uint32_t max_tail_entries)
+{
+	begin_keeping(BOUND);
+	broker_lite_options(x.r.broker)->page_entries = 6;
+	broker_lite_options(x.r.broker)->max_tail_entries = max_tail_entries;
+	subscribe(ann, "a");
+	send_n("a", n_deleted);
+	wait_ms(2000); /* for the sweep, which writes a page if the tail is too long */
+	fill_segments(1);
+	send_n("a", n_kept);
+	assert_string_equal(pop_with(ann, (struct lite_ask){ .max = 2 }), "a/0 a/1");
+	expect_total_lag(n_deleted + n_kept);
+	x.r.log->retention.config.keep_unconsumed = false;
+	assert_int_equal(first_segment(), 1);
+	expect_total_lag(n_kept);
+}
+
+static void a_deleted_message_is_no_lag(void **state)
+{
+	(void)state;
+	check_lag_after_retention(3, 2, 8); /* all in the tail */
+	check_lag_after_retention(3, 1, 2); /* only a page has deleted messages */
+	check_lag_after_retention(8, 3, 8); /* both have */
+}
+
 static void an_acknowledged_message_is_no_lag(void **state)
 {
 	(void)state;
@@ -1023,6 +1060,7 @@ int main(void)
 		CASE(an_operator_resets_one_or_all_lite_topics),
 		CASE(the_offsets_of_apache_are_imported_once),
 		CASE(an_acknowledged_message_is_no_lag),
+		CASE(a_deleted_message_is_no_lag),
 		CASE(tools_see_topics_clients_and_lag),
 		CASE(the_lag_of_many_lite_topics_is_counted_in_the_background),
 	};
