@@ -46,16 +46,23 @@ static void *serve_two_requests(void *listener)
 	return NULL;
 }
 
-static void a_domain_lists_the_addresses(void **state)
+/* Returns a socket that does not listen yet, and the URL of the address list there. */
+static int bind_list_server(char url[64])
 {
-	(void)state;
 	struct sockaddr_in at = { .sin_family = AF_INET, .sin_addr = { htonl(INADDR_LOOPBACK) } };
 	socklen_t size = sizeof(at);
 	int listener = socket(AF_INET, SOCK_STREAM, 0);
 	assert_int_equal(bind(listener, (struct sockaddr *)&at, size), 0);
 	assert_int_equal(getsockname(listener, (struct sockaddr *)&at, &size), 0);
+	snprintf(url, 64, "http://127.0.0.1:%u/list", ntohs(at.sin_port));
+	return listener;
+}
+
+static void a_domain_lists_the_addresses(void **state)
+{
+	(void)state;
 	char url[64];
-	snprintf(url, sizeof(url), "http://127.0.0.1:%u/list", ntohs(at.sin_port));
+	int listener = bind_list_server(url);
 	expect_failure(use_address("", url), PRODUCER_START_FAILED, "refused");
 	assert_int_equal(use_address(address, url), OK);
 	pthread_t thread;
@@ -96,6 +103,139 @@ static void requests_are_signed(void **state)
 	assert_int_equal(use_credentials("admin", "wrong"), PRODUCER_SEND_SYNC_FAILED);
 	assert_int_equal(use_credentials("", ""), OK);
 }
+
+static void a_running_producer_does_not_sign_for_one_with_another_secret(void **state)
+{
+	(void)state;
+	static const char *const secrets[] = { "the-admin-secret", "wrong" };
+	static const int results[] = { OK, PRODUCER_SEND_SYNC_FAILED };
+	for (int i = 0; i < 2; i++) {
+		CProducer *first = create_producer(false);
+		assert_int_equal(SetProducerSessionCredentials(first, "admin", secrets[i], ""), OK);
+		assert_int_equal(StartProducer(first), OK);
+		assert_int_equal(use_credentials("admin", secrets[!i]), results[!i]);
+		assert_int_equal(send_to(first, "Orders", NULL), results[i]);
+		DestroyProducer(first);
+	}
+}
+
+/* ---- settings that keep objects from sharing a connection ---- */
+
+static int count_started_clients(void)
+{
+	char line[4096];
+	int n = 0;
+	FILE *log = fopen("logs/rocketmq-client/" LOG_FILE, "r");
+	assert_non_null(log);
+	while (fgets(line, sizeof(line), log))
+		n += strstr(line, "client_started") != NULL;
+	fclose(log);
+	return n;
+}
+
+/* NULL is the default. With `properties`, the producer uses TLS. */
+struct settings {
+	const char *addresses, *domain, *instance, *access_key, *secret_key, *properties;
+};
+
+static CProducer *start_with(struct settings s)
+{
+	CProducer *producer = create_producer(s.properties != NULL);
+	if (s.addresses)
+		SetProducerNameServerAddress(producer, s.addresses);
+	if (s.domain)
+		SetProducerNameServerDomain(producer, s.domain);
+	if (s.instance)
+		SetProducerInstanceName(producer, s.instance);
+	if (s.access_key)
+		SetProducerSessionCredentials(producer, s.access_key, s.secret_key, "");
+	if (s.properties)
+		write_text("tls.properties", s.properties);
+	assert_int_equal(StartProducer(producer), OK);
+	return producer;
+}
+
+/* Two producers with these settings must share one connection, which no running object has. */
+static void expect_own_connection(struct settings s)
+{
+	int before = count_started_clients();
+	CProducer *first = start_with(s);
+	assert_int_equal(count_started_clients(), before + 1);
+	DestroyProducer(start_with(s));
+	assert_int_equal(count_started_clients(), before + 1);
+	DestroyProducer(first);
+}
+
+#define EXPECT_OWN_CONNECTION(...) expect_own_connection((struct settings){ __VA_ARGS__ })
+
+static void each_address_and_instance_has_its_own_connection(void **state)
+{
+	(void)state;
+	char numeric[32], url[64];
+	pthread_t thread;
+	int listener = bind_list_server(url);
+	CProducer *running = start_with((struct settings){ 0 });
+	snprintf(numeric, sizeof(numeric), "127.0.0.1:%u", server.namesrv);
+	EXPECT_OWN_CONNECTION(.addresses = numeric);
+	EXPECT_OWN_CONNECTION(.instance = "other");
+	assert_int_equal(listen(listener, 1), 0);
+	assert_int_equal(pthread_create(&thread, NULL, serve_two_requests, &listener), 0);
+	EXPECT_OWN_CONNECTION(.addresses = "", .domain = url); /* which lists the same address */
+	pthread_join(thread, NULL);
+	close(listener);
+	DestroyProducer(running);
+}
+
+static void each_pair_of_keys_has_its_own_connection(void **state)
+{
+	(void)state;
+	CProducer *running =
+		start_with((struct settings){ .access_key = "a b", .secret_key = "c" });
+	EXPECT_OWN_CONNECTION(.access_key = "a x", .secret_key = "c");
+	EXPECT_OWN_CONNECTION(.access_key = "a b", .secret_key = "x");
+	EXPECT_OWN_CONNECTION(.access_key = "a", .secret_key = "b c");
+	DestroyProducer(running);
+}
+
+#define OWN_FILES                                                                                  \
+	"tls.client.trustCertPath=own/trust\ntls.client.certPath=own/certificate\n"                \
+	"tls.client.keyPath=own/key\ntls.client.keyPassword=phrase\n"
+
+static void each_tls_property_and_file_has_its_own_connection(void **state)
+{
+	(void)state;
+	static const char *const files[] = { "trust", "certificate", "key" };
+	assert_true(shell_run("mkdir own && cp node.pem own/trust && cp node.pem own/certificate "
+			      "&& openssl pkey -in node.key -passin pass:phrase -out own/key"));
+	CProducer *plain = start_with((struct settings){ 0 });
+	EXPECT_OWN_CONNECTION(.properties = OWN_FILES);
+	CProducer *running = start_with((struct settings){ .properties = OWN_FILES });
+	EXPECT_OWN_CONNECTION(.properties = OWN_FILES "tls.client.trustCertPath=other.pem");
+	EXPECT_OWN_CONNECTION(.properties = OWN_FILES "tls.client.certPath=node.pem");
+	EXPECT_OWN_CONNECTION(.properties = OWN_FILES "tls.client.keyPath=node.key");
+	EXPECT_OWN_CONNECTION(.properties = OWN_FILES "tls.client.keyPassword=other");
+	EXPECT_OWN_CONNECTION(.properties = OWN_FILES "tls.client.authServer=false");
+	for (int i = 0; i < 3; i++) {
+		assert_true(shell_run("cp own/%s own/new && mv own/new own/%s", files[i],
+				      files[i]));
+		EXPECT_OWN_CONNECTION(.properties = OWN_FILES);
+		DestroyProducer(running);
+		running = start_with((struct settings){ .properties = OWN_FILES });
+	}
+	DestroyProducer(running);
+	DestroyProducer(plain);
+}
+
+static void a_producer_does_not_use_the_connection_of_a_consumer(void **state)
+{
+	(void)state;
+	CPullConsumer *consumer = CreatePullConsumer("pullers");
+	assert_int_equal(StartPullConsumer(consumer), OK);
+	EXPECT_OWN_CONNECTION(0);
+	DestroyPullConsumer(consumer);
+}
+
+/* ---- TLS and the log ---- */
 
 static int use_tls(const char *properties)
 {
@@ -200,7 +340,12 @@ int main(void)
 		cmocka_unit_test(different_settings_give_different_client_ids),
 		cmocka_unit_test(a_consumer_logs_why_it_receives_nothing),
 		cmocka_unit_test(requests_are_signed),
+		cmocka_unit_test(a_running_producer_does_not_sign_for_one_with_another_secret),
+		cmocka_unit_test(each_address_and_instance_has_its_own_connection),
+		cmocka_unit_test(each_pair_of_keys_has_its_own_connection),
+		cmocka_unit_test(a_producer_does_not_use_the_connection_of_a_consumer),
 		cmocka_unit_test(tls_follows_the_property_file),
+		cmocka_unit_test(each_tls_property_and_file_has_its_own_connection),
 		cmocka_unit_test(null_pointers_are_reported),
 		cmocka_unit_test(the_log_is_filtered_and_rotated),
 	};
