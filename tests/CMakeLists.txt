@@ -67,6 +67,10 @@ foreach(module base wire rpc dispatch access loop plugin config log broker names
 endforeach()
 
 mosaic_test(replica_test_policies unit/replica/test_policies.c unit LIBS module_automatic test_support)
+mosaic_test(address_test_holder unit/address/test_holder.c unit LIBS module_broker)
+target_sources(address_test_holder PRIVATE ${CMAKE_SOURCE_DIR}/tools/address/holder.c)
+target_include_directories(address_test_holder PRIVATE ${CMAKE_SOURCE_DIR}/tools)
+target_link_options(address_test_holder PRIVATE -Wl,--wrap=poll)
 foreach(name changes master_look state_copy)
 	target_link_libraries(broker_test_${name} PRIVATE module_tables module_peers)
 endforeach()
