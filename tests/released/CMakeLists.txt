@@ -105,6 +105,11 @@ function(released release description)
 	if(EXISTS ${dir}/rocketmq_client.c)
 		released_rocketmq(${release})
 	endif()
+	if(EXISTS ${dir}/python_client.py)
+		mosaic_run(${test}_python released COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/released/test_python.py
+			ENV PROGRAM=${dir}/python_client.py PACKAGE=${CMAKE_SOURCE_DIR}/sdk/python/rocketmq
+			LIBRARY=$<TARGET_FILE:rocketmq>)
+	endif()
 	if(EXISTS ${dir}/installation)
 		mosaic_run(upgrade_${release}_installation upgrade COMMAND tests/released/install ${dir})
 		set_tests_properties(upgrade_${release}_installation PROPERTIES RESOURCE_LOCK install_manifest)
@@ -125,6 +130,8 @@ file(CONFIGURE OUTPUT ${more_plugins_9440054} CONTENT "${zero}" @ONLY)
 # These templates are unchanged in a release, but their interfaces have grown.
 set(more_plugins_0e162787 d7501157/plugins/gateway.c 68bb58f2/plugins/replication.c)
 set(more_plugins_28e1283d d7501157/plugins/gateway.c 0e162787/plugins/hook.c)
+file(GLOB more_plugins_9c743a31 b9136286/plugins/*.c b9136286/wrappers/*.c)
+list(FILTER more_plugins_9c743a31 EXCLUDE REGEX "/balance\\.c$")
 
 released(9440054 "1.0: Copies nothing")
 released(8b4a849 "1.0: Copies nothing")
@@ -133,25 +140,36 @@ released(68bb58f2 "0.1.0: Acknowledges a message after slaves have copied it")
 released(0e162787 "0.1.0: Acknowledges a message after slaves have copied it")
 released(28e1283d "0.1.0: Acknowledges a message after slaves have copied it")
 released(b9136286 "0.1.0: Acknowledges a message after slaves have copied it")
-foreach(release 28e1283d b9136286)
+released(9c743a31 "0.1.0: Acknowledges a message after slaves have copied it")
+foreach(release 28e1283d b9136286 9c743a31)
 	mosaic_run(released_${release}_mirror released
 		COMMAND tests/released/mirror_stores $<TARGET_FILE:mosaic> tests/released/${release}/stores)
 	mosaic_run(released_${release}_secured released COMMAND tests/released/secured_store $<TARGET_FILE:mosaic>
 		tests/released/${release}/stores $<TARGET_FILE_DIR:released_${release}_plugins_auth-wrap>)
 endforeach()
-mosaic_run(released_b9136286_hidden_state released
-	COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/released/test_hidden_state.py
-	ENV STORES=${CMAKE_CURRENT_SOURCE_DIR}/b9136286/stores CASELESS=$<TARGET_FILE:fault_caseless>)
+
+# released_cases(RELEASE NAME VARIABLE=VALUE...)   runs test_NAME.py on the release's archives
+function(released_cases release name)
+	mosaic_run(released_${release}_${name} released
+		COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/released/test_${name}.py
+		ENV STORES=${CMAKE_CURRENT_SOURCE_DIR}/${release}/stores ${ARGN})
+endfunction()
+
+foreach(release b9136286 9c743a31)
+	released_cases(${release} hidden_state CASELESS=$<TARGET_FILE:fault_caseless>)
+endforeach()
+released_cases(9c743a31 readers)
+released_cases(9c743a31 cluster SHIFTED_CLOCK=$<TARGET_FILE:released_shifted_clock>)
 mosaic_label(released fault_caseless)
 mosaic_run(released_names released COMMAND tests/released/names ${CMAKE_SOURCE_DIR})
 mosaic_run(released_abbreviations released COMMAND tests/released/abbreviations ${CMAKE_BINARY_DIR})
 mosaic_run(released_kit released
-	COMMAND tests/released/kit 9440054 8b4a849 d7501157 68bb58f2 0e162787 28e1283d b9136286)
+	COMMAND tests/released/kit 9440054 8b4a849 d7501157 68bb58f2 0e162787 28e1283d b9136286 9c743a31)
 mosaic_label(released mosaic-plugin-kit)
 mosaic_run(released_0e162787_archive_rebuilt released COMMAND tests/released/archive_plugin
 	$<TARGET_FILE:mosaic> ${CMAKE_CURRENT_BINARY_DIR}/0e162787/rebuilt)
 foreach(variant plugins rebuilt)
-	foreach(release 0e162787 28e1283d b9136286)
+	foreach(release 0e162787 28e1283d b9136286 9c743a31)
 		# The archive engine is linked statically, so its header must be the current one too.
 		set_target_properties(released_${release}_${variant}_archive PROPERTIES INCLUDE_DIRECTORIES "")
 		target_link_libraries(released_${release}_${variant}_archive PRIVATE mosaic::archive)
@@ -167,8 +185,10 @@ foreach(variant plugins rebuilt)
 	mosaic_run(released_d7501157_kinds_${variant} released COMMAND tests/released/plugin_kinds
 		$<TARGET_FILE:mosaic> ${CMAKE_CURRENT_BINARY_DIR}/d7501157/${variant})
 	target_link_libraries(released_28e1283d_${variant}_auth PRIVATE lib::nettle)
-	target_link_libraries(released_b9136286_${variant}_auth PRIVATE lib::nettle)
-	target_compile_options(released_b9136286_${variant}_transport PRIVATE -Wno-shadow)
+	foreach(release b9136286 9c743a31)
+		target_link_libraries(released_${release}_${variant}_auth PRIVATE lib::nettle)
+		target_compile_options(released_${release}_${variant}_transport PRIVATE -Wno-shadow)
+	endforeach()
 	target_link_libraries(released_d7501157_${variant}_auth PRIVATE lib::nettle)
 	target_compile_options(released_d7501157_${variant}_auth PRIVATE -include nettle_digests.h)
 endforeach()
@@ -177,7 +197,7 @@ target_compile_options(released_9440054_rebuilt_replication PRIVATE -Wno-incompa
 
 # Label `upgrade`: running brokers are upgraded from a release, which is built from git.
 mosaic_label(upgrade mosaic_program)
-foreach(release 8b4a849 d7501157 68bb58f2 0e162787 28e1283d b9136286)
+foreach(release 8b4a849 d7501157 68bb58f2 0e162787 28e1283d b9136286 9c743a31)
 	mosaic_run(upgrade_${release}_build upgrade
 		COMMAND tests/released/build_release ${release} ${CMAKE_CURRENT_BINARY_DIR}/${release}/source)
 	set_tests_properties(upgrade_${release}_build PROPERTIES FIXTURES_SETUP release_${release})
@@ -191,13 +211,13 @@ function(upgrade_test release script)
 	set_tests_properties(${test} PROPERTIES FIXTURES_REQUIRED release_${release})
 endfunction()
 
-foreach(release 8b4a849 d7501157 68bb58f2 0e162787 28e1283d b9136286)
+foreach(release 8b4a849 d7501157 68bb58f2 0e162787 28e1283d b9136286 9c743a31)
 	foreach(order slave-first master-first)
 		upgrade_test(${release} upgrade ${order} repl-sync)
 		upgrade_test(${release} upgrade ${order} repl-async)
 	endforeach()
 endforeach()
-foreach(release d7501157 68bb58f2 0e162787 28e1283d b9136286)
+foreach(release d7501157 68bb58f2 0e162787 28e1283d b9136286 9c743a31)
 	upgrade_test(${release} upgrade_group namesrv-first)
 	upgrade_test(${release} upgrade_group brokers-first)
 endforeach()
@@ -211,4 +231,5 @@ add_library(released_shifted_clock MODULE shifted_clock.c)
 add_library(released_make_state OBJECT make_state.c)
 target_include_directories(released_make_state PRIVATE ${current_headers})
 add_dependencies(released_stores mosaic_program released_make_state released_shifted_clock
-	released_28e1283d_plugins_store-cipher released_b9136286_plugins_store-cipher)
+	released_28e1283d_plugins_store-cipher released_b9136286_plugins_store-cipher
+	released_9c743a31_plugins_store-cipher)

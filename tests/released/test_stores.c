@@ -44,6 +44,7 @@ struct fixture {
 	bool has_access; /* since d7501157, which also added lite topics and priorities */
 	bool has_key;    /* since 68bb58f2, which also added archives and identities */
 	bool has_dedup;  /* since 0e162787, which also added delay levels and group settings */
+	bool has_kinds;  /* since 9c743a31, which stores the kind of a group's last reader */
 	struct child namesrv, master, slave;
 	struct child other_voters[VOTERS - 1];
 	struct mosaic_client *client;
@@ -612,6 +613,14 @@ static bool accepts_sends(struct fixture *f)
 			sizeof(f->text)) == 0;
 }
 
+/* After a kill, only the commit log shows how the group has read. */
+static void check_last_reader(struct fixture *f)
+{
+	const char *line = "admin redeliver pullers Scanned 0 0 --dry-run --namesrv NAMESRV";
+	assert_int_equal(run_line(&f->namesrv, line, f->text, sizeof(f->text)), 1);
+	assert_non_null(strstr(f->text, "pulled when it last ran"));
+}
+
 /* The NameServers recover the group record from their Raft state, without `coordinator form`. */
 static void failover_group_continues(void **state)
 {
@@ -628,6 +637,8 @@ static void failover_group_continues(void **state)
 	AWAIT(has_elected(f) && accepts_sends(f));
 	if (f->has_key) /* after a kill, this group's offsets are only in the commit log */
 		assert_int_equal(group_lag(f, "latest"), 0);
+	if (f->has_kinds)
+		check_last_reader(f);
 	check_messages(f);
 	check_deferred_state(f);
 	AWAIT(has_elected(f));
@@ -680,6 +691,7 @@ static int set_up(void **state)
 	f->has_access = strcmp(f->release, "9440054") != 0 && strcmp(f->release, "8b4a849") != 0;
 	f->has_key = f->has_access && strcmp(f->release, "d7501157") != 0;
 	f->has_dedup = f->has_key && strcmp(f->release, "68bb58f2") != 0;
+	f->has_kinds = f->has_dedup && !strstr("0e162787 28e1283d b9136286", f->release);
 	*state = f;
 	return 0;
 }
@@ -748,6 +760,16 @@ int main(void)
 		STORE(mqbroker_continues, "b9136286", "mqbroker-stopped"),
 		STORE(wrapped_store_continues, "b9136286", "wrapped-mmap-killed"),
 		STORE(wrapped_store_continues, "b9136286", "wrapped-uring-stopped"),
+		STORES(archive_continues, "9c743a31", ""),
+		STORE(windows_and_delays_continue, "9c743a31", "mmap-killed"),
+		STORE(windows_and_delays_continue, "9c743a31", "uring-stopped"),
+		STORE(promoted_pair_continues, "9c743a31", "pair-mmap-stopped"),
+		STORE(promoted_pair_continues, "9c743a31", "pair-uring-killed"),
+		STORE(failover_group_continues, "9c743a31", "group-mmap-killed"),
+		STORE(failover_group_continues, "9c743a31", "group-uring-stopped"),
+		STORE(mqbroker_continues, "9c743a31", "mqbroker-stopped"),
+		STORE(wrapped_store_continues, "9c743a31", "wrapped-mmap-killed"),
+		STORE(wrapped_store_continues, "9c743a31", "wrapped-uring-stopped"),
 	};
 	return cmocka_run_group_tests_name("released stores", tests, NULL, NULL);
 }

@@ -12,7 +12,7 @@ from pathlib import Path
 from commands import read_only_commands
 from sites import eventually, in_parallel, require
 
-RELEASE = 'b9136286'
+RELEASE = '9c743a31'
 USAGE_ERROR = 2
 MORE_COMMANDS = [
     'doctor', 'admin topics --all', 'admin groups --all',
@@ -87,7 +87,7 @@ def last_release(cluster):
                 for words in [*read_only_commands(cluster), *map(str.split, MORE_COMMANDS)] if words[0] != 'check']
     if cluster.is_large:
         commands = [words + LARGE_ARGUMENTS.get(words[1], []) for words in commands]
-    cluster.past.renew_pops(acknowledges_next=False)  # the tools of 0.7 count acknowledged messages as lag
+    cluster.past.renew_pops()
     counts = in_parallel(partial(compare, cluster, release), commands, threads=2)
     print(f'  compared {sum(counts)} facts of {len(counts) - counts.count(0)} commands')
     assert counts.count(0) < len(counts) / 4, 'the release runs too few of the commands'

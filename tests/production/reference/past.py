@@ -142,7 +142,7 @@ class Past:
         for group in 'shop_failing', 'shop_deleted':
             self.request(broker, UPDATE_CONSUMER_OFFSET, consumerGroup=group, topic=topic, queueId=0, commitOffset=int(sent['queueOffset']) + 1)
 
-    def renew_pops(self, acknowledges_next=True):
+    def renew_pops(self):
         """Replaces the unacknowledged pops, because the doctor rightly reports them after five minutes."""
         self.held_key, self.held_since = uuid.uuid4().hex, time.monotonic()
         for broker in BROKERS:
@@ -155,8 +155,7 @@ class Past:
             popped = self.request(broker, POP_MESSAGE, **queue, maxMsgNums=32, initMode=0, invisibleTime=HOURS_12 * 1000, pollTime=0,
                                   bornTime=int(time.time() * 1000))
             receipt = f'{sent["queueOffset"]} {popped["popTime"]} {HOURS_12 * 1000} 0 0 {broker} 0 {finished}'
-            if acknowledges_next:
-                self.request(broker, ACK_MESSAGE, **queue, offset=finished, extraInfo=receipt)
+            self.request(broker, ACK_MESSAGE, **queue, offset=finished, extraInfo=receipt)
 
     def renew_old_pops(self):
         """After a long step, checks that the pops have survived it, and replaces them."""
