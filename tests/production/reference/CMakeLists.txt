@@ -16,10 +16,10 @@ mosaic_label(robust reference_transport-allow) # for process_test_io_threads
 set(run tests/production/reference/run $<TARGET_FILE:mosaic> --application $<TARGET_FILE:reference_application>)
 if(MOSAIC_SANITIZE STREQUAL "address")
 	mosaic_label(reference mosaic_program reference_application)
-	mosaic_run(production_reference_asan reference COMMAND ${run} --sanitized --rotate 4 change_everything)
+	mosaic_run(production_reference_asan reference COMMAND ${run} --sanitized change_everything)
 elseif(MOSAIC_SANITIZE STREQUAL "thread")
 	mosaic_label(reference mosaic_program reference_application)
-	mosaic_run(production_reference_tsan reference COMMAND ${run} --sanitized --rotate 4 failover)
+	mosaic_run(production_reference_tsan reference COMMAND ${run} --sanitized failover)
 else()
 	add_dependencies(reference_application rocketmq) # for c_api_application.py
 	mosaic_label(reference mosaic_program reference_application)

@@ -1,6 +1,6 @@
 """The applications' own account of their messages, and the limits that it must keep. It needs no cluster.
 
-The account is judged period by period. Only Limits.pause_seconds limits a duration, and needs a margin for slow machines."""
+The account is judged period by period. Only the pauses of producers are limited in time, with a margin for slow machines."""
 import itertools
 import math
 import re
@@ -8,8 +8,11 @@ import time
 from collections import Counter
 from typing import NamedTuple
 
-HANDOVER_WAIT_MS = 1500  # a handover may hold sends for 2500 ms (docs/guarantees.md), and a send may arrive late in that time
+CRASH_SECONDS, HANDOVER_SECONDS = 6, 2.5  # the pauses of sends in docs/guarantees.md
+HANDOVER_WAIT_MS = 1500  # less than HANDOVER_SECONDS, because a send may arrive late in that time
+MARGIN_SECONDS = 14  # for a loaded machine; a master that stalls for 10 s is replaced (failover.timeout in cluster.py)
 DEFAULT_ATTEMPTS = 3  # of a client library that does not report its attempts
+LAST_ATTEMPT_SECONDS = 60  # libmosaic waits half of a send's timeout before its last attempt, if the only broker has closed the connection
 
 
 class Limits(NamedTuple):
@@ -19,7 +22,8 @@ class Limits(NamedTuple):
     groups: tuple = ()  # The limits also apply to these consumer groups.
     outages: int = 0  # Series of consecutive failed sends, for each producer. A producer has one send in flight.
     endpoint_outages: int = 0  # Further ones for a producer that uses an endpoint.
-    pause_seconds: float = math.inf  # A producer may fail as many sends as it makes in this time, and no send may wait longer.
+    pause_seconds: float = 0  # Plus the margin: no send may wait longer, and a producer may fail as many sends as it makes in this time.
+    is_down: bool = False  # The step keeps brokers from serving, so Cluster.disturbed() adds that time to the pause.
     has_handover: bool = False  # A series does not count if its first send has waited for a slow handover.
     repeats: int = 0  # For each member of a group, of each message that the group had not committed before the period.
     unsaved_seconds: int = 0  # Commits of this age can be lost, and so do not count.
@@ -47,6 +51,9 @@ class Send(NamedTuple):
 
     def is_clean(self):
         return self.is_acknowledged and self.attempts <= 1
+
+    def may_have_used_all_attempts(self):
+        return self.attempts == 0 or self.attempts >= DEFAULT_ATTEMPTS
 
 
 def outages(sends):
@@ -83,7 +90,7 @@ class Sends:
     def is_affected(self, limits):
         return not set(limits.brokers).isdisjoint(self.brokers)
 
-    def judge(self, limits, counts):
+    def judge(self, limits, slowness, counts):
         """Yields the problems of the sends since the last call, and adds to `counts`."""
         limits = limits if self.is_affected(limits) else UNDISTURBED
         sends = self.all[self.judged:]
@@ -99,15 +106,15 @@ class Sends:
         series = [first.line for first in outages(sends) if not (limits.has_handover and first.waited_ms >= HANDOVER_WAIT_MS)]
         if len(series) > (allowed := limits.outages + limits.endpoint_outages * self.uses_endpoint):
             yield f'sends to {self.topic} have failed in {len(series)} series, but the limit is {allowed}: {series[:4]}'
-        yield from self.judge_pause(sends, limits.pause_seconds)
+        yield from self.judge_pause(sends, (limits.pause_seconds + MARGIN_SECONDS) * slowness, limits.is_down)
 
-    def judge_pause(self, sends, seconds):
+    def judge_pause(self, sends, seconds, is_down):
         """Depending on its library and its attempts, a producer either fails or waits during a pause."""
         failed = [send for send in sends if not send.is_acknowledged]
-        if len(failed) > (allowed := seconds * self.per_second):
-            yield f'{len(failed)} sends to {self.topic} have failed, but a pause of {seconds} s explains only {allowed:.0f}: {failed[0].line}'
-        if late := [send for send in sends if send.waited_ms > seconds * 1000]:
-            yield f'a send to {self.topic} has waited for more than {seconds} s: {late[0].line}'
+        if len(failed) > (allowed := math.ceil(seconds * self.per_second)):
+            yield f'{len(failed)} sends to {self.topic} have failed, but a pause of {seconds:.0f} s explains only {allowed}: {failed[0].line}'
+        if late := [send for send in sends if send.waited_ms / 1000 > seconds + LAST_ATTEMPT_SECONDS * (is_down and send.may_have_used_all_attempts())]:
+            yield f'a send to {self.topic} has waited for more than {seconds:.0f} s: {late[0].line}'
 
     def compare_stored(self, stored, removed=frozenset()):
         """Yields the differences from `stored`: the broker, queue, offset and body of each message, in each queue's order.
@@ -185,7 +192,8 @@ class Deliveries:
 
 
 class Account:
-    def __init__(self):
+    def __init__(self, slowness=1):
+        self.slowness = slowness  # multiplies the allowed pauses
         self.sends, self.deliveries = {}, []  # the former by topic
         self.began = time.monotonic()
 
@@ -194,7 +202,7 @@ class Account:
         counts = Counter()
         firsts = [f'\n    {topic}: {first.line}' for topic, sends in self.sends.items() for first in outages(sends.all[sends.judged:])[:3]]
         longest_ms = max((send.waited_ms for sends in self.sends.values() for send in sends.all[sends.judged:]), default=0)
-        problems = [problem for sends in self.sends.values() for problem in sends.judge(limits, counts)]
+        problems = [problem for sends in self.sends.values() for problem in sends.judge(limits, self.slowness, counts)]
         problems += [problem for deliveries in self.deliveries for problem in deliveries.judge(limits, self.began, counts)]
         self.began = time.monotonic()
         return (f'{counts["sends"]} sends, {counts["retried"]} retried, {counts["failed"]} failed in {counts["outages"]} series; '

@@ -9,11 +9,12 @@ from typing import NamedTuple
 
 from account import Between, differences
 from cluster import BROKERS, EVERYWHERE, EXPIRED_PER_QUEUE
-from sites import GET_MAX_OFFSET, GET_MIN_OFFSET, eventually, require, require_none
+from sites import GET_MAX_OFFSET, GET_MIN_OFFSET, eventually, require_none
 
 TOPIC, GROUP = 'shop_audited', 'shop_auditors'
 UPDATE_CONSUMER_OFFSET, SEARCH_OFFSET_BY_TIMESTAMP, VIEW_MESSAGE_BY_ID = 15, 29, 33
 STORE_TIME_AT = 56  # bytes into a record
+PAGE_MESSAGES = 50  # of the console
 TOLERANCE_MS = 50  # a broker may read a coarser clock
 
 
@@ -196,40 +197,46 @@ class Audit:
         """An acknowledged message follows the held one, and is no lag."""
         rows = by_queue(self.cluster.admin('group', 'shop_holding')['progress'])
         yield 'admin group shop_holding', rows, {(broker, 0): {'lag': 1} for broker in BROKERS}
-        progress = self.cluster.mosaic('mqadmin', 'consumerProgress', '-g', 'shop_holding')
+        progress = self.cluster.query('mqadmin', 'consumerProgress', '-g', 'shop_holding')
         yield 'mqadmin consumerProgress of shop_holding', re.findall(r'Total: (\d+)', progress), [str(len(BROKERS))] * 2
 
     def mqadmin(self):
-        progress = self.cluster.mosaic('mqadmin', 'consumerProgress', '-g', GROUP)
+        progress = self.cluster.query('mqadmin', 'consumerProgress', '-g', GROUP)
         yield 'mqadmin consumerProgress', table_rows(progress, 'end', 'committed', 'lag'), self.expected(
             lambda queue: {'end': queue.end, 'committed': queue.committed, 'lag': queue.lag})
         yield 'mqadmin consumerProgress: the total', re.findall(r'Diff Total: (\d+)', progress), [str(self.lag())]
-        yield 'mqadmin topicStatus', table_rows(self.cluster.mosaic('mqadmin', 'topicStatus', '-t', TOPIC), 'first', 'end'), self.expected(
+        yield 'mqadmin topicStatus', table_rows(self.cluster.query('mqadmin', 'topicStatus', '-t', TOPIC), 'first', 'end'), self.expected(
             lambda queue: {'first': EXPIRED_PER_QUEUE, 'end': queue.end})
-        yield 'mqadmin statsAll', re.findall(rf'{GROUP} +(\d+)', self.cluster.mosaic('mqadmin', 'statsAll', '-t', TOPIC)), [str(self.lag())]
+        yield 'mqadmin statsAll', re.findall(rf'{GROUP} +(\d+)', self.cluster.query('mqadmin', 'statsAll', '-t', TOPIC)), [str(self.lag())]
 
     def console_topic(self, console):
-        page = console.request(f'topic?topic={TOPIC}')
+        page = console.query(f'topic?topic={TOPIC}')
         yield '/api/topic', by_queue(page['rows']) | page, self.expected(Queue.as_topic_row) | {'messages': self.count()}
 
     def console_group(self, console):
         began_ms = now_ms()
-        page = console.request(f'group?group={GROUP}')
+        page = console.query(f'group?group={GROUP}')
         rows = self.expected(lambda queue: queue.as_group_row() | {'age_ms': age(queue.stored_ms(queue.committed), began_ms)})
         yield '/api/group', by_queue(page['rows']) | page, rows | {'lag': self.lag()}
-        page = console.request(f'group/reset-preview?group={GROUP}&topic={TOPIC}&to=last')
+        page = console.query(f'group/reset-preview?group={GROUP}&topic={TOPIC}&to=last')
         yield '/api/group/reset-preview', by_queue(page['rows']) | page, self.expected(lambda queue: queue.as_reset_row(queue.end)) | {
             'skipped': self.lag(), 'again': 0}
 
     def console_lists(self, console):
-        yield '/api/topics', dict(*console.request(f'topics?q={TOPIC}')['rows']), {'topic': TOPIC, 'messages': self.count()}
-        yield '/api/groups', dict(*console.request(f'groups?q={GROUP}')['rows']), {'group': GROUP, 'lag': self.lag(), 'members': 0}
+        yield '/api/topics', dict(*console.query(f'topics?q={TOPIC}')['rows']), {'topic': TOPIC, 'messages': self.count()}
+        yield '/api/groups', dict(*console.query(f'groups?q={GROUP}')['rows']), {'group': GROUP, 'lag': self.lag(), 'members': 0}
 
     def console_messages(self, console):
-        rows = console.request('messages', {'topic': TOPIC})['rows']
-        require(rows, '/api/messages lists nothing')
-        newest = sorted((message.stored_ms for queue in self.queues.values() for message in queue.messages.values()), reverse=True)
-        yield '/api/messages: the times', [row['stored_ms'] for row in rows], newest[:len(rows)]
-        for row in rows:
-            message = self.queues[row['broker'], row['queue']].messages[row['offset']]
-            yield '/api/messages', row, {'preview': message.body, 'stored_ms': message.stored_ms}
+        """The pages must be full, and together list each message once, newest first."""
+        expected = {(*queue_name, offset): {'preview': message.body, 'stored_ms': message.stored_ms}
+                    for queue_name, queue in self.queues.items() for offset, message in queue.messages.items()}
+        rows, inputs = [], {'topic': TOPIC}
+        for left in range(len(expected), 0, -PAGE_MESSAGES):
+            page = console.query('messages', inputs)
+            yield f'/api/messages after {len(rows)} rows', page | {'rows': len(page['rows'])}, {
+                'rows': min(left, PAGE_MESSAGES), 'has_more': left > PAGE_MESSAGES}
+            rows += page['rows']
+            inputs['cursor'] = page['cursor']
+        yield '/api/messages', {(row['broker'], row['queue'], row['offset']): row for row in rows}, expected
+        times = [row['stored_ms'] for row in rows]
+        yield '/api/messages: the times', times, sorted(times, reverse=True)

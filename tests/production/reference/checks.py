@@ -105,7 +105,7 @@ def check_everything(cluster, share):
     eventually(check_metrics, cluster)  # alerts end, and a scrape may report the previous age
     console = Console(cluster, 'mq3')
     pass_all([*cluster.audit.checks(console), cluster.workload.check_lag,
-              *(partial(cluster.mosaic, *words) for words in read_only_commands(cluster)),
+              *(partial(cluster.query, *words) for words in read_only_commands(cluster)),
               *(partial(console.call, *route) for route in console_routes())][share])
     for host in cluster.hosts.values():
         host.check_alive()

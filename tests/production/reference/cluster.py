@@ -1,5 +1,6 @@
 """The shape of the reference cluster: its hosts, plugins, users and topics."""
 import contextlib
+import time
 from pathlib import Path
 
 import remoting
@@ -125,12 +126,12 @@ class Cluster(Site):
         if limits.repeats:
             self.workload.await_commits()
         self.workload.end_period('undisturbed')
-        self.refused = None
+        self.refused, began = None, time.monotonic()
         yield
         self.await_whole()
+        down_seconds = time.monotonic() - began if limits.is_down else 0
         self.workload.await_recovery()
-        slowness = 2 if self.is_sanitized or self.is_large else 1
-        self.workload.end_period(name, limits._replace(pause_seconds=limits.pause_seconds * slowness))
+        self.workload.end_period(name, limits._replace(pause_seconds=limits.pause_seconds + down_seconds))
 
     def enable_archive(self):
         Path('archive').mkdir()

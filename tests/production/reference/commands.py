@@ -99,20 +99,22 @@ def console_routes():
 class Console:
     def __init__(self, cluster, host, user='admin'):
         self.cluster, self.host, self.token = cluster, host, None
-        self.token = self.request('login', {'user': user, 'secret': cluster.secrets[user]})['token']
+        self.token = self.query('login', {'user': user, 'secret': cluster.secrets[user]})['token']
 
     def request(self, path, body=None):
         """Returns the response, which must have no warnings."""
-        def run():
-            response = json.loads(self.cluster.https(self.host, f'api/{path}', body, self.token))
-            require(not response.get('warnings'), f'/api/{path} of {self.host} warns: {response.get("warnings")}')
-            return response
-        return unless_slow(run)
+        response = json.loads(self.cluster.https(self.host, f'api/{path}', body, self.token))
+        require(not response.get('warnings'), f'/api/{path} of {self.host} warns: {response.get("warnings")}')
+        return response
+
+    def query(self, path, body=None):
+        """Like request(), for one that changes nothing in the cluster. Repeats it once after a timeout."""
+        return unless_slow(lambda: self.request(path, body))
 
     def call(self, path, method):
         query = INPUTS.get(path, INPUTS.get(path.partition('/')[0], '')).format(**self.cluster.past.samples['broker-z'])
         if method == 'GET':
-            self.request(f'{path}?{query}')
+            self.query(f'{path}?{query}')
         else:
             body = {name: json.loads(value) if value.startswith('[') else value for name, value in urllib.parse.parse_qsl(query)}
-            self.request(path, dict(body, preview=True))
+            self.query(path, dict(body, preview=True))

@@ -41,7 +41,7 @@ def refuse_requests(cluster):
 
 def refuse_console(cluster):
     console = Console(cluster, 'z1', 'bank')
-    topics = {row['topic'] for row in console.request('topics')['rows']}
+    topics = {row['topic'] for row in console.query('topics')['rows']}
     require('bank_ledger' in topics and all(topic.startswith('bank_') for topic in topics), f'the console shows {topics} to bank')
     for path, body in ('messages', {'topic': TOPIC}), ('topic/delete', {'topic': TOPIC}), ('users', None):
         try:

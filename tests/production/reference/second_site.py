@@ -4,13 +4,15 @@ import json
 import shutil
 from pathlib import Path
 
-from account import Limits
+from account import CRASH_SECONDS, Limits
 from checks import check_doctor
 from cluster import BROKERS, EVERYWHERE, shrink, wrap_store
 from launcher import Server, stop_together
 from sites import Host, Site, eventually, in_parallel, require
 
 UNSAVED_SECONDS = 15  # a broker without slaves saves its offsets every 5 seconds
+PAUSED_HOSTS = Limits(BROKERS, outages=1, pause_seconds=CRASH_SECONDS, is_down=True, repeats=1)
+KILLED_HOSTS = PAUSED_HOSTS._replace(outages=len(BROKERS), unsaved_seconds=UNSAVED_SECONDS)
 
 
 @contextlib.contextmanager
@@ -42,7 +44,7 @@ def restore_archive(cluster):
         cluster.mosaic('archive', 'verify', host.file, '--directory', host.dir)
     with second_site(cluster) as site:
         copy = Path(site.name, 'archive').resolve()
-        with cluster.disturbed('pause', Limits(BROKERS, outages=1, repeats=1)), contextlib.ExitStack() as snapshot:
+        with cluster.disturbed('pause', PAUSED_HOSTS), contextlib.ExitStack() as snapshot:
             for host in cluster.hosts.values():
                 snapshot.enter_context(host.paused())
             shutil.copytree('archive', copy)
@@ -59,7 +61,7 @@ def start_mirror(cluster, site, topics, groups):
     Path('mirror.json').write_text(json.dumps({'name': 'east', 'source': source, 'target': target, 'topics': topics, 'groups': groups,
                                                'pending': True}))
     cluster.create_group('mirror-east', *EVERYWHERE)
-    cluster.mosaic('mirror', 'check', 'mirror.json')
+    cluster.query('mirror', 'check', 'mirror.json')
     mirror = Server('the mirror', Path.cwd(), Path(site.name, 'mosaic.log'))
     mirror.command = ['mosaic', 'mirror', 'run', 'mirror.json']
     mirror.start(wait=False)
@@ -108,7 +110,7 @@ def mirror_drill(cluster):
         eventually(check_copy, cluster, site)
         timer = stop_with_held_timer(cluster, site, mirror)
         cluster.past.send('broker-z', 'shop_moving', 'stranded')
-        with cluster.disturbed('kill of all hosts', Limits(BROKERS, outages=len(BROKERS), repeats=1, unsaved_seconds=UNSAVED_SECONDS)):
+        with cluster.disturbed('kill of all hosts', KILLED_HOSTS):
             in_parallel(Host.kill, cluster.hosts.values())
             mirror.start(wait=False)
             eventually(site.mosaic, 'mirror', 'promote', 'mirror.json', '--force')

@@ -68,7 +68,9 @@ def eventually(action, *arguments, **options):
 
 
 def unless_slow(action):
-    """Returns the action's result. The tools' timeouts are fixed, so a timeout, and no other failure, gets a second attempt."""
+    """Returns the action's result. The tools' timeouts are fixed, so a timeout, and no other failure, gets a second attempt.
+
+    The action must change nothing. A repeated change may find its work done, and so hide a first attempt that hangs."""
     try:
         return action()
     except Failure as failure:
@@ -208,18 +210,20 @@ class Site:
 
     def mosaic(self, *words, status=0, error='', **options):
         """Requires the exit status and a part of the error output, and returns the output."""
-        def run():
-            result = self.attempt(*words, **options)
-            if result.returncode < 0:  # not a Failure, so it is never retried
-                raise RuntimeError(f'a command has crashed: {result}')
-            require(result.returncode == status and error in result.stderr,
-                    f'mosaic {" ".join(map(str, words))}: exit status {result.returncode}, expected {status} {error}: '
-                    f'{result.stderr[-1500:]}{result.stdout[-1500:]}')
-            return result.stdout
-        return unless_slow(run)
+        result = self.attempt(*words, **options)
+        if result.returncode < 0:  # not a Failure, so it is never retried
+            raise RuntimeError(f'a command has crashed: {result}')
+        require(result.returncode == status and error in result.stderr,
+                f'mosaic {" ".join(map(str, words))}: exit status {result.returncode}, expected {status} {error}: '
+                f'{result.stderr[-1500:]}{result.stdout[-1500:]}')
+        return result.stdout
+
+    def query(self, *words, **options):
+        """Like mosaic(), for a command that changes nothing. Repeats it once after a timeout."""
+        return unless_slow(lambda: self.mosaic(*words, **options))
 
     def admin(self, *words):
-        return json.loads(self.mosaic('admin', *words, '--json'))
+        return json.loads(self.query('admin', *words, '--json'))
 
     def https(self, host, path, body=None, token=None):
         headers = {'X-Mosaic-Console': '1', 'Content-Type': 'application/json'} | ({'Authorization': f'Bearer {token}'} if token else {})

@@ -5,7 +5,7 @@ By default, the applications may notice nothing, and each command needs its exac
 cluster.definitions.change(), which reads them back from every broker. Declare a disturbance with its account.Limits,
 and repeat commands with eventually() only there:
 
-    with cluster.disturbed('kill', Limits(('broker-z',), outages=1, repeats=1)):
+    with cluster.disturbed('kill', Limits(('broker-z',), outages=1, is_down=True, repeats=1)):
         host.kill()
         cluster.start(host)
 """
@@ -15,7 +15,7 @@ import subprocess
 import time
 from pathlib import Path
 
-from account import Limits
+from account import CRASH_SECONDS, HANDOVER_SECONDS, Limits
 from changes import change_everything
 from checks import check_doctor, findings
 from cluster import BROKERS, ENDPOINTS, EVERYWHERE, brokers_at
@@ -30,10 +30,9 @@ from workload import CLEAN_SENDS
 
 STEPS = {}
 REPLICATED = ('broker-a',)
-# The manual shows pauses below 6 s after a crash, and up to 2.5 s in a planned stop (docs/guarantees.md).
-MARGIN_SECONDS = 14  # for a loaded machine, and for the cluster's failover.timeout of 10 s
-KILLED_REPLICA = Limits(REPLICATED, outages=1, pause_seconds=6 + MARGIN_SECONDS, repeats=1)
-STOPPED_BROKERS = Limits(BROKERS, outages=len(BROKERS), repeats=1)  # they stop and return at different times
+KILLED_REPLICA = Limits(REPLICATED, outages=1, pause_seconds=CRASH_SECONDS, repeats=1)
+# They stop and return at different times.
+STOPPED_BROKERS = Limits(BROKERS, outages=len(BROKERS), pause_seconds=CRASH_SECONDS, is_down=True, repeats=1)
 
 
 def step(function):
@@ -53,7 +52,7 @@ def restart(cluster):
     for host in cluster.replicas():
         eventually(cluster.mosaic, 'admin', 'can-stop', host.name)  # the coordinator may lack the previous host
         has_endpoint = host.name in ENDPOINTS
-        limits = Limits(REPLICATED, has_handover=True, endpoint_outages=int(has_endpoint), pause_seconds=2.5 + MARGIN_SECONDS, repeats=1)
+        limits = Limits(REPLICATED, has_handover=True, endpoint_outages=int(has_endpoint), pause_seconds=HANDOVER_SECONDS, repeats=1)
         with cluster.disturbed(f'planned stop of {"the master " * (host == cluster.master("broker-a"))}{host.name}', limits):
             host.stop()
             cluster.start(host)
@@ -74,7 +73,7 @@ def check_without(cluster, killed):
     eventually(cluster.audit.check_replicas)  # no client writes these offsets again
     cluster.workload.await_progress(topics=('shop_orders', 'bank_ledger'))
     for other in set(cluster.replicas()) - {killed}:
-        cluster.mosaic('admin', 'can-stop', other.name, status=1, error='cannot be stopped safely')
+        cluster.query('admin', 'can-stop', other.name, status=1, error='cannot be stopped safely')
     eventually(lambda: require('replica_down' in {row['check'] for row in findings(cluster)}, 'the doctor misses the killed replica'))
 
 
@@ -86,7 +85,7 @@ def damaged_failover(cluster):
     with cluster.disturbed(f'kill of the master {master.name} without files and DNS', KILLED_REPLICA):
         for host in cluster.hosts.values():
             host.damage_files()
-        cluster.mosaic('admin', 'can-stop', master.name, status=1, error='could not start again')  # before any reload
+        cluster.query('admin', 'can-stop', master.name, status=1, error='could not start again')  # before any reload
         for host in cluster.hosts.values():
             host.reload()
         eventually(require_restart_risks, cluster, cluster.hosts.values())
@@ -146,13 +145,13 @@ def replace_first_replica(cluster):
 
 def remove_host(cluster, name):
     result = cluster.attempt('admin', 'coordinator', 'remove-host', name)
-    require(f'{name}:' not in cluster.mosaic('admin', 'coordinator', 'groups'), f'{name} is still a replica: {result.stderr}')
+    require(f'{name}:' not in cluster.query('admin', 'coordinator', 'groups'), f'{name} is still a replica: {result.stderr}')
 
 
 @step
 def export_and_apply(cluster):
     """Changes definitions, and undoes that with an earlier export."""
-    before = cluster.mosaic('admin', 'export', *EVERYWHERE)
+    before = cluster.query('admin', 'export', *EVERYWHERE)
     Path('definitions.json').write_text(before)
     cluster.create_topic('shop_mistake', *EVERYWHERE)
     crowd = Fact('group', 'shop_crowd', {'retryMaxTimes': 16}, ('broker-z',))
@@ -161,8 +160,8 @@ def export_and_apply(cluster):
     cluster.definitions.change(('admin', 'apply', 'definitions.json', '--prune', *EVERYWHERE), crowd,
                                Fact('topic', 'shop_mistake', None, brokers_at(EVERYWHERE)),
                                Fact('rule', ('shop_app', 'Topic:bank_*'), None, brokers_at(EVERYWHERE)))
-    require(cluster.mosaic('admin', 'export', *EVERYWHERE) == before, 'the definitions differ from definitions.json')
-    cluster.mosaic('admin', 'topic', 'other_news')
+    require(cluster.query('admin', 'export', *EVERYWHERE) == before, 'the definitions differ from definitions.json')
+    cluster.query('admin', 'topic', 'other_news')
     eventually(lambda: require('shop_mistake' in Path('z1/audit.log').read_text(), 'the audit log lacks the change'))
 
 

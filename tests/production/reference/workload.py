@@ -114,7 +114,8 @@ class Client:
 
 class Workload:
     def __init__(self, cluster):
-        self.cluster, self.numbers, self.account = cluster, itertools.count(1), Account()
+        self.cluster, self.numbers = cluster, itertools.count(1)
+        self.account = Account(slowness=2 if cluster.is_sanitized or cluster.is_large else 1)
         self.producers = []
         self.members = {}  # by group and topic, including those that have left
         self.deliveries = {}  # by group, topic and a broadcasting member's directory
