@@ -9,7 +9,9 @@ import subprocess
 import tempfile
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
+from typing import NamedTuple
 
 import remoting
 from fixture import until
@@ -20,7 +22,8 @@ STRANGER, IP, SECOND_IP = '10.9.0.50', '10.9.0.100', '10.9.0.101'
 ADDRESS = f'{IP}:10911'
 HOLD = ['--group-address', f'broker-a={ADDRESS}', '--hold-address']
 SEND, PULL, GET_ROUTE, GET_CLUSTER = 10, 11, 105, 106
-NOT_AVAILABLE, RELAY_WAIT_SECONDS = 14, 2.5  # how any handover ends a send if a slow machine needs longer
+NOT_AVAILABLE, RELAY_WAIT_SECONDS = 14, 2.5  # a handover that takes longer refuses the waiting sends (docs/guarantees.md)
+RELAY_LINK_SECONDS = 1.5  # for a former master to reach its successor on a slow machine
 PATIENT = {'timeout': '10s', 'relayOnStop': '10m'}  # only the departure of the clients ends a former master's relaying
 FILE_AND_MEMORY_CAPABILITIES = 1 << 1 | 1 << 3 | 1 << 14
 
@@ -95,13 +98,30 @@ class Client(remoting.Client):
         return remoting.signed(*self.keys, fields, body)
 
 
+class Handover(NamedTuple):
+    began: float
+    served: float  # when the successor acknowledged a send at its own address
+
+
+class FailedSend(NamedTuple):
+    began: float
+    ended: float
+    code: int | None
+    text: str
+
+    def has_outwaited(self, handover):
+        """Returns true if the send was refused because the successor had not begun to serve in time."""
+        deadline = self.began + RELAY_WAIT_SECONDS
+        return self.code == NOT_AVAILABLE and self.ended >= deadline and handover.began < deadline < handover.served + RELAY_LINK_SECONDS
+
+
 class Cluster:
     def __init__(self, lab, *options, **failover):
         lab.require_plugin('transport-tls')
         lab.require_plugin('coord-raft')
         self.lab, self.failover = lab, failover
         self.servers = {host: lab.server(host) for host in HOSTS}
-        self.acknowledged, self.failures, self.numbers = set(), [], itertools.count()
+        self.acknowledged, self.failures, self.handovers, self.numbers = set(), [], [], itertools.count()
         lab.run('init', 'prod', '--hosts', ','.join(HOSTS), '--flush', 'async', *options)
         self.keys = re.findall(r': (\S+)', (lab.dir / 'prod/admin/admin.credentials').read_text())
         for host, server in self.servers.items():
@@ -159,15 +179,38 @@ class Cluster:
             return [check for check, _ in found] == list(checks) and ['', *(text for _, text in found)]
         return until(f'the findings {checks}', texts, pause=1)[-1]
 
-    def send(self, client):
-        body, began = b'message %d' % next(self.numbers), time.monotonic()
+    def try_to_send(self, client):
+        body = b'message %d' % next(self.numbers)
         code = client.ask(SEND, body, producerGroup='senders', topic='Orders', defaultTopic='TBW102', defaultTopicQueueNums=1,
                           queueId=0, sysFlag=0, bornTimestamp=0, flag=0)[0]
         if code == 0:
             self.acknowledged.add(body)
-        elif code != NOT_AVAILABLE or time.monotonic() - began < RELAY_WAIT_SECONDS:
-            self.failures.append((time.strftime('%T', time.gmtime()), client.address, code))
+        return code
+
+    def send(self, client):
+        began = time.monotonic()
+        if (code := self.try_to_send(client)) != 0:
+            self.failures.append(FailedSend(began, time.monotonic(), code, f'{time.strftime("%T", time.gmtime())} to {client.address}'))
         return code == 0
+
+    @contextlib.contextmanager
+    def handing_over(self, old):
+        """Records the handover that the block starts. It measures the successor without the relay of `old`."""
+        def has_served():
+            if (master := self.master()) in ('', old):
+                return None
+            with Client(f'{master}:10911', self.keys, 30) as client:
+                return self.try_to_send(client) == 0 and time.monotonic()
+        with ThreadPoolExecutor(1) as pool:
+            began, served = time.monotonic(), pool.submit(until, 'the successor to serve', has_served, pause=0.1)
+            yield
+        self.handovers.append(Handover(began, served.result()))
+
+    def require_no_failed_send(self):
+        """A slow machine may delay some handovers beyond the wait of a send, but not all of them."""
+        unexplained = [send for send in self.failures if not any(map(send.has_outwaited, self.handovers))]
+        slow = [handover for handover in self.handovers if any(send.has_outwaited(handover) for send in self.failures)]
+        assert not unexplained and len(slow) < len(self.handovers), f'{self.failures} during {self.handovers}'
 
     @contextlib.contextmanager
     def producing(self, timeout):
@@ -218,7 +261,8 @@ class Cluster:
     def deploy(self, output):
         for host, server in self.servers.items():
             self.retry('admin', 'can-stop', host)
-            server.stop()
+            with self.handing_over(host) if host == self.master() else contextlib.nullcontext():
+                server.stop()
             self.configure(output, host)
             server.start()
             until('the replica', lambda h=host: f'{h}:10911' in self.run('admin', 'cluster', status=(0, 1)), pause=0.5)
@@ -282,10 +326,11 @@ def test_adoption_handover_stop_and_return_fail_no_send(lab):
 
         with Client(ADDRESS, cluster.keys, 30) as slow:  # refreshes no route
             cluster.send(slow)
-            cluster.run('promote', 'broker-a')
+            with cluster.handing_over(old):
+                cluster.run('promote', 'broker-a')
             until("the successor's own address", lambda: cluster.route() not in (None, ADDRESS, f'{old}:10911'))
             until('a relayed send', lambda: cluster.send(slow))
-            assert holders() == [old] and cluster.failures == [], cluster.failures
+            assert holders() == [old]
         cluster.await_holder(other_than=old)
 
         record = lab.dir / 'held/authority/generated.json'
@@ -296,7 +341,7 @@ def test_adoption_handover_stop_and_return_fail_no_send(lab):
         list(cluster.deploy('plain'))
         assert holders() == []
         until("the master's own address", lambda: cluster.route() == f'{cluster.master()}:10911')
-    assert cluster.failures == [], cluster.failures
+    cluster.require_no_failed_send()
 
 
 def test_a_strangers_address_is_never_taken_and_groups_have_their_own(lab):
