@@ -25,4 +25,4 @@ foreach(version 4 5)
 endforeach()
 mosaic_label(balancer mosaic_program)
 mosaic_run(production_balancer balancer COMMAND tests/production/balancer $<TARGET_FILE:mosaic>)
-set_tests_properties(production_balancer PROPERTIES FIXTURES_REQUIRED interop)
+set_tests_properties(production_balancer PROPERTIES FIXTURES_REQUIRED interop RUN_SERIAL ON) # it limits pauses

@@ -9,6 +9,7 @@ import subprocess
 import threading
 import time
 from pathlib import Path
+from typing import NamedTuple
 
 import failures  # noqa: F401 - installs its hooks
 from waiting import until
@@ -16,6 +17,12 @@ from waiting import until
 ROOT = Path(__file__).resolve().parents[2]
 TOPICS = 'java', 'grpc', 'go'
 LATE_SECONDS = 1
+
+
+class FailedSend(NamedTuple):
+    when: float
+    waited_seconds: float
+    text: str
 
 
 class Application:
@@ -26,19 +33,24 @@ class Application:
         self.repeats: list[float] = []
         self.overtakers: list[str] = []
         self.times: dict[str, dict[str, float]] = {'acked': {}, 'received': {}}  # by body
-        self.failures: list[tuple[float, str]] = []
+        self.failures: list[FailedSend] = []
         with open(f'{name}.log', 'w') as log:
             self.process = subprocess.Popen(command, env=os.environ | environment, text=True, start_new_session=True,
                                             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log)
         threading.Thread(target=self.read, daemon=True).start()
 
     def read(self) -> None:
+        send_began = 0.0
         for line in self.process.stdout or ():
-            kind, _, rest = line.partition(' ')
-            if kind == 'failed':
-                self.failures.append((time.monotonic(), f'{time.strftime("%T")} {rest.strip()}'))
+            now, (kind, _, rest) = time.monotonic(), line.partition(' ')
+            if kind == 'began':
+                send_began = now
+            elif kind == 'failed':
+                self.failures.append(FailedSend(now, now - send_began, f'{time.strftime("%T")} {rest.strip()}'))
+            elif kind == 'received' and self.name == 'grpc' and rest.split()[0] in self.times[kind]:  # it prints no positions
+                self.repeats.append(now)
             elif kind in self.times:
-                self.times[kind].setdefault(rest.split()[0], time.monotonic())
+                self.times[kind].setdefault(rest.split()[0], now)
             elif kind == 'position':
                 self.note_position(*rest.split())
 
@@ -67,7 +79,7 @@ class Application:
         return sum(count == len(wanted) for count in counts.values())
 
     def failed_since(self, began: float) -> list[str]:
-        return [text for when, text in self.failures if when >= began]
+        return [failure.text for failure in self.failures if failure.when >= began]
 
     def repeats_since(self, began: float) -> int:
         return sum(when >= began for when in self.repeats)
@@ -82,10 +94,15 @@ class Application:
         late = [arrival - began for before, arrival in zip(times, arrivals, strict=False) if arrival - before > LATE_SECONDS]
         return max(b - a for a, b in itertools.pairwise(times)), max(late, default=0)
 
+    def longest_delay(self, began: float) -> float:
+        """Returns the longest time since `began` that an acknowledged message has waited for its first delivery."""
+        acked = self.times['acked']
+        return max((when - max(acked.get(body, when), began) for body, when in self.times['received'].copy().items()), default=0)
+
     def report(self, began: float) -> str:
         sending, receiving = self.pauses(began)
         return (f'  {self.name}: {len(self.failed_since(began))} sends failed, longest pause {sending:.1f} s, '
-                f'last late delivery after {receiving:.1f} s, {self.repeats_since(began)} repeats')
+                f'longest delay {self.longest_delay(began):.1f} s, last late delivery after {receiving:.1f} s, {self.repeats_since(began)} repeats')
 
 
 def start_applications(namesrvs: str, gateway: str, credentials: str, names: tuple[str, ...] = TOPICS,
