@@ -16,6 +16,7 @@
 #include "messages/pulls.h"
 #include "metadata/users.h"
 #include "node/declined.h"
+#include "rpc/caller.h"
 #include "wire/codes.h"
 #include "plugin/guard_format.h"
 #include <stdio.h>
@@ -222,7 +223,7 @@ static void on_explained(void *dispatch, const struct ticket *to, const struct r
 		clients_report_refusal(n->broker->tables.clients,
 				       &(struct consumer_event){ to->peer, to->peer->address.text,
 								 r->group, r->topic, r->code,
-								 r->reason });
+								 r->reason, ticket_user(to) });
 }
 
 static void create_broker(struct broker_service *n)

@@ -25,6 +25,7 @@ struct gateway_set_config {
 	const struct config_gateway *gateways; /* outlive the set */
 	uint32_t count;
 	const struct config_endpoint *endpoint; /* outlives the set; NULL: none */
+	bool has_access_control;
 };
 
 /* For client_open(): a client whose connection is on another thread. */

@@ -64,7 +64,10 @@ static void on_refused(struct client_watch *w, const struct consumer_event *e)
 	struct inspector *in = CONTAINER_OF(w, struct inspector, watch);
 	struct finding_facts o = { .check = CHECK_CONSUMER_REFUSED,
 				   .lifetime_s = e->topic.len > 0 ? 2 * RETRY_SECONDS
-								  : HEARTBEAT_SECONDS };
+								  : HEARTBEAT_SECONDS,
+				   .is_private = true,
+				   .is_denied = e->code == RES_NO_PERMISSION,
+				   .user = finding_user(e->user) };
 	if (classify(e, &o) && (in->tables->limits->permission & PERM_READ) &&
 	    !subscription_obstacle(in->tables, e->group, e->topic))
 		report_consumer(in, e, o);

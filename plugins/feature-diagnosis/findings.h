@@ -62,7 +62,17 @@ struct finding_facts {
 	bool is_suspicion; /* a healthy application can cause it too; no metric counts it */
 	uint32_t delay_s, lifetime_s;
 	bool is_per_client; /* the client also identifies the finding */
+	/* The client may be any user's, so only that user and administrators may see who it is. */
+	bool is_private;
+	bool is_denied; /* by access control, so TEXT_DETAIL names the user too */
+	uint64_t user;  /* finding_user() of the client's user; 0: unknown */
 };
+
+/* Returns a number that identifies a user, or 0 if `name` is empty. */
+static inline uint64_t finding_user(const char *name)
+{
+	return name[0] != '\0' ? hash_bytes(name, strlen(name)) : 0;
+}
 
 /* The offsets of one queue from `begin` up to `end`, which is excluded. */
 struct offset_span {

@@ -85,6 +85,22 @@ static void write_spans(struct json_writer *w, const struct finding_entry *f)
 	jw_array_end(w);
 }
 
+/* Hides what the rights on the finding's group and topic do not cover. */
+static struct finding_facts redacted(const struct sliced *s, struct finding_facts o)
+{
+	const struct mosaic_slice hidden = slice_str("(hidden)");
+	if (sees_cluster(s))
+		return o;
+	if (o.check == CHECK_SUBSCRIPTIONS_DIFFER) /* these texts list topics and filters */
+		o.texts[TEXT_DETAIL] = o.texts[TEXT_OTHER_DETAIL] = hidden;
+	if (!o.is_private || (o.user != 0 && o.user == finding_user(ticket_user(&s->req->ticket))))
+		return o;
+	o.texts[TEXT_CLIENT] = hidden;
+	if (o.is_denied)
+		o.texts[TEXT_DETAIL] = slice_str("no permission");
+	return o;
+}
+
 static enum sliced_result write_finding(struct sliced *s)
 {
 	const struct findings *findings = &inspector_of(s)->findings;
@@ -98,10 +114,7 @@ static enum sliced_result write_finding(struct sliced *s)
 	if (f->last.is_suspicion && f->last.variant &&
 	    !header_bool(&s->req->header, "withSuspicions", false))
 		return SLICED_AGAIN;
-	struct finding_facts shown = f->last;
-	/* These texts list topics and filters, which the right to see the group does not cover. */
-	if (shown.check == CHECK_SUBSCRIPTIONS_DIFFER && !sees_cluster(s))
-		shown.texts[TEXT_DETAIL] = shown.texts[TEXT_OTHER_DETAIL] = slice_str("(hidden)");
+	const struct finding_facts shown = redacted(s, f->last);
 	begin_row(&s->w, check_names[shown.check], &shown);
 	jw_put_i64(&s->w, "queue", f->last.queue_id);
 	jw_put_i64(&s->w, "offset", f->last.offset);

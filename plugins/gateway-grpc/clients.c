@@ -1,17 +1,41 @@
 /*
- * The table of clients. A client is identified by its x-mq-client-id and by the origin of its
- * connection. It therefore keeps its renewed messages across a reconnect, and a connection from
- * another address or with another certificate cannot act as it.
+ * The table of clients. A client is identified by its x-mq-client-id, by its login name (the access
+ * key) and by the origin of its connection. It therefore keeps its renewed messages across a
+ * reconnect and a new secret, but shares nothing with another user.
+ *
+ * Any peer can claim a login name. A stream therefore has no lasting effect on its client until
+ * the broker has accepted one of the stream's calls.
  */
 #include "grpc.h"
 
 #define IDLE_NS (30 * GRPC_SECOND_NS) /* three missed heartbeats */
 #define MAX_CLIENTS 65536u
 #define MAX_CLIENTS_PER_CONNECTION 2048u
+#define MAX_LOGIN_NAME_BYTES 255u
 
 static struct mosaic_slice id_of(const struct grpc_client *client)
 {
-	return (struct mosaic_slice){ client->id, client->id_len };
+	return (struct mosaic_slice){ client->texts, client->id_len };
+}
+
+static struct mosaic_slice login_name_of(const struct grpc_client *client)
+{
+	return (struct mosaic_slice){ client->texts + client->id_len, client->login_name_len };
+}
+
+static struct mosaic_slice claimed_login_name(const struct grpc_stream *s)
+{
+	struct mosaic_slice name = s->metadata.credentials.name;
+	if (name.len == 0 || !grpc_has_users(s->gateway))
+		return grpc_text("");
+	name.len = name.len < MAX_LOGIN_NAME_BYTES ? name.len : MAX_LOGIN_NAME_BYTES;
+	return name;
+}
+
+static bool has_names(const struct grpc_client *client, struct mosaic_slice id,
+		      struct mosaic_slice login_name)
+{
+	return grpc_equal(id_of(client), id) && grpc_equal(login_name_of(client), login_name);
 }
 
 static uint64_t hash_of(const struct mosaic_gateway *g, struct mosaic_slice text)
@@ -22,22 +46,24 @@ static uint64_t hash_of(const struct mosaic_gateway *g, struct mosaic_slice text
 	return hash;
 }
 
-static struct grpc_client **bucket_of(struct mosaic_gateway *g, struct mosaic_slice id)
+static struct grpc_client **bucket_of(struct mosaic_gateway *g, struct mosaic_slice id,
+				      struct mosaic_slice login_name)
 {
-	uint64_t hash = hash_of(g, id);
+	uint64_t hash = hash_of(g, id) * 31 + hash_of(g, login_name);
 	return &g->clients[(hash ^ (hash >> 32)) % GRPC_CLIENT_BUCKETS];
 }
 
-static struct grpc_client *find(struct grpc_connection *c, struct mosaic_slice id)
+static struct grpc_client *find(struct grpc_connection *c, struct mosaic_slice id,
+				struct mosaic_slice login_name)
 {
 	/* Most connections serve only the one client that they have opened. */
 	if (!link_alone(&c->clients)) {
 		struct grpc_client *own = CONTAINER(c->clients.prev, struct grpc_client, in_opener);
-		if (grpc_equal(id_of(own), id))
+		if (has_names(own, id, login_name))
 			return own;
 	}
-	struct grpc_client *client = *bucket_of(c->gateway, id);
-	while (client && (!grpc_equal(id_of(client), id) ||
+	struct grpc_client *client = *bucket_of(c->gateway, id, login_name);
+	while (client && (!has_names(client, id, login_name) ||
 			  memcmp(&client->origin, &c->origin, sizeof(c->origin)) != 0))
 		client = client->next;
 	return client;
@@ -55,6 +81,7 @@ static int32_t open_at_broker(struct grpc_stream *s, struct grpc_client *client)
 		.conn = s->connection->conn,
 		.events = s->gateway->client_events,
 		.user = client,
+		.login_name = login_name_of(client),
 	};
 	return api->client_open(api->port, &info, &client->handle);
 }
@@ -78,7 +105,8 @@ static void make_room(struct grpc_connection *c)
 		grpc_client_close(oldest, MOSAIC_CLIENT_SILENT);
 }
 
-static struct grpc_client *create(struct grpc_stream *s, struct mosaic_slice id)
+static struct grpc_client *create(struct grpc_stream *s, struct mosaic_slice id,
+				  struct mosaic_slice login_name)
 {
 	struct mosaic_gateway *g = s->gateway;
 	struct grpc_connection *c = s->connection;
@@ -86,12 +114,15 @@ static struct grpc_client *create(struct grpc_stream *s, struct mosaic_slice id)
 		make_room(c);
 	if (g->first->n_group_clients >= MAX_CLIENTS)
 		return NULL;
-	struct grpc_client *client = g->host->alloc(g->host, sizeof(*client) + id.len);
+	struct grpc_client *client =
+		g->host->alloc(g->host, sizeof(*client) + id.len + login_name.len);
 	if (!client)
 		return NULL;
 	*client = (struct grpc_client){ .gateway = g, .opener = c, .origin = c->origin,
-					.id_len = id.len };
-	memcpy(client->id, id.ptr, id.len);
+					.idle_since_ns = grpc_now_ns(g), .id_len = id.len,
+					.login_name_len = login_name.len };
+	memcpy(client->texts, id.ptr, id.len);
+	memcpy(client->texts + id.len, login_name.ptr, login_name.len);
 	if (open_at_broker(s, client) != 0) {
 		g->host->free(g->host, client);
 		return NULL;
@@ -104,16 +135,17 @@ static struct grpc_client *create(struct grpc_stream *s, struct mosaic_slice id)
 	c->n_clients++;
 	g->n_clients++;
 	g->first->n_group_clients++;
-	client->next = *bucket_of(g, id);
-	*bucket_of(g, id) = client;
+	client->next = *bucket_of(g, id, login_name);
+	*bucket_of(g, id, login_name) = client;
 	return client;
 }
 
 bool grpc_client_attach(struct grpc_stream *s, struct mosaic_slice id)
 {
-	struct grpc_client *client = find(s->connection, id);
+	struct mosaic_slice login_name = claimed_login_name(s);
+	struct grpc_client *client = find(s->connection, id, login_name);
 	if (!client)
-		client = create(s, id);
+		client = create(s, id, login_name);
 	if (!client)
 		return false;
 	s->client = client;
@@ -121,11 +153,25 @@ bool grpc_client_attach(struct grpc_stream *s, struct mosaic_slice id)
 	if (client->opener)
 		link_move(&client->opener->clients, &client->in_opener);
 	link_remove(&client->idle);
-	if (s->method->is_streaming) {
-		link_move(&client->telemetry, &s->telemetry);
-		link_remove(&client->deaf);
-	}
 	return true;
+}
+
+void grpc_client_listen(struct grpc_stream *s)
+{
+	if (!link_alone(&s->telemetry))
+		return;
+	link_move(&s->client->telemetry, &s->telemetry);
+	link_remove(&s->client->deaf);
+}
+
+/* A client that has expired behind streams without valid credentials goes first in the list. */
+static void begin_idling(struct grpc_client *client)
+{
+	struct mosaic_gateway *g = client->gateway;
+	bool has_expired = grpc_now_ns(g) - client->idle_since_ns >= IDLE_NS;
+	link_move(has_expired ? g->idle_clients.next : &g->idle_clients, &client->idle);
+	if (has_expired)
+		grpc_wake(g);
 }
 
 void grpc_client_detach(struct grpc_stream *s)
@@ -133,6 +179,7 @@ void grpc_client_detach(struct grpc_stream *s)
 	struct mosaic_gateway *g = s->gateway;
 	struct grpc_client *client = s->client;
 	link_remove(&s->telemetry);
+	s->client = NULL;
 	client->n_streams--;
 	if (!client->handle) {
 		if (client->n_streams == 0)
@@ -145,10 +192,10 @@ void grpc_client_detach(struct grpc_stream *s)
 		link_move(&g->deaf_producers, &client->deaf);
 		grpc_wake(g);
 	}
-	if (client->n_streams == 0) {
+	if (s->is_authenticated)
 		client->idle_since_ns = grpc_now_ns(g);
-		link_move(&g->idle_clients, &client->idle);
-	}
+	if (client->n_streams == 0)
+		begin_idling(client);
 }
 
 void grpc_client_note_consumer(struct grpc_client *client, struct mosaic_slice group, bool is_lite)
@@ -179,7 +226,7 @@ void grpc_client_close(struct grpc_client *client, int32_t give_back)
 	if (!client->handle)
 		return;
 	grpc_clients_burst(g, NULL);
-	struct grpc_client **at = bucket_of(g, id_of(client));
+	struct grpc_client **at = bucket_of(g, id_of(client), login_name_of(client));
 	while (*at != client)
 		at = &(*at)->next;
 	*at = client->next;

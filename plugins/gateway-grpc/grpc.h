@@ -132,17 +132,17 @@ struct grpc_client {
 	struct grpc_client *next;             /* in its hash bucket */
 	struct grpc_connection *opener;       /* NULL after that connection has closed */
 	struct link in_opener, idle, deaf;
-	struct link telemetry; /* its Telemetry streams, the newest last */
+	struct link telemetry; /* its authenticated Telemetry streams, the newest last */
 	uint32_t n_streams;
 	bool is_producer;        /* it has joined a topic as a producer */
 	uint64_t group_hash;     /* of the group that it has reported as a consumer; 0: none */
 	bool is_lite;            /* it consumes lite topics in that group */
 	uint64_t request_timeout_ms; /* from its settings as a consumer; 0: unknown */
 	uint64_t trusted_serial; /* the connection of its last successful call */
-	uint64_t idle_since_ns;
+	uint64_t idle_since_ns;  /* when its last authenticated stream ended */
 	struct grpc_origin origin;
-	size_t id_len;
-	uint8_t id[];
+	size_t id_len, login_name_len;
+	uint8_t texts[]; /* the id, and then the login name */
 };
 
 enum grpc_header {
@@ -195,13 +195,14 @@ struct grpc_stream {
 	struct mosaic_gateway *gateway;
 	struct grpc_connection *connection; /* NULL once the stream is closed */
 	const struct grpc_method *method;
-	struct grpc_client *client; /* NULL before the first request */
+	struct grpc_client *client; /* may be NULL while the stream has no request */
 	int32_t id;
 	uint32_t n_requests;
 	uint64_t request_bytes; /* the memory of those requests, and of unusually large headers */
 	uint64_t connection_serial;
 	uint64_t progress_ns;
-	bool is_trusted;                /* one of its calls has succeeded */
+	bool is_authenticated;          /* a call has succeeded, or access control is off */
+	bool is_trusted;                /* a call has succeeded since the client's latest login */
 	struct mosaic_receive *receive; /* the call to cancel if the stream closes */
 	struct grpc_delivery *delivery; /* the messages in its response; may be NULL */
 	struct link link, watched, telemetry;
@@ -226,7 +227,14 @@ struct grpc_method {
 	const ProtobufCMessageDescriptor *request_type;
 	void (*handle)(struct grpc_request *request);
 	bool is_streaming; /* the client may send any number of messages */
+	bool changes_client; /* the handler does so before the broker has accepted a call */
 };
+
+/* Returns true if the broker has access control. */
+static inline bool grpc_has_users(const struct mosaic_gateway *g)
+{
+	return MOSAIC_HAS(struct mosaic_broker_api, g->api, authenticate) && g->api->authenticate;
+}
 
 static inline uint64_t grpc_now_ns(const struct mosaic_gateway *g)
 {
@@ -322,7 +330,10 @@ void grpc_metadata_free(struct grpc_metadata *m);
 
 /* Sets s->client, and opens the client if necessary. Returns false if a limit is reached. */
 bool grpc_client_attach(struct grpc_stream *s, struct mosaic_slice id);
+/* Sets s->client to NULL. May free a closed client. */
 void grpc_client_detach(struct grpc_stream *s);
+/* Makes an authenticated Telemetry stream a candidate for its client's notifications. */
+void grpc_client_listen(struct grpc_stream *s);
 /* Closes the client at the broker. Its next request opens a new one. `give_back` is that of
  * the broker API's client_close(). */
 void grpc_client_close(struct grpc_client *client, int32_t give_back);

@@ -48,6 +48,8 @@ void grpc_request_release(struct grpc_request *r)
 	g->host->free(g->host, r);
 	s->n_requests--;
 	g->n_requests--;
+	if (s->n_requests == 0 && s->client && !s->is_authenticated)
+		grpc_client_detach(s);
 	if (g->close_req)
 		grpc_wake(g);
 	if (s->method->is_streaming && s->input.is_done && s->n_requests == 0)
@@ -72,7 +74,7 @@ static void on_call_done(struct mosaic_gateway_call *call)
 	struct mosaic_gateway *g = s->gateway;
 	struct grpc_connection *c = s->connection;
 	if (call->outcome == MOSAIC_OUTCOME_OK) {
-		s->is_trusted = true;
+		s->is_authenticated = s->is_trusted = true;
 		s->client->trusted_serial = s->connection_serial;
 	}
 	if (pending->done)
@@ -136,6 +138,32 @@ static bool identify_client(struct grpc_request *r)
 				   "client ids)");
 }
 
+static void on_authenticated(struct grpc_request *r, struct mosaic_gateway_call *call)
+{
+	struct grpc_stream *s = r->stream;
+	if (call->outcome != MOSAIC_OUTCOME_OK) {
+		grpc_refuse_login(r, call);
+		return;
+	}
+	/* A producer is closed if its old Telemetry stream ends while the new one waits here. */
+	if (!s->client->handle && s->connection && s->n_requests == 1)
+		grpc_client_detach(s);
+	if (identify_client(r))
+		s->method->handle(r);
+}
+
+static void handle(struct grpc_request *r)
+{
+	struct grpc_stream *s = r->stream;
+	if (s->is_authenticated || !s->method->changes_client) {
+		s->method->handle(r);
+		return;
+	}
+	struct mosaic_gateway_call *call = grpc_request_call(r, sizeof(*call), on_authenticated);
+	if (call)
+		GRPC_CALL(r, authenticate, call);
+}
+
 static struct grpc_request *create(struct grpc_stream *s, uint32_t len)
 {
 	struct mosaic_gateway *g = s->gateway;
@@ -173,7 +201,7 @@ void grpc_request_start(struct grpc_stream *s, const uint8_t *bytes, uint32_t le
 		return;
 	}
 	if (decode(r, bytes, len) && identify_client(r))
-		s->method->handle(r);
+		handle(r);
 	charge(r, r->arena.allocated_bytes);
 	grpc_request_release(r);
 }

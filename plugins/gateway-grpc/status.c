@@ -75,3 +75,20 @@ void grpc_respond_outcome(struct grpc_request *r, struct mosaic_gateway_call *ca
 	grpc_status_of_call(&status, call);
 	respond_with(r, &status);
 }
+
+void grpc_refuse_login(struct grpc_request *r, const struct mosaic_gateway_call *call)
+{
+	Mq__Status status;
+	Mq__Reply reply = MQ__REPLY__INIT; /* a Command has its status in the same field */
+	grpc_status_of_call(&status, call);
+	reply.status = &status;
+	grpc_write(r->stream, &r->arena, &reply.base);
+	if (!r->stream->method->is_streaming)
+		grpc_finish(r->stream, GRPC_TRAILER_OK, NULL);
+	else if (call->outcome == MOSAIC_OUTCOME_UNAUTHENTICATED)
+		grpc_finish(r->stream, GRPC_TRAILER_UNAUTHENTICATED,
+			    "the credentials are missing or wrong");
+	else
+		grpc_finish(r->stream, GRPC_TRAILER_UNAVAILABLE,
+			    "the broker cannot accept the credentials now");
+}

@@ -58,5 +58,8 @@ void grpc_respond(struct grpc_request *r, ProtobufCMessage *message);
 bool grpc_respond_status(struct grpc_request *r, enum grpc_code code, const char *text);
 /* Responds with only the outcome of a call. Can be used as a grpc_done_fn. */
 void grpc_respond_outcome(struct grpc_request *r, struct mosaic_gateway_call *call);
+/* Responds with the outcome of a failed authenticate(). Ends a streaming RPC with an error, so that
+ * the SDK opens it again. */
+void grpc_refuse_login(struct grpc_request *r, const struct mosaic_gateway_call *call);
 
 #endif

@@ -8,7 +8,7 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *c, int32_t id)
 	if (!s)
 		return NULL;
 	*s = (struct grpc_stream){ .gateway = g, .connection = c, .connection_serial = c->serial,
-				   .id = id };
+				   .id = id, .is_authenticated = !grpc_has_users(g) };
 	link_init(&s->link);
 	link_init(&s->watched);
 	link_init(&s->telemetry);

@@ -28,16 +28,23 @@ static void note_type(struct grpc_request *r, const Mq__Resource *group, int32_t
 
 /* ---- notifications ---- */
 
-/* Returns the newest usable Telemetry stream, or NULL. Anyone on the client's machine can open a
- * stream with its id, so the broker must have accepted a call of that stream or its connection. */
+/* Returns the newest usable Telemetry stream, or NULL. The broker must have accepted a call of that
+ * stream or its connection since the client's latest login. Otherwise the stream has a replaced
+ * secret, and is ended so that the SDK opens a new one. */
 static struct grpc_stream *find_stream(struct grpc_client *client)
 {
+	struct grpc_stream *outdated = NULL;
 	for (struct link *l = client->telemetry.prev; l != &client->telemetry; l = l->prev) {
 		struct grpc_stream *s = CONTAINER(l, struct grpc_stream, telemetry);
-		if (s->connection && !s->output.is_finished &&
-		    s->output.n_bytes <= MAX_UNREAD_BYTES &&
-		    (s->is_trusted || s->connection_serial == client->trusted_serial))
+		if (!s->connection || s->output.is_finished || s->output.n_bytes > MAX_UNREAD_BYTES)
+			continue;
+		if (s->is_trusted || s->connection_serial == client->trusted_serial)
 			return s;
+		outdated = s;
+	}
+	if (outdated && grpc_has_users(client->gateway)) {
+		grpc_finish(outdated, GRPC_TRAILER_UNAUTHENTICATED, "the secret has been replaced");
+		grpc_flush(outdated->connection);
 	}
 	return NULL;
 }
@@ -84,10 +91,19 @@ static void on_lite_topic_lost(void *user, struct mosaic_slice name)
 	grpc_flush(s->connection);
 }
 
+static void on_new_login(void *user)
+{
+	struct grpc_client *client = user;
+	client->trusted_serial = 0;
+	for (struct link *l = client->telemetry.next; l != &client->telemetry; l = l->next)
+		CONTAINER(l, struct grpc_stream, telemetry)->is_trusted = false;
+}
+
 const struct mosaic_gateway_client_events grpc_client_events = {
 	.struct_size = sizeof(grpc_client_events),
 	.check_transaction = on_check,
 	.lite_topic_lost = on_lite_topic_lost,
+	.new_login = on_new_login,
 };
 
 /* ---- settings ---- */
@@ -238,6 +254,7 @@ static void serve_consumer(struct grpc_request *r, const Mq__Consuming *consumin
 void grpc_telemetry(struct grpc_request *r)
 {
 	const Mq__Settings *settings = ((const Mq__Command *)r->message)->settings;
+	grpc_client_listen(r->stream);
 	if (!settings) /* the other commands respond to questions that the gateway never asks */
 		return;
 	if (settings->consuming)
@@ -264,8 +281,8 @@ void grpc_heartbeat(struct grpc_request *r)
 	grpc_respond_status(r, GRPC_OK, "OK");
 }
 
-/* This request passes no access check, so only a connection that has passed one can end the client.
- * Otherwise the client expires when it stops making requests. */
+/* Without access control, nothing proves who sends this, so the connection must have made a
+ * successful call. Otherwise the client expires when it stops making requests. */
 void grpc_notify_termination(struct grpc_request *r)
 {
 	struct grpc_stream *s = r->stream;

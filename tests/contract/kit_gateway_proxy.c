@@ -130,7 +130,7 @@ static void on_check(void *user, const struct mosaic_gateway_message *m, struct 
 static struct mosaic_gateway_client *open_on(struct scene *s, int thread, const char *certificate)
 {
 	static const struct mosaic_gateway_client_events events = { sizeof(events), 0, on_check,
-								    NULL };
+								    NULL, NULL };
 	const struct mosaic_address address = { .ip = { 192, 0, 2, 1 }, .ip_len = 4,
 						.port = 1000 + thread };
 	const struct mosaic_gateway_client_info info = { .id = slice_str("app"),

@@ -22,7 +22,7 @@ void configure_endpoint(struct member *m, struct broker_service_config *config)
 		configs[OTHER].proxy_for = w->members[NAMESRV]->address;
 		config->settings.registrar.n_namesrv = 0;
 	}
-	config->gateway_config = (struct gateway_set_config){ NULL, 0, &configs[m->index] };
+	config->gateway_config = (struct gateway_set_config){ .endpoint = &configs[m->index] };
 }
 
 void create_topic(enum who who)

@@ -147,7 +147,7 @@ void configure(struct member *m, struct broker_service_config *config)
 	struct site *s = &sites[m->index];
 	s->config.instance = (struct plugin_instance){ &gateway, s };
 	config->modules.gateway = &mosaic_module_gateway;
-	config->gateway_config = (struct gateway_set_config){ &s->config, 1, NULL };
+	config->gateway_config = (struct gateway_set_config){ .gateways = &s->config, .count = 1 };
 	*TRANSACTION_OPTIONS(&config->settings.features) = (struct transaction_options){
 		.is_enabled = true, .first_check_ms = 1000, .check_interval_ms = 2000,
 		.max_age_ms = 3600000, .max_checks = 1000, .max_open = 10000 };

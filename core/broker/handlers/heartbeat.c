@@ -17,6 +17,7 @@
 #include "handlers/requests.h"
 #include "handlers/sliced_body.h"
 #include "messages/hold.h"
+#include "rpc/caller.h"
 #include "rpc/request_json.h"
 #include "metadata/agreement.h"
 #include "metadata/names.h"
@@ -236,7 +237,8 @@ static void report_refusal(const struct heartbeat *h, struct mosaic_slice group,
 	const struct peer *peer = h->client.peer;
 	clients_report_refusal(h->control->tables.clients,
 			       &(struct consumer_event){ peer, peer->address.text, group,
-							 .code = code, .reason = slice_str(why) });
+							 .code = code, .reason = slice_str(why),
+							 .user = ticket_user(h->client.ticket) });
 }
 
 /* There is no such group, and none was made. When that is not for a client to do, this is no

@@ -5,6 +5,8 @@
  */
 #include "handlers/control.h"
 #include "handlers/requests.h"
+#include "metadata/lock_holder.h"
+#include "rpc/caller.h"
 #include "rpc/request_json.h"
 #include "wire/codes.h"
 
@@ -28,20 +30,29 @@ static bool read_client(const struct request *req, const json_t *body, struct mo
 	return false;
 }
 
-static void lock_queues(struct control *c, const struct request *req, const json_t *body)
+/* Removes the queues that another user has locked, possibly with the same client ID. */
+static void omit_foreign_queues(const struct control *c, const struct request *req,
+				struct mosaic_slice group, const json_t *body)
 {
-	struct mosaic_slice group, client_id;
+	const char *owner = ticket_user(&req->ticket);
+	json_t *queues = json_object_get(body, "mqSet");
+	struct lock_queue queue;
+	if (!ticket_is_enforced(&req->ticket))
+		return;
+	for (size_t i = json_array_size(queues); i > 0; i--)
+		if (lock_queue_read(json_array_get(queues, i - 1), &queue) &&
+		    locks_is_of_other(c->tables.locks, group, &queue, owner))
+			json_array_remove(queues, i - 1);
+}
+
+static void grant_queues(struct control *c, const struct request *req, struct mosaic_slice group,
+			 struct mosaic_slice client_id, const json_t *body)
+{
 	struct lock_queue queue;
 	struct buf out = BUF_INIT;
 	struct json_writer w;
 	size_t i;
 	json_t *entry;
-	if (!read_client(req, body, &group, &client_id))
-		return;
-	if (c->replica) {
-		c->replica->lock(c->replication, &req->ticket, group, client_id, body);
-		return;
-	}
 	jw_init(&w, &out);
 	jw_object(&w);
 	jw_key(&w, "lockOKMQSet");
@@ -55,6 +66,26 @@ static void lock_queues(struct control *c, const struct request *req, const json
 	jw_object_end(&w);
 	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&out));
 	buf_free(&out);
+}
+
+static void lock_queues(struct control *c, const struct request *req, const json_t *body)
+{
+	struct mosaic_slice group, client_id;
+	struct lock_queue queue;
+	size_t i;
+	json_t *entry;
+	if (!read_client(req, body, &group, &client_id))
+		return;
+	omit_foreign_queues(c, req, group, body);
+	if (c->replica)
+		c->replica->lock(c->replication, &req->ticket, group, client_id, body);
+	else
+		grant_queues(c, req, group, client_id, body);
+	const char *owner = ticket_user(&req->ticket);
+	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
+		if (owner[0] != '\0' && lock_queue_read(entry, &queue))
+			locks_set_owner(c->tables.locks, group, &queue, client_id, owner);
+	}
 }
 
 /* Applies the grants or releases that another replica has made for one client. */
@@ -97,6 +128,7 @@ static void unlock_queues(struct control *c, const struct request *req, const js
 	json_t *entry;
 	if (!read_client(req, body, &group, &client_id))
 		return;
+	omit_foreign_queues(c, req, group, body);
 	if (c->replica) {
 		c->replica->unlock(c->replication, &req->ticket, group, client_id, body);
 		return;

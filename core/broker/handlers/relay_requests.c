@@ -7,6 +7,7 @@
 #include "handlers/control.h"
 #include "handlers/requests.h"
 #include "messages/read_waiters.h"
+#include "metadata/names.h"
 #include "records/record_read.h"
 #include "rpc/caller.h"
 #include "wire/codes.h"
@@ -49,17 +50,36 @@ static void relay_answered(struct call *call)
 	relay_free(r);
 }
 
-static struct peer *find_client(const struct consumer_group *g, struct mosaic_slice client_id)
+/* A retried, dead or waiting message also belongs to the topic to which it was sent. */
+static bool may_receive(const struct peer *peer, const struct ticket *caller,
+			const struct message *m)
 {
+	struct mosaic_slice origin = props_find(
+		m->props, topic_name_is_of_group(m->topic) ? PROP_RETRY_TOPIC : PROP_REAL_TOPIC);
+	return peer_has_right(peer, RIGHT_TO_CONSUME_TOPIC, m->topic) ||
+	       (origin.len > 0 && peer_has_right(peer, RIGHT_TO_CONSUME_TOPIC, origin) &&
+		ticket_has_right(caller, RIGHT_TO_CONSUME_TOPIC, origin));
+}
+
+/* Prefers the caller's own client. Another user's client is returned only if it may receive
+ * `message`, which can be NULL. */
+static struct peer *find_client(const struct consumer_group *g, struct mosaic_slice client_id,
+				const struct ticket *caller, const struct message *message)
+{
+	struct peer *other = NULL;
 	if (!g)
 		return NULL;
 	LIST_FOR(it, &g->members)
 	{
 		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
-		if (slice_is(client_id, m->client_id) && peer_is_open(m->peer))
+		if (!slice_is(client_id, m->client_id) || !peer_is_open(m->peer))
+			continue;
+		if (client_member_is(m, client_id, ticket_user(caller)))
 			return m->peer;
+		if (!other && (!message || may_receive(m->peer, caller, message)))
+			other = m->peer;
 	}
-	return NULL;
+	return other;
 }
 
 static uint32_t room_for(const struct control *c, const struct request *req)
@@ -96,7 +116,8 @@ static bool pass_on(const struct control *c, const struct request *req, struct m
 	return true;
 }
 
-static void relay_to_client(struct control *c, const struct request *req, struct mosaic_slice body)
+static void relay_to_client(struct control *c, const struct request *req, struct mosaic_slice body,
+			    const struct message *message)
 {
 	const struct mosaic_slice *group = header_find(&req->header, "consumerGroup");
 	const struct mosaic_slice *client_id = header_find(&req->header, "clientId");
@@ -105,7 +126,8 @@ static void relay_to_client(struct control *c, const struct request *req, struct
 		reply_missing(&req->ticket, group ? "clientId" : "consumerGroup");
 		return;
 	}
-	struct peer *peer = find_client(clients_consumers(c->tables.clients, *group), *client_id);
+	struct peer *peer = find_client(clients_consumers(c->tables.clients, *group), *client_id,
+					&req->ticket, message);
 	if (!peer) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "The Consumer <%.*s> <%.*s> not online", SLICE_ARG(*group),
@@ -129,7 +151,7 @@ static void relay_to_client(struct control *c, const struct request *req, struct
 
 void admin_on_consumer_running_info(void *control, struct request *req)
 {
-	relay_to_client(control, req, req->body);
+	relay_to_client(control, req, req->body, NULL);
 }
 
 /* ---- 309 CONSUME_MESSAGE_DIRECTLY: the message first ---- */
@@ -152,7 +174,8 @@ static void direct_read(struct record_read *record)
 	const struct request *req = &d->kept->req;
 	if (record->status == 0) {
 		if (request_allows_record(&req->ticket, req->header.code, &record->m))
-			relay_to_client(d->control, req, slice(record->bytes, record->len));
+			relay_to_client(d->control, req, slice(record->bytes, record->len),
+					&record->m);
 		record_unpin(record);
 	} else if (record->status == MOSAIC_E_NOTFOUND || record->status == MOSAIC_E_CORRUPT) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR, "there is no message with the id %.*s",

@@ -14,6 +14,7 @@ struct consumer_event {
 	struct mosaic_slice group, topic; /* a heartbeat has no topic */
 	int32_t code;                     /* of a refusal */
 	struct mosaic_slice reason;
+	const char *user; /* of a refusal; "" unless the client is authenticated */
 };
 
 struct client_watch {

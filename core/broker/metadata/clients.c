@@ -95,6 +95,7 @@ static void member_remove(struct clients *c, struct client_member *m)
 	agreement_free_filters(c, m);
 	free(m->name_space);
 	free(m->address);
+	free(m->user);
 	free(m->client_id);
 	free(m);
 	if (consumers && --consumers->n_members == 0) {
@@ -267,6 +268,8 @@ static void member_refresh(struct clients *c, struct client_member *m,
 		free(m->client_id);
 		m->client_id = slice_dup(client->client_id);
 	}
+	free(m->user);
+	m->user = mem_strdup(ticket_user(client->ticket));
 	free(m->name_space);
 	m->name_space = client->name_space.len > 0 && client->name_space.len <= NAMESPACE_MAX
 				? slice_dup(client->name_space)

@@ -45,6 +45,7 @@ struct client_member {
 	char *address;          /* a producer: see reply_address.h */
 	struct peer *peer;    /* borrowed: the member dies with the peer */
 	char *client_id;
+	char *user;           /* ticket_user() of its last heartbeat */
 	int32_t version;
 	uint8_t language;
 	bool is_not_lite;          /* its gateway has sent FIELD_IS_NOT_LITE */
@@ -62,6 +63,14 @@ struct client_member {
 	struct consumer_group *consumer; /* one of the two is NULL */
 	struct producer_group *producer;
 };
+
+/* Returns true if the member is the client of this user. A client chooses its own ID, and users can
+ * share a group, so the ID alone identifies no client. The user "" matches every member. */
+static inline bool client_member_is(const struct client_member *m, struct mosaic_slice client_id,
+				    const char *user)
+{
+	return slice_is(client_id, m->client_id) && (user[0] == '\0' || strcmp(user, m->user) == 0);
+}
 
 struct consumer_group {
 	char *name;

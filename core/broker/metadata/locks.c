@@ -27,6 +27,7 @@
 
 struct lock {
 	char *client_id;
+	char *owner; /* may be NULL */
 	uint64_t taken_ns;
 	uint64_t copied_ns; /* when another replica last reported it */
 	uintptr_t connection; /* of the last locks_take_from(); only compared */
@@ -60,6 +61,7 @@ struct locks *locks_create(const struct mosaic_host *host)
 static void lock_free(struct lock *lock)
 {
 	free(lock->client_id);
+	free(lock->owner);
 	free(lock);
 }
 
@@ -227,6 +229,10 @@ static bool take_aged(struct locks *l, struct mosaic_slice group, const struct l
 		lock = lock_add(l, group, key);
 	if (!lock)
 		return false;
+	if (!is_his || lock_has_expired(l, lock)) {
+		free(lock->owner);
+		lock->owner = NULL;
+	}
 	if (!is_his) {
 		free(lock->client_id);
 		lock->client_id = slice_dup(client_id);
@@ -263,6 +269,21 @@ const char *locks_holder(const struct locks *l, struct mosaic_slice group,
 		return NULL;
 	*age_ns = host_now_ns(l->host) - lock->taken_ns;
 	return lock->client_id;
+}
+
+bool locks_is_of_other(const struct locks *l, struct mosaic_slice group,
+		       const struct lock_queue *queue, const char *owner)
+{
+	const struct lock *lock = lock_find(l, group, queue);
+	return lock && lock->owner && !lock_has_expired(l, lock) && strcmp(lock->owner, owner) != 0;
+}
+
+void locks_set_owner(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+		     struct mosaic_slice client_id, const char *owner)
+{
+	struct lock *lock = lock_find(l, group, queue);
+	if (lock && !lock->owner && slice_is(client_id, lock->client_id))
+		lock->owner = mem_strdup(owner);
 }
 
 bool locks_confirm(const struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,

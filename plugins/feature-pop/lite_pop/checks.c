@@ -2,6 +2,7 @@
 #include "lite_pop/lite_settings.h"
 #include "lite_pop/members.h"
 #include "lite_pop/upkeep.h"
+#include "rpc/caller.h"
 #include "wire/codes.h"
 #include "wire/gateway_fields.h"
 #include <stdio.h>
@@ -20,14 +21,15 @@ bool lite_check_service(struct lite_pops *p, const struct request *req)
 }
 
 static bool is_known_as_not_lite(const struct clients *clients, struct mosaic_slice group,
-				 struct mosaic_slice client_id)
+				 const struct request *req)
 {
+	struct mosaic_slice client_id = header_str(&req->header, "clientId");
 	const struct consumer_group *g = clients_consumers(clients, group);
 	if (!g)
 		return false;
 	LIST_FOR (it, &g->members) {
 		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
-		if (m->is_not_lite && slice_is(client_id, m->client_id))
+		if (m->is_not_lite && client_member_is(m, client_id, ticket_user(&req->ticket)))
 			return true;
 	}
 	return false;
@@ -42,7 +44,7 @@ static void refuse_unbound(const struct lite_pops *p, const struct request *req,
 		 "group \"%.*s\" is not bound to topic \"%.*s\": set the group attribute "
 		 "\"lite.bind.topic\" to the name of that topic",
 		 SLICE_ARG(name), SLICE_ARG(parent));
-	if (!is_known_as_not_lite(p->tables.clients, name, header_str(&req->header, "clientId"))) {
+	if (!is_known_as_not_lite(p->tables.clients, name, req)) {
 		reply_remark(&req->ticket, RES_INVALID_PARAMETER, "%s", remark);
 	} else if (reply_begin(&r, &req->ticket, RES_INVALID_PARAMETER,
 			       REPLY_ROOM + 6 * sizeof(remark), 0)) {

@@ -73,11 +73,24 @@ static void write_names(const struct lite_client *c, const struct list *list, in
 	buf_free(&name);
 }
 
+/* Tools name no user. If several users have the id, returns the client that was seen last. */
+static const struct lite_client *find_any_client(const struct lite_group *g, struct mosaic_slice id)
+{
+	const struct lite_client *found = NULL;
+	const struct map_entry *e;
+	for (uint32_t pos = 0; (e = map_next(&g->clients, &pos));) {
+		const struct lite_client *c = e->value;
+		if (slice_eq(c->id, id) && (!found || c->seen_ns > found->seen_ns))
+			found = c;
+	}
+	return found;
+}
+
 void lite_inspect_client(const struct lite_pops *p, const struct group *config,
 			 struct mosaic_slice id, int64_t max_names, struct json_writer *w)
 {
 	const struct lite_group *g = find_group(p, config);
-	const struct lite_client *c = g ? map_get(&g->clients, id) : NULL;
+	const struct lite_client *c = g ? find_any_client(g, id) : NULL;
 	jw_put_i64(w, "lastAccessTime", c ? c->seen_ms : -1);
 	jw_put_i64(w, "lastConsumeTime", c ? c->popped_ms : 0);
 	jw_put_i64(w, "liteTopicCount", c ? (int64_t)c->n_cursors : -1);
@@ -98,6 +111,6 @@ void lite_inspect_wake(struct lite_pops *p, const struct group *config, struct m
 		return;
 	lite_client_wake(p, g->common);
 	for (uint32_t pos = 0; (e = map_next(&g->clients, &pos));)
-		if (id.len == 0 || slice_eq(e->key, id))
+		if (id.len == 0 || slice_eq(((struct lite_client *)e->value)->id, id))
 			lite_client_wake(p, e->value);
 }

@@ -2,7 +2,9 @@
 #include "base/limit_watch.h"
 #include "base/mem.h"
 #include "lite_pop/copies.h"
+#include "rpc/caller.h"
 #include "wire/codes.h"
+#include <mosaic/auth.h>
 #include <stdlib.h>
 
 #define KEY_MAX (2 * ENTRY_NAME_MAX + 1)
@@ -44,17 +46,35 @@ static uint32_t take_number(struct lite_pops *p)
 	return p->n_numbers++;
 }
 
-static struct lite_client *client_create(struct lite_pops *p, struct lite_group *g,
-					 struct mosaic_slice id)
+static struct mosaic_slice write_client_key(char *key, struct mosaic_slice id, const char *user)
 {
-	struct lite_client *c = mem_alloc(sizeof(*c) + id.len);
+	size_t user_bytes = strlen(user) + 1;
+	memcpy(key, user, user_bytes);
+	memcpy(key + user_bytes, id.ptr, id.len);
+	return slice(key, user_bytes + id.len);
+}
+
+struct lite_client *lite_client_find(const struct lite_group *g, struct mosaic_slice id,
+				     const struct ticket *caller)
+{
+	char key[MOSAIC_USER_BYTES + LITE_CLIENT_ID_MAX];
+	if (id.len == 0 || id.len > LITE_CLIENT_ID_MAX)
+		return NULL;
+	return map_get(&g->clients, write_client_key(key, id, ticket_user(caller)));
+}
+
+static struct lite_client *client_create(struct lite_pops *p, struct lite_group *g,
+					 struct mosaic_slice id, const char *user)
+{
+	size_t user_bytes = strlen(user) + 1;
+	struct lite_client *c = mem_alloc(sizeof(*c) + user_bytes + id.len);
 	*c = (struct lite_client){ .service = p,
 				   .group = g,
 				   .number = take_number(p),
 				   .line.emptied = line_emptied,
 				   .wake = { .fire = wake_fired, .data = c },
-				   .id = slice(c->text, id.len) };
-	memcpy(c->text, id.ptr, id.len);
+				   .id = slice(c->text + user_bytes, id.len) };
+	c->key = write_client_key(c->text, id, user);
 	list_init(&c->ready);
 	list_init(&c->idle);
 	list_init(&c->line.requests);
@@ -86,12 +106,12 @@ static bool admits_client(const struct lite_pops *p, struct mosaic_slice id,
 struct lite_client *lite_client_get(struct lite_pops *p, struct lite_group *g,
 				    struct mosaic_slice id, const struct ticket *to)
 {
-	struct lite_client *c = map_get(&g->clients, id);
+	struct lite_client *c = lite_client_find(g, id, to);
 	if (!c) {
 		if (!admits_client(p, id, to))
 			return NULL;
-		c = client_create(p, g, id);
-		map_put(&g->clients, id, c);
+		c = client_create(p, g, id, ticket_user(to));
+		map_put(&g->clients, c->key, c);
 		p->stats.clients++;
 		lite_schedule(p, &p->expire, LITE_CLIENT_TIMEOUT_NS);
 	}
@@ -111,7 +131,7 @@ static void end_polls(struct lite_pops *p, struct lite_client *c)
 void lite_client_close(struct lite_pops *p, struct lite_client *c)
 {
 	if (lite_client_subscribes(c)) {
-		map_remove(&c->group->clients, c->id);
+		map_remove(&c->group->clients, c->key);
 		p->stats.clients--;
 		p->stats.subscriptions -= c->n_cursors;
 		c->group->n_subscriptions -= c->n_cursors;
@@ -182,7 +202,7 @@ struct lite_group *lite_group_get(struct lite_pops *p, struct mosaic_slice paren
 	g = mem_alloc(sizeof(*g) + 1 + parent.len + name.len);
 	g->parent = slice(g->key + 1, parent.len);
 	g->name = slice(g->key + 1 + parent.len, name.len);
-	g->common = client_create(p, g, slice_str("*"));
+	g->common = client_create(p, g, slice_str("*"), "");
 	list_init(&g->attaching);
 	list_add_tail(&p->all_groups, &g->link);
 	map_put(&p->groups, write_key(g->key, parent, name), g);

@@ -19,8 +19,11 @@ void lite_group_drop(struct lite_pops *p, struct lite_group *g);
 void lite_group_close_clients(struct lite_pops *p, struct lite_group *g);
 void lite_group_set_wildcard(struct lite_pops *p, struct lite_group *g, bool is_wildcard);
 
-/* Returns the client and postpones its timeout. The client is created if necessary. Returns NULL,
- * after responding, if the id is invalid or the broker has too many clients. */
+/* Returns the caller's open client with this id, or NULL. */
+struct lite_client *lite_client_find(const struct lite_group *g, struct mosaic_slice id,
+				     const struct ticket *caller);
+/* Returns the caller's client and postpones its timeout. The client is created if necessary.
+ * Returns NULL, after responding, if the id is invalid or the broker has too many clients. */
 struct lite_client *lite_client_get(struct lite_pops *p, struct lite_group *g,
 				    struct mosaic_slice id, const struct ticket *to);
 /* Ends the client's subscriptions. The client is freed in a later event-loop iteration. */

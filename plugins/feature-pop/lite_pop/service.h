@@ -74,15 +74,16 @@ struct lite_client {
 	uint64_t attempt_id;        /* hash of the attemptId of its last pop with messages */
 	uint64_t last_start;        /* sync_entry_start_id() of its last start position */
 	struct list last_pop;       /* lite_flight.in_last_pop of that pop */
-	struct mosaic_slice id;
-	uint8_t text[];
+	struct mosaic_slice id;   /* the end of `key` */
+	struct mosaic_slice key;  /* in `text` */
+	char text[];              /* the name of its user, a NUL and the id */
 };
 
 /* A consumer group in one parent topic. */
 struct lite_group {
 	struct mosaic_slice parent, name;
 	struct list link;   /* in lite_pops.all_groups */
-	struct map clients; /* id -> struct lite_client; open clients only */
+	struct map clients; /* key -> struct lite_client; open clients only */
 	/* Owns the cursors that have no subscriber. A wildcard group pops from this client. */
 	struct lite_client *common;
 	uint32_t n_clients; /* all that are not yet freed, including `common` */

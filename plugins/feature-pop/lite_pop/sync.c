@@ -196,7 +196,8 @@ static enum lite_step remove_some(struct sync_step *s)
 	struct lite_pops *p = s->service;
 	const struct group *config = groups_find(p->tables.groups, s->entry.group);
 	const struct lite_group *g = lite_group_find(p, s->entry.parent, s->entry.group);
-	struct lite_client *client = g ? map_get(&g->clients, s->entry.client) : NULL;
+	struct lite_client *client =
+		g ? lite_client_find(g, s->entry.client, &s->req->ticket) : NULL;
 	if (client && s->entry.action == SYNC_REMOVE_ALL) {
 		lite_copies_forget(client, s->req->ticket.peer, slice("", 0));
 		lite_client_close(p, client);
@@ -224,7 +225,7 @@ static struct peer *peer_of(const struct lite_pops *p, const struct lite_client 
 {
 	if (c->peer && clients_consumer_on(p->tables.clients, c->peer, c->group->name))
 		return c->peer;
-	struct peer *member = poppers_find_member(&p->tables, c->group->name, c->id, NULL);
+	struct peer *member = poppers_find_member(&p->tables, c->group->name, c->id, c->text, NULL);
 	return member ? member : c->peer;
 }
 

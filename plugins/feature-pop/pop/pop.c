@@ -13,6 +13,7 @@
 #include "base/scheduler.h"
 #include "messages/read_waiters.h"
 #include "pop/pops_priv.h"
+#include "rpc/caller.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 
@@ -149,7 +150,8 @@ void pop_refuse_late(const struct pops *pops, const struct request *req, int64_t
 			&(struct consumer_event){
 				peer, peer->address.text, header_str(&req->header, "consumerGroup"),
 				header_str(&req->header, "topic"), RES_POLLING_TIMEOUT,
-				slice_str("its pops arrive expired: synchronize the clocks") });
+				slice_str("its pops arrive expired: synchronize the clocks"),
+				ticket_user(&req->ticket) });
 	reply_remark(&req->ticket, RES_POLLING_TIMEOUT,
 		     "the broker[%s] pop message is timeout too much: its poll time ended "
 		     "%lld ms ago, or the client's clock is behind",

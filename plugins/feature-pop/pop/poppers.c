@@ -1,14 +1,17 @@
 #include "pop/poppers.h"
 #include "base/mem.h"
+#include "rpc/caller.h"
 #include "wire/gateway_fields.h"
 #include <stdlib.h>
 
 /* Longer than a receive waits, and shorter than a gateway takes to call a client silent. */
 #define HEARD_NS (25 * SECOND_NS)
 
-static uint64_t client_hash(struct mosaic_slice group, struct mosaic_slice id)
+static uint64_t client_hash(struct mosaic_slice group, struct mosaic_slice id, const char *user)
 {
-	return hash_bytes(group.ptr, group.len) * 31 + hash_bytes(id.ptr, id.len);
+	const uint64_t parts[] = { hash_bytes(group.ptr, group.len), hash_bytes(id.ptr, id.len),
+				   hash_bytes(user, strlen(user)) };
+	return hash_bytes(parts, sizeof(parts));
 }
 
 static bool is_active(const struct pop_client *one, uint64_t now_ns)
@@ -71,14 +74,15 @@ static void note_heard(struct poppers *p, uint64_t client, uint64_t now_ns)
 }
 
 struct peer *poppers_find_member(const struct tables *t, struct mosaic_slice group,
-				 struct mosaic_slice id, const struct peer *except)
+				 struct mosaic_slice id, const char *user,
+				 const struct peer *except)
 {
 	struct consumer_group *g = clients_consumers(t->clients, group);
 	if (!g)
 		return NULL;
 	LIST_FOR (it, &g->members) {
 		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
-		if (m->peer != except && slice_is(id, m->client_id))
+		if (m->peer != except && client_member_is(m, id, user))
 			return m->peer;
 	}
 	return NULL;
@@ -90,10 +94,11 @@ bool poppers_keep_lease(const struct poppers *p, const struct tables *t, const s
 	struct mosaic_slice id = header_str(&req->header, FIELD_UNLESS_ACTIVE);
 	if (id.len == 0)
 		return false;
-	uint64_t client = client_hash(group, id);
+	const char *user = ticket_user(&req->ticket);
+	uint64_t client = client_hash(group, id, user);
 	const uint64_t *heard_ns = map_get(&p->heard, slice(&client, sizeof(client)));
 	return (heard_ns && host_now_ns(t->host) - *heard_ns < HEARD_NS) ||
-	       poppers_find_member(t, group, id, req->ticket.peer);
+	       poppers_find_member(t, group, id, user, req->ticket.peer);
 }
 
 void poppers_note(struct poppers *p, const struct tables *t, struct mosaic_slice group,
@@ -106,7 +111,7 @@ void poppers_note(struct poppers *p, const struct tables *t, struct mosaic_slice
 	}
 	struct mosaic_slice id = header_str(&req->header, FIELD_RENEWS_FOR);
 	if (id.len > 0)
-		note_heard(p, client_hash(group, id), now_ns);
+		note_heard(p, client_hash(group, id, ticket_user(&req->ticket)), now_ns);
 	struct map *peers = map_get(&p->groups, group);
 	struct pop_client *one = peers ? map_get(peers, peer_key(&req->ticket.peer)) : NULL;
 	/* A gateway's connection stays open after the members that it pops for have left. */

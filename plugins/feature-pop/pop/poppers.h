@@ -23,9 +23,10 @@ void poppers_note(struct poppers *p, const struct tables *t, struct mosaic_slice
 /* Implements list_poppers of struct pop_port_ops. */
 uint32_t poppers_list(const struct poppers *p, const struct mosaic_host *host,
 		      struct mosaic_slice group, popper_fn *each, void *ctx);
-/* Returns a connection on which the client is a member of the group, or NULL. */
+/* Returns a connection on which the user's client is a member of the group, or NULL. */
 struct peer *poppers_find_member(const struct tables *t, struct mosaic_slice group,
-				 struct mosaic_slice id, const struct peer *except);
+				 struct mosaic_slice id, const char *user,
+				 const struct peer *except);
 /* Returns true if the client in the request's FIELD_UNLESS_ACTIVE has popped recently, or is a
  * member of the group on another connection. */
 bool poppers_keep_lease(const struct poppers *p, const struct tables *t, const struct request *req);

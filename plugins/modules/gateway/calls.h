@@ -4,6 +4,9 @@
 
 #include "gateway/link.h"
 
+/* check.c */
+void call_authenticate(struct mosaic_gateway_client *client, struct mosaic_gateway_call *call);
+
 /* describe.c */
 void call_describe_topic(struct mosaic_gateway_client *client,
 			 struct mosaic_describe_topic *call);

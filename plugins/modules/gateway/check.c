@@ -1,5 +1,7 @@
 #include "gateway/check.h"
 #include "base/mem.h"
+#include "gateway/calls.h"
+#include "gateway/lease.h"
 #include "gateway/rights.h"
 #include "metadata/names.h"
 #include "rpc/caller.h"
@@ -78,25 +80,69 @@ static struct session *add_session(struct mosaic_gateway_client *client,
 	return s;
 }
 
+static struct session *find_session(struct mosaic_gateway_client *client, struct mosaic_slice user,
+				    bool is_local, uint64_t fingerprint)
+{
+	LIST_FOR (it, &client->sessions) {
+		struct session *s = LIST_ENTRY(it, struct session, link);
+		if (slice_is(user, s->user) && s->is_local == is_local &&
+		    s->fingerprint == fingerprint)
+			return s;
+	}
+	return NULL;
+}
+
+/* Moves everything that outlasts a secret to the session of the user's new secret. */
+static void inherit_session(struct session *to, struct session *from)
+{
+	const struct session was = *to;
+	to->memberships = from->memberships;
+	to->membership_bytes = from->membership_bytes;
+	to->subscriptions = from->subscriptions;
+	to->heartbeat_due_ns = 0;
+	memcpy(to->name_space, from->name_space, sizeof(to->name_space));
+	from->memberships = was.memberships;
+	from->membership_bytes = was.membership_bytes;
+	from->subscriptions = was.subscriptions;
+	LIST_FOR_SAFE (it, &from->leases) {
+		LIST_ENTRY(it, struct gw_lease, in_session)->session = to;
+		list_remove(it);
+		list_add_tail(&to->leases, it);
+	}
+	list_remove(&to->link);
+	list_add_tail(&to->client->sessions, &to->link);
+}
+
 /* A client that presents a new secret gets a new session. Returns false after failing the job. */
 static bool enter_session(struct gw_job *job, struct mosaic_slice user, bool is_local,
 			  uint64_t fingerprint)
 {
-	LIST_FOR (it, &job->client->sessions) {
-		job->session = LIST_ENTRY(it, struct session, link);
-		if (slice_is(user, job->session->user) && job->session->is_local == is_local &&
-		    job->session->fingerprint == fingerprint)
-			return true;
+	struct mosaic_gateway_client *c = job->client;
+	struct session *latest = c->has_one_user && c->n_sessions > 0
+					 ? LIST_ENTRY(c->sessions.prev, struct session, link)
+					 : NULL;
+	/* An auth plugin can derive different users from one name, for example by their tokens.
+	 * In report mode, a call with invalid credentials has no user. */
+	if (latest && latest->user[0] != '\0' && user.len > 0 && !slice_is(user, latest->user)) {
+		job_error(job, MOSAIC_OUTCOME_FORBIDDEN,
+			  "another user has this client id and access key: use another client id");
+		return false;
 	}
-	job->session = NULL;
-	if (job->client->n_sessions < CLIENT_USERS_MAX)
-		job->session = add_session(job->client, user, is_local, fingerprint);
-	else
+	job->session = find_session(c, user, is_local, fingerprint);
+	if (!job->session && c->n_sessions >= CLIENT_USERS_MAX) {
 		job_error(job, MOSAIC_OUTCOME_FORBIDDEN,
 			  "one producer or consumer can use the credentials of at most %d users: "
 			  "create another producer or consumer for this user",
 			  CLIENT_USERS_MAX);
-	return job->session != NULL;
+		return false;
+	}
+	if (!job->session)
+		job->session = add_session(c, user, is_local, fingerprint);
+	if (latest && latest != job->session)
+		inherit_session(job->session, latest);
+	if (c->has_one_user && latest != job->session && c->events.new_login)
+		c->events.new_login(c->user);
+	return true;
 }
 
 /* A request gets here only if access control lets it pass. */
@@ -187,6 +233,20 @@ bool check_access(struct gw_job *job, enum right right, struct mosaic_slice topi
 		return enter_session(job, slice("", 0), false, 0);
 	send_check(job, right, topic, group);
 	return false;
+}
+
+static void run_authenticate(struct gw_job *job)
+{
+	if (job->session)
+		job_finish(job, MOSAIC_OUTCOME_OK);
+	else
+		send_check(job, RIGHT_NONE, slice(NULL, 0), slice(NULL, 0));
+}
+
+void call_authenticate(struct mosaic_gateway_client *client, struct mosaic_gateway_call *call)
+{
+	static const struct job_kind kind = { .run = run_authenticate };
+	job_start(client, &kind, call);
 }
 
 /* ---- refusals ---- */

@@ -29,9 +29,10 @@ static uint64_t idle_ns_of(const struct plugin_instance *transport)
 
 static int create_slot(struct gateway_slot *slot, const struct plugin_instance *gateway,
 		       const struct plugin_instance *transport, uint32_t max_body,
-		       const struct config_endpoint *endpoint, struct mosaic_error *err)
+		       struct gateway_set_config config, struct mosaic_error *err)
 {
 	const struct node_hosts *hosts = slot->set->hosts;
+	const struct config_endpoint *endpoint = config.endpoint;
 	struct mosaic_error why = ERR_INIT;
 	struct mosaic_gateway *instance = NULL;
 	slot->plugin = gateway->plugin;
@@ -51,7 +52,8 @@ static int create_slot(struct gateway_slot *slot, const struct plugin_instance *
 	slot->port = gateway_port_create(&(struct gateway_port_config){
 		hosts->core, slot->key, slot->transport_ops, slot->transport,
 		max_body, idle_ns_of(transport), proxy_for,
-		endpoint && endpoint->restricts_grpc ? &endpoint->brokers : NULL });
+		endpoint && endpoint->restricts_grpc ? &endpoint->brokers : NULL,
+		config.has_access_control });
 	return 0;
 }
 
@@ -79,8 +81,8 @@ int gateway_set_init(struct gateway_set *set, const struct node_hosts *hosts,
 		snprintf(slot->key, sizeof(slot->key), "%s%s%s", g->instance.plugin->desc.name,
 			 g->network ? "@" : "", g->network ? g->network : "");
 		rc = create_slot(slot, &g->instance,
-				 g->transport.plugin ? &g->transport : transport, max_body,
-				 config.endpoint, err);
+				 g->transport.plugin ? &g->transport : transport, max_body, config,
+				 err);
 	}
 	if (rc == 0 && config.endpoint)
 		rc = client_endpoint_create(hosts, config.endpoint, transport,

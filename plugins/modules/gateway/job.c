@@ -273,10 +273,12 @@ void job_report_refusal(const struct gw_job *job, struct mosaic_slice group,
 			struct mosaic_slice topic)
 {
 	int32_t code = refusal_code(job->call->outcome);
+	const char *user = job->session ? job->session->user : "";
 	if (code != RES_SUCCESS && job->port->is_attached)
 		clients_report_refusal(job->port->broker.tables.clients,
 				       &(struct consumer_event){ NULL, job->client->id, group,
-								 topic, code, job->call->remark });
+								 topic, code, job->call->remark,
+								 user });
 }
 
 void job_complete(struct gw_job *job)

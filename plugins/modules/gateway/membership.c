@@ -32,6 +32,12 @@ static size_t weight_of(const struct mosaic_join *m)
 	return MEMBERSHIP_OVERHEAD_BYTES + m->topic.len + m->group.len + m->filter.len;
 }
 
+static bool is_allowed(const struct session *session, const struct membership *m)
+{
+	return m->group.len > 0 ? session_may_consume(session, m->topic, m->group)
+				: session_may_publish(session, m->topic);
+}
+
 /* ---- one heartbeat ---- */
 
 struct heartbeat_call {
@@ -156,7 +162,9 @@ static bool collect_brokers(struct gw_job *job, struct map *brokers)
 {
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&job->session->memberships, &pos));) {
-		const struct membership *m = e->value;
+		struct membership *m = e->value;
+		/* It may have been inherited from the session of a replaced secret. */
+		m->is_forbidden = m->is_forbidden && !is_allowed(job->session, m);
 		if (m->is_forbidden)
 			continue;
 		const struct gw_route *route = route_find(job, m->topic);
@@ -259,9 +267,7 @@ bool memberships_apply_rules(struct session *session)
 	bool has_lost = false;
 	for (uint32_t pos = 0; (e = map_next(&session->memberships, &pos));) {
 		struct membership *m = e->value;
-		bool is_forbidden = m->group.len > 0
-					    ? !session_may_consume(session, m->topic, m->group)
-					    : !session_may_publish(session, m->topic);
+		bool is_forbidden = !is_allowed(session, m);
 		if (is_forbidden == m->is_forbidden)
 			continue;
 		m->is_forbidden = is_forbidden;

@@ -107,6 +107,8 @@ static int32_t client_open(struct mosaic_gateway_port *port,
 	if (c->address.ip_len != 16)
 		c->address.ip_len = 4; /* a record can hold no other kind of address */
 	c->user = info->user;
+	c->has_one_user = MOSAIC_HAS(struct mosaic_gateway_client_info, info, login_name) &&
+			  info->login_name.len > 0;
 	c->n_receives = (uint32_t)port->host->random(port->host);
 	if (info->events)
 		memcpy(&c->events, info->events,
@@ -382,6 +384,7 @@ static struct mosaic_broker_api api_of(struct mosaic_gateway_port *port,
 		.settle = call_settle,
 		.subscribe = call_subscribe,
 		.idle_ns = config->idle_ns,
+		.authenticate = config->has_access_control ? call_authenticate : NULL,
 	};
 }
 

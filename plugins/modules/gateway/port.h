@@ -34,6 +34,7 @@ struct gateway_port_config {
 	const char *proxy_for;
 	/* The only replica groups for the clients of the endpoint; NULL: all. */
 	const struct value_list *endpoint_brokers;
+	bool has_access_control;
 };
 
 struct gateway_status {

@@ -95,6 +95,7 @@ struct mosaic_gateway_client {
 	bool is_closed, gives_back;
 	bool is_silent; /* closed with MOSAIC_CLIENT_SILENT: it lives until its last lease ends */
 	bool is_restricted; /* to port.endpoint_brokers */
+	bool has_one_user;  /* it was opened with a login name */
 
 	struct gw_link *check_link; /* for access checks; may be NULL */
 	struct list sessions;

@@ -264,8 +264,10 @@ static void watch_route(struct receive_pool *pool, const struct gw_route *route)
 static struct mosaic_slice key_of(struct gw_job *job)
 {
 	const struct mosaic_receive *call = JOB_CALL(job, mosaic_receive);
-	const char *client = JOB_STATE(job, pool_member)->is_personal ? job->client->id : "";
-	const struct mosaic_slice parts[] = { call->topic, call->group, slice_str(client),
+	bool is_personal = JOB_STATE(job, pool_member)->is_personal;
+	const struct mosaic_slice parts[] = { call->topic, call->group,
+					      slice_str(is_personal ? job->client->id : ""),
+					      slice_str(is_personal ? job->session->user : ""),
 					      call->filter_type, call->filter };
 	uint32_t flags = call->flags & SELECTING_FLAGS;
 	struct buf *key = &job->port->scratch;

@@ -39,8 +39,12 @@ static int32_t open_handle(struct mosaic_gateway_port *port,
 	copy_text(h->identity.id, sizeof(h->identity.id), info->id);
 	copy_text(h->identity.language, sizeof(h->identity.language), info->language);
 	copy_text(h->identity.version, sizeof(h->identity.version), info->version);
+	if (MOSAIC_HAS(struct mosaic_gateway_client_info, info, login_name))
+		copy_text(h->identity.login_name, sizeof(h->identity.login_name), info->login_name);
 	if (info->events)
-		h->io.events = *info->events;
+		memcpy(&h->io.events, info->events,
+		       info->events->struct_size < sizeof(h->io.events) ? info->events->struct_size
+									: sizeof(h->io.events));
 	h->io.user = info->user;
 	*out = (struct mosaic_gateway_client *)(void *)h;
 	request(*out, client_open, NULL, 0);
@@ -83,6 +87,13 @@ DEFINE_CALL(receive, CALL_RECEIVE)
 DEFINE_CALL(settle, CALL_SETTLE)
 DEFINE_CALL(subscribe, CALL_SUBSCRIBE)
 
+static void forward_authenticate(struct mosaic_gateway_client *client,
+				 struct mosaic_gateway_call *call)
+{
+	const struct call_request r = { CALL_AUTHENTICATE, call };
+	request(client, client_call, &r, sizeof(r))->continues = true;
+}
+
 void broker_api_init(struct gateway_lane *lane)
 {
 	lane->api = (struct mosaic_broker_api){
@@ -102,5 +113,6 @@ void broker_api_init(struct gateway_lane *lane)
 		.receive = forward_receive,
 		.settle = forward_settle,
 		.subscribe = forward_subscribe,
+		.authenticate = forward_authenticate,
 	};
 }

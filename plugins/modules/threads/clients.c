@@ -87,10 +87,27 @@ static void notify_of_loss(void *user, struct mosaic_slice lite_topic)
 	notify(user, NULL, lite_topic);
 }
 
+/* [io] */
+static void on_new_login(const struct io_command *cmd)
+{
+	const struct client_handle *h = cmd->to;
+	if (h->io.events.new_login)
+		h->io.events.new_login(h->io.user);
+}
+
+static void notify_of_login(void *user)
+{
+	LIST_FOR (it, &((struct shared_client *)user)->handles) {
+		struct client_handle *h = LIST_ENTRY(it, struct client_handle, core.in_client);
+		mailbox_send(&h->lane->lane.to_io, on_new_login, h, NULL, 0);
+	}
+}
+
 static const struct mosaic_gateway_client_events client_events = {
 	.struct_size = sizeof(client_events),
 	.check_transaction = notify,
 	.lite_topic_lost = notify_of_loss,
+	.new_login = notify_of_login,
 };
 
 /* ---- clients ---- */
@@ -100,6 +117,7 @@ struct shared_client_key {
 	uint8_t ip[16], socket_ip[16];
 	uint32_t flags;
 	char certificate[sizeof(((struct mosaic_conn_info *)0)->identity)];
+	char login_name[LOGIN_NAME_BYTES_MAX + 1];
 	char id[CLIENT_ID_BYTES_MAX + 1];
 };
 
@@ -111,6 +129,7 @@ static struct mosaic_slice key_of(const struct client_handle *h, struct shared_c
 	memcpy(key->socket_ip, info->socket.ip, info->socket.ip_len == 4 ? 4 : 16);
 	key->flags = info->flags;
 	memcpy(key->certificate, info->identity, strnlen(info->identity, sizeof(info->identity)));
+	memcpy(key->login_name, h->identity.login_name, sizeof(key->login_name));
 	memcpy(key->id, h->identity.id, sizeof(key->id));
 	return slice(key, offsetof(struct shared_client_key, id) + strlen(key->id));
 }
@@ -129,7 +148,8 @@ static struct mosaic_gateway_client *real_client(const struct client_handle *h)
 			  .version = slice_str(h->identity.version),
 			  .address = &h->identity.address,
 			  .events = &client_events,
-			  .user = c },
+			  .user = c,
+			  .login_name = slice_str(h->identity.login_name) },
 		.conn_info = h->identity.conn_info
 	};
 	(void)broker_of(h->lane)->client_open(broker_of(h->lane)->port, &described.info, &c->real);
@@ -356,6 +376,9 @@ static void start(const struct mosaic_broker_api *api, struct forwarded_call *f)
 		break;
 	case CALL_SUBSCRIBE:
 		api->subscribe(f->client, &f->copy.subscribe);
+		break;
+	case CALL_AUTHENTICATE:
+		api->authenticate(f->client, &f->copy.call);
 		break;
 	}
 }

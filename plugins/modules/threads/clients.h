@@ -11,6 +11,7 @@
 #include "threads/results.h"
 
 #define CLIENT_ID_BYTES_MAX 255
+#define LOGIN_NAME_BYTES_MAX 255
 
 /* The core thread's state for all instances of a gateway. */
 struct client_table {
@@ -32,6 +33,7 @@ struct client_handle {
 		struct mosaic_address address;
 		struct mosaic_conn_info conn_info;
 		char id[CLIENT_ID_BYTES_MAX + 1], language[32], version[32];
+		char login_name[LOGIN_NAME_BYTES_MAX + 1];
 	} identity;
 	struct {
 		struct mosaic_gateway_client_events events; /* zeroed when the handle closes */

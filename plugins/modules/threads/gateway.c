@@ -170,6 +170,8 @@ static int32_t open_all(struct mosaic_gateway *gateway, const struct mosaic_brok
 		struct mosaic_broker_api *own = &p->members[i].lane.api;
 		own->max_body = api->max_body;
 		own->idle_ns = api->idle_ns;
+		if (!api->authenticate)
+			own->authenticate = NULL;
 		own->transport_ops = &p->member_ops;
 		own->transport = (struct mosaic_transport *)(void *)&p->member_listeners[i];
 	}

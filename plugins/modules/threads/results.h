@@ -13,7 +13,8 @@ enum call_kind {
 	CALL_RECALL,
 	CALL_RECEIVE,
 	CALL_SETTLE,
-	CALL_SUBSCRIBE
+	CALL_SUBSCRIBE,
+	CALL_AUTHENTICATE
 };
 
 union any_call {

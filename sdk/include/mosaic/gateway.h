@@ -29,6 +29,8 @@
  *           any client of any gateway in the cluster can use them, also after a restart.
  *
  * Kind change log, newest first:
+ *   0.5  mosaic_broker_api.authenticate, mosaic_gateway_client_info.login_name and the event
+ *        new_login
  *   0.4  mosaic_join.name_space
  *   0.2  flags in mosaic_join, mosaic_publish and mosaic_settle, three further receive flags and
  *        mosaic_broker_api.idle_ns
@@ -41,7 +43,7 @@
 #include <mosaic/transport.h>
 
 #define MOSAIC_GATEWAY_MAJOR 0
-#define MOSAIC_GATEWAY_MINOR 4
+#define MOSAIC_GATEWAY_MINOR 5
 #define MOSAIC_KIND_GATEWAY                                                                        \
 	.kind = MOSAIC_GATEWAY, .kind_major = MOSAIC_GATEWAY_MAJOR,                                \
 	.kind_minor = MOSAIC_GATEWAY_MINOR,                                                        \
@@ -341,11 +343,15 @@ struct mosaic_gateway_client_events {
 				  struct mosaic_slice transaction_id);
 	/* Another client has taken over an exclusive subscription. */
 	void (*lite_topic_lost)(void *user, struct mosaic_slice lite_topic);
+	/* Since 0.5, and only for a client with a login_name. A call has proven the client's first
+	 * secret or a new one, so the credentials of earlier calls may no longer be valid. The
+	 * event precedes that call's done(). */
+	void (*new_login)(void *user);
 };
 
 /* Describes a new client. The host copies everything but `events`. Access rules use the address and
  * the certificate of `conn`. Use the client for another connection only if that connection has the
- * same IP addresses, flags and certificate. */
+ * same IP addresses, flags and certificate. The id is not a credential: see `login_name`. */
 struct mosaic_gateway_client_info {
 	uint32_t struct_size;
 	uint32_t reserved0;
@@ -354,6 +360,11 @@ struct mosaic_gateway_client_info {
 	const struct mosaic_conn *conn;       /* borrowed only during client_open() */
 	const struct mosaic_gateway_client_events *events;
 	void *user; /* for the events */
+	/* Since 0.5. The first 255 bytes of the `name` in the credentials of each of its calls.
+	 * Unless it is empty, only one user can act through the client: the calls of another user
+	 * fail with MOSAIC_OUTCOME_FORBIDDEN. If the API has authenticate(), open a separate client
+	 * for each name. Otherwise, one user could receive the events of another. */
+	struct mosaic_slice login_name;
 };
 
 /* What the host offers to an open gateway. All functions are [core]. */
@@ -395,6 +406,9 @@ struct mosaic_broker_api {
 	/* Since 0.2. The transport closes a connection after this time without traffic. 0 if the
 	 * transport has no option "idle", or if that option is off. */
 	uint64_t idle_ns;
+	/* Since 0.5; NULL if the broker has no `access` section. Only verifies the credentials.
+	 * Call it before a request that makes no other call changes or closes a client. */
+	void (*authenticate)(struct mosaic_gateway_client *, struct mosaic_gateway_call *);
 };
 
 struct mosaic_gateway_ops {

@@ -197,6 +197,16 @@ MOCK(receive, RIG_RECEIVE)
 MOCK(settle, RIG_SETTLE)
 MOCK(subscribe, RIG_SUBSCRIBE)
 
+static void authenticate(struct mosaic_gateway_client *client, struct mosaic_gateway_call *call)
+{
+	add_call(client, RIG_AUTHENTICATE, call, sizeof(*call));
+}
+
+void rig_require_login(struct rig *rig)
+{
+	rig->api.authenticate = authenticate;
+}
+
 /* Memory for the results of one call. It is freed after done(), so a sanitizer sees a later use. */
 struct rig_results {
 	struct mosaic_gateway_route routes[2];

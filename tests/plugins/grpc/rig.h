@@ -18,7 +18,8 @@ enum rig_kind {
 	RIG_RECALL,
 	RIG_RECEIVE,
 	RIG_SETTLE,
-	RIG_SUBSCRIBE
+	RIG_SUBSCRIBE,
+	RIG_AUTHENTICATE
 };
 
 struct mosaic_gateway_client {
@@ -98,6 +99,8 @@ struct rig {
 
 /* `options` is NULL or name, value, ..., NULL. */
 struct rig *rig_start(const char *const *options);
+/* Gives the broker access control. Call it before the first connection. */
+void rig_require_login(struct rig *rig);
 void rig_begin_stop(struct rig *rig);
 /* Completes all calls, closes the gateway, checks that it has released everything, and frees. */
 void rig_stop(struct rig *rig);

@@ -166,6 +166,64 @@ static void a_quiet_stream_is_pinged_while_its_peer_responds(void **state)
 	rig_stop(rig);
 }
 
+/* ---- requests with another client's id and login name ---- */
+
+static struct rig_rpc *refused(struct mosaic_conn *conn, const char *method, const char *request)
+{
+	struct rig_rpc *rpc = rig_call(conn, method, request);
+	rig_complete(conn->rig, MOSAIC_OUTCOME_UNAUTHENTICATED);
+	assert_null(conn->rig->calls);
+	return rpc;
+}
+
+static void a_refused_request_does_not_change_the_kind_of_a_consumer(void **state)
+{
+	struct mosaic_conn *conn = *state;
+	rig_require_login(conn->rig);
+	assert_int_equal(flags_after(conn, "Heartbeat", "1{2'G'} 2=3"), 0);
+	assert_code(refused(conn, "Heartbeat", "1{2'G'} 2=6"), 40100);
+	assert_code(refused(conn, "SyncLiteSubscription", "2{2'T'} 3{2'G'}"), 40100);
+	assert_int_equal(refused(conn, "Telemetry", "2{1=6 6{1{2'G'}}}")->trailer, 16);
+	assert_int_equal(flags_after(conn, "Heartbeat", ""), 0);
+}
+
+static void refused_requests_do_not_keep_a_client_alive(void **state)
+{
+	struct mosaic_conn *conn = *state;
+	struct rig *rig = conn->rig;
+	rig_require_login(rig);
+	rig_call(conn, "Heartbeat", "");
+	rig_complete_all(rig);
+	rig_send(rig_open(conn, "Telemetry"), "");
+	rig_complete(rig, MOSAIC_OUTCOME_UNAUTHENTICATED);
+	const struct mosaic_gateway_client *client = rig->clients;
+	for (int i = 0; i < 4; i++) {
+		assert_false(client->is_closed);
+		rig_advance_ms(rig, 8000);
+		refused(conn, "Heartbeat", "");
+	}
+	rig_advance_ms(rig, 0);
+	assert_int_equal(client->gave_back, MOSAIC_CLIENT_SILENT);
+}
+
+static void a_producer_may_lose_its_old_stream_while_the_new_one_logs_in(void **state)
+{
+	struct mosaic_conn *conn = *state;
+	struct rig *rig = conn->rig;
+	rig_require_login(rig);
+	struct rig_rpc *old = rig_open(conn, "Telemetry");
+	rig_send(old, PRODUCER_SETTINGS);
+	rig_complete_all(rig);
+	struct rig_rpc *stream = rig_open(conn, "Telemetry");
+	rig_send(stream, PRODUCER_SETTINGS);
+	rig_cancel(old);
+	rig_advance_ms(rig, 0);
+	assert_true(rig->clients->is_closed);
+	rig_complete(rig, MOSAIC_OUTCOME_OK);
+	assert_text(((struct mosaic_join *)rig_pending(rig, RIG_JOIN))->topic, "T");
+	assert_false(stream->is_closed);
+}
+
 #define CASE(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int main(void)
@@ -177,6 +235,9 @@ int main(void)
 		CASE(a_message_that_a_client_may_refuse_for_its_size_uses_up_an_attempt),
 		CASE(a_cancellation_that_crosses_the_response_gives_it_back),
 		CASE(only_a_failed_connection_ends_the_renewal_of_sent_messages),
+		CASE(a_refused_request_does_not_change_the_kind_of_a_consumer),
+		CASE(refused_requests_do_not_keep_a_client_alive),
+		CASE(a_producer_may_lose_its_old_stream_while_the_new_one_logs_in),
 		cmocka_unit_test(a_quiet_stream_is_pinged_while_its_peer_responds),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -12,8 +12,8 @@
  * unlisten(), but only the first one binds a port. A wrapped transport has no such capability.
  *
  * A gateway with the capability has one listener, from listen_with() and without frames, and opens
- * no connection. If several instances open a client with the same id, IP addresses, flags and
- * certificate, they share that client.
+ * no connection. If several instances open a client with the same id, login name, IP addresses,
+ * flags and certificate, they share that client.
  */
 #ifndef MOSAIC_DRAFT_THREADS_H
 #define MOSAIC_DRAFT_THREADS_H
