@@ -577,11 +577,12 @@ static void a_lite_topic_has_a_limited_number_of_subscribers(void **state)
 static void the_number_of_clients_is_limited_until_silent_ones_expire(void **state)
 {
 	struct lite_pops *p = broker_lite_pops(x.r.broker);
+	const struct ticket anonymous = { 0 };
 	(void)state;
 	subscribe(ann, "a");
 	struct lite_group *g = lite_group_find(p, slice_str("P"), slice_str("G"));
 	for (int i = 1; i < LITE_CLIENTS_MAX; i++)
-		assert_non_null(lite_client_get(p, g, slice_str(NUMBER(i)), NULL));
+		assert_non_null(lite_client_get(p, g, slice_str(NUMBER(i)), &anonymous));
 	assert_int_equal(sync_as(bob, "PARTIAL_ADD", "a"), RES_LITE_SUBSCRIPTION_QUOTA_EXCEEDED);
 	subscribe(ann, "b");
 	wait_ms(180000);
