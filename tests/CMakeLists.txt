@@ -33,7 +33,7 @@ add_dependencies(mosaic_program mosaic ${plugins})
 
 # Each tests/unit/MODULE/test_*.c is a cmocka program, linked with its module and, above wire, with
 # the fakes of tests/support.
-foreach(module base wire rpc dispatch access loop plugin config log broker namesrv node)
+foreach(module base wire mux rpc dispatch access loop plugin config log broker namesrv node)
 	file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/unit/${module}/test_*.c)
 	set(fakes test_support test_files)
 	if(module MATCHES "^(log|broker|node)$")

@@ -1,0 +1,401 @@
+/* A shared connection: its segments, the turns of its links, and their lifecycle. */
+#include "base/bytes.h"
+#include "base/mem.h"
+#include "mux/mux_priv.h"
+#include <stdlib.h>
+
+#define HEADER_BYTES 13
+#define DATA_BYTES_MAX (32u << 10)
+#define UNSENT_BYTES_MAX (256u << 10) /* of the connection; a new segment waits behind these */
+#define LINKS_MAX 200000              /* as many as a listener has connections */
+#define FLUSH_NS SECOND_NS            /* as in mosaic/transport.h */
+/* A transport does not report that its output has drained. */
+#define POLL_MIN_NS (MS_NS / 4)
+#define POLL_MAX_NS (50 * MS_NS)
+
+enum segment_flag { SEGMENT_OPENS = 1, SEGMENT_CLOSES = 2, SEGMENT_RETIRES = 4, SEGMENT_FLAGS = 7 };
+
+struct segment {
+	uint32_t number, credit, backlog, len;
+	uint8_t flags;
+	uint8_t *data;
+};
+
+static const struct mosaic_host *host_of(const struct mux *m)
+{
+	return m->config.group->host;
+}
+
+static uint64_t smaller(uint64_t a, uint64_t b)
+{
+	return a < b ? a : b;
+}
+
+static struct mosaic_slice key_of(const uint32_t *number)
+{
+	return slice(number, sizeof(*number));
+}
+
+static void close_connection(struct mux *m, int32_t flush, const char *why)
+{
+	struct mosaic_conn *conn = m->config.conn;
+	m->config.conn = NULL;
+	m->is_retired = true;
+	if (conn)
+		m->config.ops->conn_close(conn, flush, why);
+}
+
+/* ---- the lifecycle of a link ---- */
+
+static void on_flush_limit(struct mosaic_timer *timer)
+{
+	link_end(timer->data, MOSAIC_E_TIMEOUT, "the peer did not read the remaining data");
+}
+
+static struct mux_link *link_create(struct mux *m, uint32_t number)
+{
+	struct mux_link *l = mem_alloc(sizeof(*l));
+	l->mux = m;
+	l->number = number;
+	l->out.credit = l->in.credit = WINDOW_BYTES;
+	l->flush_limit = (struct mosaic_timer){ .fire = on_flush_limit, .data = l };
+	list_init(&l->touched);
+	list_init(&l->ready);
+	list_init(&l->in.borrowing);
+	map_put(&m->links, key_of(&number), l);
+	m->config.group->n_links++;
+	return l;
+}
+
+static void link_free(struct mux_link *l)
+{
+	struct mux *m = l->mux;
+	map_remove(&m->links, key_of(&l->number));
+	m->config.group->n_links--;
+	list_remove(&l->touched);
+	list_remove(&l->ready);
+	free(l);
+}
+
+static void report_end(struct mux_link *l)
+{
+	host_of(l->mux)->timer_stop(host_of(l->mux), &l->flush_limit);
+	l->state = LINK_REPORTED;
+	link_output_consume(l, l->out.pending);
+	link_input_free(l);
+	l->events->closed(l->user, link_handle(l), l->status, l->why);
+}
+
+/* Does what has become due for a link. May free it. */
+static void attend(struct mux_link *l)
+{
+	list_remove(&l->touched);
+	if (l->is_closed_there)
+		link_output_consume(l, l->out.pending);
+	bool has_delivered_all = l->state == LINK_OPEN && link_input_continue(l);
+	if (l->is_in_burst && l->state == LINK_OPEN)
+		l->events->burst_end(l->user, link_handle(l));
+	l->is_in_burst = false;
+	if (l->is_closed_there && has_delivered_all)
+		link_end(l, l->status, "closed by the peer");
+	if (l->state == LINK_FLUSHING && l->out.pending == 0)
+		link_end(l, 0, "closed");
+	if (l->state == LINK_ENDED)
+		report_end(l);
+	if (l->state != LINK_REPORTED)
+		return;
+	if (l->is_closed_there || l->is_unannounced)
+		link_free(l);
+	else
+		link_request_turn(l);
+}
+
+/* A link that is touched again meanwhile waits for the next step. */
+static void attend_all(struct mux *m)
+{
+	struct list present;
+	if (list_empty(&m->touched))
+		return;
+	list_add_tail(&m->touched, &present);
+	list_remove(&m->touched);
+	while (!list_empty(&present))
+		attend(LIST_ENTRY(present.next, struct mux_link, touched));
+}
+
+/* ---- sending ---- */
+
+static struct segment next_segment(const struct mux_link *l)
+{
+	uint64_t most = smaller(DATA_BYTES_MAX, l->mux->config.group->high_pending / 4);
+	struct segment s = { .number = l->number, .credit = l->in.unsent_credit };
+	s.len = (uint32_t)smaller(smaller(l->out.pending, l->out.credit), most);
+	s.backlog = (uint32_t)smaller(l->out.pending - s.len, UINT32_MAX);
+	if (l->is_unannounced)
+		s.flags = SEGMENT_OPENS;
+	if (l->state == LINK_REPORTED)
+		s.flags = SEGMENT_CLOSES | (l->status == MOSAIC_E_AGAIN ? SEGMENT_RETIRES : 0);
+	return s;
+}
+
+/* Returns false if the connection takes no output for now. */
+static bool write_segment(const struct mux_link *l, const struct segment *s)
+{
+	const struct mux_config *c = &l->mux->config;
+	uint32_t len = HEADER_BYTES + s->len;
+	if (c->ops->pending(c->conn) >= smaller(UNSENT_BYTES_MAX, c->group->high_pending / 2))
+		return false;
+	uint8_t *at = c->ops->reserve(c->conn, LENGTH_BYTES + len);
+	if (!at)
+		return false;
+	put_be32(at, len);
+	put_be32(at + 4, s->number);
+	at[8] = s->flags;
+	put_be32(at + 9, s->credit);
+	put_be32(at + 13, s->backlog);
+	link_output_copy(l, at + LENGTH_BYTES + HEADER_BYTES, s->len);
+	c->ops->commit(c->conn, LENGTH_BYTES + len);
+	return true;
+}
+
+static void after_segment(struct mux_link *l, const struct segment *s)
+{
+	bool was_congested = l->out.pending > l->mux->config.group->high_pending;
+	l->is_unannounced = false;
+	l->in.unsent_credit = 0;
+	l->out.credit -= s->len;
+	link_output_consume(l, s->len);
+	if (l->out.pending > 0 && l->out.credit > 0)
+		link_request_turn(l);
+	if (was_congested || (l->state == LINK_FLUSHING && l->out.pending == 0))
+		link_touch(l);
+}
+
+/* Sends the link's next segment, if it has one. Returns false if the link must keep its turn. */
+static bool take_turn(struct mux_link *l)
+{
+	if (l->state == LINK_ENDED || l->is_closed_there) {
+		list_remove(&l->ready);
+		link_touch(l);
+		return true;
+	}
+	struct segment s = next_segment(l);
+	if ((s.len > 0 || s.credit > 0 || s.flags != 0) && !write_segment(l, &s))
+		return false;
+	list_remove(&l->ready);
+	if (l->state == LINK_REPORTED)
+		link_free(l);
+	else
+		after_segment(l, &s);
+	return true;
+}
+
+static void on_step(struct mosaic_timer *timer)
+{
+	struct mux *m = timer->data;
+	m->is_step_due = true; /* the end of this function decides about the next step */
+	attend_all(m);
+	while (m->config.conn && !list_empty(&m->ready) &&
+	       take_turn(LIST_ENTRY(m->ready.next, struct mux_link, ready)))
+		m->poll_ns = 0;
+	m->is_step_due = false;
+	if (!list_empty(&m->touched)) {
+		mux_wake(m);
+	} else if (m->config.conn && !list_empty(&m->ready)) {
+		host_of(m)->timer_start(host_of(m), timer, m->poll_ns);
+		m->poll_ns = smaller(m->poll_ns + m->poll_ns / 2 + POLL_MIN_NS, POLL_MAX_NS);
+	}
+	if (m->is_retired && map_count(&m->links) == 0)
+		close_connection(m, 1, "the last link of the shared connection has closed");
+}
+
+/* ---- receiving ---- */
+
+static bool read_segment(uint8_t *frame, uint32_t len, struct segment *s)
+{
+	if (len < HEADER_BYTES || len - HEADER_BYTES > DATA_BYTES_MAX)
+		return false;
+	*s = (struct segment){ .number = get_be32(frame),
+			       .flags = frame[4],
+			       .credit = get_be32(frame + 5),
+			       .backlog = get_be32(frame + 9),
+			       .data = frame + HEADER_BYTES,
+			       .len = len - HEADER_BYTES };
+	return (s->flags & ~SEGMENT_FLAGS) == 0;
+}
+
+static struct mux_link *accept_link(struct mux *m, uint32_t number)
+{
+	struct mux_link *l = link_create(m, number);
+	l->status = m->config.accepted(m->config.ctx, link_handle(l));
+	if (l->status != 0)
+		l->state = LINK_REPORTED;
+	return l;
+}
+
+/* Returns false if the segment violates the protocol. */
+static bool receive_segment(struct mux *m, const struct segment *s)
+{
+	struct mux_link *l = map_get(&m->links, key_of(&s->number));
+	if (s->flags & SEGMENT_OPENS) {
+		if (l || !m->config.accepted || map_count(&m->links) >= LINKS_MAX)
+			return false;
+		l = accept_link(m, s->number);
+	}
+	if (s->flags & SEGMENT_RETIRES)
+		mux_retire(m);
+	if (!l)
+		return true;
+	bool is_read = l->state == LINK_OPEN;
+	if (l->is_closed_there || (is_read && s->len > l->in.credit - l->in.unsent_credit))
+		return false;
+	l->out.credit += s->credit;
+	l->in.backlog = s->backlog;
+	if (s->credit > 0 && l->out.pending > 0)
+		link_request_turn(l);
+	if (is_read)
+		link_input_receive(l, s->data, s->len);
+	l->is_closed_there = s->flags & SEGMENT_CLOSES;
+	if (l->is_closed_there && l->state == LINK_OPEN)
+		l->status = s->flags & SEGMENT_RETIRES ? MOSAIC_E_AGAIN : MOSAIC_E_CLOSED;
+	link_touch(l);
+	return true;
+}
+
+static void on_frame(void *user, struct mosaic_conn *conn, uint8_t *frame, uint32_t len)
+{
+	struct mux *m = user;
+	struct segment s;
+	(void)conn;
+	m->last_input_ns = host_now_ns(host_of(m));
+	if (m->config.conn && !(read_segment(frame, len, &s) && receive_segment(m, &s)))
+		close_connection(m, 0, "the peer sent an invalid segment on a shared connection");
+}
+
+static void on_burst_end(void *user, struct mosaic_conn *conn)
+{
+	(void)conn;
+	attend_all(user);
+}
+
+/* All links end before the first closed(), whose receiver may write to the others. */
+static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, const char *why)
+{
+	struct mux *m = user;
+	struct map_entry *e;
+	(void)conn;
+	(void)status;
+	m->config.conn = NULL;
+	m->is_retired = true;
+	for (uint32_t pos = 0; (e = map_next(&m->links, &pos));) {
+		struct mux_link *l = e->value;
+		l->is_closed_there = true;
+		link_end(l, MOSAIC_E_CLOSED, why);
+		link_touch(l);
+	}
+	m->config.closed(m->config.ctx);
+	attend_all(m);
+	ASSERT(map_count(&m->links) == 0);
+	host_of(m)->timer_stop(host_of(m), &m->step);
+	m->config.group->n_connections--;
+	map_free(&m->links);
+	free(m);
+}
+
+const struct mosaic_conn_events mux_events = { .struct_size = sizeof(mux_events),
+					       .frame = on_frame,
+					       .burst_end = on_burst_end,
+					       .closed = on_closed };
+
+/* ---- the operations of a link ---- */
+
+static uint64_t link_pending(const struct mosaic_conn *conn)
+{
+	const struct mux_link *l = link_of(conn);
+	return l->state < LINK_ENDED ? l->out.pending : 0;
+}
+
+static void link_close(struct mosaic_conn *conn, int32_t flush, const char *why)
+{
+	struct mux_link *l = link_of(conn);
+	(void)why; /* it need not outlive this call */
+	if (!flush) {
+		link_end(l, 0, "closed");
+	} else if (l->state == LINK_OPEN) {
+		l->state = LINK_FLUSHING;
+		host_of(l->mux)->timer_start(host_of(l->mux), &l->flush_limit, FLUSH_NS);
+		link_touch(l);
+	}
+}
+
+static void link_pause(struct mosaic_conn *conn, int32_t on)
+{
+	link_of(conn)->is_paused = on != 0;
+	link_touch(link_of(conn));
+}
+
+static void link_info(const struct mosaic_conn *conn, struct mosaic_conn_info *info)
+{
+	const struct mux_config *c = &link_of(conn)->mux->config;
+	if (c->conn && c->ops->conn_info)
+		c->ops->conn_info(c->conn, info);
+}
+
+const struct mosaic_transport_ops mux_link_ops = { .struct_size = sizeof(mux_link_ops),
+						   .reserve = link_output_reserve,
+						   .commit = link_output_commit,
+						   .send_span = link_output_send_span,
+						   .pending = link_pending,
+						   .conn_close = link_close,
+						   .pause = link_pause,
+						   .conn_info = link_info };
+
+void mux_link_set_receiver(struct mosaic_conn *link, const struct mosaic_conn_events *events,
+			   void *user)
+{
+	link_of(link)->events = events;
+	link_of(link)->user = user;
+}
+
+/* ---- the connection ---- */
+
+struct mux *mux_create(const struct mux_config *config)
+{
+	struct mux *m = mem_alloc(sizeof(*m));
+	m->config = *config;
+	m->step = (struct mosaic_timer){ .fire = on_step, .data = m };
+	list_init(&m->touched);
+	list_init(&m->ready);
+	config->group->n_connections++;
+	return m;
+}
+
+struct mosaic_conn *mux_open(struct mux *m)
+{
+	ASSERT(!m->is_retired);
+	struct mux_link *l = link_create(m, m->next_number++);
+	l->is_unannounced = true;
+	link_request_turn(l);
+	m->is_retired = m->next_number == 0 || map_count(&m->links) >= LINKS_MAX / 2;
+	return link_handle(l);
+}
+
+void mux_retire(struct mux *m)
+{
+	m->is_retired = true;
+	mux_wake(m);
+}
+
+bool mux_is_retired(const struct mux *m)
+{
+	return m->is_retired;
+}
+
+uint32_t mux_n_links(const struct mux *m)
+{
+	return map_count(&m->links);
+}
+
+uint64_t mux_last_input_ns(const struct mux *m)
+{
+	return m->last_input_ns;
+}

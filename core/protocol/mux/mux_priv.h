@@ -1,0 +1,128 @@
+/* The state that the files of this module share. */
+#ifndef MUX_MUX_PRIV_H
+#define MUX_MUX_PRIV_H
+
+#include "base/host.h"
+#include "base/map.h"
+#include "mux/mux.h"
+
+#define LENGTH_BYTES 4
+#define WINDOW_BYTES (64u << 10) /* the credit with which a link starts */
+
+struct mux {
+	struct mux_config config; /* `conn` is NULL once the connection is closing */
+	struct map links;         /* number -> struct mux_link */
+	uint32_t next_number;
+	struct list touched; /* links that may have input to deliver, or may have ended */
+	struct list ready;   /* links that have a segment to send, in the order of their turns */
+	struct mosaic_timer step;
+	bool is_step_due; /* in the next event-loop iteration */
+	uint64_t poll_ns; /* until the next look at a connection whose output has not drained */
+	uint64_t last_input_ns;
+	bool is_retired;
+};
+
+enum link_state {
+	LINK_OPEN,
+	LINK_FLUSHING, /* ends when its output has been sent */
+	LINK_ENDED,    /* closed() is due */
+	LINK_REPORTED  /* closed() has run; the link only has to tell the other side */
+};
+
+struct link_input {
+	uint8_t *bytes; /* those from `start` to `end` have not been delivered */
+	uint32_t start, end, size;
+	uint32_t credit;        /* that the other side has, or is about to get */
+	uint32_t unsent_credit; /* a part of `credit` */
+	uint32_t backlog;       /* as the other side has last reported it */
+	uint32_t loan;
+	bool has_large_frame;  /* counts in the group's n_large_frames */
+	struct list borrowing; /* in the group's borrowers */
+};
+
+struct link_output {
+	struct mosaic_out_span *first, *last; /* the user's spans, and chunks */
+	uint32_t first_offset;                /* the bytes of `first` that have been sent */
+	uint64_t pending, credit;
+};
+
+struct mux_link {
+	struct mux *mux;
+	uint32_t number;
+	enum link_state state;
+	const struct mosaic_conn_events *events;
+	void *user;
+	struct link_input in;
+	struct link_output out;
+	struct list touched, ready;
+	struct mosaic_timer flush_limit;
+	bool is_unannounced; /* the other side does not know the link yet */
+	bool is_closed_there, is_paused, is_in_burst;
+	int32_t status; /* for closed() */
+	const char *why;
+};
+
+static inline struct mux_link *link_of(const struct mosaic_conn *conn)
+{
+	return (struct mux_link *)(uintptr_t)conn;
+}
+
+static inline struct mosaic_conn *link_handle(struct mux_link *l)
+{
+	return (struct mosaic_conn *)(void *)l;
+}
+
+static inline void mux_wake(struct mux *m)
+{
+	const struct mosaic_host *host = m->config.group->host;
+	if (!m->is_step_due)
+		host->timer_start(host, &m->step, 0);
+	m->is_step_due = true;
+}
+
+/* Makes the connection look at the link at the end of this burst, or in its next step. */
+static inline void link_touch(struct mux_link *l)
+{
+	if (list_empty(&l->touched))
+		list_add_tail(&l->mux->touched, &l->touched);
+	mux_wake(l->mux);
+}
+
+static inline void link_request_turn(struct mux_link *l)
+{
+	if (list_empty(&l->ready))
+		list_add_tail(&l->mux->ready, &l->ready);
+	mux_wake(l->mux);
+}
+
+/* `why` must last until closed(). Does nothing if the link has ended already. */
+static inline void link_end(struct mux_link *l, int32_t status, const char *why)
+{
+	if (l->state >= LINK_ENDED)
+		return;
+	l->state = LINK_ENDED;
+	l->status = status;
+	l->why = why;
+	link_touch(l);
+}
+
+/* ---- input.c ---- */
+
+/* Delivers or keeps the data of a segment, which must not exceed the link's credit. */
+void link_input_receive(struct mux_link *l, uint8_t *data, uint32_t len);
+/* Delivers the frames that the link can take now, and gives the other side further credit. Returns
+ * false if the link takes no input for now. */
+bool link_input_continue(struct mux_link *l);
+void link_input_free(struct mux_link *l);
+
+/* ---- output.c ---- */
+
+uint8_t *link_output_reserve(struct mosaic_conn *conn, uint32_t len);
+void link_output_commit(struct mosaic_conn *conn, uint32_t len);
+int32_t link_output_send_span(struct mosaic_conn *conn, struct mosaic_out_span *span);
+/* Copies the first `len` bytes of the output, which stays unchanged. */
+void link_output_copy(const struct mux_link *l, uint8_t *to, uint32_t len);
+/* Removes the first `len` bytes of the output, and releases their spans. */
+void link_output_consume(struct mux_link *l, uint64_t len);
+
+#endif

@@ -1,0 +1,366 @@
+/* Links that share a connection: order, windows, memory limits and their ends. */
+#include "support/cases.h"
+#include "unit/mux/pipe.h"
+#include <setjmp.h>
+#include <stdarg.h>
+#include <cmocka.h>
+
+#define KIB 1024u
+#define MIB (1024u * KIB)
+
+static struct fake_host host;
+static struct side dialer, master;
+static uint64_t most_lent;
+
+static int set_up(void **state)
+{
+	(void)state;
+	fake_host_init(&host);
+	side_init(&dialer, &host, false);
+	side_init(&master, &host, true);
+	most_lent = 0;
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	(void)state;
+	side_fini(&dialer);
+	side_fini(&master);
+	assert_int_equal(fake_host_timers(&host), 0);
+	fake_host_fini(&host);
+	return 0;
+}
+
+/* Moves the segments of both directions once. Returns false if there were none. */
+static bool round_trip(void)
+{
+	fake_host_advance_ms(&host, 1);
+	uint32_t n = side_move(&dialer, &master, UINT32_MAX);
+	most_lent = master.group.lent > most_lent ? master.group.lent : most_lent;
+	fake_host_advance_ms(&host, 1);
+	return n + side_move(&master, &dialer, UINT32_MAX) > 0;
+}
+
+static void settle(void)
+{
+	for (int n_quiet = 0; n_quiet < 30;) /* longer than the slowest poll */
+		n_quiet = round_trip() ? 0 : n_quiet + 1;
+}
+
+static void open_links(uint32_t n)
+{
+	for (uint32_t i = 0; i < n; i++)
+		(void)side_add_user(&dialer, mux_open(dialer.mux));
+	settle();
+	assert_int_equal(master.n_users, n);
+}
+
+static void assert_received(const struct link_user *to, const struct link_user *from)
+{
+	assert_int_equal(to->n_frames, from->n_sent);
+	assert_false(to->has_wrong_frame);
+	assert_false(to->is_in_burst);
+}
+
+/* ---- order and fairness ---- */
+
+static uint32_t draw(uint32_t below)
+{
+	return (uint32_t)(host.host.random(&host.host) % below);
+}
+
+static void do_something(struct side *s, struct side *other)
+{
+	static const uint32_t sizes[] = { 100, 3 * KIB, 70 * KIB, 600 * KIB };
+	struct link_user *u = &s->users[draw(s->n_users)];
+	uint32_t action = draw(10);
+	if (action < 4)
+		(void)user_send(u, 1 + draw(sizes[draw(16) < 13 ? draw(2) : 2 + draw(2)]));
+	else if (action < 6)
+		mux_link_ops.pause(u->conn, draw(3) == 0);
+	else if (action < 9)
+		side_move(s, other, draw(20));
+	else
+		fake_host_advance_ms(&host, draw(3));
+}
+
+static void frames_arrive_whole_and_in_order_under_random_pauses(void **state)
+{
+	(void)state;
+	dialer.group.max_lent = master.group.max_lent = MIB;
+	open_links(8);
+	for (int i = 0; i < 10000; i++) {
+		do_something(&dialer, &master);
+		do_something(&master, &dialer);
+	}
+	for (uint32_t i = 0; i < 8; i++) {
+		mux_link_ops.pause(dialer.users[i].conn, 0);
+		mux_link_ops.pause(master.users[i].conn, 0);
+	}
+	settle();
+	for (uint32_t i = 0; i < 8; i++) {
+		assert_true(dialer.users[i].n_sent > 100);
+		assert_received(&master.users[i], &dialer.users[i]);
+		assert_received(&dialer.users[i], &master.users[i]);
+	}
+	assert_false(dialer.is_closing || master.is_closing);
+	assert_int_equal(dialer.group.lent + master.group.lent, 0);
+}
+
+static void a_paused_link_delays_no_other(void **state)
+{
+	(void)state;
+	open_links(2);
+	mux_link_ops.pause(dialer.users[0].conn, 1);
+	for (int i = 0; i < 500; i++)
+		assert_true(user_send(&master.users[0], KIB));
+	assert_true(user_send(&master.users[1], 10));
+	settle();
+	assert_int_equal(dialer.users[0].n_frames, 0);
+	assert_int_equal(dialer.users[1].n_frames, 1);
+	assert_int_equal(mux_link_ops.pending(master.users[0].conn), 500 * (KIB + 4) - 64 * KIB);
+	assert_int_equal(dialer.group.lent, 0);
+	mux_link_ops.pause(dialer.users[0].conn, 0);
+	settle();
+	assert_received(&dialer.users[0], &master.users[0]);
+}
+
+static void a_small_frame_overtakes_a_large_one(void **state)
+{
+	(void)state;
+	open_links(2);
+	assert_true(user_send(&master.users[0], 3 * MIB));
+	round_trip();
+	round_trip(); /* the large frame has its credit now */
+	assert_true(user_send(&master.users[1], 10));
+	round_trip();
+	assert_int_equal(dialer.users[0].n_frames, 0);
+	assert_int_equal(dialer.users[1].n_frames, 1);
+	settle();
+	assert_received(&dialer.users[0], &master.users[0]);
+}
+
+static void a_stream_of_small_frames_gets_a_wide_window(void **state)
+{
+	(void)state;
+	open_links(1);
+	for (int i = 0; i < 900; i++)
+		assert_true(user_send(&dialer.users[0], KIB));
+	round_trip();
+	for (int i = 0; i < 8; i++) { /* no further credit arrives */
+		fake_host_advance_ms(&host, 5);
+		side_move(&dialer, &master, UINT32_MAX);
+	}
+	assert_received(&master.users[0], &dialer.users[0]);
+	assert_int_equal(master.group.lent, 0);
+}
+
+/* ---- limits ---- */
+
+static void large_frames_wait_for_memory_and_small_ones_do_not(void **state)
+{
+	(void)state;
+	open_links(20);
+	for (uint32_t i = 1; i < 20; i++)
+		assert_true(user_send(&dialer.users[i], 3 * MIB));
+	for (int i = 0; i < 10; i++)
+		round_trip();
+	assert_false(list_empty(&master.group.borrowers));
+	assert_true(user_send(&dialer.users[0], 60 * KIB));
+	for (int i = 0; i < 3; i++)
+		round_trip();
+	assert_int_equal(master.users[0].n_frames, 1);
+	settle();
+	for (uint32_t i = 0; i < 20; i++)
+		assert_received(&master.users[i], &dialer.users[i]);
+	assert_in_range(most_lent, 3 * MIB, master.group.max_lent);
+}
+
+static void a_frame_above_the_memory_limit_passes_alone(void **state)
+{
+	(void)state;
+	master.group.max_lent = MIB;
+	open_links(3);
+	for (uint32_t i = 0; i < 3; i++)
+		assert_true(user_send(&dialer.users[i], 2 * MIB));
+	settle();
+	for (uint32_t i = 0; i < 3; i++)
+		assert_received(&master.users[i], &dialer.users[i]);
+	assert_in_range(most_lent, MIB, 2 * MIB);
+}
+
+/* Above highPending, a transport stops reading. Both sides would then wait for each other. */
+static void the_connection_stays_below_high_pending(void **state)
+{
+	(void)state;
+	dialer.group.high_pending = 4 * KIB;
+	open_links(PIPE_LINKS);
+	for (uint32_t i = 0; i < PIPE_LINKS; i++)
+		assert_true(user_send(&dialer.users[i], 20 * KIB));
+	settle();
+	assert_in_range(dialer.most_unsent, KIB, 4 * KIB);
+	assert_received(&master.users[PIPE_LINKS - 1], &dialer.users[PIPE_LINKS - 1]);
+}
+
+static void a_client_that_does_not_read_is_not_served_further(void **state)
+{
+	(void)state;
+	open_links(1);
+	mux_link_ops.pause(dialer.users[0].conn, 1);
+	while (user_send(&master.users[0], MIB))
+		continue;
+	assert_int_equal(master.users[0].n_sent, 15); /* max_pending */
+	assert_true(user_send(&dialer.users[0], 10));
+	settle();
+	assert_int_equal(master.users[0].n_frames, 0);
+	mux_link_ops.pause(dialer.users[0].conn, 0);
+	settle();
+	assert_received(&master.users[0], &dialer.users[0]);
+}
+
+/* ---- ends ---- */
+
+static void count_release(struct mosaic_out_span *span)
+{
+	++*(int *)span->data;
+}
+
+static void a_span_is_released_once_and_never_inside_a_call(void **state)
+{
+	static const uint8_t frame[] = { 0, 0, 0, 2, 0, 0 };
+	int n_released = 0;
+	struct mosaic_out_span spans[2];
+	(void)state;
+	open_links(2);
+	for (int i = 0; i < 2; i++) {
+		spans[i] = (struct mosaic_out_span){ .ptr = frame, .len = sizeof(frame),
+						     .release = count_release,
+						     .data = &n_released };
+		assert_int_equal(mux_link_ops.send_span(master.users[i].conn, &spans[i]), 0);
+	}
+	mux_link_ops.conn_close(master.users[1].conn, 0, "");
+	assert_int_equal(n_released + master.users[1].n_closed, 0);
+	settle();
+	assert_int_equal(n_released, 2);
+	assert_int_equal(dialer.users[0].n_frames, 1);
+	assert_int_equal(dialer.users[1].n_frames, 0);
+	assert_int_equal(dialer.users[1].status, MOSAIC_E_CLOSED);
+}
+
+static void a_flushed_link_delivers_its_frames_before_it_ends(void **state)
+{
+	(void)state;
+	open_links(1);
+	mux_link_ops.pause(master.users[0].conn, 1);
+	assert_true(user_send(&dialer.users[0], 10) && user_send(&dialer.users[0], 10));
+	mux_link_ops.conn_close(dialer.users[0].conn, 1, "");
+	settle();
+	assert_int_equal(dialer.users[0].n_closed, 1);
+	assert_int_equal(master.users[0].n_closed, 0);
+	mux_link_ops.pause(master.users[0].conn, 0);
+	settle();
+	assert_int_equal(master.users[0].n_frames, 2);
+	assert_int_equal(master.group.n_links + dialer.group.n_links, 0);
+}
+
+static void a_flush_ends_after_a_second(void **state)
+{
+	(void)state;
+	open_links(1);
+	mux_link_ops.pause(master.users[0].conn, 1);
+	assert_true(user_send(&dialer.users[0], MIB));
+	mux_link_ops.conn_close(dialer.users[0].conn, 1, "");
+	settle();
+	assert_int_equal(dialer.users[0].n_closed, 0);
+	fake_host_advance_ms(&host, 1000);
+	assert_int_equal(dialer.users[0].status, MOSAIC_E_TIMEOUT);
+}
+
+static void a_link_that_closes_at_once_costs_the_master_nothing(void **state)
+{
+	(void)state;
+	mux_link_ops.conn_close(side_add_user(&dialer, mux_open(dialer.mux))->conn, 0, "");
+	assert_false(round_trip());
+	assert_int_equal(dialer.users[0].n_closed, 1);
+}
+
+static void a_retired_connection_closes_with_its_last_link(void **state)
+{
+	(void)state;
+	open_links(1);
+	master.refusal = MOSAIC_E_AGAIN;
+	(void)side_add_user(&dialer, mux_open(dialer.mux));
+	settle();
+	assert_int_equal(dialer.users[1].status, MOSAIC_E_AGAIN);
+	assert_true(mux_is_retired(dialer.mux));
+	assert_true(user_send(&dialer.users[0], 10));
+	settle();
+	assert_int_equal(master.users[0].n_frames, 1);
+	assert_false(dialer.is_closing);
+	mux_link_ops.conn_close(master.users[0].conn, 1, "");
+	settle();
+	assert_true(dialer.is_closing);
+}
+
+static void a_bad_frame_length_ends_only_its_link(void **state)
+{
+	(void)state;
+	open_links(2);
+	assert_true(user_send(&dialer.users[0], PIPE_MAX_FRAME - 3));
+	assert_true(user_send(&dialer.users[1], PIPE_MAX_FRAME - 4));
+	settle();
+	assert_int_equal(master.users[0].status, MOSAIC_E_CORRUPT);
+	assert_int_equal(dialer.users[0].n_closed, 1);
+	assert_received(&master.users[1], &dialer.users[1]);
+}
+
+static void data_beyond_the_credit_closes_the_connection(void **state)
+{
+	static uint8_t segment[13 + 32 * KIB];
+	(void)state;
+	open_links(1);
+	mux_link_ops.pause(master.users[0].conn, 1);
+	side_receive(&master, segment, sizeof(segment));
+	side_receive(&master, segment, sizeof(segment));
+	assert_false(master.is_closing);
+	side_receive(&master, segment, 14);
+	assert_true(master.is_closing);
+}
+
+static void only_the_dialer_opens_links_and_each_only_once(void **state)
+{
+	static const uint8_t opening[13] = { [4] = 1 };
+	(void)state;
+	side_receive(&dialer, opening, sizeof(opening));
+	assert_true(dialer.is_closing);
+	side_receive(&master, opening, sizeof(opening));
+	assert_false(master.is_closing);
+	side_receive(&master, opening, sizeof(opening));
+	assert_true(master.is_closing);
+}
+
+#define CASE(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+		CASE(frames_arrive_whole_and_in_order_under_random_pauses),
+		CASE(a_paused_link_delays_no_other),
+		CASE(a_small_frame_overtakes_a_large_one),
+		CASE(a_stream_of_small_frames_gets_a_wide_window),
+		CASE(large_frames_wait_for_memory_and_small_ones_do_not),
+		CASE(a_frame_above_the_memory_limit_passes_alone),
+		CASE(the_connection_stays_below_high_pending),
+		CASE(a_client_that_does_not_read_is_not_served_further),
+		CASE(a_span_is_released_once_and_never_inside_a_call),
+		CASE(a_flushed_link_delivers_its_frames_before_it_ends),
+		CASE(a_flush_ends_after_a_second),
+		CASE(a_link_that_closes_at_once_costs_the_master_nothing),
+		CASE(a_retired_connection_closes_with_its_last_link),
+		CASE(a_bad_frame_length_ends_only_its_link),
+		CASE(data_beyond_the_credit_closes_the_connection),
+		CASE(only_the_dialer_opens_links_and_each_only_once),
+	};
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
