@@ -1,5 +1,6 @@
 #include "node/broker_plugins.h"
 #include "handlers/access_requests.h"
+#include "node/link_sharing.h"
 
 /* These two callbacks may run between two openings, when the service is zeroed. */
 
@@ -62,6 +63,8 @@ int broker_plugins_create(struct broker_plugins *p, struct broker_service_config
 	const struct node_hosts *hosts = c->endpoint.hosts;
 	int rc = 0;
 	*p = (struct broker_plugins){ .config = c };
+	link_sharing_init(&p->links, hosts->core, &c->endpoint.transport, c->n_io_threads);
+	c->endpoint.links = &p->links;
 	if (c->gateway_config.count > 0 || c->gateway_config.endpoint)
 		rc = c->modules.gateway->create(hosts, c->gateway_config, &c->endpoint.transport,
 						c->settings.messages.max_message_bytes,
@@ -140,4 +143,5 @@ void broker_plugins_destroy(struct broker_plugins *p)
 		hosts->mute(hosts->ctx, balance->host);
 	filter_set_fini(&p->filters, hosts);
 	server_plugins_destroy(&p->server);
+	mux_group_fini(&p->links);
 }

@@ -18,12 +18,14 @@
 #ifndef NODE_BROKER_PLUGINS_H
 #define NODE_BROKER_PLUGINS_H
 
+#include "mux/mux.h"
 #include "node/broker_service.h"
 #include "node/filter_set.h"
 
 struct broker_plugins {
 	const struct broker_service_config *config;
 	struct server_plugins server;
+	struct mux_group links;
 	struct mosaic_balance *balance;
 	struct filter_set filters;
 	struct mosaic_req step, *closing;

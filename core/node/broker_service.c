@@ -15,6 +15,7 @@
 #include "handlers/user_saves.h"
 #include "messages/pulls.h"
 #include "metadata/users.h"
+#include "node/link_sharing.h"
 #include "node/declined.h"
 #include "rpc/caller.h"
 #include "wire/codes.h"
@@ -190,6 +191,8 @@ static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int6
 				   &max_connections, sizeof(max_connections));
 	limit_measure(n->config.endpoint.hosts->core, LIMIT_CONNECTIONS,
 		      endpoint_n_peers(&n->endpoint), (uint64_t)max_connections);
+	put(to, "mosaicSharedConnections", n->config.endpoint.links->n_connections);
+	put(to, "mosaicSharedLinks", n->config.endpoint.links->n_links);
 	if (c->runtime_info)
 		c->runtime_info(c->runtime_info_ctx, put, to);
 	if (n->config.gateways)
@@ -249,6 +252,7 @@ static void create_broker(struct broker_service *n)
 						    .explained = on_explained,
 						    .ctx = &n->dispatch };
 	dispatch_add(&n->dispatch, access_rows, access_n_rows, NULL);
+	dispatch_add(&n->dispatch, link_sharing_rows, link_sharing_n_rows, &n->endpoint);
 	dispatch_add(&n->dispatch, broker_declined_rows, broker_n_declined_rows, NULL);
 }
 
@@ -351,6 +355,7 @@ static void attach_gateways(struct broker_service *n)
 						 .access = n->endpoint.access,
 						 .handler = n->endpoint.listener.handler,
 						 .meter = n->endpoint.listener.meter,
+						 .links = n->config.endpoint.links,
 						 .dispatch = &n->dispatch });
 }
 

@@ -22,6 +22,7 @@ struct endpoint_config {
 	struct value_list networks; /* further listeners, only at a NameServer; borrowed */
 	uint32_t max_connections;
 	struct client_port *client_port; /* has the listeners of a replica; otherwise NULL */
+	struct mux_group *links;         /* of a broker's shared connections; otherwise NULL */
 	const struct plugin_instance *hooks; /* outlive the endpoint */
 	uint32_t n_hooks;
 	struct config_access access; /* without a plugin, every request is allowed */

@@ -44,6 +44,7 @@ struct gateway_target {
 	struct access *access;              /* NULL: access control is off */
 	const struct peer_handler *handler; /* the one that receives requests from the network */
 	struct request_meter *meter;        /* may be NULL */
+	struct mux_group *links;            /* outlives the set */
 	struct dispatch *dispatch;          /* has the rows of the broker's requests */
 };
 

@@ -167,6 +167,9 @@ mosaic_test(sim_endpoint test_endpoint.c sim LIBS sim_endpoint_scene)
 mosaic_test(sim_endpoint_ports test_endpoint_ports.c sim LIBS sim_endpoint_scene)
 mosaic_test(sim_endpoint_serving test_endpoint_serving.c sim LIBS sim_endpoint_scene)
 
+# Hundreds of clients whose links share connections.
+mosaic_test(sim_fleet test_fleet.c sim LIBS sim_endpoint_scene)
+
 # Every reader of routes while a NameServer fails.
 mosaic_test(sim_namesrv_query test_namesrv_query.c sim LIBS sim_endpoint_scene)
 mosaic_inside(sim_namesrv_query PRIVATE cluster)

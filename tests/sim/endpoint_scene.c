@@ -35,8 +35,14 @@ void create_topic(enum who who)
 
 void start_groups(uint32_t n_groups)
 {
+	start_groups_with(n_groups, configure_endpoint);
+}
+
+void start_groups_with(uint32_t n_groups,
+		       void (*setup)(struct member *m, struct broker_service_config *config))
+{
 	w = group_create_stopped(PAIR);
-	w->cluster.config.configure = configure_endpoint;
+	w->cluster.config.configure = setup;
 	start(w, NAMESRV);
 	start(w, A);
 	start(w, B);

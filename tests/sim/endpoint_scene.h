@@ -50,6 +50,8 @@ extern bool is_proxy;              /* OTHER registers nowhere, and has the optio
 void configure_endpoint(struct member *m, struct broker_service_config *config);
 void create_topic(enum who who);
 void start_groups(uint32_t n_groups);
+void start_groups_with(uint32_t n_groups,
+		       void (*setup)(struct member *m, struct broker_service_config *config));
 int stop_all(void **state);
 struct client_endpoint *endpoint_at(enum who who);
 const struct relay_links *links_of(enum who who, const char *group);

@@ -5,6 +5,7 @@
 #include "namesrv/namesrv.h"
 #include "node/declined.h"
 #include "describe/mqadmin_page.h"
+#include "node/link_sharing.h"
 #include "node/start_check.h"
 #include "node/vip.h"
 #include <stdlib.h>
@@ -163,6 +164,7 @@ static void print_broker_table(const struct feature_set *features, struct buf *o
 {
 	struct buf rows = BUF_INIT;
 	buf_append(&rows, broker_rows, broker_n_rows * sizeof(broker_rows[0]));
+	buf_append(&rows, link_sharing_rows, link_sharing_n_rows * sizeof(link_sharing_rows[0]));
 	for (uint32_t i = 0; i < features->n; i++) {
 		const struct feature_ops *ops = features->slots[i].plugin->ops;
 		buf_append(&rows, ops->requests, ops->n_requests * sizeof(ops->requests[0]));

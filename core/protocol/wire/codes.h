@@ -182,6 +182,8 @@ enum request_code {
 	/* Slave -> master: this connection relays the requests of the client at `clientAddress`
 	 * (replica/relay.h). */
 	REQ_MOSAIC_RELAY = 700030,
+	/* Broker -> broker: from now on, this connection carries many links (mux/mux.h). */
+	REQ_MOSAIC_SHARE_CONNECTION = 700031,
 	/* Access control; core/protocol/access/README.md lists the fields and responses. */
 	REQ_MOSAIC_WHO_AM_I = 700040,
 	REQ_MOSAIC_EXPLAIN_ACCESS = 700041,

@@ -1,4 +1,5 @@
 #include "loop/host.h"
+#include "base/reload_count.h"
 
 #include <mosaic/ext/work.h>
 #include <stdio.h>
@@ -85,10 +86,12 @@ static void set_refused_reload(struct host *host, bool is_refused)
 static void note_reload(struct host *host, const char *event)
 {
 	const char *outcome = event ? strstr(event, "_reload") : NULL;
-	if (outcome && strcmp(outcome, "_reload_failed") == 0)
+	if (outcome && strcmp(outcome, "_reload_failed") == 0) {
 		set_refused_reload(host, true);
-	else if (outcome && strcmp(outcome, "_reloaded") == 0)
+	} else if (outcome && strcmp(outcome, "_reloaded") == 0) {
 		set_refused_reload(host, false);
+		host->n_reloads++;
+	}
 }
 
 static void write_log(const struct mosaic_host *api, uint32_t level, const char *event,
@@ -157,6 +160,8 @@ static const void *extension(const struct mosaic_host *api, const char *id)
 	struct host *host = of(api);
 	if (strcmp(id, LIMIT_WATCH_ID) == 0)
 		return &host->loop->limits;
+	if (strcmp(id, RELOAD_COUNT_ID) == 0)
+		return &host->n_reloads;
 	if (strcmp(id, MOSAIC_EXT_LIBUV) == 0)
 		return &host->loop->libuv;
 	if (strcmp(id, MOSAIC_EXT_NAMES) == 0)

@@ -46,6 +46,7 @@ struct host {
 
 	/* The instance has logged NAME_reload_failed, and no NAME_reloaded since. */
 	_Atomic bool has_refused_reload;
+	_Atomic uint32_t n_reloads; /* base/reload_count.h */
 
 	_Atomic bool failed; /* acq_rel: who sets it owns `failure` until the post */
 	struct mosaic_error failure;

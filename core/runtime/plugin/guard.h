@@ -63,6 +63,8 @@ struct transport_guard {
 	uint32_t n_ended;
 	uint32_t n_calls; /* of the core, that the plugin is inside of */
 	bool is_disconnecting; /* guard_disconnect() has not finished */
+	uint32_t n_reload_calls;
+	const _Atomic uint32_t *n_reloads; /* base/reload_count.h; may be NULL */
 	struct mosaic_req closing, *cores_close;
 	struct mosaic_layer conn_layer; /* what a wrapper around the plugin sees of a connection */
 };

@@ -1,8 +1,14 @@
 #include "plugin/guard_conn.h"
 #include "base/mem.h"
+#include "plugin/guard_links.h"
 #include <string.h>
 
 #define ENDED_MIN 64 /* so many later connections end before the memory of one is used again */
+
+static uint32_t reload_mark_of(const struct transport_guard *g)
+{
+	return g->n_reload_calls + (g->n_reloads ? *g->n_reloads : 0);
+}
 
 struct guard_conn *guard_conn_make(struct transport_guard *g, uint32_t max_frame)
 {
@@ -16,6 +22,7 @@ struct guard_conn *guard_conn_make(struct transport_guard *g, uint32_t max_frame
 	}
 	*c = (struct guard_conn){ .layer = g->conn_layer, .owner = g, .max_frame = max_frame };
 	c->ops = &g->guard.plugin->ops.transport;
+	c->reload_mark = reload_mark_of(g);
 	list_add_tail(&g->conns, &c->link);
 	return c;
 }
@@ -32,6 +39,24 @@ void guard_conn_end(struct guard_conn *c)
 void guard_conn_set_user(struct mosaic_conn *conn, void *user)
 {
 	((struct guard_conn *)(void *)conn)->user = user;
+}
+
+void guard_conn_set_receiver(struct mosaic_conn *conn, const struct mosaic_conn_events *events,
+			     void *user)
+{
+	((struct guard_conn *)(void *)conn)->events = events;
+	guard_conn_set_user(conn, user);
+}
+
+bool guard_conn_is_accepted(const struct mosaic_conn *conn)
+{
+	return ((const struct guard_conn *)(const void *)conn)->listener != NULL;
+}
+
+bool guard_conn_precedes_reload(const struct mosaic_conn *conn)
+{
+	const struct guard_conn *c = (const void *)conn;
+	return c->reload_mark != reload_mark_of(c->owner);
 }
 
 /* ---- what the plugin tells ---- */

@@ -12,7 +12,9 @@ struct guard_conn {
 	struct mosaic_conn *real;                /* NULL: closed, or not connected yet */
 	const struct mosaic_conn_events *events; /* the core's */
 	void *user;
+	struct guard_listener *listener; /* that has accepted it; NULL for a dial or a link */
 	uint32_t max_frame;
+	uint32_t reload_mark; /* changes with each reload of the transport */
 	bool is_dialing, is_closed;
 	bool is_aborted; /* by guard_disconnect() */
 	struct mosaic_req late; /* brings a closed() that came at a wrong moment */

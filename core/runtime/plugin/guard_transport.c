@@ -1,7 +1,9 @@
 /* A watched transport: its listeners, its dials and its end. Its connections: guard_conn.c. */
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/reload_count.h"
 #include "plugin/guard_conn.h"
+#include "plugin/guard_links.h"
 #include "plugin/guard_streams.h"
 #include <stdlib.h>
 
@@ -67,6 +69,7 @@ static int32_t accepted(void *user, struct mosaic_conn *conn, const struct mosai
 	struct mosaic_address from = sound_address(g, peer);
 	struct guard_conn *c = guard_conn_make(l->owner, l->copy.max_frame);
 	c->real = conn;
+	c->listener = l;
 	if (l->detects_http2 && is_http2(c))
 		c->max_frame = 0;
 	const struct mosaic_listen *to = l->cores;
@@ -78,6 +81,34 @@ static int32_t accepted(void *user, struct mosaic_conn *conn, const struct mosai
 	*events = &guard_conn_events;
 	*conn_user = c;
 	return rc;
+}
+
+struct mosaic_conn *guard_link_open(struct mosaic_conn *carrier, struct guard_link *link,
+				    const struct mosaic_conn_events *events, void *user)
+{
+	const struct guard_conn *over = (const void *)carrier;
+	struct guard_conn *c = guard_conn_make(over->owner, over->max_frame);
+	c->ops = link->ops;
+	c->real = link->conn;
+	c->events = events;
+	c->user = user;
+	link->events = &guard_conn_events;
+	link->user = c;
+	return guard_conn_handle(c);
+}
+
+int32_t guard_link_accept(struct mosaic_conn *carrier, struct guard_link *link,
+			  const struct mosaic_address *peer)
+{
+	const struct guard_listener *l = ((const struct guard_conn *)(void *)carrier)->listener;
+	if (!l->is_open || !l->cores || guard_conn_precedes_reload(carrier))
+		return MOSAIC_E_AGAIN;
+	struct guard_conn *c = (void *)guard_link_open(carrier, link, NULL, NULL);
+	const struct mosaic_listen *to = l->cores;
+	int32_t rc = to->accepted(to->user, guard_conn_handle(c), peer, &c->events, &c->user);
+	if (rc < 0)
+		guard_conn_end(c);
+	return rc < 0 ? rc : 0;
 }
 
 static struct guard_listener *find_listener(struct transport_guard *g,
@@ -296,6 +327,7 @@ bool guard_disconnect(struct transport_guard *g, const char *why,
 static void reload(struct mosaic_transport *transport)
 {
 	struct transport_guard *g = of_transport(transport);
+	g->n_reload_calls++;
 	if (!g->cores_close)
 		REAL(g)->reload(g->guard.instance);
 }
@@ -364,6 +396,7 @@ int guard_transport(struct transport_guard *g, const struct plugin_instance *pla
 	struct mosaic_error why = ERR_INIT;
 	*g = (struct transport_guard){ .ops = place->plugin->ops.transport };
 	guard_init(&g->guard, place, host);
+	g->n_reloads = host->extension ? host->extension(host, RELOAD_COUNT_ID) : NULL;
 	list_init(&g->listeners);
 	list_init(&g->dials);
 	list_init(&g->conns);

@@ -1,6 +1,6 @@
 /*
  * A link carries the remoting requests of one session to one master. A local link is a connection
- * to this broker without a socket (link_local.c). A remote link is a network connection
+ * to this broker without a socket (link_local.c). A remote link goes over the network
  * (link_remote.c).
  */
 #ifndef GATEWAY_LINK_H
@@ -95,7 +95,7 @@ void link_local_burst_end(struct gw_link *link);
 
 /* ---- link_remote.c ---- */
 
-/* Starts connecting. Returns NULL if the transport refuses at once. */
+/* Starts opening a link. Returns NULL if the session's credentials are no longer valid. */
 struct gw_link *link_remote_open(struct session *session, struct mosaic_slice broker,
 				 struct mosaic_slice address);
 

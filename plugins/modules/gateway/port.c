@@ -19,6 +19,7 @@
 #define CLIENT_ID_BYTES_MAX 255
 #define FLUSH_ROUNDS 4 /* an access check, a request and a completion fit into one flush */
 #define TICK_NS SECOND_NS
+#define LINK_TIMEOUT_NS (1500 * MS_NS) /* leaves a call time to try another master */
 #define RENEWAL_PAUSE_NS (5 * MS_NS)
 
 /* ---- the tick ---- */
@@ -326,6 +327,11 @@ void gateway_port_attach(struct mosaic_gateway_port *port, const struct gateway_
 		access_front_init(&port->check_front, broker->access, &check_handler);
 	dialer_init(&port->dialer, port->host, nodes->transport_ops, nodes->transport, NULL);
 	port->dialer.period_ns = JOB_RETRY_NS;
+	port->link_pool = (struct link_pool){ .group = broker->links,
+					      .ops = nodes->transport_ops,
+					      .transport = nodes->transport,
+					      .signer = port->dialer.signer,
+					      .timeout_ns = LINK_TIMEOUT_NS };
 	gateway_port_apply_rules(port); /* they may have changed while no broker was attached */
 	job_resume_all(&port->attach_waiters);
 }
@@ -341,6 +347,7 @@ void gateway_port_detach(struct mosaic_gateway_port *port)
 	port->is_attached = false;
 	lookups_abort(port);
 	dialer_close(&port->dialer);
+	link_pool_close(&port->link_pool);
 }
 
 void gateway_port_release(struct mosaic_gateway_port *port)
@@ -349,6 +356,7 @@ void gateway_port_release(struct mosaic_gateway_port *port)
 	if (port->has_dialer)
 		dialer_free(&port->dialer);
 	port->has_dialer = false;
+	link_pool_free(&port->link_pool);
 }
 
 /* ---- the port ---- */

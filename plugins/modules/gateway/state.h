@@ -6,6 +6,7 @@
 #include "base/balance.h"
 #include "cluster/namesrv_query.h"
 #include "gateway/port.h"
+#include "relay/link_pool.h"
 #include "rpc/listener.h"
 
 #define GATEWAY_PORT_MAGIC OBJECT_WORD('g', 'p', 'r', 't')
@@ -40,10 +41,11 @@ struct mosaic_gateway_port {
 	struct gateway_status status;
 
 	bool is_attached, has_dialer;
-	struct gateway_target broker;   /* these four are valid only while attached */
+	struct gateway_target broker;   /* these five are valid only while attached */
 	struct access_front check_front;
 	struct peer_listener listener;  /* of local links; gives their requests the meter */
 	struct dialer dialer;           /* for lookups at other masters */
+	struct link_pool link_pool;
 	struct list attach_waiters;     /* struct gw_job.queue */
 
 	struct mosaic_req flush; /* does the work in the next four lists */

@@ -1,1 +1,1 @@
-mosaic_module(USES dispatch rpc wire base)
+mosaic_module(USES plugin dispatch rpc mux wire base)

@@ -22,8 +22,7 @@
 
 enum link_state {
 	LINK_NO_MASTER,
-	LINK_CONNECTING,
-	LINK_HANDSHAKE,
+	LINK_OPENING,
 	LINK_OPEN,
 	LINK_DRAINING, /* awaits the last responses of a former master, and holds new requests */
 	LINK_ENDED
@@ -34,12 +33,11 @@ struct relay_link {
 	enum link_state state;
 	struct relay_links *relay;
 	struct peer *client; /* a reference */
-	struct peer *master; /* NULL once its connection has closed or failed */
+	struct peer *master; /* NULL before the link is open, and once it has closed */
 	char address[264];   /* of the master */
 	struct peer_handler handler;
 	struct mosaic_conn_events events;
-	struct mosaic_connect connect;
-	struct call handshake;
+	struct link_opening opening;
 	struct mosaic_timer timer;
 	uint64_t needed_ns;   /* when the last request arrived that was meant for the master */
 	struct list held;     /* struct held_request */
@@ -359,10 +357,8 @@ static void on_master_frame(void *user, struct mosaic_conn *conn, uint8_t *frame
 	struct mosaic_slice body;
 	struct relay_frame original;
 	struct header h;
-	if (l->state != LINK_OPEN && l->state != LINK_DRAINING) {
-		peer_conn_events.frame(user, conn, frame, len);
+	if (l->state == LINK_ENDED || master->conn != conn)
 		return;
-	}
 	relay_frame_note(&original, frame, len);
 	if (frame_decode(frame, len, &h, &body) != 0) {
 		peer_close(master, false, "corrupt frame");
@@ -419,6 +415,7 @@ static void link_end(struct relay_link *l)
 	l->state = LINK_ENDED;
 	map_remove(&r->links, peer_key(&l->client));
 	r->host->timer_stop(r->host, &l->timer);
+	link_cancel(&l->opening);
 	LIST_FOR_SAFE(it, &l->client_calls)
 		call_cancel(&LIST_ENTRY(it, struct relay_call, link)->call);
 	fail_in_flight(l);
@@ -431,7 +428,6 @@ static void link_end(struct relay_link *l)
 	free_if_unused(l);
 }
 
-/* The connection to the master has closed, or could not be made. */
 static void on_master_closed(void *ctx, struct peer *master)
 {
 	struct relay_link *l = OBJECT_OF(ctx, relay_link, RELAY_LINK_MAGIC);
@@ -441,10 +437,8 @@ static void on_master_closed(void *ctx, struct peer *master)
 		free_if_unused(l);
 	else if (l->state == LINK_OPEN)
 		link_end(l);
-	else if (l->state == LINK_DRAINING)
-		check_in(l, 0);
 	else
-		l->state = LINK_NO_MASTER; /* the timer tries again */
+		check_in(l, 0);
 }
 
 /* ---- opening a link ---- */
@@ -463,56 +457,45 @@ static void repeat_heartbeat(struct relay_link *l)
 	(void)write_frame(l->master, &h, h.opaque, heartbeat->body);
 }
 
-static void handshake_done(struct call *call)
+static void introduce(struct link_opening *o, struct header_writer *w)
 {
-	struct relay_link *l = OBJECT_OF(call->data, relay_link, RELAY_LINK_MAGIC);
-	if (l->state != LINK_HANDSHAKE)
-		return;
-	if (call->status != 0 || call->response->code != RES_SUCCESS) {
-		peer_close(l->master, false, "the master did not accept this broker's connection "
-					     "for relayed requests");
-		if (call->status == 0 && l->relay->is_waiting)
-			l->relay->is_waiting(l->relay->ctx, call->response);
-		/* A master of an earlier release: waiting for it would only delay the refusals. */
-		if (call->status == 0 && call->response->code == RES_REQUEST_CODE_NOT_SUPPORTED) {
-			l->relay->unsupported_until_ns = now_ns(l) + UNSUPPORTED_NS;
-			release_held(l, UINT64_MAX);
-		}
+	const struct relay_link *l = CONTAINER_OF(o, struct relay_link, opening);
+	header_put_str(w, "clientAddress", l->client->address.text);
+	header_put_bool(w, "canDrain", true);
+	if (l->relay->introduce)
+		l->relay->introduce(l->relay->ctx, l->client, w);
+}
+
+static void on_not_opened(struct relay_link *l, const struct link_result *result)
+{
+	struct relay_links *r = l->relay;
+	l->state = LINK_NO_MASTER; /* the timer tries again */
+	if (result->response && r->is_waiting)
+		r->is_waiting(r->ctx, result->response);
+	/* A master of an earlier release: waiting for it would only delay the refusals. */
+	if (result->conn) {
+		r->pool->ops->conn_close(result->conn, 0, "the master does not accept links");
+		r->unsupported_until_ns = now_ns(l) + UNSUPPORTED_NS;
+	}
+	if (result->conn || (!result->response && r->expects_no_master))
+		release_held(l, UINT64_MAX);
+}
+
+static void on_opened(struct link_opening *o, const struct link_result *result)
+{
+	struct relay_link *l = CONTAINER_OF(o, struct relay_link, opening);
+	struct relay_links *r = l->relay;
+	if (!result->conn || result->response->code != RES_SUCCESS) {
+		on_not_opened(l, result);
 		return;
 	}
-	LOG_DEBUG(l->relay->host, "relay_opened", "peer=%s master=%s", l->client->address.text,
+	l->master = peer_create(r->host, r->pool->ops, result->conn, result->address, &l->handler);
+	guard_conn_set_receiver(result->conn, &l->events, l->master);
+	LOG_DEBUG(r->host, "relay_opened", "peer=%s master=%s", l->client->address.text,
 		  l->address);
 	l->state = LINK_OPEN;
 	repeat_heartbeat(l);
 	release_held(l, UINT64_MAX);
-}
-
-static void on_connected(struct mosaic_req *req)
-{
-	struct relay_link *l = OBJECT_OF(req->data, relay_link, RELAY_LINK_MAGIC);
-	struct call_writer cw;
-	if (req->status != 0) {
-		if (l->relay->expects_no_master && l->state != LINK_ENDED)
-			release_held(l, UINT64_MAX);
-		peer_unref(l->master);
-		on_master_closed(l, NULL);
-		return;
-	}
-	peer_connected(l->master, l->connect.conn, &l->connect.peer);
-	l->master->signer = l->relay->signer; /* write_frame() does not sign */
-	if (l->state == LINK_ENDED ||
-	    !call_begin(&cw, l->master, REQ_MOSAIC_RELAY, false, 4 * CALL_ROOM, 0)) {
-		peer_close(l->master, false,
-			   "this broker no longer relays this client's requests to the master");
-		return;
-	}
-	l->state = LINK_HANDSHAKE;
-	l->handshake = (struct call){ .done = handshake_done, .data = l };
-	header_put_str(&cw.w, "clientAddress", l->client->address.text);
-	header_put_bool(&cw.w, "canDrain", true);
-	if (l->relay->introduce)
-		l->relay->introduce(l->relay->ctx, l->client, &cw.w);
-	call_end(&cw, slice(NULL, 0), &l->handshake, RELAY_WAIT_NS);
 }
 
 static void link_connect(struct relay_link *l)
@@ -522,18 +505,15 @@ static void link_connect(struct relay_link *l)
 	if (!address)
 		return;
 	snprintf(l->address, sizeof(l->address), "%s", address);
-	l->master = peer_create(r->host, r->ops, NULL, NULL, &l->handler);
-	l->connect = (struct mosaic_connect){ .req = { .done = on_connected, .data = l },
-					      .address = l->address,
-					      .max_frame = FRAME_MAX,
-					      .timeout_ns = RELAY_WAIT_NS,
-					      .events = &l->events,
-					      .user = l->master };
-	l->state = LINK_CONNECTING;
-	if (r->ops->connect(r->transport, &l->connect) < 0) {
-		peer_unref(l->master);
-		on_master_closed(l, NULL);
-	}
+	l->opening = (struct link_opening){ .introduce = introduce, .done = on_opened };
+	l->state = LINK_OPENING;
+	link_open(r->pool, address, &l->opening);
+}
+
+static void cancel_opening(struct relay_link *l)
+{
+	link_cancel(&l->opening);
+	l->state = LINK_NO_MASTER;
 }
 
 static bool is_idle(const struct relay_link *l)
@@ -547,8 +527,8 @@ static bool has_master_changed(const struct relay_link *l)
 	return !address || strcmp(address, l->address) != 0;
 }
 
-/* A paused or unreachable master never responds, and a transport cannot cancel a connection
- * attempt. The held requests therefore move to a new link. May free `l`. */
+/* Moves the held requests to a new link, because this one lasts until its connection has closed.
+ * May free `l`. */
 static void start_over(struct relay_link *l)
 {
 	struct relay_links *r = l->relay;
@@ -601,16 +581,10 @@ static void on_timer(struct mosaic_timer *timer)
 	check_in(l, RETRY_NS);
 	if (l->relay->is_waiting)
 		l->relay->is_waiting(l->relay->ctx, NULL);
+	if (l->state == LINK_OPENING && has_master_changed(l))
+		cancel_opening(l);
 	if (l->state == LINK_NO_MASTER)
 		link_connect(l);
-	else if (has_master_changed(l))
-		start_over(l);
-}
-
-static void refuse_request(void *ctx, struct request *req)
-{
-	(void)ctx;
-	reply_unsupported(req);
 }
 
 static struct relay_link *link_create(struct relay_links *r, struct peer *client)
@@ -619,9 +593,7 @@ static struct relay_link *link_create(struct relay_links *r, struct peer *client
 	l->magic = RELAY_LINK_MAGIC;
 	l->relay = r;
 	l->client = peer_ref(client);
-	l->handler = (struct peer_handler){ .ctx = l,
-					    .request = refuse_request,
-					    .closed = on_master_closed };
+	l->handler = (struct peer_handler){ .ctx = l, .closed = on_master_closed };
 	l->events = peer_conn_events;
 	l->events.frame = on_master_frame;
 	l->timer = (struct mosaic_timer){ .fire = on_timer, .data = l };
@@ -686,8 +658,8 @@ void relay_link_renew(struct relay_links *r, struct peer *client)
 	struct relay_link *l = map_get(&r->links, peer_key(&client));
 	if (l && l->state == LINK_OPEN)
 		begin_draining(l);
-	else if (l && l->state == LINK_HANDSHAKE)
-		start_over(l);
+	else if (l && l->state == LINK_OPENING)
+		cancel_opening(l);
 }
 
 void relay_link_client_closed(struct relay_links *r, struct peer *client)

@@ -1,8 +1,8 @@
 /*
- * The links of a relaying slave, or of an endpoint to one replica group: one connection to the
- * master for each relayed client connection.
+ * The links of a relaying slave, or of an endpoint to one replica group: one link to the master for
+ * each relayed client connection.
  *
- *   connect -> MOSAIC_RELAY -> the last heartbeat -> held requests -> requests and responses
+ *   link_open() -> the last heartbeat -> held requests -> requests and responses
  *
  * Failure modes:
  *   - no master accepts the link within RELAY_WAIT_NS: the held requests are handled locally;
@@ -19,6 +19,7 @@
 #define RELAY_RELAY_LINK_H
 
 #include "dispatch/row.h"
+#include "relay/link_pool.h"
 #include "rpc/call.h"
 #include "rpc/peer_share.h"
 #include "rpc/request.h"
@@ -53,8 +54,7 @@ void relay_frame_note(struct relay_frame *f, const uint8_t *frame, uint32_t len)
 
 struct relay_links {
 	const struct mosaic_host *host;
-	const struct mosaic_transport_ops *ops;
-	struct mosaic_transport *transport;
+	struct link_pool *pool; /* its timeout should be RELAY_WAIT_NS */
 	/* Returns the master's address, or NULL while there is no master to relay to. */
 	const char *(*master_address)(void *ctx);
 	void (*handle_locally)(void *ctx, struct request *req, uint32_t place);
@@ -71,7 +71,6 @@ struct relay_links {
 	 * MOSAIC_RELAY, or NULL. May be NULL. */
 	void (*is_waiting)(void *ctx, const struct header *refusal);
 	void *ctx;
-	const struct signer *signer; /* of MOSAIC_RELAY; may be NULL */
 	const struct relay_frame *arriving; /* from a client; may be NULL */
 	/* A client also has links to other masters, which a pause would delay. */
 	bool never_pauses_clients;

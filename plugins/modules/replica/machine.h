@@ -19,6 +19,7 @@ struct replica_machine {
 	struct table_server table_server;
 	struct repairer *repair; /* NULL until the plugin is open */
 	struct relay_links relay;
+	struct link_pool link_pool;
 	struct map consumer_connections; /* of pull_restart.c, by the address of a struct peer */
 	bool always_relays; /* as a slave, even if it was not the master recently */
 

@@ -56,10 +56,14 @@ static const struct request *heartbeat_of(void *ctx, struct peer *client)
 
 void relay_init(struct broker_service *n)
 {
+	struct link_pool *pool = &n->replication->machine->link_pool;
+	*pool = (struct link_pool){ .group = n->config.endpoint.links,
+				    .ops = n->endpoint.ops,
+				    .transport = n->endpoint.transport,
+				    .signer = transport_signer(n->endpoint.ops),
+				    .timeout_ns = RELAY_WAIT_NS };
 	*relay_of(n) = (struct relay_links){ .host = host_of(n),
-					     .ops = n->endpoint.ops,
-					     .transport = n->endpoint.transport,
-					     .signer = transport_signer(n->endpoint.ops),
+					     .pool = pool,
 					     .master_address = master_address,
 					     .handle_locally = handle_locally,
 					     .heartbeat_of = heartbeat_of,
@@ -83,6 +87,12 @@ void relay_peer_closed(struct broker_service *n, struct peer *peer)
 void relay_stop(struct broker_service *n)
 {
 	relay_links_stop(relay_of(n));
+	link_pool_close(relay_of(n)->pool);
+}
+
+void relay_fini(struct broker_service *n)
+{
+	link_pool_free(relay_of(n)->pool);
 }
 
 /* Returns true for a request that a slave can handle, but that clients send only to the master. */

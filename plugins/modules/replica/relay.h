@@ -3,7 +3,7 @@
  * after a role change they keep sending to the former master.
  *
  * A client connection starts to be relayed with its first request that is meant for a master, such
- * as a send. From then on, all its client requests use one connection to the master, a *link*
+ * as a send. From then on, all its client requests use one *link* to the master
  * (relay_link.h). Administrative requests and requests between nodes are never relayed.
  *
  * Invariants:
@@ -30,6 +30,8 @@ void relay_init(struct broker_service *n);
 void relay_start(struct broker_service *n);
 void relay_peer_closed(struct broker_service *n, struct peer *peer);
 void relay_stop(struct broker_service *n);
+/* Call this when the broker's connections have closed. */
+void relay_fini(struct broker_service *n);
 /* Returns true for a client's request to lock or unlock queues that only a master can handle. */
 bool relay_is_lock_for_master(const struct broker_service *n, const struct header *h);
 /* Returns true if a slave has relayed the request or holds it, and false if the caller must handle

@@ -394,6 +394,7 @@ static void leave_broker(struct broker_service *n)
 		memset(r->session->inherited, 0, sizeof(r->session->inherited));
 	}
 	POLICY_NOTIFY(r, destroy);
+	relay_fini(n);
 }
 
 static void destroy(struct broker_service *n)

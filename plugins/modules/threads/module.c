@@ -57,6 +57,7 @@ static int create(struct core_thread *core, uint32_t count, struct broker_servic
 		last->next = &b->threads->threads[i].thread.watchdog;
 		last = &b->threads->threads[i].thread.watchdog;
 	}
+	config->n_io_threads = is_capable(&config->endpoint.transport) ? count : 0;
 	move_plugins(b, config);
 	return 0;
 }

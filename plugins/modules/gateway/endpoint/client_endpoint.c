@@ -204,6 +204,12 @@ void client_endpoint_attach(struct client_endpoint *e, const struct gateway_targ
 	e->front.admits = ep_admits;
 	dialer_init(&e->dialer, e->host, nodes->transport_ops, nodes->transport, NULL);
 	e->dialer.period_ns = WAITING_TICK_NS;
+	if (!e->link_pool.group) /* the pool outlasts the broker's openings */
+		e->link_pool = (struct link_pool){ .group = broker->links,
+						   .ops = e->for_links.ops,
+						   .transport = e->for_links.instance,
+						   .signer = e->dialer.signer,
+						   .timeout_ns = RELAY_WAIT_NS };
 	review(e);
 }
 
@@ -276,6 +282,7 @@ static void drain(struct mosaic_timer *timer)
 		e->is_stopped = true;
 		for (uint32_t pos = 0; (entry = map_next(&e->groups, &pos));)
 			relay_links_stop(&((struct ep_group *)entry->value)->links);
+		link_pool_close(&e->link_pool);
 		LIST_FOR (it, &e->listener.peers)
 			peer_close(LIST_ENTRY(it, struct peer, link), true,
 				   "the endpoint is stopping");
@@ -312,6 +319,7 @@ static void destroy_transport(struct client_endpoint *e, const struct ep_transpo
 void client_endpoint_destroy(struct client_endpoint *e)
 {
 	client_endpoint_release(e);
+	link_pool_free(&e->link_pool);
 	destroy_transport(e, &e->for_clients);
 	destroy_transport(e, &e->for_links);
 	ep_routes_expire(e, UINT64_MAX);

@@ -90,7 +90,7 @@ static void look_up_replicas(struct ep_group *g, json_t *addresses, uint64_t now
 		uint32_t port;
 		if (address && value_parse_address(address, host, sizeof(host), &port) == 0 &&
 		    host_name_is_valid(host))
-			name_probe_start(g->links.ops, g->links.transport, address);
+			name_probe_start(g->links.pool->ops, g->links.pool->transport, address);
 	}
 }
 

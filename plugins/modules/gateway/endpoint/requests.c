@@ -86,8 +86,7 @@ static void on_masters(struct namesrv_query *q, const struct namesrv_result *res
 		return;
 	ep_groups_update(e, cluster,
 			 &(struct relay_links){ .host = e->host,
-						.ops = e->for_links.ops,
-						.transport = e->for_links.instance,
+						.pool = &e->link_pool,
 						.master_address = ep_group_address,
 						.handle_locally = on_unrelayed,
 						.heartbeat_of = ep_heartbeat_of,
@@ -96,7 +95,6 @@ static void on_masters(struct namesrv_query *q, const struct namesrv_result *res
 						.introduce = introduce,
 						.is_waiting = on_link_waiting,
 						.arriving = &e->arriving,
-						.signer = e->dialer.signer,
 						.never_pauses_clients = true,
 						.keeps_idle_links = true,
 						.not_open_remark = NOT_OPEN_REMARK });

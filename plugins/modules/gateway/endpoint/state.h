@@ -103,6 +103,7 @@ struct client_endpoint {
 	const struct config_endpoint *config;
 	struct ep_transport for_clients, for_links;
 	void *link_options; /* of `for_links` */
+	struct link_pool link_pool;
 	bool has_loopback;  /* links can reach the own broker at 127.0.0.1 */
 	struct mosaic_listen port;          /* passes remoting connections to `listener` */
 	const struct transport_guard *grpc; /* of the gateway for HTTP/2; may be NULL */
