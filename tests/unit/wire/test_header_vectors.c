@@ -10,6 +10,10 @@
 
 /* Every captured frame: decoded, compared with what Apache read, written and decoded again. */
 
+/* The exact contents of tests/vectors, so that a new capture cannot lose frames unnoticed. */
+#define CAPTURED_FRAMES 562
+#define ODD_FRAMES 20 /* without those for the transport */
+
 static struct header h, again;
 
 static const char *where = "";
@@ -118,7 +122,7 @@ static void every_captured_frame_decodes_and_goes_round(void **state)
 			check_message(response), frames++;
 	}
 	json_decref(exchanges);
-	assert_true(frames > 500);
+	assert_int_equal(frames, CAPTURED_FRAMES);
 }
 
 /* Apache closes the connection exactly for the frames that the decoder refuses. */
@@ -147,7 +151,7 @@ static void odd_frames_are_refused_where_apache_refuses_them(void **state)
 		seen++;
 	}
 	json_decref(cases);
-	assert_true(seen >= 15);
+	assert_int_equal(seen, ODD_FRAMES);
 }
 
 int main(void)
