@@ -4,6 +4,7 @@
 #include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/provider.h>
+#include <openssl/x509v3.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -140,11 +141,21 @@ static int add_to_chain(SSL_CTX *context, X509 *certificate, bool is_first)
 			: (int)SSL_CTX_add1_chain_cert(context, certificate);
 }
 
+/* OpenSSL caches a certificate's hash and extensions at their first use, which would be in
+ * concurrent handshakes. It does that safely, but with a flag that ThreadSanitizer cannot see. */
+static void fill_cache(X509 *certificate)
+{
+	ERR_set_mark();
+	(void)X509_check_purpose(certificate, -1, 0);
+	ERR_pop_to_mark();
+}
+
 static int add_anchor(SSL_CTX *context, X509 *certificate, bool is_first)
 {
 	X509_STORE *store = SSL_CTX_get_cert_store(context);
 	if (is_first)
 		X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+	fill_cache(certificate);
 	return X509_STORE_add_cert(store, certificate);
 }
 
