@@ -231,6 +231,7 @@ static void a_deleted_segment_is_lost_as_a_whole(void **state)
 	assert_int_equal(remove(path), 0);
 	for (int i = 0; i < 600 && !loop_host_logged(&k.h, "store_file_removed"); i++)
 		(void)loop_host_until(&k.h, &never, 100);
+	assert_true(loop_host_logged(&k.h, "store_file_removed"));
 	assert_lost(&k, 2 * PAGE + 9, 1, 0, SEGMENT);
 	kit_check(&k, k.log, SEGMENT, SEGMENT + PAGE);
 	stop(&k);

@@ -159,7 +159,11 @@ def test_superfluous_expired_certificates_in_the_file_do_not_count(lab):
     for extra in node.ca.expired_copy(old), old.expired_copy(old), issuer.expired_copy(node.ca):
         expiries = renew(issuer.pem.read_text() + extra, (node.http, node.server.address), issuer=issuer)
         assert min(map(int, expiries)) > time.time() + 80 * 86400, expiries
+    assert 'event=tls_certificate_expires' not in node.server.log.read_text()
     renew(node.ca.expired_copy(old), [node.http])  # it looks like an expired intermediate, which is only reported
+    node.server.await_log('certificate=Root_CA text="the TLS certificate has expired')
+    expiry, = re.findall(r'^mosaic_http_certificate_expiry_timestamp_seconds (\d+)', node.metrics(), re.MULTILINE)
+    assert int(expiry) < time.time(), expiry
 
 
 def test_a_broker_without_replicas_may_change_its_name_and_ca(lab):

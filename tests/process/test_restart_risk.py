@@ -1,6 +1,7 @@
 """A server reports what would break its next start. The simulator lacks files, signals and child processes."""
 import json
 import os
+import re
 import signal
 import sys
 import urllib.request
@@ -35,9 +36,13 @@ def findings(lab):
     return {row['check']: row['text'] for row in rows if row['check'] in ('start_would_fail', 'reload_refused')}
 
 
-def objections(lab, address):
-    """A single server can never be stopped, so only the reasons differ."""
-    return [line for line in lab.run('admin', 'can-stop', address, status=1).splitlines() if 'start' in line]
+def objections(lab, address, *options):
+    """Returns the reasons of can-stop, except the one that applies to every single server."""
+    *reasons, verdict = lab.run('admin', 'can-stop', address, *options, status=1).splitlines()
+    assert f'{address} cannot be stopped safely now' in verdict, verdict
+    others = [reason for reason in reasons if not re.search(r'too few .* would remain: 0, but the minimum is 1$', reason)]
+    assert len(others) == len(reasons) - 1, reasons
+    return others
 
 
 def test_a_refused_configuration_is_reported_until_it_is_corrected(lab):
@@ -105,7 +110,7 @@ def test_a_secret_from_a_pipe_is_not_read_again(lab):
         command = lab.spawn('run', server.dir / 'mosaic.json', *flags, env=variables)
         pipe.write_text('Piped')
         command.await_log('listening:')
-        assert lab.run('admin', 'can-stop', server.address, '--namesrv', server.namesrv, status=1).count('start') == 0
+        assert objections(lab, server.address, '--namesrv', server.namesrv) == []
         command.stop()
 
 

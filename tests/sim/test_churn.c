@@ -306,8 +306,19 @@ static struct usage usage_of(enum who who)
 	const struct sim_node *node = churn.w->members[who]->node;
 	const struct disk *disk = node->disk.state;
 	struct usage usage = { heap_count(node->id), heap_bytes(node->id), 0 };
-	for (const struct disk_document *d = disk ? disk->documents : NULL; d; d = d->next)
-		usage.file_bytes += d->now ? d->now->len : 0;
+	if (who == NAMESRV) { /* the simulated coordinator keeps its records in memory */
+		assert_null(disk);
+		return usage;
+	}
+	bool has_transactions = false;
+	for (const struct disk_document *d = disk->documents; d; d = d->next) {
+		size_t len = d->now ? d->now->len : 0;
+		if (d->now && len == 0)
+			fail_msg("%s: %s is empty", node->name, d->name);
+		usage.file_bytes += len;
+		has_transactions |= len > 0 && strcmp(d->name, "config/transactions.state") == 0;
+	}
+	assert_true(has_transactions);
 	return usage;
 }
 

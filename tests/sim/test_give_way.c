@@ -11,6 +11,7 @@
 /* ---- replicas of version 0.7 report nothing for this rule ---- */
 
 static uint64_t released_store;
+static uint32_t n_released_reports;
 
 struct replica_report __real_replica_report_read(const json_t *object);
 struct replica_report __wrap_replica_report_read(const json_t *object);
@@ -18,8 +19,10 @@ struct replica_report __wrap_replica_report_read(const json_t *object);
 struct replica_report __wrap_replica_report_read(const json_t *object)
 {
 	struct replica_report report = __real_replica_report_read(object);
-	if (report.store == released_store)
+	if (report.store == released_store) {
 		report.lacks_slaves = report.has_served = report.has_failed_as_master = false;
+		n_released_reports++;
+	}
 	return report;
 }
 
@@ -242,8 +245,10 @@ static void released_slave_becomes_the_successor(void **state)
 	struct group_record record = current_record(w);
 	(void)state;
 	released_store = group_record_replica(&record, id_of(w, B))->store;
+	n_released_reports = 0;
 	block(w, A);
 	expect_successor(w, A, BUSY_LIMIT_MS);
+	assert_int_not_equal(n_released_reports, 0);
 	world_destroy(w);
 }
 

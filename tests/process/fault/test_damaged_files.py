@@ -34,6 +34,13 @@ def await_send(lab, body, env):
     until(f'the message "{body}"', lambda: lab.run('produce', 'Orders', body, status=(0, 1), env=env).status == 0)
 
 
+def objects_only_to_the_files(lab, server):
+    """Returns True if the damaged configuration is the only reason why can-stop refuses."""
+    *reasons, verdict = lab.run('admin', 'can-stop', server.address, status=1).splitlines()
+    return (len(reasons) == 1 and f'{server.address} could not start again: ' in reasons[0] and 'mosaic.json' in reasons[0]
+            and f'{server.address} cannot be stopped safely now' in verdict)
+
+
 def test_a_group_fails_over_after_all_its_files_were_damaged(lab):
     replicas, namesrv = start_group(lab)
     until('three replicas in sync', lambda: lab.run('admin', 'can-stop', replicas[0].address, status=(0, 1)).status == 0)
@@ -51,14 +58,14 @@ def test_a_group_fails_over_after_all_its_files_were_damaged(lab):
     for server in *replicas, namesrv:
         server.await_log('event=users_reload_failed')
         server.await_log('event=tls_reload_failed')
-    assert 'could not start again' in lab.run('admin', 'can-stop', replicas[1].address, status=1)
+    until('the objection to the files', lambda: objects_only_to_the_files(lab, replicas[1]), pause=0.5)
     findings = json.loads(lab.run('doctor', '--json', status=1).stdout)
     assert sum(finding['check'] == 'start_would_fail' for finding in findings) == 4, findings
 
     lab.run('promote', 'broker-a')  # also demotes the first replica
     await_send(lab, 'second', shop)
     master = until('the new master', lambda: next((r for r in replicas[1:] if 'is=level' in r.log.read_text()), None))
-    until('three replicas in sync', lambda: 'too few' not in lab.run('admin', 'can-stop', master.address, status=1))
+    until('three replicas in sync', lambda: objects_only_to_the_files(lab, master), pause=0.5)
     master.kill()
     await_send(lab, 'third', shop)
     consumer = lab.spawn('consume', 'Orders', '--from', 'first')

@@ -43,6 +43,17 @@ class Cluster:
     def retry(self, *words):
         until(' '.join(words), lambda: self.lab.run(*words, status=(0, 1)).status == 0, pause=1)
 
+    def master(self):
+        """Returns the server that the group's record names as master, or None."""
+        rows = map(str.split, self.lab.run('admin', 'coordinator', 'groups', status=(0, 1)).stdout.splitlines())
+        addresses = [row[2] for row in rows if row[3:4] == ['master']]
+        return next((server for server in self.servers if server.address in addresses), None)
+
+    def stoppable_master(self):
+        master = self.master()
+        can_stop = master and self.lab.run('admin', 'can-stop', master.ip, status=(0, 1)).status == 0
+        return master if can_stop and self.master() is master else None
+
     def assert_survives_a_renewal_and_a_failover(self, public_addresses):
         for server in self.servers:
             server.start(wait=False)
@@ -52,9 +63,9 @@ class Cluster:
         for server in self.servers:
             for address in public_addresses(server):
                 await_certificate(address, (server.dir / 'public.pem').read_text())
-        master = self.servers[0]
-        self.retry('admin', 'can-stop', master.ip)
+        master = until('a master that can be stopped', self.stoppable_master, pause=1)
         master.kill()
+        until('another master', lambda: self.master() not in (None, master), pause=1)
         self.retry('produce', 'Orders', 'one pizza')
         for server in self.servers:
             log = server.log.read_text()

@@ -4,6 +4,7 @@
 
 #define HANDOVER_NS (10 * SECOND_NS)
 #define GIVE_WAY_NS (15 * SECOND_NS) /* slaves may still receive until the plugin's `silence` */
+#define SERVING_NS (30 * SECOND_NS)
 #define PROBES 20
 #define PROBE_NS (100 * MS_NS)
 
@@ -48,13 +49,23 @@ static bool serves_new_producer(struct run *r)
 	return false;
 }
 
+/* Fails the run unless a group without faults acknowledges a send. */
+static void await_serving(struct run *r)
+{
+	uint64_t deadline_ns = r->sim->now_ns + SERVING_NS;
+	while (r->sim->now_ns < deadline_ns && !r->sim->has_failed)
+		if (serves_new_producer(r))
+			return;
+	sim_fail(r->sim, "stalled: the group is whole, but no send succeeds");
+}
+
 static void check_handover(struct run *r, struct member *master, enum sickness sickness)
 {
 	const struct cluster_config *config = &r->cluster->config;
 	uint64_t limit_ns = sickness == SICK_BLOCKED_PORT ? GIVE_WAY_NS : HANDOVER_NS;
 	/* Otherwise its successor may be passed over for a failure in an earlier incident. */
-	if (sickness == SICK_BLOCKED_PORT && !serves_new_producer(r))
-		return;
+	if (sickness == SICK_BLOCKED_PORT)
+		await_serving(r);
 	infect(r, master, sickness);
 	(void)producer_send(&r->producer, QUEUE_BUSY_0);
 	cluster_run(r->cluster, limit_ns);
