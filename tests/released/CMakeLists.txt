@@ -161,6 +161,8 @@ endforeach()
 released_cases(9c743a31 readers)
 released_cases(9c743a31 cluster SHIFTED_CLOCK=$<TARGET_FILE:released_shifted_clock>)
 mosaic_label(released fault_caseless)
+mosaic_run(released_links released COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/released/test_links.py
+	ENV BUILT=${CMAKE_CURRENT_BINARY_DIR})
 mosaic_run(released_names released COMMAND tests/released/names ${CMAKE_SOURCE_DIR})
 mosaic_run(released_abbreviations released COMMAND tests/released/abbreviations ${CMAKE_BINARY_DIR})
 mosaic_run(released_kit released
@@ -221,6 +223,11 @@ foreach(release d7501157 68bb58f2 0e162787 28e1283d b9136286 9c743a31)
 	upgrade_test(${release} upgrade_group namesrv-first)
 	upgrade_test(${release} upgrade_group brokers-first)
 endforeach()
+mosaic_label(upgrade released_9c743a31_plugins_gateway)
+mosaic_run(upgrade_9c743a31_links upgrade
+	COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/released/test_upgrade_links.py
+	ENV RELEASE_DIR=${CMAKE_CURRENT_BINARY_DIR}/9c743a31/source PLUGINS=${CMAKE_CURRENT_BINARY_DIR}/9c743a31/plugins)
+set_tests_properties(upgrade_9c743a31_links PROPERTIES FIXTURES_REQUIRED release_9c743a31)
 
 mosaic_test(released_stores test_stores.c released LIBS released_support mosaic_client)
 target_compile_definitions(released_stores PRIVATE RELEASED_ROOT="${CMAKE_CURRENT_SOURCE_DIR}"
