@@ -33,6 +33,10 @@ if(TARGET gateway-grpc)
 	endif()
 	mosaic_run(bench_grpc_idle_threads ${label} ENV TEST_IO_THREADS=2 COMMAND tests/bench/grpc-idle
 		--kinds simple push lite --consumers 3 --messages 10 --poll-seconds 0.2)
+	if(NOT CMAKE_CROSSCOMPILING) # the label provides Go and the lab's programs
+		mosaic_run(bench_fleet interop COMMAND tests/bench/fleet --scenes kill --consumers 6 --producers 3
+			--interval 0.2 --seconds 2 --drain 300)
+	endif()
 endif()
 mosaic_run(bench_compare unit COMMAND tests/bench/check-compare $<TARGET_FILE:mosaic>
 	$<TARGET_FILE:bench_load> $<TARGET_FILE:bench_floor> $<TARGET_FILE:bench_relay>

@@ -22,6 +22,11 @@ def start(host: str) -> None:
     lab('lab_start', host, 'mosaic', 'mosaic', 'run', f'../cluster/hosts/{host}/mosaic.json', *(f'--set={s}' for s in SETTINGS))
 
 
+def silence(host: str) -> None:
+    """Drops all packets to and from the host."""
+    lab('ip', 'link', 'set', 'host' + Path(host, 'network.pid').read_text().strip(), 'nomaster')
+
+
 def await_ready() -> None:
     for host in HOSTS:
         lab('lab_until', host, 'mosaic', 'health', 'ready', '--url', f'https://{host}:5557')
