@@ -74,6 +74,32 @@ static void a_master_that_stood_still_and_was_not_replaced_refuses_nothing(void 
 	world_destroy(w);
 }
 
+static void send_and_leave(struct world *w, bool is_oneway)
+{
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->client);
+	struct peer *peer = dialer_peek(&w->dialer, w->members[A]->address);
+	struct call_writer cw;
+	assert_true(peer && call_begin(&cw, peer, REQ_SEND_MESSAGE_V2, is_oneway, 4096, 1));
+	for (const char *const *field = SEND_FIELDS(""); *field; field += 2)
+		header_put_str(&cw.w, field[0], field[1]);
+	call_end_oneway(&cw, slice_str("x"));
+	peer_close(peer, true, "the client gives up");
+	sim_leave(&w->cluster.sim, was);
+}
+
+static void a_master_that_stood_still_keeps_only_one_way_sends_of_former_clients(void **state)
+{
+	(void)state;
+	for (int is_oneway = 0; is_oneway <= 1; is_oneway++) {
+		struct world *w = world_create(ASYNC);
+		send_many(w, A, 1);
+		sim_node_pause(w->members[A]->node, 4 * SECOND_NS);
+		send_and_leave(w, is_oneway);
+		both_have(w, A, B, 1 + is_oneway);
+		world_destroy(w);
+	}
+}
+
 static void a_master_that_is_cut_off_refuses_until_it_knows(void **state)
 {
 	(void)state;
@@ -794,6 +820,8 @@ int main(void)
 		cmocka_unit_test(a_replaced_master_starts_as_a_slave_and_stays_one),
 		cmocka_unit_test(a_master_that_stood_still_takes_nothing_that_waited_for_it),
 		cmocka_unit_test(a_master_that_stood_still_and_was_not_replaced_refuses_nothing),
+		cmocka_unit_test(
+			a_master_that_stood_still_keeps_only_one_way_sends_of_former_clients),
 		cmocka_unit_test(a_master_that_is_cut_off_refuses_until_it_knows),
 		cmocka_unit_test(a_master_goes_on_when_all_others_are_known_to_be_down),
 		cmocka_unit_test(a_nameserver_is_enough_to_hear_of_a_promotion),

@@ -63,9 +63,12 @@ void fence_set(struct fence *f, enum fence_state state, const struct peer_handle
 	f->held = NULL;
 	f->held_bytes = f->n_held = 0;
 	for (uint32_t i = 0; i < n; i++) {
-		handler->request(handler->ctx, &held[i]->req);
+		const struct ticket *ticket = &held[i]->req.ticket;
+		/* A client that has left repeats its request, unless it expects no response. */
+		if (ticket->oneway || peer_is_open(ticket->peer))
+			handler->request(handler->ctx, &held[i]->req);
 		if (i + 1 == n)
-			handler->burst_end(handler->ctx, held[i]->req.ticket.peer);
+			handler->burst_end(handler->ctx, ticket->peer);
 		kept_request_free(held[i]);
 	}
 	free(held);
