@@ -4,6 +4,7 @@
  */
 #include "base/err.h"
 #include "base/hash.h"
+#include "base/known_servers.h"
 #include "base/local_network.h"
 #include "base/networks.h"
 #include "namesrv/admission.h"
@@ -91,6 +92,7 @@ static void answer_registered(struct namesrv *n, struct request *req, const stru
 {
 	const struct map *table = kv_namespace(n->kv, slice_str(ORDER_TOPIC_NAMESPACE));
 	struct reply r;
+	known_servers_note(n->host, &req->ticket.peer->address);
 	buf_clear(&n->out);
 	if (table && n->options.return_order_topic_config)
 		kv_write_namespace(table, &n->out);

@@ -7,6 +7,7 @@
  */
 #include "node/node.h"
 #include "base/err.h"
+#include "base/known_servers.h"
 #include "base/log_level.h"
 #include "base/mem.h"
 #include "node/manager.h"
@@ -37,6 +38,7 @@ struct node {
 	struct roles roles;
 	struct mosaic_ext_certificates *certificates;
 	struct own_names names;
+	struct known_servers servers;
 	struct manager manager; /* of the service */
 	struct mosaic_timer ready_poll;
 	struct reload reload;
@@ -84,6 +86,7 @@ static int make_threads(struct node *n, struct mosaic_error *err)
 	const struct config *c = n->config;
 	uint32_t count = c->n_brokers > 1 ? c->n_brokers : 1;
 	n->certificates = certificate_uses_create(c);
+	known_servers_init(&n->servers);
 	n->threads = mem_alloc(count * sizeof(*n->threads));
 	n->broker_ports = mem_alloc((c->n_brokers + 1) * sizeof(*n->broker_ports));
 	roles_init(&n->roles, c);
@@ -98,6 +101,7 @@ static int make_threads(struct node *n, struct mosaic_error *err)
 		t->loop.names = &n->names.api;
 		t->started = on_service_started;
 		t->loop.certificates = n->certificates;
+		t->loop.servers = &n->servers.api;
 		if (i > 0)
 			snprintf(t->loop.log_field, sizeof(t->loop.log_field), "instance=%s",
 				 c->brokers[i].name);

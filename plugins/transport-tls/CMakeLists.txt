@@ -1,4 +1,4 @@
 mosaic_plugin(transport-tls
 	SOURCES transport_tls.c credentials.c self_signed.c reload.c session.c records.c handshake.c
-		identity.c
+		queue.c identity.c
 	LIBS tcp_common tls_common)

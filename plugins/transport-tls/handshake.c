@@ -1,15 +1,17 @@
 /*
  * Handshakes. Their public-key operations take milliseconds, so they run on worker threads. One
  * step feeds OpenSSL the bytes received so far; the core thread then sends what the step produced.
- * The connection is not read from the moment a step is queued until it completes.
+ * The connection is not read during a step. queue.c chooses the next step.
  */
 #include "tls.h"
 
 #include <openssl/err.h>
+#include <poll.h>
 #include <string.h>
 
 /* A burst of new connections must leave processor time to the core thread. */
 #define MAX_PARALLEL_STEPS 2
+#define UNCOUNTED_BYTES_MAX 4096 /* a ClientHello with a post-quantum key has about 2 KiB */
 
 static void on_step_done(struct mosaic_req *req);
 static void start_first_load(struct tls *tls);
@@ -31,6 +33,41 @@ static void run_step(struct mosaic_work *work)
 	OPENSSL_thread_stop();
 }
 
+/* Counts an incoming handshake towards maxHandshakes. Returns false after ending the connection. */
+static bool admit(struct tls_session *s)
+{
+	struct tls *tls = s->tls;
+	if (s->is_counted)
+		return true;
+	s->is_counted = true;
+	if (tls->first->n_handshakes[s->peer_kind]++ < tls->options.max_handshakes)
+		return true;
+	tcp_log_limited(tls->transport, MOSAIC_LOG_WARN, "tls_handshakes_full",
+			"peer=%s maxHandshakes=%lld text=\"connection rejected: too many "
+			"TLS handshakes are in progress\"",
+			s->conn->peer.text, (long long)tls->options.max_handshakes);
+	tcp_conn_end(s->conn, MOSAIC_E_LIMIT, "too many TLS handshakes");
+	return false;
+}
+
+/* Asks the kernel, because a busy event loop reads a socket late. */
+static bool has_peer_closed(const struct mosaic_conn *c)
+{
+	struct pollfd state = { .fd = c->fd, .events = POLLRDHUP };
+	return poll(&state, 1, 0) > 0;
+}
+
+/* Prepares the first step of an incoming handshake. Returns false after ending the connection.
+ * Later steps run even for a closed peer: their input may end with a request or an alert. */
+static bool start_incoming(struct tls_session *s)
+{
+	if (has_peer_closed(s->conn))
+		tcp_conn_end(s->conn, MOSAIC_E_CLOSED, "closed by the peer");
+	else if (admit(s) && !tls_session_complete(s))
+		tcp_conn_end(s->conn, MOSAIC_E_NOMEM, "out of memory for a TLS session");
+	return s->conn->state != TCP_ENDED;
+}
+
 static void start_steps(struct tls *tls)
 {
 	struct mosaic_transport *t = tls->transport;
@@ -38,13 +75,12 @@ static void start_steps(struct tls *tls)
 		start_first_load(tls);
 		return;
 	}
-	while (tls->n_steps < MAX_PARALLEL_STEPS && !link_alone(&tls->runnable)) {
-		struct tls_session *s = CONTAINER(tls->runnable.next, struct tls_session, link);
+	struct tls_session *s;
+	while (tls->n_steps < MAX_PARALLEL_STEPS && (s = tls_queue_next(tls))) {
 		link_remove(&s->link);
-		if (!s->ssl && !tls_session_complete(s)) {
-			tcp_conn_end(s->conn, MOSAIC_E_NOMEM, "out of memory for a TLS session");
+		if (!tls_is_started(s) && !start_incoming(s))
 			continue;
-		}
+		tcp_conn_set_reading(s->conn, false);
 		s->step_input = s->backlog;
 		s->backlog = (struct tls_buffer){ 0 };
 		s->input = (struct mosaic_slice){ s->step_input.bytes, s->step_input.len };
@@ -60,11 +96,17 @@ static void start_steps(struct tls *tls)
 	}
 }
 
+/* A connection is still read before its first step, so that it ends as soon as its client gives up.
+ * It needs so little memory that only maxConnections limits it, unless it sends too much. */
 static void queue_step(struct tls_session *s)
 {
-	tcp_conn_set_reading(s->conn, false);
+	if (tls_is_started(s) || s->backlog.len > UNCOUNTED_BYTES_MAX) {
+		tcp_conn_set_reading(s->conn, false);
+		if (!s->is_outgoing && !admit(s))
+			return;
+	}
 	if (!s->is_stepping && link_alone(&s->link))
-		link_move(&s->tls->runnable, &s->link);
+		tls_queue_add(s);
 	start_steps(s->tls);
 }
 
@@ -73,8 +115,8 @@ static void leave_handshake(struct tls_session *s)
 	const struct mosaic_host *host = s->tls->transport->host;
 	host->timer_stop(host, &s->deadline);
 	link_remove(&s->link);
-	if (!s->is_outgoing)
-		s->tls->first->n_handshakes--;
+	if (s->is_counted)
+		s->tls->first->n_handshakes[s->peer_kind]--;
 }
 
 /* The caller of an outgoing connection gets the reason as an error; the others are logged. */
@@ -105,9 +147,8 @@ static void on_first_load_done(struct mosaic_req *req)
 		tls->credentials = tls->first_load.loaded;
 		start_steps(tls);
 	}
-	while (req->status != 0 && !link_alone(&tls->runnable))
-		fail(CONTAINER(tls->runnable.next, struct tls_session, link), req->status,
-		     tls->first_load.error.text);
+	for (struct tls_session *s; req->status != 0 && (s = tls_queue_next(tls));)
+		fail(s, req->status, tls->first_load.error.text);
 	tcp_handle_closed(tls->transport);
 }
 
@@ -181,6 +222,14 @@ static void on_deadline(struct mosaic_timer *timer)
 	fail(timer->data, MOSAIC_E_TIMEOUT, "the TLS handshake timed out");
 }
 
+/* Anyone can write a PROXY header, and a load balancer may run on a server's host. */
+static bool comes_from_server(const struct mosaic_conn *c)
+{
+	const struct tls *tls = c->transport->layer_state;
+	const struct mosaic_ext_servers *servers = tls->first->servers;
+	return servers && !c->proxied && servers->has(servers, &c->peer);
+}
+
 static struct tls_session *begin(struct mosaic_conn *c, const char *server)
 {
 	const struct mosaic_host *host = c->transport->host;
@@ -188,6 +237,7 @@ static struct tls_session *begin(struct mosaic_conn *c, const char *server)
 	if (!s)
 		return NULL;
 	c->session = s;
+	s->peer_kind = server || comes_from_server(c) ? TLS_PEER_SERVER : TLS_PEER_CLIENT;
 	s->deadline = (struct mosaic_timer){ .fire = on_deadline, .data = s };
 	host->timer_start(host, &s->deadline, s->tls->options.handshake_timeout_ns);
 	return s;
@@ -203,34 +253,26 @@ static void apply_listener_options(struct mosaic_conn *c)
 	memcpy(s->alpn, l->options.alpn, sizeof(s->alpn));
 	s->alpn_len = l->options.alpn_len;
 	/* Without a trust file, any publicly issued certificate would count as verified. */
-	if ((l->options.flags & MOSAIC_OPTION_REQUEST_CERTIFICATE) &&
-	    s->tls->options.settings.trust)
-		SSL_set_verify(s->ssl, SSL_get_verify_mode(s->ssl) | SSL_VERIFY_PEER, NULL);
+	s->requests_certificate = (l->options.flags & MOSAIC_OPTION_REQUEST_CERTIFICATE) &&
+				  s->tls->options.settings.trust;
 }
 
 void tls_accept(struct mosaic_conn *c)
 {
-	struct tls *tls = c->transport->layer_state;
-	if (tls->first->n_handshakes++ >= tls->options.max_handshakes) {
-		tcp_log_limited(c->transport, MOSAIC_LOG_WARN, "tls_handshakes_full",
-				"peer=%s maxHandshakes=%lld text=\"connection rejected: too many "
-				"TLS handshakes are in progress\"",
-				c->peer.text, (long long)tls->options.max_handshakes);
-		tcp_conn_end(c, MOSAIC_E_LIMIT, "too many TLS handshakes");
-	} else if (begin(c, NULL)) {
+	if (begin(c, NULL))
 		apply_listener_options(c);
-		return;
-	} else {
+	else
 		tcp_conn_end(c, MOSAIC_E_NOMEM, "out of memory for a TLS session");
-	}
-	tls->first->n_handshakes--;
 }
 
 void tls_dial(struct mosaic_conn *c, const char *address, const struct tcp_conn_options *options)
 {
 	const struct tls *tls = c->transport->layer_state;
+	const struct mosaic_ext_servers *servers = tls->first->servers;
 	char host[256] = "";
 	uint16_t port;
+	if (servers)
+		servers->add(servers, &c->peer);
 	(void)tcp_address_split(address, host, sizeof(host), &port); /* connect() validated it */
 	const char *server_name =
 		options->server_name[0] ? options->server_name : tls->options.server_name;

@@ -124,7 +124,7 @@ static bool set_up(struct tls_session *s, const char *host)
 	SSL_set_accept_state(s->ssl);
 	if (s->tls->options.requires_client_certificate)
 		SSL_set_verify(s->ssl, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
-	else if (s->tls->options.requests_client_certificate)
+	else if (s->tls->options.requests_client_certificate || s->requests_certificate)
 		SSL_set_verify(s->ssl, SSL_VERIFY_PEER, NULL);
 	return true;
 }
@@ -151,7 +151,7 @@ struct tls_session *tls_session_create(struct mosaic_conn *c, const char *host)
 	s->is_outgoing = host != NULL;
 	link_init(&s->link);
 	follow_first(s->tls);
-	if (!host && !s->tls->credentials.context)
+	if (!host)
 		return s;
 	bool is_ready = set_up(s, host);
 	ERR_clear_error();

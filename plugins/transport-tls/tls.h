@@ -7,6 +7,7 @@
 #include "tcp.h"
 #include "tls_context.h"
 
+#include <mosaic/draft/servers.h>
 #include <openssl/ssl.h>
 #include <string.h>
 
@@ -15,6 +16,7 @@
 
 enum tls_mode { TLS_MODE_REQUIRED, TLS_MODE_OPTIONAL };
 enum tls_dial { TLS_DIAL_TLS, TLS_DIAL_PLAIN };
+enum tls_peer_kind { TLS_PEER_SERVER, TLS_PEER_CLIENT, TLS_PEER_KINDS }; /* by precedence */
 enum tls_verify { TLS_VERIFY_NAME, TLS_VERIFY_ISSUER, TLS_VERIFY_NONE };
 
 struct tls_options {
@@ -70,6 +72,12 @@ struct tls_first_load {
 	struct mosaic_error error;
 };
 
+/* Sessions whose next handshake step waits for a worker, oldest first. */
+struct tls_queue {
+	struct link started;
+	struct link fresh; /* incoming, and before their first step */
+};
+
 struct tls {
 	struct mosaic_transport *transport;
 	struct tls_options options;
@@ -79,13 +87,14 @@ struct tls {
 	pthread_mutex_t lock;
 	struct tls_credentials credentials;
 	const struct mosaic_ext_certificates *uses; /* NULL outside a server */
+	const struct mosaic_ext_servers *servers;   /* likewise */
 	_Atomic bool is_client;                     /* a server has asked for the certificate */
 	struct tls_reload reload;
 	struct tls_first_load first_load;
 	BIO_METHOD *bio_method;
-	_Atomic uint32_t n_handshakes; /* incoming handshakes in progress */
-	uint32_t n_steps;      /* handshake steps on worker threads */
-	struct link runnable;  /* sessions whose next handshake step waits for a worker */
+	_Atomic uint32_t n_handshakes[TLS_PEER_KINDS]; /* sessions with is_counted */
+	uint32_t n_steps;                              /* handshake steps on worker threads */
+	struct tls_queue queues[TLS_PEER_KINDS];
 	/* All connections share these buffers. One read can complete one earlier record. */
 	uint8_t decrypted[READ_BYTES + TLS_RECORD_BYTES];
 	uint8_t to_encrypt[TLS_RECORD_BYTES];
@@ -101,7 +110,7 @@ struct tls_session {
 	struct mosaic_conn *conn; /* NULL if it was freed during a handshake step */
 
 	/* While is_stepping, a worker thread owns this group. */
-	SSL *ssl; /* NULL while the session waits for the first load of the credentials */
+	SSL *ssl; /* NULL before the first step of an incoming handshake */
 	struct mosaic_slice input; /* ciphertext that OpenSSL has not read yet */
 	struct tls_buffer output;  /* ciphertext that the socket has not been given yet */
 	char why[TLS_WHY_BYTES];   /* the reason why the last step failed */
@@ -109,15 +118,25 @@ struct tls_session {
 	uint32_t alpn_len;
 
 	bool is_outgoing, is_established, is_stepping;
+	bool is_counted;           /* towards maxHandshakes */
+	bool requests_certificate; /* as its listener specifies */
+	uint8_t peer_kind;         /* enum tls_peer_kind */
 	struct tls_buffer step_input; /* the memory behind `input` during a step */
 	struct tls_buffer backlog;    /* ciphertext for the next step */
 	struct mosaic_work step;
-	struct link link; /* in tls.runnable */
+	struct link link; /* in tls.queues */
+	uint64_t queued_ns;
 	struct mosaic_timer deadline;
 
 	struct tls_buffer writing; /* ciphertext that libuv is writing */
 	uv_write_t write;
 };
+
+/* Returns false for an incoming handshake that has cost no processor time yet. */
+static inline bool tls_is_started(const struct tls_session *s)
+{
+	return s->ssl != NULL;
+}
 
 /* credentials.c. These functions read files and may run on any thread. */
 
@@ -140,7 +159,7 @@ BIO_METHOD *tls_bio_method_create(void);
 /* Returns NULL if memory runs out. `host` is the server to verify, or NULL for an incoming
  * connection. */
 struct tls_session *tls_session_create(struct mosaic_conn *c, const char *host);
-/* Creates the OpenSSL object of an incoming session that was created before the credentials. */
+/* Creates the OpenSSL object of an incoming session. Returns false if memory runs out. */
 bool tls_session_complete(struct tls_session *s);
 void tls_session_free(struct tls_session *s);
 /* Describes the failure of the last OpenSSL call in s->why. Call it on the same thread. */
@@ -159,6 +178,12 @@ void tls_decrypt(struct tls_session *s, struct mosaic_slice ciphertext);
 void tls_flush(struct mosaic_conn *c);
 /* Sends a pending alert or close_notify, if the socket accepts it immediately. */
 void tls_send_final(struct tls_session *s);
+
+/* queue.c */
+void tls_queue_init(struct tls *tls);
+void tls_queue_add(struct tls_session *s);
+/* Returns the session whose step should run next, or NULL. The caller removes its link. */
+struct tls_session *tls_queue_next(struct tls *tls);
 
 /* handshake.c: the functions of struct tcp_layer with the same names. */
 void tls_accept(struct mosaic_conn *c);

@@ -50,8 +50,9 @@ static const struct mosaic_option options[] = {
 	  "its issuer, or nothing. \"none\" protects only against passive listening" },
 	TLS_POLICY_ROWS(AT(settings)),
 	{ "maxHandshakes", MOSAIC_T_INT, 0, AT(max_handshakes), "1024", "1", "65536", NULL,
-	  "Maximum number of incoming handshakes in progress. Further TLS connections are "
-	  "rejected" },
+	  "Maximum number of incoming handshakes in progress, for clients and separately for other "
+	  "servers. Further TLS connections are rejected. Connections that still wait for their "
+	  "turn do not count" },
 	{ "handshakeTimeout", MOSAIC_T_DURATION, 0, AT(handshake_timeout_ns), "10s", "10ms", "5m",
 	  NULL, "Closes a connection whose handshake takes longer than this" },
 	{ "reloadInterval", MOSAIC_T_DURATION, 0, AT(reload_interval_ns), "2s", "10ms", "24h", NULL,
@@ -126,7 +127,8 @@ static int32_t add_layer(struct mosaic_transport *t, const struct tls_options *o
 	tls->first = t->first->layer_state;
 	pthread_mutex_init(&tls->lock, NULL);
 	tls->uses = t->host->extension(t->host, MOSAIC_EXT_CERTIFICATES);
-	link_init(&tls->runnable);
+	tls->servers = t->host->extension(t->host, MOSAIC_EXT_SERVERS);
+	tls_queue_init(tls);
 	if (tls_loads_on_demand(o) || tls != tls->first)
 		return 0;
 	tls_watch_init(&tls->reload.watch, o->settings.certificate, o->settings.key,

@@ -13,6 +13,11 @@ mosaic_test(plugins_frames test_frames.c unit LIBS test_support transport_common
 mosaic_test(plugins_tcp_crowd test_tcp_crowd.c contract LIBS plugin_transport_tcp module_node module_threads
 	module_base test_support)
 target_sources(plugins_tcp_crowd PRIVATE ../contract/kit_transport_kit.c)
+if(TARGET transport-tls)
+	mosaic_test(plugins_tls_order test_tls_order.c contract LIBS plugin_transport_tls plugin_transport_tcp
+		module_node module_threads module_base test_support lib::ssl lib::crypto)
+	target_sources(plugins_tls_order PRIVATE ../contract/kit_transport_kit.c)
+endif()
 mosaic_test(plugins_repl_rules test_repl_rules.c unit LIBS repl_common)
 if(TARGET coord-raft)
 	mosaic_test(plugins_raft_state test_raft_state.c unit LIBS test_files plugin_coord_raft)

@@ -6,6 +6,7 @@
  * node user. Every replica sends such requests, also Apache RocketMQ's, which cannot use TLS here.
  */
 #include "access/access_priv.h"
+#include "base/known_servers.h"
 
 #define NODE_TRUSTED_NS (60 * SECOND_NS)
 #define NODE_ADDRESSES_MAX 1024
@@ -27,6 +28,7 @@ void replicas_note_node(struct client *c)
 	if (c->node_noted_ns != 0 && now_ns - c->node_noted_ns < SECOND_NS)
 		return;
 	c->node_noted_ns = now_ns;
+	known_servers_note(c->access->config.host, &c->origin.address);
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(addresses, &pos));)
 		if (!is_recent(e->value, now_ns))

@@ -168,6 +168,8 @@ static const void *extension(const struct mosaic_host *api, const char *id)
 		return host->loop->names;
 	if (strcmp(id, MOSAIC_EXT_CERTIFICATES) == 0)
 		return host->loop->certificates;
+	if (strcmp(id, MOSAIC_EXT_SERVERS) == 0)
+		return host->loop->servers;
 	if (strcmp(id, MOSAIC_EXT_METRICS) == 0)
 		return &metrics_extension;
 	if (strcmp(id, MOSAIC_EXT_WORK) == 0 && host->has_own_workers)

@@ -17,6 +17,7 @@
 #include "loop/loop_watch.h"
 #include "loop/workers.h"
 #include <mosaic/draft/certificates.h>
+#include <mosaic/draft/servers.h>
 #include <mosaic/ext/libuv.h>
 #include <mosaic/ext/names.h>
 #include <pthread.h>
@@ -32,6 +33,7 @@ struct host_loop {
 	struct mosaic_ext_libuv libuv; /* the extension */
 	const struct mosaic_ext_names *names; /* NULL outside a server */
 	const struct mosaic_ext_certificates *certificates; /* also set by `mosaic check` */
+	const struct mosaic_ext_servers *servers;           /* NULL outside a server */
 	_Atomic(pthread_t) thread;     /* relaxed: a thread only asks whether it is itself */
 	/* Posted requests, newest first. Pushed with release, taken whole with acquire. */
 	_Atomic(struct mosaic_req *) posted;
