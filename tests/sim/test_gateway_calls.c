@@ -139,6 +139,22 @@ static void join_group(enum who who, uint32_t flags)
 	assert_int_equal(await(), OK);
 }
 
+static void masters_send_no_rebalance_notifications_to_a_gateway(void **state)
+{
+	static const enum who masters[] = { A, OTHER }; /* a local link and a remote one */
+	(void)state;
+	start_cluster();
+	join_group(A, 0);
+	pass_ms(w, 1500); /* for the heartbeats */
+	for (size_t i = 0; i < ARRAY_LEN(masters); i++) {
+		const struct broker *b = w->members[masters[i]]->broker->service.broker;
+		const struct consumer_group *g =
+			clients_consumers(b->tables.clients, slice_str("G"));
+		assert_non_null(g);
+		assert_int_equal(g->n_notified, 0);
+	}
+}
+
 static void every_gateway_serves_a_consumer_that_one_gateway_knows_as_not_lite(void **state)
 {
 	(void)state;
@@ -584,6 +600,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		CASE(a_lite_consumer_gets_nothing_where_its_group_is_not_bound),
+		CASE(masters_send_no_rebalance_notifications_to_a_gateway),
 		CASE(every_gateway_serves_a_consumer_that_one_gateway_knows_as_not_lite),
 		CASE(a_lite_consumer_resumes_once_at_an_offset_that_it_has_received),
 		CASE(lite_and_priority_messages_need_their_type_at_the_storing_master),

@@ -97,27 +97,6 @@ struct place {
 	uint32_t index, n_members;
 };
 
-/* Where a client stands among the members of its group. False: it is none. */
-static bool find_place(const struct consumer_group *g, struct mosaic_slice client_id,
-		       struct place *place)
-{
-	struct map seen = MAP_INIT; /* one that has reconnected may be there twice */
-	bool is_member = false;
-	*place = (struct place){ 0 };
-	LIST_FOR(it, &g->members)
-	{
-		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
-		struct mosaic_slice id = slice_str(m->client_id);
-		if (map_put(&seen, id, place))
-			continue;
-		place->n_members++;
-		place->index += slice_compare(id, client_id) < 0;
-		is_member = is_member || slice_eq(id, client_id);
-	}
-	map_free(&seen);
-	return is_member;
-}
-
 /* Whose queue it is: the member's index. */
 typedef uint32_t (*owner_fn)(const struct place *p, uint32_t queue, uint32_t n_queues);
 
@@ -213,11 +192,13 @@ static void write_share(const struct sharing *a, const json_t *route, struct jso
 	const struct tables *t = &a->control->tables;
 	const struct pop_port *pop = &a->control->pop;
 	struct mosaic_slice group = json_get_str(a->question, "consumerGroup");
-	const struct consumer_group *g = clients_consumers(t->clients, group);
+	struct consumer_group *g = clients_consumers(t->clients, group);
 	struct portion s = { json_get_str(a->question, "topic"), .owner = way_of(a->question) };
 	struct sharing_part *parts;
-	if (!g || !s.owner || !find_place(g, json_get_str(a->question, "clientId"), &s.place))
+	if (!g || !s.owner ||
+	    !consumer_group_position(g, json_get_str(a->question, "clientId"), &s.place.index))
 		return;
+	s.place.n_members = map_count(&g->ids.index);
 	/* A message is popped by one member: those of a broadcast pull. */
 	if (pop->ops && s.owner != owner_is_each && !slice_has_prefix(s.topic, RETRY_PREFIX))
 		s.mode = pop->ops->mode(pop->feature, s.topic, group);

@@ -31,34 +31,17 @@ void client_on_unregister(void *control, struct request *req)
 
 /* ---- 38 GET_CONSUMER_LIST_BY_GROUP ---- */
 
-/* Each id once: a client that has reconnected may still have its old connection here. */
-static void write_ids(const struct consumer_group *g, struct json_writer *w)
-{
-	struct map seen = MAP_INIT;
-	LIST_FOR(it, &g->members)
-	{
-		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
-		struct mosaic_slice id = slice_str(m->client_id);
-		if (id.len == 0 || map_put(&seen, id, w))
-			continue;
-		jw_str(w, id);
-	}
-	map_free(&seen);
-}
-
 void client_on_consumer_list(void *control, struct request *req)
 {
 	struct control *c = OBJECT_OF(control, control, CONTROL_MAGIC);
 	const struct mosaic_slice *group = header_find(&req->header, "consumerGroup");
-	struct buf body = BUF_INIT;
-	struct json_writer w;
 	if (!group) {
 		reply_missing(&req->ticket, "consumerGroup");
 		return;
 	}
 	if (rebalance_delay_refuses(c->rebalance_delay, req, *group))
 		return;
-	const struct consumer_group *g = clients_consumers(c->tables.clients, *group);
+	struct consumer_group *g = clients_consumers(c->tables.clients, *group);
 	if (!g) {
 		/* The Go client must get this error, which makes it send its heartbeat at once. */
 		struct ticket any_client = req->ticket;
@@ -67,15 +50,7 @@ void client_on_consumer_list(void *control, struct request *req)
 			     SLICE_ARG(*group));
 		return;
 	}
-	jw_init(&w, &body);
-	jw_object(&w);
-	jw_key(&w, "consumerIdList");
-	jw_array(&w);
-	write_ids(g, &w);
-	jw_array_end(&w);
-	jw_object_end(&w);
-	reply_body(&req->ticket, RES_SUCCESS, buf_slice(&body));
-	buf_free(&body);
+	reply_body(&req->ticket, RES_SUCCESS, consumer_group_list_body(g));
 }
 
 /* ---- 46 CHECK_CLIENT_CONFIG ---- */

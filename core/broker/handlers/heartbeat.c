@@ -281,6 +281,7 @@ static void take_consumer(struct heartbeat *h, const json_t *data)
 	struct consumer_group *g = m->consumer;
 	bool changed = is_new;
 	m->is_not_lite = json_get_bool(data, FIELD_IS_NOT_LITE, false);
+	consumer_set_notified(m, !json_get_bool(data, FIELD_NEVER_REBALANCES, false));
 	g->consume_type = enum_of(data, "consumeType", consume_types, N_CONSUME_TYPES, 1);
 	g->model = enum_of(data, "messageModel", consume_models, N_CONSUME_MODELS,
 			   MODEL_CLUSTERING);

@@ -3,7 +3,6 @@
  * delay is kept only in memory. After a failover, consumers rebalance at their own intervals.
  */
 #include "handlers/rebalance_delay.h"
-#include "base/hash.h"
 #include "base/mem.h"
 #include "handlers/control.h"
 #include "wire/codes.h"
@@ -23,12 +22,7 @@ struct rebalance_delay {
 /* Returns a digest of the members as a map value, which is never NULL. */
 static void *membership(const struct consumer_group *g)
 {
-	uintptr_t sum = 0;
-	LIST_FOR(it, &g->members) {
-		const char *id = LIST_ENTRY(it, struct client_member, in_group)->client_id;
-		sum += hash_bytes(id, strlen(id));
-	}
-	return (void *)(sum | 1); /* NOLINT(performance-no-int-to-ptr) */
+	return (void *)(uintptr_t)(g->ids.digest | 1); /* NOLINT(performance-no-int-to-ptr) */
 }
 
 static bool is_delayed(struct rebalance_delay *d, struct mosaic_slice group)

@@ -67,12 +67,9 @@ static struct peer *find_client(const struct consumer_group *g, struct mosaic_sl
 				const struct ticket *caller, const struct message *message)
 {
 	struct peer *other = NULL;
-	if (!g)
-		return NULL;
-	LIST_FOR(it, &g->members)
-	{
-		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
-		if (!slice_is(client_id, m->client_id) || !peer_is_open(m->peer))
+	const struct client_member *m = NULL;
+	while ((m = consumer_group_next_with_id(g, client_id, m))) {
+		if (!peer_is_open(m->peer))
 			continue;
 		if (client_member_is(m, client_id, ticket_user(caller)))
 			return m->peer;

@@ -6,27 +6,76 @@
 
 #define CLIENT_ID_LOGGED 300 /* bytes of it, and of a group's name */
 
+/*
+ * Each notified member requests the list of all members, so one round of notifications costs the
+ * square of the group's size. A large group therefore has a quiet period after each round. Changes
+ * in that period share one round at its end.
+ */
+#define SMALL_GROUP_MAX 32 /* notified members */
+#define QUIET_BASE_NS (100 * MS_NS)
+#define QUIET_PER_MEMBER_NS MS_NS
+#define QUIET_MAX_NS (2500 * MS_NS)
+
+/* ---- notifications ---- */
+
+void consumer_set_notified(struct client_member *m, bool is_notified)
+{
+	struct consumer_group *g = m->consumer;
+	if (is_notified && list_empty(&m->notified)) {
+		list_add_tail(&g->notified, &m->notified);
+		g->n_notified++;
+	} else if (!is_notified && !list_empty(&m->notified)) {
+		list_remove(&m->notified);
+		g->n_notified--;
+	}
+}
+
+void clients_group_changed(struct clients *c, struct consumer_group *g)
+{
+	if (g->model == MODEL_BROADCASTING || !g->notify_enabled)
+		return;
+	if (list_empty(&g->notify_link))
+		list_add_tail(&c->notify_list, &g->notify_link);
+	c->host->timer_start(c->host, &c->notify, 0);
+}
+
+void clients_wake_group(struct clients *c, struct consumer_group *g)
+{
+	g->quiet_until_ns = 0;
+	clients_group_changed(c, g);
+}
+
+static void notify_members(struct consumer_group *g, uint64_t now_ns)
+{
+	struct mosaic_slice name = slice(g->name, g->name_len);
+	uint32_t room = HEADER_ROOM + (uint32_t)HEADER_FIELD_ROOM(13, name.len);
+	uint64_t quiet_ns = QUIET_BASE_NS + g->n_notified * QUIET_PER_MEMBER_NS;
+	g->quiet_until_ns = now_ns + (quiet_ns < QUIET_MAX_NS ? quiet_ns : QUIET_MAX_NS);
+	list_remove(&g->notify_link);
+	LIST_FOR(it, &g->notified) {
+		struct peer *peer = LIST_ENTRY(it, struct client_member, notified)->peer;
+		struct call_writer cw;
+		/* A peer that does not read is told by its own rebalance, each 20 s. */
+		if (!call_begin(&cw, peer, REQ_NOTIFY_CONSUMER_IDS_CHANGED, true, room, 0))
+			continue;
+		header_put(&cw.w, "consumerGroup", name);
+		call_end_oneway(&cw, slice(NULL, 0));
+	}
+}
+
 void clients_notify(struct mosaic_timer *timer)
 {
 	struct clients *c = timer->data;
-	while (!list_empty(&c->notify_list)) {
-		struct consumer_group *g =
-			LIST_ENTRY(c->notify_list.next, struct consumer_group, notify_link);
-		struct mosaic_slice name = slice(g->name, g->name_len);
-		list_remove(&g->notify_link);
-		LIST_FOR(it, &g->members)
-		{
-			struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
-			uint32_t room = HEADER_ROOM + (uint32_t)HEADER_FIELD_ROOM(13, name.len);
-			struct call_writer cw;
-			/* A peer that does not read is told by its own rebalance, each 20 s. */
-			if (!call_begin(&cw, m->peer, REQ_NOTIFY_CONSUMER_IDS_CHANGED, true, room,
-					0))
-				continue;
-			header_put(&cw.w, "consumerGroup", name);
-			call_end_oneway(&cw, slice(NULL, 0));
-		}
+	uint64_t now_ns = host_now_ns(c->host), next_ns = UINT64_MAX;
+	LIST_FOR_SAFE(it, &c->notify_list) {
+		struct consumer_group *g = LIST_ENTRY(it, struct consumer_group, notify_link);
+		if (g->n_notified <= SMALL_GROUP_MAX || g->quiet_until_ns <= now_ns)
+			notify_members(g, now_ns);
+		else if (g->quiet_until_ns < next_ns)
+			next_ns = g->quiet_until_ns;
 	}
+	if (next_ns != UINT64_MAX)
+		c->host->timer_start(c->host, timer, next_ns - now_ns);
 }
 
 /* ---- expiry ---- */

@@ -4,7 +4,7 @@
  *   heartbeat       -> clients_add_consumer / _producer: a member, on the group's and the peer's
  *   list member new, gone, other topics
  *                   -> clients_group_changed: the group is on the notify list
- *   end of the turn -> notify_members: 40 to every member, once however many changes there were
+ *   timer           -> clients_notify: one notification to each member for all changes so far
  *   peer closed, 35, 120 s of silence -> member_remove
  *
  * Invariants: a member is on exactly one group's list and one peer's list; a group without members
@@ -59,6 +59,22 @@ static void index_remove(struct map *index, const char *key, struct list *link)
 		free(map_remove(index, slice_str(key)));
 }
 
+static void consumer_index(struct client_member *m)
+{
+	struct member_ids *ids = &m->consumer->ids;
+	consumer_group_ids_changed(m->consumer);
+	index_add(&ids->index, m->client_id, &m->of_id);
+	ids->digest += hash_bytes(m->client_id, strlen(m->client_id));
+}
+
+static void consumer_unindex(struct client_member *m)
+{
+	struct member_ids *ids = &m->consumer->ids;
+	consumer_group_ids_changed(m->consumer);
+	index_remove(&ids->index, m->client_id, &m->of_id);
+	ids->digest -= hash_bytes(m->client_id, strlen(m->client_id));
+}
+
 /* If a relaying slave stops, its clients continue through another replica. The Go client sends no
  * heartbeat when it reconnects, so its pulls need the subscriptions for up to 30 s. */
 static void retire_group(struct clients *c, struct consumer_group *g, const struct peer *last)
@@ -83,6 +99,10 @@ static void member_remove(struct clients *c, struct client_member *m)
 	struct producer_group *producers = m->producer;
 	if (consumers && c->watch)
 		c->watch->changing(c->watch, consumers);
+	if (consumers) {
+		consumer_unindex(m);
+		consumer_set_notified(m, false);
+	}
 	if (producers) {
 		index_remove(&c->producer_ids, m->client_id, &m->of_id);
 		index_remove(&c->producer_addresses, m->address, &m->of_address);
@@ -294,6 +314,17 @@ static struct client_member *member_add(struct clients *c, const struct client_i
 	return m;
 }
 
+static void consumer_refresh(struct clients *c, struct client_member *m,
+			     const struct client_info *client)
+{
+	bool is_same = m->client_id && slice_is(client->client_id, m->client_id);
+	if (m->client_id && !is_same)
+		consumer_unindex(m);
+	member_refresh(c, m, client);
+	if (!is_same)
+		consumer_index(m);
+}
+
 struct client_member *clients_add_consumer(struct clients *c, const struct client_info *client,
 				    struct mosaic_slice group, bool *is_new, const char **why)
 {
@@ -309,15 +340,17 @@ struct client_member *clients_add_consumer(struct clients *c, const struct clien
 		g->name_len = (uint32_t)group.len;
 		g->notify_enabled = true;
 		list_init(&g->members);
+		list_init(&g->notified);
 		list_init(&g->notify_link);
 		map_put(&c->consumers, group, g);
 	}
 	if (!m) {
 		m = member_add(c, client, &g->members);
 		m->consumer = g;
+		list_init(&m->notified);
 		g->n_members++;
 	}
-	member_refresh(c, m, client);
+	consumer_refresh(c, m, client);
 	return m;
 }
 
@@ -380,13 +413,4 @@ void clients_remove_producer(struct clients *c, struct peer *peer, struct mosaic
 	struct client_member *m = find_on_peer(peer, NULL, clients_producers(c, group));
 	if (m)
 		member_remove(c, m);
-}
-
-void clients_group_changed(struct clients *c, struct consumer_group *g)
-{
-	if (g->model == MODEL_BROADCASTING || !g->notify_enabled)
-		return;
-	if (list_empty(&g->notify_link))
-		list_add_tail(&c->notify_list, &g->notify_link);
-	c->host->timer_start(c->host, &c->notify, 0);
 }

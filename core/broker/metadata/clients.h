@@ -6,6 +6,7 @@
 #ifndef METADATA_CLIENTS_H
 #define METADATA_CLIENTS_H
 
+#include "base/buf.h"
 #include "base/list.h"
 #include "base/map.h"
 #include "rpc/peer.h"
@@ -40,7 +41,8 @@ enum message_model { MODEL_BROADCASTING = 0, MODEL_CLUSTERING = 1 };
 struct client_member {
 	struct list in_group; /* consumer_group.members or producer_group.members */
 	struct list on_peer;  /* the peer's list (peer->groups points at struct client_peer) */
-	struct list of_id;    /* a producer: in its list of clients.producer_ids */
+	struct list of_id;    /* in its list of clients.producer_ids or member_ids.index */
+	struct list notified; /* a consumer: in consumer_group.notified, or empty */
 	struct list of_address; /* a producer: in its list of clients.producer_addresses */
 	char *address;          /* a producer: see reply_address.h */
 	struct peer *peer;    /* borrowed: the member dies with the peer */
@@ -72,11 +74,25 @@ static inline bool client_member_is(const struct client_member *m, struct mosaic
 	return slice_is(client_id, m->client_id) && (user[0] == '\0' || strcmp(user, m->user) == 0);
 }
 
+/* The client IDs of a consumer group. A client that has reconnected can be a member twice. */
+struct member_ids {
+	struct map index; /* client ID -> struct list of members, by client_member.of_id */
+	uint64_t digest;  /* the sum of the hashes of all members' IDs */
+	/* Every member requests these after a change, so they are kept until the next one. */
+	struct buf list_body;      /* empty if it has not been built */
+	struct map_entry **sorted; /* the entries of `index`; NULL if it has not been built */
+	uint32_t n_builds;         /* of either one */
+};
+
 struct consumer_group {
 	char *name;
 	uint32_t name_len;
 	struct list members;
 	uint32_t n_members;
+	struct member_ids ids;
+	struct list notified; /* the members that get NOTIFY_CONSUMER_IDS_CHANGED */
+	uint32_t n_notified;
+	uint64_t quiet_until_ns;  /* a large group gets no notification before this time */
 	struct map subscriptions; /* topic -> struct subscription */
 	int32_t consume_type;     /* 0 CONSUME_ACTIVELY, 1 CONSUME_PASSIVELY, 2 CONSUME_POP */
 	int32_t model;            /* enum message_model */
@@ -84,7 +100,7 @@ struct consumer_group {
 	int32_t fingerprint;      /* of the last heartbeat (heartbeat V2), 0: none */
 	bool notify_enabled;      /* notifyConsumerIdsChangedEnable of the group */
 	bool has_had_sql;         /* only in a saved group: carries its bit of `sql_groups` */
-	struct list notify_link;  /* clients.notify_list: its members are told in this turn */
+	struct list notify_link;  /* in clients.notify_list while a notification is pending */
 	int64_t changed_ms;
 };
 
@@ -115,7 +131,7 @@ struct clients {
 	uint64_t inherited_ns;
 	struct mosaic_timer scan;
 	struct list notify_list;    /* consumer_group.notify_link */
-	struct mosaic_timer notify; /* 0: the members are told when this turn of the loop is over */
+	struct mosaic_timer notify; /* fires when a group in notify_list may be due */
 	uint32_t n_members, max_members;
 	struct client_watch *watch; /* may be NULL */
 	struct broadcast_filters broadcast;
@@ -158,9 +174,25 @@ struct client_member *clients_add_consumer(struct clients *c, const struct clien
 /* NULL, or the rule that keeps it out. */
 const char *clients_add_producer(struct clients *c, const struct client_info *client,
 				 struct mosaic_slice group);
-/* Members are told (40) to share the queues anew, unless the group is broadcasting or wants no
- * notice. */
+/* Schedules NOTIFY_CONSUMER_IDS_CHANGED for the members, unless the group broadcasts or has turned
+ * notifications off. It is sent after this event-loop iteration, or later if the group is large and
+ * has just been notified. */
 void clients_group_changed(struct clients *c, struct consumer_group *g);
+/* Like clients_group_changed(), but never delays a large group. The caller limits the rate. */
+void clients_wake_group(struct clients *c, struct consumer_group *g);
+/* Sets whether a consumer gets NOTIFY_CONSUMER_IDS_CHANGED. A new member does not. */
+void consumer_set_notified(struct client_member *m, bool is_notified);
+/* Returns the next member with this client ID, the first one if `previous` is NULL, or NULL at the
+ * end. `g` may be NULL. */
+const struct client_member *consumer_group_next_with_id(const struct consumer_group *g,
+							struct mosaic_slice client_id,
+							const struct client_member *previous);
+/* Returns the response body for GET_CONSUMER_LIST_BY_GROUP, borrowed until the members change. */
+struct mosaic_slice consumer_group_list_body(struct consumer_group *g);
+/* Finds the position of a client ID among the group's sorted, distinct IDs. Returns false if no
+ * member has that ID. */
+bool consumer_group_position(struct consumer_group *g, struct mosaic_slice client_id,
+			     uint32_t *position);
 /* Replaces an older subscription to the topic. True when the topic is new to the group. */
 bool consumer_group_subscribe(struct consumer_group *g, struct subscription *sub);
 /* Removes subscriptions whose topic is not in `keep`. True when there were any. */

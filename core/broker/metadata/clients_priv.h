@@ -5,7 +5,9 @@
 #include "metadata/clients.h"
 
 void consumer_group_free(struct consumer_group *g);
-/* clients.notify: members of groups that have changed are told. */
+/* Frees the results that were built from the group's client IDs. */
+void consumer_group_ids_changed(struct consumer_group *g);
+/* clients.notify: notifies the changed groups that are due, and waits for the others. */
 void clients_notify(struct mosaic_timer *timer);
 /* clients.scan: connections of silent members are closed. */
 void clients_expire(struct mosaic_timer *timer);

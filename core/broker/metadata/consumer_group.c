@@ -1,5 +1,6 @@
-/* What a group of connected consumers subscribes to. */
+/* The subscriptions and client IDs of a group of connected consumers. */
 #include "metadata/clients_priv.h"
+#include "wire/json.h"
 #include <stdlib.h>
 
 static void subscription_free(struct subscription *sub)
@@ -14,6 +15,8 @@ void consumer_group_free(struct consumer_group *g)
 	for (uint32_t pos = 0; (e = map_next(&g->subscriptions, &pos));)
 		subscription_free(e->value);
 	map_free(&g->subscriptions);
+	consumer_group_ids_changed(g);
+	map_free(&g->ids.index);
 	list_remove(&g->notify_link);
 	free(g->name);
 	free(g);
@@ -57,4 +60,66 @@ bool consumer_group_keep(struct consumer_group *g, const struct map *keep)
 		any = true;
 	}
 	return any;
+}
+
+/* ---- client IDs ---- */
+
+void consumer_group_ids_changed(struct consumer_group *g)
+{
+	buf_free(&g->ids.list_body);
+	free((void *)g->ids.sorted);
+	g->ids.sorted = NULL;
+}
+
+const struct client_member *consumer_group_next_with_id(const struct consumer_group *g,
+							struct mosaic_slice client_id,
+							const struct client_member *previous)
+{
+	const struct list *members = g ? map_get(&g->ids.index, client_id) : NULL;
+	if (!members)
+		return NULL;
+	struct list *next = previous ? previous->of_id.next : members->next;
+	return next != members ? LIST_ENTRY(next, struct client_member, of_id) : NULL;
+}
+
+struct mosaic_slice consumer_group_list_body(struct consumer_group *g)
+{
+	struct member_ids *ids = &g->ids;
+	const struct map_entry *e;
+	struct json_writer w;
+	if (ids->list_body.len > 0)
+		return buf_slice(&ids->list_body);
+	ids->n_builds++;
+	jw_init(&w, &ids->list_body);
+	jw_object(&w);
+	jw_key(&w, "consumerIdList");
+	jw_array(&w);
+	for (uint32_t pos = 0; (e = map_next(&ids->index, &pos));)
+		if (e->key.len > 0)
+			jw_str(&w, e->key);
+	jw_array_end(&w);
+	jw_object_end(&w);
+	return buf_slice(&ids->list_body);
+}
+
+static int compare_id(const void *client_id, const void *entry)
+{
+	return slice_compare(*(const struct mosaic_slice *)client_id,
+			     (*(struct map_entry *const *)entry)->key);
+}
+
+bool consumer_group_position(struct consumer_group *g, struct mosaic_slice client_id,
+			     uint32_t *position)
+{
+	struct member_ids *ids = &g->ids;
+	if (!ids->sorted) {
+		ids->n_builds++;
+		ids->sorted = map_sorted(&ids->index);
+	}
+	struct map_entry **found =
+		(struct map_entry **)bsearch(&client_id, (const void *)ids->sorted,
+					     map_count(&ids->index), sizeof(*found), compare_id);
+	if (found)
+		*position = (uint32_t)(found - ids->sorted);
+	return found != NULL;
 }

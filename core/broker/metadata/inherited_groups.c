@@ -27,6 +27,7 @@ static struct consumer_group *copy_group(const struct clients *c, const struct c
 	copy->consume_type = g->consume_type;
 	copy->model = g->model;
 	list_init(&copy->members);
+	list_init(&copy->notified);
 	list_init(&copy->notify_link);
 	for (uint32_t pos = 0; (e = map_next(&g->subscriptions, &pos));)
 		if (((const struct subscription *)e->value)->status == 0)

@@ -52,6 +52,9 @@
 /* An element of a heartbeat's consumerDataSet: the client is not a lite consumer. The master sets
  * the field when it refuses a POP_LITE_MESSAGE of that client because the group is not bound. */
 #define FIELD_IS_NOT_LITE "mosaicIsNotLite"
+/* An element of a heartbeat's consumerDataSet: the client needs no NOTIFY_CONSUMER_IDS_CHANGED.
+ * CONSUME_POP does not imply this: QUERY_ASSIGNMENT can divide queues among pop consumers. */
+#define FIELD_NEVER_REBALANCES "mosaicNeverRebalances"
 /* HEART_BEAT: the client's namespace. The Java remoting client sends its namespaceV2 here too. */
 #define FIELD_NAMESPACE "ns"
 /* GET_ROUTEINFO_BY_TOPIC: add the following three members to the route. The last two are also

@@ -25,13 +25,10 @@ static bool is_known_as_not_lite(const struct clients *clients, struct mosaic_sl
 {
 	struct mosaic_slice client_id = header_str(&req->header, "clientId");
 	const struct consumer_group *g = clients_consumers(clients, group);
-	if (!g)
-		return false;
-	LIST_FOR (it, &g->members) {
-		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
+	const struct client_member *m = NULL;
+	while ((m = consumer_group_next_with_id(g, client_id, m)))
 		if (m->is_not_lite && client_member_is(m, client_id, ticket_user(&req->ticket)))
 			return true;
-	}
 	return false;
 }
 

@@ -77,14 +77,11 @@ struct peer *poppers_find_member(const struct tables *t, struct mosaic_slice gro
 				 struct mosaic_slice id, const char *user,
 				 const struct peer *except)
 {
-	struct consumer_group *g = clients_consumers(t->clients, group);
-	if (!g)
-		return NULL;
-	LIST_FOR (it, &g->members) {
-		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
+	const struct consumer_group *g = clients_consumers(t->clients, group);
+	const struct client_member *m = NULL;
+	while ((m = consumer_group_next_with_id(g, id, m)))
 		if (m->peer != except && client_member_is(m, id, user))
 			return m->peer;
-	}
 	return NULL;
 }
 

@@ -74,6 +74,7 @@ static void write_consumers(struct json_writer *w, struct map_entry **entries, u
 		jw_put_cstr(w, "consumeType", "CONSUME_POP");
 		jw_put_str(w, "groupName", group);
 		jw_put_cstr(w, "messageModel", "CLUSTERING");
+		jw_put_bool(w, FIELD_NEVER_REBALANCES, true);
 		if (((const struct membership *)entries[i]->value)->is_not_lite)
 			jw_put_bool(w, FIELD_IS_NOT_LITE, true);
 		jw_key(w, "subscriptionDataSet");

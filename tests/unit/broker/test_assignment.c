@@ -1,4 +1,5 @@
 /* QUERY_ASSIGNMENT 400: queues of all brokers of a topic, shared among the members of a group. */
+#include "metadata/clients.h"
 #include "control_rig.h"
 
 static const char *const namesrv[] = { "ns:9876" };
@@ -162,6 +163,27 @@ static void members_that_pop_have_queues_in_common(void **state)
 	rig_close(&x.r);
 }
 
+static void the_members_are_sorted_once_per_change(void **state)
+{
+	struct fixture x;
+	(void)state;
+	start(&x);
+	x.mode = "POP";
+	const struct consumer_group *g =
+		clients_consumers(x.r.broker->tables.clients, slice_str("G"));
+	struct mosaic_conn *first = rig_dial(&x.r);
+	rig_heartbeat(&x.r, first, "m0", "G", "T", "*", 1);
+	rig_heartbeat(&x.r, rig_dial(&x.r), "m3", "G", "T", "*", 1);
+	assert_share(&x, "m0", 1, "a0 a1 a2");
+	assert_share(&x, "m1", 1, "a2 b0");
+	assert_int_equal(g->ids.n_builds, 1);
+	fake_conn_close(first);
+	assert_share(&x, "m1", 1, "a0 a1 a2 b0");
+	assert_share(&x, "m3", 1, "a0 a1 b1");
+	assert_int_equal(g->ids.n_builds, 2);
+	rig_close(&x.r);
+}
+
 /* An empty list would take the queues from a client that has some. */
 static void what_is_not_known_is_not_said(void **state)
 {
@@ -206,6 +228,7 @@ int main(void)
 		cmocka_unit_test(of_a_static_topic_the_logical_queues_are_shared),
 		cmocka_unit_test(queues_of_all_brokers_are_shared),
 		cmocka_unit_test(members_that_pop_have_queues_in_common),
+		cmocka_unit_test(the_members_are_sorted_once_per_change),
 		cmocka_unit_test(what_is_not_known_is_not_said),
 		cmocka_unit_test(without_a_nameserver_it_is_an_error),
 	};

@@ -36,5 +36,5 @@ void failover_wake_consumers(struct replication *r)
 	w->due_ns = failover_now(r) + w->gap_ns;
 	w->gap_ns = w->gap_ns < LAST_GAP_NS ? 2 * w->gap_ns : 0;
 	for (uint32_t pos = 0; (e = map_next(&clients->consumers, &pos));)
-		clients_group_changed(clients, e->value);
+		clients_wake_group(clients, e->value);
 }
