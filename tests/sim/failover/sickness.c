@@ -35,15 +35,15 @@ static void infect(struct run *r, struct member *m, enum sickness sickness)
 static bool serves_new_producer(struct run *r)
 {
 	struct agent *producer = &r->producer.agent;
-	uint32_t first = r->history.last_id + 1;
+	uint32_t ids[PROBES]; /* 0: not sent. The history also has the messages of other clients */
 	for (int i = 0; i < PROBES; i++) {
 		producer->is_writable = false;
 		agent_schedule(producer, &producer->route_timer, 0);
 		cluster_run(r->cluster, PROBE_NS / 2);
-		(void)producer_send(&r->producer, QUEUE_BUSY_0);
+		ids[i] = producer_send(&r->producer, QUEUE_BUSY_0);
 		cluster_run(r->cluster, PROBE_NS / 2);
-		for (uint32_t id = first; id <= r->history.last_id; id++)
-			if (r->history.messages[id].acked_ns != 0)
+		for (int k = 0; k <= i; k++)
+			if (ids[k] != 0 && r->history.messages[ids[k]].acked_ns != 0)
 				return true;
 	}
 	return false;
