@@ -71,17 +71,35 @@ static void a_replaced_secret_gets_no_check_backs(void **state)
 	assert_true(gets_check_backs(A));
 }
 
-/* The masters cannot know that the links which the gateway reopens are for the old secret. */
+/* The masters cannot know that the gateway's links are for the old secret. */
 static void a_replaced_secret_ends_when_the_gateway_reloads_last(void **state)
 {
 	(void)state;
 	start_as_eve(B);
 	load(A, NEW_SECRET);
 	load(OTHER, NEW_SECRET);
-	assert_true(gets_check_backs(B) || gets_check_backs(B));
+	assert_true(gets_check_backs(B));
 	assert_true(has_member(A));
 	load(B, NEW_SECRET);
 	assert_locked_out(B);
+}
+
+static void the_new_secret_is_not_disturbed_when_the_masters_reload_last(void **state)
+{
+	(void)state;
+	start_as_eve(B);
+	load(B, NEW_SECRET);
+	secret = "new";
+	join(B, "G");
+	pass_ms(w, 1500);
+	begin_receive(B, 20000, 0)->broker = slice_str("b3");
+	pass_ms(w, 500);
+	load(A, NEW_SECRET);
+	load(OTHER, NEW_SECRET);
+	assert_true(has_member(A) && has_member(OTHER));
+	assert_false(last.is_done);
+	assert_int_equal(await(), OK);
+	assert_int_equal(publish(B, A, "x"), OK);
 }
 
 /* The masters keep their rules, as Apache RocketMQ does, which knows only the node user. */
@@ -150,6 +168,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		CASE(a_replaced_secret_gets_no_check_backs),
 		CASE(a_replaced_secret_ends_when_the_gateway_reloads_last),
+		CASE(the_new_secret_is_not_disturbed_when_the_masters_reload_last),
 		CASE(a_replaced_secret_ends_a_waiting_receive),
 		CASE(a_removed_user_loses_everything),
 		CASE(a_permission_can_be_withdrawn_and_granted_again),

@@ -206,14 +206,13 @@ void ha_on_relay(void *control, struct request *req)
 	if (peer->is_relayed) {
 		reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 			     "this connection already relays the requests of one client; open a "
-			     "separate connection for each client");
+			     "separate connection or link for each client");
 	} else if (!parse_client_address(relayed_address(req), &client)) {
 		reply_missing(&req->ticket, "clientAddress");
 	} else {
 		peer->address = client;
 		peer->is_relayed = true;
 		reply_code(&req->ticket, RES_SUCCESS);
-		access_peer_relayed(&req->ticket, header_str(&req->header, "clientUser"),
-				    header_bool(&req->header, "clientIsLocal", false));
+		access_peer_relayed(req);
 	}
 }

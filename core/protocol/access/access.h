@@ -72,11 +72,14 @@ void access_front_init(struct access_front *front, struct access *a,
 /* Logs, counts and remembers a refusal by access_front.admits. */
 void access_record_refusal(const struct request *req, const char *reason);
 
-/* Treats the connection as a new client at peer->address, which has no certificate. Call it when
- * another broker starts to relay a client on this connection, with the ticket of that request. That
- * broker's gateway names the `user` that it has verified; otherwise `user` is empty. The client is
- * local only if `is_local` is true and the connection itself is local. */
-void access_peer_relayed(const struct ticket *relay, struct mosaic_slice user, bool is_local);
+/* Treats the connection as a new client at peer->address, which has no certificate. Call it with
+ * the MOSAIC_RELAY request of another broker. That request may have these fields:
+ *
+ *   clientUser       the user whom that broker has verified
+ *   clientIsLocal    the client is local, which counts only if the connection is local too
+ *   tracksSecret     that broker ends the link if the user's proof is no longer valid. Otherwise,
+ *                    the link ends when the user's secret is replaced here */
+void access_peer_relayed(const struct request *relay);
 
 /*
  * Gateways. A gateway has the client's credentials verified on one peer, and then sends the

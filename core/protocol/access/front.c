@@ -240,14 +240,16 @@ bool access_ticket_is_local(const struct ticket *ticket)
 	return ticket->login != 0 && login_of(ticket)->kind == LOGIN_LOCAL;
 }
 
-void access_peer_relayed(const struct ticket *relay, struct mosaic_slice user, bool is_local)
+void access_peer_relayed(const struct request *relay)
 {
-	struct peer *peer = relay->peer;
+	const struct header *h = &relay->header;
+	struct peer *peer = relay->ticket.peer;
+	bool is_local = header_bool(h, "clientIsLocal", false);
 	struct client *c = client_of(peer);
 	if (!c)
 		return;
 	/* In report mode anyone gets here, but gains neither a user's nor an address's rights. */
-	bool is_trusted = needs_is_node(relay);
+	bool is_trusted = needs_is_node(&relay->ticket);
 	c->origin = (struct origin){ .address = peer->address,
 				     .ip = is_trusted ? client_ip_of(&peer->address) : c->origin.ip,
 				     .is_local = is_local && c->origin.is_local };
@@ -255,8 +257,8 @@ void access_peer_relayed(const struct ticket *relay, struct mosaic_slice user, b
 	/* Tickets may still refer to the relaying broker's logins. */
 	for (uint16_t i = 0; i < c->n_logins; i++)
 		c->logins[i] = (struct login){ .kind = LOGIN_ANONYMOUS };
-	struct login *login = is_trusted ? login_fix(c, user) : NULL;
-	if (login)
+	struct login *login = is_trusted ? login_fix(c, header_str(h, "clientUser")) : NULL;
+	if (login && !header_bool(h, "tracksSecret", false))
 		fingerprint_record(c->access, login);
 }
 

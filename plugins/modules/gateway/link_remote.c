@@ -154,6 +154,7 @@ static void introduce(struct link_opening *o, struct header_writer *w)
 	header_put_str(w, "clientAddress", address->ip_len > 0 ? address->text : "0.0.0.0:0");
 	if (session->user[0] != '\0')
 		header_put_str(w, "clientUser", session->user);
+	header_put_bool(w, "tracksSecret", true); /* rights.h */
 	if (session->is_local)
 		header_put_bool(w, "clientIsLocal", true);
 }
@@ -195,7 +196,7 @@ struct gw_link *link_remote_open(struct session *session, struct mosaic_slice br
 				 struct mosaic_slice address)
 {
 	struct mosaic_gateway_port *port = session->client->port;
-	/* The other master would assume that the client has the current secret. */
+	/* The other master cannot check the client's secret. */
 	if (!session_may_connect(session))
 		return NULL;
 	struct remote_link *r = mem_alloc(sizeof(*r));

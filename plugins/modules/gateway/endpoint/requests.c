@@ -52,6 +52,7 @@ static void introduce(void *group, struct peer *client, struct header_writer *w)
 		header_put_str(w, "socketAddress", info.socket.text);
 	if (c->user[0] != '\0')
 		header_put_str(w, "clientUser", c->user);
+	header_put_bool(w, "tracksSecret", true); /* that user has a certificate, and needs none */
 	if (c->is_local)
 		header_put_bool(w, "clientIsLocal", true);
 }
