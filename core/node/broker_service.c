@@ -181,6 +181,13 @@ static void put_unreplicated(void (*put)(void *to, const char *name, int64_t val
 	put(to, "mosaicAcksWithoutCopy", 1);
 }
 
+/* The links of a former opening may still be draining. */
+static uint32_t count_sockets(const struct endpoint *e)
+{
+	uint32_t n_peers = endpoint_n_peers(e), n_links = e->config.links->n_accepted_links;
+	return n_peers > n_links ? n_peers - n_links : 0;
+}
+
 static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int64_t value),
 			 void *to)
 {
@@ -190,7 +197,7 @@ static void runtime_info(void *ctx, void (*put)(void *to, const char *name, int6
 	(void)plugin_instance_read(&n->config.endpoint.transport, "maxConnections", MOSAIC_T_INT,
 				   &max_connections, sizeof(max_connections));
 	limit_measure(n->config.endpoint.hosts->core, LIMIT_CONNECTIONS,
-		      endpoint_n_peers(&n->endpoint), (uint64_t)max_connections);
+		      count_sockets(&n->endpoint), (uint64_t)max_connections);
 	put(to, "mosaicSharedConnections", n->config.endpoint.links->n_connections);
 	put(to, "mosaicSharedLinks", n->config.endpoint.links->n_links);
 	if (c->runtime_info)

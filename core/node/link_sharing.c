@@ -33,7 +33,6 @@ void link_sharing_init(struct mux_group *g, const struct mosaic_host *host,
 				 .max_pending = size_option(transport, "maxPending", 64u << 20),
 				 .max_lent = size_option(transport, "maxFrameMemory", 256u << 20),
 				 .n_threads = n_io_threads > 0 ? n_io_threads : 1 };
-	mux_group_init(g);
 }
 
 static int32_t on_link(void *ctx, struct mosaic_conn *conn)

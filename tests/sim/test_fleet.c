@@ -289,6 +289,42 @@ static void each_io_thread_of_either_broker_gets_a_connection(void **state)
 	assert_shares(A, 4, FLEET);
 }
 
+static void assert_served_without_further_connections(void (*fault)(void))
+{
+	start_behind_endpoint();
+	links_at(OTHER)->n_threads = 4;
+	assert_served(0, 1, TO("b0"));
+	fault();
+	n_dials = 0;
+	assert_served(0, FLEET, TO("b0"));
+	assert_in_range(fleet[FLEET - 1].last.took_ms, 0, 1000);
+	assert_shares(A, 1, FLEET);
+	assert_in_range(n_dials, 3, 10);
+}
+
+static void refuse_connections(void)
+{
+	simnet_break_port(w->cluster.sim.net, w->members[OTHER]->node, w->members[A]->node,
+			  BROKER_PORT, PORT_REFUSES);
+}
+
+static void ignore_connections(void)
+{
+	ignore_requests(w, A, REQ_MOSAIC_SHARE_CONNECTION);
+}
+
+static void one_connection_suffices_if_others_are_refused(void **state)
+{
+	(void)state;
+	assert_served_without_further_connections(refuse_connections);
+}
+
+static void one_connection_suffices_if_others_hang(void **state)
+{
+	(void)state;
+	assert_served_without_further_connections(ignore_connections);
+}
+
 static void a_silent_connection_gets_no_further_links(void **state)
 {
 	(void)state;
@@ -345,6 +381,8 @@ int main(void)
 		SCENE(new_links_use_a_new_connection_after_the_endpoints_reload),
 		SCENE(new_links_use_a_new_connection_after_the_masters_reload),
 		SCENE(each_io_thread_of_either_broker_gets_a_connection),
+		SCENE(one_connection_suffices_if_others_are_refused),
+		SCENE(one_connection_suffices_if_others_hang),
 		SCENE(a_silent_connection_gets_no_further_links),
 		SCENE(only_the_node_user_can_share_a_connection),
 		SCENE(a_relayed_client_cannot_share_its_connection),

@@ -19,12 +19,12 @@ static uint32_t window_of(const struct link_input *in)
 }
 
 /* Only the side that has accepted waits for its output. If both did, they could wait for each
- * other forever. */
+ * other forever. The frames of a closed connection cannot wait, because it is about to be freed. */
 static bool takes_input(const struct mux_link *l)
 {
 	const struct mux_config *c = &l->mux->config;
-	return l->state == LINK_OPEN && !l->is_paused &&
-	       (!c->accepted || l->out.pending <= c->group->high_pending);
+	bool must_wait = l->is_paused || (c->accepted && l->out.pending > c->group->high_pending);
+	return l->state == LINK_OPEN && (!must_wait || !c->conn);
 }
 
 /* ---- credit ---- */
@@ -39,24 +39,25 @@ static void update_loan(struct mux_link *l)
 
 static void set_large_frame(struct mux_link *l, bool has_large_frame)
 {
-	l->mux->config.group->n_large_frames += has_large_frame - l->in.has_large_frame;
+	l->mux->n_large_frames += has_large_frame - l->in.has_large_frame;
 	l->in.has_large_frame = has_large_frame;
 }
 
-/* Returns false after queueing the link. One frame is always admitted, because the loans of the
- * waiting links themselves may fill the limit. */
+/* Returns false after queueing the link. Each connection may always have one large frame, so that
+ * a broker that hangs in the middle of its frames blocks no other. */
 static bool borrow_for_frame(struct mux_link *l, uint32_t frame_bytes)
 {
-	struct mux_group *g = l->mux->config.group;
-	bool is_first = list_empty(&g->borrowers) || g->borrowers.next == &l->in.borrowing;
+	struct mux *m = l->mux;
+	const struct mux_group *g = m->config.group;
+	bool is_first = list_empty(&m->borrowers) || m->borrowers.next == &l->in.borrowing;
 	uint64_t lent = g->lent - l->in.loan + (frame_bytes - WINDOW_BYTES);
-	if (is_first && (lent <= g->max_lent || g->n_large_frames == 0)) {
+	if (is_first && (lent <= g->max_lent || m->n_large_frames == 0)) {
 		list_remove(&l->in.borrowing);
 		set_large_frame(l, true);
 		return true;
 	}
 	if (list_empty(&l->in.borrowing))
-		list_add_tail(&g->borrowers, &l->in.borrowing);
+		list_add_tail(&m->borrowers, &l->in.borrowing);
 	return false;
 }
 
@@ -92,10 +93,10 @@ static void give_credit(struct mux_link *l)
 	link_request_turn(l);
 }
 
-static void wake_first_borrower(struct mux_group *g)
+static void wake_first_borrower(struct mux *m)
 {
-	if (!list_empty(&g->borrowers))
-		link_touch(LIST_ENTRY(g->borrowers.next, struct mux_link, in.borrowing));
+	if (!list_empty(&m->borrowers))
+		link_touch(LIST_ENTRY(m->borrowers.next, struct mux_link, in.borrowing));
 }
 
 /* ---- frames ---- */
@@ -180,7 +181,6 @@ static void shrink(struct link_input *in)
 bool link_input_continue(struct mux_link *l)
 {
 	struct link_input *in = &l->in;
-	struct mux_group *g = l->mux->config.group;
 	uint32_t old_loan = in->loan;
 	bool was_borrowing = !list_empty(&in->borrowing);
 	if (in->bytes) {
@@ -194,7 +194,7 @@ bool link_input_continue(struct mux_link *l)
 	else
 		list_remove(&in->borrowing); /* it must not block the links behind it */
 	if (has_repaid || (was_borrowing && list_empty(&in->borrowing)))
-		wake_first_borrower(g);
+		wake_first_borrower(l->mux);
 	return takes_input(l);
 }
 
@@ -205,5 +205,5 @@ void link_input_free(struct mux_link *l)
 	update_loan(l);
 	set_large_frame(l, false);
 	list_remove(&l->in.borrowing);
-	wake_first_borrower(l->mux->config.group);
+	wake_first_borrower(l->mux);
 }

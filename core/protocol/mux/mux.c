@@ -8,14 +8,17 @@
 #define DATA_BYTES_MAX (32u << 10)
 #define UNSENT_BYTES_MAX (256u << 10) /* of the connection; a new segment waits behind these */
 #define LINKS_MAX 200000              /* as many as a listener has connections */
-#define FLUSH_NS SECOND_NS            /* as in mosaic/transport.h */
+#define MASTER_FLUSH_NS SECOND_NS     /* as in mosaic/transport.h; a role change waits for it */
+/* A link has less buffer space than a socket, so a client's last one-way sends may need a master
+ * that is briefly paused. */
+#define DIALER_FLUSH_NS (30 * SECOND_NS)
 /* A transport does not report that its output has drained. */
 #define POLL_MIN_NS (MS_NS / 4)
 #define POLL_MAX_NS (50 * MS_NS)
 
 enum segment_flag { SEGMENT_OPENS = 1, SEGMENT_CLOSES = 2, SEGMENT_RETIRES = 4, SEGMENT_FLAGS = 7 };
 
-struct segment {
+struct mux_segment {
 	uint32_t number, credit, backlog, len;
 	uint8_t flags;
 	uint8_t *data;
@@ -64,6 +67,7 @@ static struct mux_link *link_create(struct mux *m, uint32_t number)
 	list_init(&l->in.borrowing);
 	map_put(&m->links, key_of(&number), l);
 	m->config.group->n_links++;
+	m->config.group->n_accepted_links += m->config.accepted != NULL;
 	return l;
 }
 
@@ -72,6 +76,7 @@ static void link_free(struct mux_link *l)
 	struct mux *m = l->mux;
 	map_remove(&m->links, key_of(&l->number));
 	m->config.group->n_links--;
+	m->config.group->n_accepted_links -= m->config.accepted != NULL;
 	list_remove(&l->touched);
 	list_remove(&l->ready);
 	free(l);
@@ -97,7 +102,7 @@ static void attend(struct mux_link *l)
 		l->events->burst_end(l->user, link_handle(l));
 	l->is_in_burst = false;
 	if (l->is_closed_there && has_delivered_all)
-		link_end(l, l->status, "closed by the peer");
+		link_end(l, l->status, l->why);
 	if (l->state == LINK_FLUSHING && l->out.pending == 0)
 		link_end(l, 0, "closed");
 	if (l->state == LINK_ENDED)
@@ -124,10 +129,10 @@ static void attend_all(struct mux *m)
 
 /* ---- sending ---- */
 
-static struct segment next_segment(const struct mux_link *l)
+static struct mux_segment next_segment(const struct mux_link *l)
 {
 	uint64_t most = smaller(DATA_BYTES_MAX, l->mux->config.group->high_pending / 4);
-	struct segment s = { .number = l->number, .credit = l->in.unsent_credit };
+	struct mux_segment s = { .number = l->number, .credit = l->in.unsent_credit };
 	s.len = (uint32_t)smaller(smaller(l->out.pending, l->out.credit), most);
 	s.backlog = (uint32_t)smaller(l->out.pending - s.len, UINT32_MAX);
 	if (l->is_unannounced)
@@ -138,7 +143,7 @@ static struct segment next_segment(const struct mux_link *l)
 }
 
 /* Returns false if the connection takes no output for now. */
-static bool write_segment(const struct mux_link *l, const struct segment *s)
+static bool write_segment(const struct mux_link *l, const struct mux_segment *s)
 {
 	const struct mux_config *c = &l->mux->config;
 	uint32_t len = HEADER_BYTES + s->len;
@@ -157,7 +162,7 @@ static bool write_segment(const struct mux_link *l, const struct segment *s)
 	return true;
 }
 
-static void after_segment(struct mux_link *l, const struct segment *s)
+static void after_segment(struct mux_link *l, const struct mux_segment *s)
 {
 	bool was_congested = l->out.pending > l->mux->config.group->high_pending;
 	l->is_unannounced = false;
@@ -178,7 +183,7 @@ static bool take_turn(struct mux_link *l)
 		link_touch(l);
 		return true;
 	}
-	struct segment s = next_segment(l);
+	struct mux_segment s = next_segment(l);
 	if ((s.len > 0 || s.credit > 0 || s.flags != 0) && !write_segment(l, &s))
 		return false;
 	list_remove(&l->ready);
@@ -210,16 +215,16 @@ static void on_step(struct mosaic_timer *timer)
 
 /* ---- receiving ---- */
 
-static bool read_segment(uint8_t *frame, uint32_t len, struct segment *s)
+static bool read_segment(uint8_t *frame, uint32_t len, struct mux_segment *s)
 {
 	if (len < HEADER_BYTES || len - HEADER_BYTES > DATA_BYTES_MAX)
 		return false;
-	*s = (struct segment){ .number = get_be32(frame),
-			       .flags = frame[4],
-			       .credit = get_be32(frame + 5),
-			       .backlog = get_be32(frame + 9),
-			       .data = frame + HEADER_BYTES,
-			       .len = len - HEADER_BYTES };
+	*s = (struct mux_segment){ .number = get_be32(frame),
+				   .flags = frame[4],
+				   .credit = get_be32(frame + 5),
+				   .backlog = get_be32(frame + 9),
+				   .data = frame + HEADER_BYTES,
+				   .len = len - HEADER_BYTES };
 	return (s->flags & ~SEGMENT_FLAGS) == 0;
 }
 
@@ -232,8 +237,18 @@ static struct mux_link *accept_link(struct mux *m, uint32_t number)
 	return l;
 }
 
+/* An open link ends when it has delivered its frames. */
+static void note_closed_there(struct mux_link *l, int32_t status, const char *why)
+{
+	if (l->state == LINK_OPEN && !l->is_closed_there) {
+		l->status = status;
+		l->why = why;
+	}
+	l->is_closed_there = true;
+}
+
 /* Returns false if the segment violates the protocol. */
-static bool receive_segment(struct mux *m, const struct segment *s)
+static bool receive_segment(struct mux *m, const struct mux_segment *s)
 {
 	struct mux_link *l = map_get(&m->links, key_of(&s->number));
 	if (s->flags & SEGMENT_OPENS) {
@@ -254,9 +269,9 @@ static bool receive_segment(struct mux *m, const struct segment *s)
 		link_request_turn(l);
 	if (is_read)
 		link_input_receive(l, s->data, s->len);
-	l->is_closed_there = s->flags & SEGMENT_CLOSES;
-	if (l->is_closed_there && l->state == LINK_OPEN)
-		l->status = s->flags & SEGMENT_RETIRES ? MOSAIC_E_AGAIN : MOSAIC_E_CLOSED;
+	if (s->flags & SEGMENT_CLOSES)
+		note_closed_there(l, s->flags & SEGMENT_RETIRES ? MOSAIC_E_AGAIN : MOSAIC_E_CLOSED,
+				  "closed by the peer");
 	link_touch(l);
 	return true;
 }
@@ -264,7 +279,7 @@ static bool receive_segment(struct mux *m, const struct segment *s)
 static void on_frame(void *user, struct mosaic_conn *conn, uint8_t *frame, uint32_t len)
 {
 	struct mux *m = user;
-	struct segment s;
+	struct mux_segment s;
 	(void)conn;
 	m->last_input_ns = host_now_ns(host_of(m));
 	if (m->config.conn && !(read_segment(frame, len, &s) && receive_segment(m, &s)))
@@ -277,7 +292,6 @@ static void on_burst_end(void *user, struct mosaic_conn *conn)
 	attend_all(user);
 }
 
-/* All links end before the first closed(), whose receiver may write to the others. */
 static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, const char *why)
 {
 	struct mux *m = user;
@@ -287,10 +301,8 @@ static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, cons
 	m->config.conn = NULL;
 	m->is_retired = true;
 	for (uint32_t pos = 0; (e = map_next(&m->links, &pos));) {
-		struct mux_link *l = e->value;
-		l->is_closed_there = true;
-		link_end(l, MOSAIC_E_CLOSED, why);
-		link_touch(l);
+		note_closed_there(e->value, MOSAIC_E_CLOSED, why);
+		link_touch(e->value);
 	}
 	m->config.closed(m->config.ctx);
 	attend_all(m);
@@ -322,7 +334,9 @@ static void link_close(struct mosaic_conn *conn, int32_t flush, const char *why)
 		link_end(l, 0, "closed");
 	} else if (l->state == LINK_OPEN) {
 		l->state = LINK_FLUSHING;
-		host_of(l->mux)->timer_start(host_of(l->mux), &l->flush_limit, FLUSH_NS);
+		host_of(l->mux)->timer_start(host_of(l->mux), &l->flush_limit,
+					     l->mux->config.accepted ? MASTER_FLUSH_NS
+								     : DIALER_FLUSH_NS);
 		link_touch(l);
 	}
 }
@@ -338,6 +352,8 @@ static void link_info(const struct mosaic_conn *conn, struct mosaic_conn_info *i
 	const struct mux_config *c = &link_of(conn)->mux->config;
 	if (c->conn && c->ops->conn_info)
 		c->ops->conn_info(c->conn, info);
+	else
+		info->socket = (struct mosaic_address){ .ip_len = 4, .text = "unknown" };
 }
 
 const struct mosaic_transport_ops mux_link_ops = { .struct_size = sizeof(mux_link_ops),
@@ -365,6 +381,7 @@ struct mux *mux_create(const struct mux_config *config)
 	m->step = (struct mosaic_timer){ .fire = on_step, .data = m };
 	list_init(&m->touched);
 	list_init(&m->ready);
+	list_init(&m->borrowers);
 	config->group->n_connections++;
 	return m;
 }

@@ -11,12 +11,13 @@
 #ifndef MUX_MUX_H
 #define MUX_MUX_H
 
-#include "base/list.h"
 #include <mosaic/transport.h>
+#include <stdbool.h>
 
 struct mux;
 
-/* The limits, memory and counters that the shared connections of one broker have in common. */
+/* The limits, memory and counters that the shared connections of one broker have in common. Set
+ * the first four members, and zero the others. */
 struct mux_group {
 	const struct mosaic_host *host;
 	uint64_t high_pending, max_pending; /* of one link's output, as in mosaic/transport.h */
@@ -24,15 +25,12 @@ struct mux_group {
 	uint32_t n_threads;                 /* that serve the broker's sockets; at least 1 */
 
 	uint64_t lent;
-	uint32_t n_large_frames; /* that have their loan */
-	struct list borrowers;   /* links whose frame waits for a loan, oldest first */
 	struct mosaic_out_span *spare_chunks;
 	uint32_t n_spare_chunks;
 	uint32_t n_connections, n_links;
+	uint32_t n_accepted_links; /* a part of n_links */
 };
 
-/* Call it after setting the first members and zeroing the others. */
-void mux_group_init(struct mux_group *g);
 /* Call it after all connections have closed. */
 void mux_group_fini(struct mux_group *g);
 

@@ -3,6 +3,7 @@
 #define MUX_MUX_PRIV_H
 
 #include "base/host.h"
+#include "base/list.h"
 #include "base/map.h"
 #include "mux/mux.h"
 
@@ -15,6 +16,8 @@ struct mux {
 	uint32_t next_number;
 	struct list touched; /* links that may have input to deliver, or may have ended */
 	struct list ready;   /* links that have a segment to send, in the order of their turns */
+	struct list borrowers;   /* links whose frame waits for a loan, oldest first */
+	uint32_t n_large_frames; /* that have their loan */
 	struct mosaic_timer step;
 	bool is_step_due; /* in the next event-loop iteration */
 	uint64_t poll_ns; /* until the next look at a connection whose output has not drained */
@@ -36,8 +39,8 @@ struct link_input {
 	uint32_t unsent_credit; /* a part of `credit` */
 	uint32_t backlog;       /* as the other side has last reported it */
 	uint32_t loan;
-	bool has_large_frame;  /* counts in the group's n_large_frames */
-	struct list borrowing; /* in the group's borrowers */
+	bool has_large_frame;  /* counts in n_large_frames */
+	struct list borrowing; /* in `borrowers` */
 };
 
 struct link_output {

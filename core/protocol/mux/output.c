@@ -7,15 +7,15 @@
 #define CHUNK_BYTES 2048u /* a small message; thousands of links may hold one each */
 #define SPARE_CHUNKS_MAX 256
 
-struct chunk {
+struct mux_chunk {
 	struct mosaic_out_span span; /* `data` is the group */
 	uint32_t size;
 	uint8_t bytes[];
 };
 
-static struct chunk *chunk_of(struct mosaic_out_span *span)
+static struct mux_chunk *chunk_of(struct mosaic_out_span *span)
 {
-	return CONTAINER_OF(span, struct chunk, span);
+	return CONTAINER_OF(span, struct mux_chunk, span);
 }
 
 static void release_chunk(struct mosaic_out_span *span)
@@ -31,10 +31,10 @@ static void release_chunk(struct mosaic_out_span *span)
 }
 
 /* Returns NULL if memory runs out. */
-static struct chunk *chunk_create(struct mux_group *g, uint32_t len)
+static struct mux_chunk *chunk_create(struct mux_group *g, uint32_t len)
 {
 	uint32_t size = len > CHUNK_BYTES ? len : CHUNK_BYTES;
-	struct chunk *c;
+	struct mux_chunk *c;
 	if (size == CHUNK_BYTES && g->spare_chunks) {
 		c = chunk_of(g->spare_chunks);
 		g->spare_chunks = c->span.next;
@@ -49,15 +49,10 @@ static struct chunk *chunk_create(struct mux_group *g, uint32_t len)
 	return c;
 }
 
-void mux_group_init(struct mux_group *g)
-{
-	list_init(&g->borrowers);
-}
-
 void mux_group_fini(struct mux_group *g)
 {
 	while (g->spare_chunks) {
-		struct chunk *c = chunk_of(g->spare_chunks);
+		struct mux_chunk *c = chunk_of(g->spare_chunks);
 		g->spare_chunks = c->span.next;
 		free(c);
 	}
@@ -87,7 +82,7 @@ uint8_t *link_output_reserve(struct mosaic_conn *conn, uint32_t len)
 	if (l->state != LINK_OPEN || !fits(l, len))
 		return NULL;
 	if (!has_room_in_last(&l->out, len)) {
-		struct chunk *c = chunk_create(l->mux->config.group, len);
+		struct mux_chunk *c = chunk_create(l->mux->config.group, len);
 		if (!c)
 			return NULL;
 		append(&l->out, &c->span);

@@ -344,6 +344,7 @@ static void closed(struct mosaic_req *req)
 		guard_tell(&g->guard, g->guard.plugin, false,
 			   "completed close() before calling closed() for every connection");
 		guard_conn_events.closed(c, c->real, MOSAIC_E_CANCELED, NULL);
+		next = g->conns.next; /* the connection's links have ended too */
 	}
 	g->cores_close->status = req->status;
 	g->cores_close->done(g->cores_close);

@@ -12,6 +12,8 @@
 #define SEPARATE_OPENINGS_MAX 32 /* the same, including dials, if each link needs a handshake */
 #define CONNECTIONS_MAX 16       /* as many as a broker can have I/O threads */
 #define SEPARATE_NS (10 * SECOND_NS) /* then the master is asked again whether it can share */
+#define SPARE_WAIT_NS (200 * MS_NS)  /* for further connections, if one is open already */
+#define SPARE_RETRY_NS (10 * SECOND_NS)
 /* A dial continues after its links have failed. Otherwise none would ever complete at a master that
  * is busy with handshakes. */
 #define DIAL_NS (10 * SECOND_NS)
@@ -25,6 +27,8 @@ struct pool_master {
 	uint32_t n_connecting;   /* the others, unless they are overdue */
 	uint32_t n_threads;      /* that serve the master's sockets, or 0 if unknown */
 	uint64_t separate_until_ns, retry_ns;
+	uint64_t dialed_ns;      /* when the last dial began */
+	uint64_t spare_retry_ns; /* until then, no connection is added to the open ones */
 	bool has_failed; /* the last attempt */
 	bool is_closed;
 	struct mosaic_timer timer;
@@ -76,19 +80,27 @@ static void serve_soon(struct pool_master *m)
 					m->retry_ns > now ? m->retry_ns - now : 0);
 }
 
+static void back_off(struct pool_master *m)
+{
+	m->has_failed = true;
+	m->retry_ns = now_ns(m) + RETRY_NS;
+}
+
+static void report(struct link_opening *o, const struct link_result *result)
+{
+	list_remove(&o->in_queue);
+	o->done(o, result);
+}
+
 /* The links that done() opens again wait for the next attempt. */
 static void fail_queue(struct pool_master *m, const struct link_result *result)
 {
 	struct list failing;
-	m->has_failed = true;
-	m->retry_ns = now_ns(m) + RETRY_NS;
+	back_off(m);
 	list_add_tail(&m->queue, &failing);
 	list_remove(&m->queue);
-	while (!list_empty(&failing)) {
-		struct link_opening *o = first_in(&failing);
-		list_remove(&o->in_queue);
-		o->done(o, result);
-	}
+	while (!list_empty(&failing))
+		report(first_in(&failing), result);
 }
 
 /* ---- shared connections ---- */
@@ -181,28 +193,48 @@ static void request_end(struct pool_request *r, const char *why)
 	serve_soon(m);
 }
 
-/* An overdue dial has failed its links already, and says nothing about the present. */
+/* The links need no further connection if one is open. */
+static void fail_connecting(struct pool_master *m, const struct link_result *result)
+{
+	if (now_ns(m) >= m->separate_until_ns && usable_connections(m).n_connections > 0)
+		m->spare_retry_ns = now_ns(m) + SPARE_RETRY_NS;
+	else
+		fail_queue(m, result);
+}
+
+/* An overdue dial has been counted as a failure already, and says nothing about the present. */
 static void request_fail(struct pool_request *r, const struct header *response, const char *why)
 {
+	const struct link_result result = { .response = response, .why = why };
 	request_end(r, "the master did not accept this broker's connection for relayed requests");
-	if (!r->is_overdue)
-		fail_queue(r->master, &(struct link_result){ .response = response, .why = why });
+	if (r->is_relay)
+		fail_queue(r->master, &result);
+	else if (!r->is_overdue)
+		fail_connecting(r->master, &result);
 	free(r);
 }
 
+static bool is_not_ready(const struct header *response)
+{
+	return response->code == RES_SERVICE_NOT_AVAILABLE || response->code == RES_SYSTEM_BUSY;
+}
+
+/* Other refusals may concern only this client, for example those of a hook. */
 static void on_relay_response(struct pool_request *r, const struct header *h)
 {
-	struct link_opening *o = r->opening;
-	if (h->code != RES_SUCCESS && h->code != RES_REQUEST_CODE_NOT_SUPPORTED) {
+	bool is_open = h->code == RES_SUCCESS || h->code == RES_REQUEST_CODE_NOT_SUPPORTED;
+	if (is_not_ready(h)) {
 		request_fail(r, h, NULL);
 		return;
 	}
-	r->master->has_failed = false;
-	request_end(r, o ? NULL : "the link is no longer needed");
-	if (o) {
-		list_remove(&o->in_queue);
-		o->done(o, &(struct link_result){ r->conn, &r->connect.peer, h, NULL });
-	}
+	if (is_open)
+		r->master->has_failed = false;
+	else
+		back_off(r->master);
+	struct link_result result = { is_open ? r->conn : NULL, &r->connect.peer, h, NULL };
+	request_end(r, is_open && r->opening ? NULL : "the link is refused or no longer needed");
+	if (r->opening)
+		report(r->opening, &result);
 	free(r);
 }
 
@@ -212,7 +244,7 @@ static void on_share_response(struct pool_request *r, const struct header *h)
 {
 	struct pool_master *m = r->master;
 	int32_t n_threads = 0;
-	if (h->code == RES_SERVICE_NOT_AVAILABLE || h->code == RES_SYSTEM_BUSY) {
+	if (is_not_ready(h)) {
 		request_fail(r, h, NULL);
 		return;
 	}
@@ -285,7 +317,7 @@ static void on_deadline(struct mosaic_timer *timer)
 	}
 	r->is_overdue = true;
 	m->n_connecting--;
-	fail_queue(m, &(struct link_result){ .why = "the attempt to connect timed out" });
+	fail_connecting(m, &(struct link_result){ .why = "the attempt to connect timed out" });
 }
 
 /* ---- sending a request ---- */
@@ -380,6 +412,7 @@ static void dial(struct pool_master *m)
 					      .user = r,
 					      .error = &r->error };
 	m->n_connecting++;
+	m->dialed_ns = now_ns(m);
 	host_of(m)->timer_start(host_of(m), &r->deadline, pool->timeout_ns);
 	int32_t rc = pool->ops->connect(pool->transport, &r->connect);
 	if (rc < 0) {
@@ -410,21 +443,33 @@ static bool serve_separately(struct pool_master *m)
 	return true;
 }
 
-/* Each I/O thread of both brokers gets a connection, as far as there are links. The links wait for
- * all of them, because the first one would otherwise get a whole burst. */
+/* Each I/O thread of both brokers gets a connection, as far as there are links. */
+static uint32_t count_wanted(const struct pool_master *m, struct usable u)
+{
+	uint32_t own = m->pool->group->n_threads, most = own > m->n_threads ? own : m->n_threads;
+	uint32_t n_links = u.n_links + count_queue(m, most);
+	if (m->has_failed || now_ns(m) < m->spare_retry_ns)
+		return 1;
+	return n_links < most ? n_links : most;
+}
+
+/* The links briefly wait for all connections, because the first one would get a whole burst. */
 static bool serve_shared(struct pool_master *m)
 {
 	struct usable u = usable_connections(m);
-	uint32_t own = m->pool->group->n_threads, wanted = own > m->n_threads ? own : m->n_threads;
-	uint32_t n_links = u.n_links + count_queue(m, wanted);
-	uint32_t most_relays = m->has_failed ? 1 : SHARED_REQUESTS_MAX;
-	wanted = m->has_failed ? 1 : n_links < wanted ? n_links : wanted;
-	if (u.n_connections + m->n_connecting < wanted)
+	uint32_t n_wanted = count_wanted(m, u);
+	uint64_t now = now_ns(m), waits_until_ns = m->dialed_ns + SPARE_WAIT_NS;
+	if (u.n_connections + m->n_connecting < n_wanted) {
 		dial(m);
-	else if (u.n_connections >= wanted && m->n_relays < most_relays)
-		open_over(m, u.least_used);
-	else
+		return true;
+	}
+	if (!u.least_used || m->n_relays >= (m->has_failed ? 1 : SHARED_REQUESTS_MAX))
 		return false;
+	if (u.n_connections < n_wanted && now < waits_until_ns) {
+		host_of(m)->timer_start(host_of(m), &m->timer, waits_until_ns - now);
+		return false;
+	}
+	open_over(m, u.least_used);
 	return true;
 }
 

@@ -6,12 +6,14 @@
  *
  * A master that cannot share connections gets one connection per link.
  *
- * Failure modes: if a connection attempt or MOSAIC_RELAY fails, is refused or times out, all links
- * in that master's queue fail with it. The pool then tries one link at a time until one opens.
+ * Failure modes: if the master cannot be reached, is not ready or does not respond, all links in
+ * its queue fail. Another refusal fails only its own link. In both cases, the pool then tries one
+ * link at a time until one opens.
  */
 #ifndef RELAY_LINK_POOL_H
 #define RELAY_LINK_POOL_H
 
+#include "base/list.h"
 #include "base/map.h"
 #include "mux/mux.h"
 #include "plugin/guard_links.h"

@@ -120,7 +120,6 @@ static inline void side_init(struct side *s, struct fake_host *h, bool accepts)
 							 .conn_close = side_close };
 	*s = (struct side){ .group = { .host = &h->host, .high_pending = 1u << 20,
 				       .max_pending = 16u << 20, .max_lent = 8u << 20 } };
-	mux_group_init(&s->group);
 	s->mux = mux_create(&(struct mux_config){ &s->group, &ops, (struct mosaic_conn *)(void *)s,
 						  PIPE_MAX_FRAME, accepts ? side_accepted : NULL,
 						  side_closed, s });
@@ -158,8 +157,7 @@ static inline void side_fini(struct side *s)
 {
 	mux_events.closed(s->mux, (struct mosaic_conn *)(void *)s, MOSAIC_E_IO, "reset");
 	ASSERT(!s->mux && s->group.n_links == 0 && s->group.n_connections == 0);
-	ASSERT(s->group.lent == 0 && s->group.n_large_frames == 0);
-	ASSERT(list_empty(&s->group.borrowers));
+	ASSERT(s->group.lent == 0 && s->group.n_accepted_links == 0);
 	for (uint32_t i = 0; i < s->n_users; i++)
 		ASSERT(s->users[i].n_closed == 1);
 	mux_group_fini(&s->group);

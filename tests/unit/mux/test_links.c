@@ -166,7 +166,7 @@ static void large_frames_wait_for_memory_and_small_ones_do_not(void **state)
 		assert_true(user_send(&dialer.users[i], 3 * MIB));
 	for (int i = 0; i < 10; i++)
 		round_trip();
-	assert_false(list_empty(&master.group.borrowers));
+	assert_int_equal(master.users[19].n_frames, 0);
 	assert_true(user_send(&dialer.users[0], 60 * KIB));
 	for (int i = 0; i < 3; i++)
 		round_trip();
@@ -188,6 +188,19 @@ static void a_frame_above_the_memory_limit_passes_alone(void **state)
 	for (uint32_t i = 0; i < 3; i++)
 		assert_received(&master.users[i], &dialer.users[i]);
 	assert_in_range(most_lent, MIB, 2 * MIB);
+}
+
+static void loans_to_a_frozen_broker_block_no_other(void **state)
+{
+	(void)state;
+	open_links(2);
+	master.group.lent += master.group.max_lent; /* to another connection */
+	for (uint32_t i = 0; i < 2; i++)
+		assert_true(user_send(&dialer.users[i], MIB));
+	settle();
+	master.group.lent -= master.group.max_lent;
+	for (uint32_t i = 0; i < 2; i++)
+		assert_received(&master.users[i], &dialer.users[i]);
 }
 
 /* Above highPending, a transport stops reading. Both sides would then wait for each other. */
@@ -264,17 +277,35 @@ static void a_flushed_link_delivers_its_frames_before_it_ends(void **state)
 	assert_int_equal(master.group.n_links + dialer.group.n_links, 0);
 }
 
-static void a_flush_ends_after_a_second(void **state)
+static void a_flush_waits_long_for_a_master_but_not_for_a_client(void **state)
+{
+	(void)state;
+	open_links(2);
+	mux_link_ops.pause(master.users[0].conn, 1);
+	mux_link_ops.pause(dialer.users[1].conn, 1);
+	assert_true(user_send(&dialer.users[0], MIB) && user_send(&master.users[1], MIB));
+	mux_link_ops.conn_close(dialer.users[0].conn, 1, "");
+	mux_link_ops.conn_close(master.users[1].conn, 1, "");
+	settle();
+	assert_int_equal(master.users[1].n_closed, 0);
+	fake_host_advance_ms(&host, 1000);
+	assert_int_equal(master.users[1].status, MOSAIC_E_TIMEOUT);
+	fake_host_advance_ms(&host, 20000);
+	assert_int_equal(dialer.users[0].n_closed, 0);
+	fake_host_advance_ms(&host, 10000);
+	assert_int_equal(dialer.users[0].status, MOSAIC_E_TIMEOUT);
+}
+
+static void a_paused_link_delivers_its_frames_when_the_connection_ends(void **state)
 {
 	(void)state;
 	open_links(1);
-	mux_link_ops.pause(master.users[0].conn, 1);
-	assert_true(user_send(&dialer.users[0], MIB));
-	mux_link_ops.conn_close(dialer.users[0].conn, 1, "");
+	mux_link_ops.pause(dialer.users[0].conn, 1);
+	assert_true(user_send(&master.users[0], 10) && user_send(&master.users[0], 10));
 	settle();
-	assert_int_equal(dialer.users[0].n_closed, 0);
-	fake_host_advance_ms(&host, 1000);
-	assert_int_equal(dialer.users[0].status, MOSAIC_E_TIMEOUT);
+	side_fini(&dialer);
+	assert_received(&dialer.users[0], &master.users[0]);
+	side_init(&dialer, &host, false);
 }
 
 static void a_link_that_closes_at_once_costs_the_master_nothing(void **state)
@@ -351,11 +382,13 @@ int main(void)
 		CASE(a_stream_of_small_frames_gets_a_wide_window),
 		CASE(large_frames_wait_for_memory_and_small_ones_do_not),
 		CASE(a_frame_above_the_memory_limit_passes_alone),
+		CASE(loans_to_a_frozen_broker_block_no_other),
 		CASE(the_connection_stays_below_high_pending),
 		CASE(a_client_that_does_not_read_is_not_served_further),
 		CASE(a_span_is_released_once_and_never_inside_a_call),
 		CASE(a_flushed_link_delivers_its_frames_before_it_ends),
-		CASE(a_flush_ends_after_a_second),
+		CASE(a_flush_waits_long_for_a_master_but_not_for_a_client),
+		CASE(a_paused_link_delivers_its_frames_when_the_connection_ends),
 		CASE(a_link_that_closes_at_once_costs_the_master_nothing),
 		CASE(a_retired_connection_closes_with_its_last_link),
 		CASE(a_bad_frame_length_ends_only_its_link),
