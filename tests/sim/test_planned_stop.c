@@ -472,6 +472,47 @@ static void master_without_a_coordinator_stops(void **state)
 	assert_in_range(ms_until_down(A), 0, 4000);
 }
 
+static void master_waits_for_an_absent_coordinator(void **state)
+{
+	static const uint64_t absences_ms[] = { 1200, 3000, 18000 };
+	for (size_t i = 0; i < 2 * ARRAY_LEN(absences_ms); i++) {
+		create(TRIO);
+		int64_t n = keep_sending(A, 100 + 170 * i);
+		sim_node_pause(w->members[NAMESRV]->node, absences_ms[i / 2] * MS_NS);
+		n += keep_sending(A, i % 2 * 1100); /* the slaves may have noticed it first */
+		member_leave(w->members[A]);
+		n += keep_sending(A, absences_ms[i / 2] + 4000);
+		assert_false(is_master(w, A));
+		assert_int_equal(count_messages(w, serving_master(w)), n);
+		end_scene(state);
+	}
+}
+
+static void wait_for_the_coordinator_is_limited(void **state)
+{
+	for (int relays = 0; relays < 2; relays++) {
+		uint64_t limit_ms = relays ? 20000 : 6000;
+		relay_ms = relays ? RELAY_MS : 0;
+		create(TRIO);
+		send_many(w, A, 1);
+		crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
+		member_leave(w->members[A]);
+		assert_in_range(ms_until_down(A), limit_ms, limit_ms + 2000);
+		end_scene(state);
+	}
+}
+
+static void whole_cluster_stops_quickly_without_its_coordinator(void **state)
+{
+	(void)state;
+	create(TRIO);
+	send_many(w, A, 1);
+	crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
+	for (enum who who = A; who <= C; who++)
+		member_leave(w->members[who]);
+	assert_in_range(ms_until_down(A), 0, 4000);
+}
+
 static void slave_leaves_the_set_before_it_stops(void **state)
 {
 	(void)state;
@@ -627,6 +668,9 @@ int main(void)
 		SCENE(master_that_does_not_relay_still_hands_over),
 		SCENE(relaying_ends_when_the_group_has_no_master),
 		SCENE(master_without_a_coordinator_stops),
+		SCENE(master_waits_for_an_absent_coordinator),
+		SCENE(wait_for_the_coordinator_is_limited),
+		SCENE(whole_cluster_stops_quickly_without_its_coordinator),
 		SCENE(slave_leaves_the_set_before_it_stops),
 		SCENE(stopping_slave_sends_the_clients_of_a_group_address_away),
 		SCENE(whole_group_stops_quickly_and_starts_again),

@@ -47,6 +47,7 @@ struct resignation {
 struct leaving {
 	uint64_t step_ns; /* when the current reason was decided */
 	uint64_t used_ns; /* when the replica last had a client */
+	uint64_t awaited_ns; /* when a master last waited for the coordinator, or 0 */
 };
 
 struct replica_health {

@@ -4,8 +4,9 @@
  *   a master hands over and reopens as a slave -> the slave relays for clients with an old route ->
  *   it sends its clients away -> it disconnects -> the master removes it from the in-sync set
  *
- * Failure modes: a step that cannot succeed is skipped, so a whole group stops quickly. No safety
- * rule depends on these steps, because the stop that follows them is valid in any state.
+ * Failure modes: a step that cannot succeed is skipped, so a whole group stops quickly. A master
+ * waits for an absent coordinator only while it has an in-sync slave. No safety rule depends on
+ * these steps, because the stop that follows them is valid in any state.
  */
 #include "automatic/failover_priv.h"
 #include <inttypes.h>
@@ -20,6 +21,9 @@
 #define RESPONSES_NS (3 * SECOND_NS)  /* for the relayed sends that are in progress */
 #define SUBSTITUTE_NS (6 * SECOND_NS) /* for another slave to join the in-sync set */
 #define REMOVAL_NS SECOND_NS
+#define COORDINATOR_NS (20 * SECOND_NS) /* the longest wait for it; `relayOnStop` may be lower */
+#define SHUTDOWN_NS (2500 * MS_NS)      /* the same, if no NameServer and no client is left */
+#define OVERDUE_READ_NS (800 * MS_NS)   /* before a slave reports that it has no coordinator */
 
 static uint64_t since(const struct replication *r, uint64_t then_ns)
 {
@@ -64,18 +68,43 @@ static bool choose_successor(struct replication *r, const struct in_sync_view *v
 	return best || is_pending || is_silent;
 }
 
+static uint64_t coordinator_limit_ns(struct replication *r)
+{
+	uint64_t relay_ns = r->options->relay_on_stop_ns;
+	if (record_client_n_responding(&r->failover->client, failover_recent_ns(r)) == 0 &&
+	    !r->client_load(r).has_clients)
+		return SHUTDOWN_NS;
+	if (relay_ns < HANDOVER_NS)
+		return HANDOVER_NS;
+	return relay_ns < COORDINATOR_NS ? relay_ns : COORDINATOR_NS;
+}
+
+/* Also returns true shortly after the coordinator's return, which the slaves may notice later. */
+static bool awaits_coordinator(struct replication *r, const struct in_sync_view *view)
+{
+	struct leaving *l = &r->failover->leaving;
+	bool is_absent = !view->can_swap ||
+			 since(r, record_client_read_ns(&r->failover->client)) > OVERDUE_READ_NS;
+	if (in_sync_count_healthy(view, view->record) < 2)
+		return false;
+	if (is_absent && since(r, r->session->leaving_ns) < coordinator_limit_ns(r))
+		l->awaited_ns = failover_now(r);
+	return l->awaited_ns != 0 && since(r, l->awaited_ns) < SECOND_NS;
+}
+
 void failover_leave_as_master(struct replication *r, const struct in_sync_view *view)
 {
-	uint64_t leaving_ns = since(r, r->session->leaving_ns);
-	/* A coordinator or a master that has just been elected is not fully connected yet. */
-	bool is_settling =
-		view->leading_ns < SECOND_NS || (!view->can_swap && leaving_ns < SECOND_NS);
-	/* The slaves may read the resignation, and disconnect, before this master has read it. */
-	bool may_have_resigned = r->state == STATE_HANDING_OVER;
 	if (r->state == STATE_CLOSING)
 		return;
-	if (leaving_ns >= HANDOVER_NS ||
-	    !((view->can_swap && choose_successor(r, view)) || is_settling || may_have_resigned))
+	bool is_waiting = awaits_coordinator(r, view);
+	uint64_t awaited_ns = r->failover->leaving.awaited_ns;
+	uint64_t trying_ns = since(r, awaited_ns != 0 ? awaited_ns : r->session->leaving_ns);
+	/* A master that has just been elected is not fully connected yet. */
+	bool is_settling = view->leading_ns < SECOND_NS;
+	/* The slaves may read the resignation, and disconnect, before this master has read it. */
+	bool may_have_resigned = r->state == STATE_HANDING_OVER;
+	if (trying_ns >= HANDOVER_NS || !((view->can_swap && choose_successor(r, view)) ||
+					  is_waiting || is_settling || may_have_resigned))
 		advance(r, REASON_LEFT);
 }
 
