@@ -65,7 +65,7 @@ set(mosaic_exhaustive
 	# robust_mode_* runs the same script for every mode, without the Java and Go clients.
 	"interop_mode_(single-master|two-masters|two-pairs-async-.*)"
 	# CI has containers_chart, without a kubelet, and production_failures, with nginx.
-	containers_pods production_balancer
+	containers_pods production_balancer production_rolling_restart
 	# These compile Mosaic again. CI has cmake_configure, with the CMake of 22.04, and cmake_jansson_names.
 	package_ubuntu2[24]
 	# interop_why_mosaic has the same clients, and cli_why a broker without pull ranges.

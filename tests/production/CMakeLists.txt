@@ -25,4 +25,7 @@ foreach(version 4 5)
 endforeach()
 mosaic_label(balancer mosaic_program)
 mosaic_run(production_balancer balancer COMMAND tests/production/balancer $<TARGET_FILE:mosaic>)
-set_tests_properties(production_balancer PROPERTIES FIXTURES_REQUIRED interop RUN_SERIAL ON) # it limits pauses
+mosaic_run(production_rolling_restart balancer
+	COMMAND tests/production/rolling_restart $<TARGET_FILE:mosaic>)
+set_tests_properties(production_balancer production_rolling_restart
+	PROPERTIES FIXTURES_REQUIRED interop RUN_SERIAL ON) # they limit pauses

@@ -103,6 +103,8 @@ struct user *user_at(uint32_t index, const char *address)
 static void put_fields(struct question *q, struct call_writer *cw)
 {
 	const struct exchange *x = q->data;
+	if (x->version != 0)
+		cw->w.version = x->version;
 	for (const char *const *field = x->fields; field && *field; field += 2)
 		header_put_str(&cw->w, field[0], field[1]);
 }
@@ -132,7 +134,9 @@ void begin(struct exchange *x, struct user *u, int32_t code, const char *const *
 	   struct mosaic_slice body)
 {
 	struct sim_node *was = sim_enter(&w->cluster.sim, w->client);
-	*x = (struct exchange){ .fields = fields, .began_ns = w->cluster.sim.now_ns };
+	*x = (struct exchange){ .fields = fields,
+				.version = u->version,
+				.began_ns = w->cluster.sim.now_ns };
 	x->question = (struct question){ .dialer = &u->dialer, .address = u->address, .code = code,
 					 .room = 4096, .body = body, .put_fields = put_fields,
 					 .done = on_answered, .data = x };

@@ -27,6 +27,7 @@
 struct exchange {
 	struct question question;
 	const char *const *fields;
+	int32_t version;
 	bool is_done;
 	int32_t code;
 	int64_t queue_offset;
@@ -38,6 +39,7 @@ struct user {
 	struct dialer dialer;
 	struct peer_handler handler;
 	char address[40];
+	int32_t version;     /* that its requests state; 0: the current one */
 	uint32_t n_notified; /* requests from masters */
 	struct exchange last;
 };

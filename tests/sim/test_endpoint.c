@@ -378,7 +378,7 @@ static void a_stopping_endpoint_responds_to_every_request(void **state)
 	begin(&many[0], u, REQ_PULL_MESSAGE, pull, slice_str(""));
 	pass_ms(w, 100);
 	stop(w, OTHER);
-	assert_int_equal(finish(&many[0]), RES_SYSTEM_ERROR);
+	assert_int_equal(finish(&many[0]), RES_GO_AWAY);
 	start(w, OTHER);
 	assert_int_equal(send_as(u, fields), RES_SUCCESS);
 	sim_node_pause(w->members[A]->node, 300 * MS_NS);

@@ -1,4 +1,5 @@
-/* Which endpoints close in which fault. tests/robust/endpoint_health covers users and gRPC. */
+/* Which endpoints close in which fault, and how they stop. tests/robust/endpoint_health covers
+ * users and gRPC. */
 #include "sim/endpoint_scene.h"
 
 #define SIGNED(broker) SEND("n", broker, "AccessKey", "eve", "Signature", "eve")
@@ -139,6 +140,62 @@ static void no_link_opens_unsigned_while_the_broker_reopens(void **state)
 	}
 }
 
+/* ---- planned stops ---- */
+
+static void begin_waiting_pull(struct exchange *x, struct user *u)
+{
+	static const char *const pull[] = {
+		"consumerGroup", "G", "topic", TOPIC, "queueId", "1", "queueOffset", "0",
+		"maxMsgNums", "1", "sysFlag", "2", "commitOffset", "0", "suspendTimeoutMillis",
+		"9000", "bname", "b0", NULL
+	};
+	assert_int_equal(call(u, REQ_HEART_BEAT, NULL, HEARTBEAT("me")), RES_SUCCESS);
+	begin(x, u, REQ_PULL_MESSAGE, pull, slice(NULL, 0));
+	pass_ms(w, 200);
+	assert_false(x->is_done);
+}
+
+static void a_stopping_endpoint_sends_a_recent_client_away(void **state)
+{
+	struct exchange pull;
+	(void)state;
+	start_groups(1);
+	struct user *u = user_at(0, listens[B]), *slow = user_at(1, listens[B]);
+	assert_int_equal(send_as(slow, TO("b0")), RES_SUCCESS);
+	begin_waiting_pull(&pull, u);
+	member_stop(w->members[B]);
+	assert_int_equal(finish(&pull), RES_GO_AWAY);
+	pass_ms(w, 2000);
+	assert_int_equal(endpoint_at(B)->listener.n_peers, 1);
+	assert_int_equal(send_as(slow, TO("b0")), RES_GO_AWAY);
+	pass_ms(w, 1500);
+	assert_int_equal(w->members[B]->state, MEMBER_DOWN);
+	assert_int_equal(count_messages(w, A), 1);
+}
+
+static void a_stopping_endpoint_serves_an_older_client_until_it_is_idle(void **state)
+{
+	struct exchange pull;
+	(void)state;
+	start_groups(1);
+	struct user *u = user_at(0, listens[B]);
+	u->version = VERSION_V4_9_4;
+	begin_waiting_pull(&pull, u);
+	member_stop(w->members[B]);
+	for (int i = 0; i < 50; i++)
+		assert_int_equal(send_as(u, TO("b0")), RES_SUCCESS);
+	assert_int_equal(finish(&pull), RES_SERVICE_NOT_AVAILABLE);
+	assert_int_equal(call(u, REQ_PULL_MESSAGE, pull.fields, ""), RES_SERVICE_NOT_AVAILABLE);
+	sim_node_pause(w->members[A]->node, 400 * MS_NS);
+	for (int i = 0; i < 2; i++) /* it is not idle while it waits for a response */
+		assert_int_equal(send_as(u, TO("b0")), RES_SUCCESS);
+	pass_ms(w, 100);
+	assert_null(dialer_peek(&u->dialer, u->address));
+	pass_ms(w, 1500);
+	assert_int_equal(w->members[B]->state, MEMBER_DOWN);
+	assert_int_equal(count_messages(w, A), 52);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -149,6 +206,8 @@ int main(void)
 		SCENE(an_endpoint_that_starts_without_a_name_server_does_not_serve),
 		SCENE(a_fault_of_all_closes_none),
 		SCENE(no_link_opens_unsigned_while_the_broker_reopens),
+		SCENE(a_stopping_endpoint_sends_a_recent_client_away),
+		SCENE(a_stopping_endpoint_serves_an_older_client_until_it_is_idle),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -30,6 +30,7 @@ class Application:
         self.name, self.mode = name, name.partition('-')[2] or 'concurrent'
         environment = environment | {'CONSUMER_MODE': self.mode}
         self.positions: set[tuple[str, str, int]] = set()  # the member if it broadcasts, the queue and the offset
+        self.has_positions = name != 'grpc'  # otherwise, equal bodies count as repeats
         self.repeats: list[float] = []
         self.overtakers: list[str] = []
         self.times: dict[str, dict[str, float]] = {'acked': {}, 'received': {}}  # by body
@@ -47,11 +48,11 @@ class Application:
                 send_began = now
             elif kind == 'failed':
                 self.failures.append(FailedSend(now, now - send_began, f'{time.strftime("%T")} {rest.strip()}'))
-            elif kind == 'received' and self.name == 'grpc' and rest.split()[0] in self.times[kind]:  # it prints no positions
+            elif kind == 'received' and not self.has_positions and rest.split()[0] in self.times[kind]:
                 self.repeats.append(now)
             elif kind in self.times:
                 self.times[kind].setdefault(rest.split()[0], now)
-            elif kind == 'position':
+            elif kind == 'position' and self.has_positions:
                 self.note_position(*rest.split())
 
     def note_position(self, member: str, queue: str, text: str) -> None:
@@ -106,10 +107,12 @@ class Application:
 
 
 def start_applications(namesrvs: str, gateway: str, credentials: str, names: tuple[str, ...] = TOPICS,
-                       interval_ms: int = 25) -> list[Application]:
-    """Takes host names, separated by commas, and the text of a credentials file. The Go client needs ports that accept plain text."""
+                       interval_ms: int = 25, ports: tuple[int, int] = (9876, 8081)) -> list[Application]:
+    """Takes host names, separated by commas, and the text of a credentials file. The Go client needs ports that accept plain text.
+
+    `ports` are those of the NameServers and of the gateway."""
     _, user, _, secret = credentials.split()[-4:]
-    environment = {'NAMESRV_ADDR': ';'.join(f'{host}:9876' for host in namesrvs.split(',')), 'HOME': str(Path.cwd()),
+    environment = {'NAMESRV_ADDR': ';'.join(f'{host}:{ports[0]}' for host in namesrvs.split(',')), 'HOME': str(Path.cwd()),
                    'ACCESS_KEY': user, 'SECRET_KEY': secret, 'SEND_INTERVAL_MS': str(interval_ms), 'SECOND_CONSUMER_MS': '0'}
     jvm, options = f'{ROOT}/tests/interop/jvm', ['-Xmx128m', f'-Duser.home={Path.cwd()}']
     programs = {
@@ -117,7 +120,7 @@ def start_applications(namesrvs: str, gateway: str, credentials: str, names: tup
         'java4': [jvm, 'apache4', *options, '-Dtls.enable=true', 'Shop'],
         'grpc': [jvm, 'grpc', *options, 'Bank'],
         'go': [f'{ROOT}/build/interop/go/interop', 'ledger']}
-    commands = {name: [*programs[name.partition('-')[0]], name, f'{name}_readers', *([f'{gateway}:8081'] if name == 'grpc' else [])]
+    commands = {name: [*programs[name.partition('-')[0]], name, f'{name}_readers', *([f'{gateway}:{ports[1]}'] if name == 'grpc' else [])]
                 for name in names}
     applications = [Application(name, command, environment) for name, command in commands.items()]
     for application in applications:

@@ -1,4 +1,5 @@
 """A cluster from `mosaic init` on three hosts of a lab (examples/clusters/lab.sh), optionally behind HAProxy."""
+import json
 import os
 import subprocess
 import sys
@@ -9,7 +10,7 @@ from pathlib import Path
 from applications import ROOT
 
 HOSTS, BALANCER = ['mq1.test', 'mq2.test', 'mq3.test'], 'mq.test'
-SETTINGS = 'broker.store.segment=8MiB', 'broker.indexSlots=1000', 'broker.transport.mode=optional', 'namesrv.transport.mode=optional'
+BROKER_SETTINGS = 'store.segment=8MiB', 'indexSlots=1000', 'transport.mode=optional'
 
 
 def lab(*words: str) -> str:
@@ -19,7 +20,11 @@ def lab(*words: str) -> str:
 
 
 def start(host: str) -> None:
-    lab('lab_start', host, 'mosaic', 'mosaic', 'run', f'../cluster/hosts/{host}/mosaic.json', *(f'--set={s}' for s in SETTINGS))
+    config = f'cluster/hosts/{host}/mosaic.json'
+    count = len(json.loads(Path(config).read_text()).get('brokers', []))
+    brokers = [f'brokers[{index}]' for index in range(count)] or ['broker']
+    lab('lab_start', host, 'mosaic', 'mosaic', 'run', f'../{config}', '--set=namesrv.transport.mode=optional',
+        *(f'--set={broker}.{setting}' for broker in brokers for setting in BROKER_SETTINGS))
 
 
 def silence(host: str) -> None:

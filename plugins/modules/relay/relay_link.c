@@ -42,8 +42,7 @@ struct relay_link {
 	uint64_t needed_ns;   /* when the last request arrived that was meant for the master */
 	struct list held;     /* struct held_request */
 	struct list sent;     /* struct held_request: sends that the master may still refuse */
-	/* The requests without a response: opaque -> the member of `sent`, or `relay` for
-	 * RELAY_COLLECTED, or else the link. */
+	/* The requests without a response: opaque -> the member of `sent`, or else a marker. */
 	struct map in_flight;
 	struct list client_calls;
 	uint32_t n_client_calls;
@@ -67,6 +66,9 @@ struct relay_call {
 	struct call call;
 	int32_t opaque; /* the master's */
 };
+
+/* The markers in `in_flight`. Only their addresses are used. */
+static char collected_request, waiting_pull, withdrawn_pull, other_request;
 
 static const struct share_limit held_limit = { RELAY_HELD_MAX, RELAY_HELD_BYTES_MAX,
 					       "requests that wait to be relayed" };
@@ -199,8 +201,10 @@ static bool forward_request(struct relay_link *l, const struct request *req, enu
 	apply_back_pressure(l);
 	if (req->ticket.oneway || (mode != RELAY_COLLECTED && ticket_misreads_errors(&req->ticket)))
 		return false;
-	void *entry = mode == RELAY_COLLECTED ? (void *)r : (void *)l;
-	map_put(&l->in_flight, opaque_of(&req->header), copy ? copy : entry);
+	void *marker = relay_is_pull(req->header.code) ? &waiting_pull : &other_request;
+	if (mode == RELAY_COLLECTED)
+		marker = &collected_request;
+	map_put(&l->in_flight, opaque_of(&req->header), copy ? copy : marker);
 	return true;
 }
 
@@ -325,17 +329,19 @@ static void call_client(struct relay_link *l, const struct header *h, struct mos
 	call_end(&cw, body, &c->call, CLIENT_RESPONSE_NS);
 }
 
-/* Returns false if the client must not get the response, because it is collected, or because
- * its send will be repeated. */
+/* Returns false if the client must not get the response, because it is collected, its pull was
+ * withdrawn, or its send will be repeated. */
 static bool end_request(struct relay_link *l, const struct header *response,
 			struct mosaic_slice body)
 {
 	if (response->flag & PARTS_MORE) /* the request remains in flight until its last frame */
-		return map_get(&l->in_flight, opaque_of(response)) != l->relay;
+		return map_get(&l->in_flight, opaque_of(response)) != &collected_request;
 	void *entry = map_remove(&l->in_flight, opaque_of(response));
-	if (!entry || entry == l)
+	if (!entry || entry == &other_request || entry == &waiting_pull)
 		return true;
-	if (entry == l->relay) {
+	if (entry == &withdrawn_pull)
+		return false;
+	if (entry == &collected_request) {
 		l->relay->collect(l->relay->ctx, l->client, response->opaque, response, body);
 		return false;
 	}
@@ -383,14 +389,22 @@ static void on_master_frame(void *user, struct mosaic_conn *conn, uint8_t *frame
 
 /* ---- the end of a link ---- */
 
+static struct ticket ticket_of(const struct relay_link *l, const struct map_entry *in_flight)
+{
+	struct ticket to = { .peer = l->client };
+	memcpy(&to.opaque, in_flight->key.ptr, sizeof(to.opaque));
+	return to;
+}
+
 static void fail_in_flight(struct relay_link *l)
 {
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&l->in_flight, &pos));) {
-		struct ticket to = { .peer = l->client };
-		memcpy(&to.opaque, e->key.ptr, sizeof(to.opaque));
+		struct ticket to = ticket_of(l, e);
+		if (e->value == &withdrawn_pull)
+			continue;
 		l->relay->n_broken += peer_is_open(l->client);
-		if (e->value == l->relay)
+		if (e->value == &collected_request)
 			l->relay->collect(l->relay->ctx, l->client, to.opaque, NULL,
 					  slice(NULL, 0));
 		else
@@ -620,6 +634,11 @@ enum relay_mode relay_mode_of(const struct request_row *row)
 									       : RELAY_ONCE;
 }
 
+bool relay_is_pull(int32_t code)
+{
+	return code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE;
+}
+
 bool relay_link_send(struct relay_links *r, const struct request *req, uint32_t place,
 		     enum relay_mode mode)
 {
@@ -667,6 +686,29 @@ void relay_link_client_closed(struct relay_links *r, struct peer *client)
 	struct relay_link *l = map_get(&r->links, peer_key(&client));
 	if (l)
 		link_end(l);
+}
+
+bool relay_link_withdraw_pulls(struct relay_links *r, struct peer *client, int32_t code,
+			       const char *remark)
+{
+	struct relay_link *l = map_get(&r->links, peer_key(&client));
+	struct map_entry *e;
+	bool has_any = false;
+	for (uint32_t pos = 0; l && (e = map_next(&l->in_flight, &pos));) {
+		if (e->value != &waiting_pull)
+			continue;
+		struct ticket to = ticket_of(l, e);
+		e->value = &withdrawn_pull;
+		reply_remark(&to, code, "%s", remark);
+		has_any = true;
+	}
+	return has_any;
+}
+
+bool relay_link_is_busy(const struct relay_links *r, struct peer *client)
+{
+	const struct relay_link *l = map_get(&r->links, peer_key(&client));
+	return l && (!list_empty(&l->held) || !list_empty(&l->sent));
 }
 
 bool relay_links_expect_responses(const struct relay_links *r)

@@ -31,6 +31,8 @@
 #define RELAY_IN_FLIGHT_MAX 65536        /* requests of one link without a response */
 #define RELAY_UNSENT_BYTES_MAX (16u << 20) /* of one link, with `never_pauses_clients` */
 
+#define RELAY_GO_AWAY_VERSION (VERSION_V5_3_3 - 2) /* 5.3.2, the first client that knows GO_AWAY */
+
 #define RELAY_BROKEN_REMARK                                                                        \
 	"this broker relayed the request, and lost its connection to the master before the "       \
 	"response: the request may or may not have taken effect"
@@ -86,6 +88,7 @@ struct relay_links {
 };
 
 enum relay_mode relay_mode_of(const struct request_row *row);
+bool relay_is_pull(int32_t code);
 /* Sends a request that is meant for the master, or holds it until the link is open. Returns false
  * if a limit is reached; the caller then handles the request. */
 bool relay_link_send(struct relay_links *r, const struct request *req, uint32_t place,
@@ -96,6 +99,12 @@ bool relay_link_send_if_open(struct relay_links *r, struct request *req);
 void relay_link_renew(struct relay_links *r, struct peer *client);
 /* Ends the link of a client whose connection has closed. */
 void relay_link_client_closed(struct relay_links *r, struct peer *client);
+/* Responds to the client's pulls that wait at the master, whose own responses are then dropped.
+ * Returns true if there were any. */
+bool relay_link_withdraw_pulls(struct relay_links *r, struct peer *client, int32_t code,
+			       const char *remark);
+/* Returns true if a request of the client waits for a master, or a send for its response. */
+bool relay_link_is_busy(const struct relay_links *r, struct peer *client);
 /* Returns true if a master has yet to respond to a recent send, which a stop would fail. */
 bool relay_links_expect_responses(const struct relay_links *r);
 /* Responds to all waiting requests and ends all links. Their memory is freed when the transport

@@ -7,8 +7,6 @@
 #include "rpc/node_transport.h"
 #include "wire/codes.h"
 
-#define GO_AWAY_VERSION (VERSION_V5_3_3 - 2) /* 5.3.2 */
-
 static const struct mosaic_host *host_of(const struct broker_service *n)
 {
 	return n->config.endpoint.hosts->core;
@@ -171,7 +169,7 @@ static void copy_membership(struct broker_service *n, struct request *req, uint3
 static bool sends_away(const struct replication *r, const struct request *req)
 {
 	if (r->reason != REASON_DISMISSING || !failover_facts(r).has_group_address ||
-	    req->ticket.oneway || req->header.version < GO_AWAY_VERSION)
+	    req->ticket.oneway || req->header.version < RELAY_GO_AWAY_VERSION)
 		return false;
 	reply_remark(&req->ticket, RES_GO_AWAY, "this replica is stopping: connect again");
 	return true;
@@ -182,8 +180,7 @@ static bool sends_away(const struct replication *r, const struct request *req)
 static bool pauses_consumer(const struct broker_service *n, const struct request *req)
 {
 	const struct header *h = &req->header;
-	if (n->replication->reason != REASON_DISMISSING ||
-	    (h->code != REQ_PULL_MESSAGE && h->code != REQ_LITE_PULL_MESSAGE) ||
+	if (n->replication->reason != REASON_DISMISSING || !relay_is_pull(h->code) ||
 	    !(failover_facts(n->replication).has_group_address || prefers_master(n, h)))
 		return false;
 	reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, NOT_OPEN_REMARK);

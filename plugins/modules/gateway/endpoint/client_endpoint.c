@@ -243,7 +243,7 @@ void client_endpoint_release(struct client_endpoint *e)
 	e->has_dialer = false;
 }
 
-/* ---- closing: the sends in flight, the links, the clients, the transports ---- */
+/* ---- closing: the dismissal, the sends in flight, the links, the clients, the transports ---- */
 
 static void on_links_closed(struct mosaic_req *step)
 {
@@ -295,17 +295,23 @@ static void drain(struct mosaic_timer *timer)
 		e->host->timer_start(e->host, timer, DRAIN_POLL_NS);
 }
 
-void client_endpoint_close(struct client_endpoint *e, struct mosaic_req *req)
+static void on_dismissed(struct client_endpoint *e)
 {
-	e->closing = req;
-	if (e->is_listening)
-		ep_unlisten(e);
+	e->closing = e->dismissal.stop;
 	abort_queries(e);
 	ep_requests_resume(e);
 	e->drain_until_ns = host_now_ns(e->host) + DRAIN_NS;
 	e->host->timer_stop(e->host, &e->tick);
 	e->tick.fire = drain;
 	e->host->timer_start(e->host, &e->tick, 0);
+}
+
+void client_endpoint_close(struct client_endpoint *e, struct mosaic_req *req)
+{
+	if (e->is_listening)
+		ep_unlisten(e);
+	e->dismissal = (struct ep_dismissal){ .stop = req, .done = on_dismissed };
+	ep_dismiss_clients(e);
 }
 
 static void destroy_transport(struct client_endpoint *e, const struct ep_transport *t)

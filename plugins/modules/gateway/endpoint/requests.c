@@ -195,6 +195,7 @@ static void on_checked(void *ctx, struct request *req)
 	} else if (peer_is_open(req->ticket.peer)) {
 		struct ep_client *c = client_for(e, req->ticket.peer);
 		note_identity(e, c, req);
+		c->knows_go_away = req->header.version >= RELAY_GO_AWAY_VERSION;
 		if (!list_empty(&c->waiting) || !ep_relay(c, req, true))
 			ep_wait(e, &c->waiting, req);
 	}
@@ -224,6 +225,8 @@ static bool is_ready(const struct client_endpoint *e)
 static void on_request(void *ctx, struct request *req)
 {
 	struct client_endpoint *e = endpoint_of(ctx);
+	if (e->dismissal.stop && ep_dismisses(e, req))
+		return;
 	if (e->closing) {
 		refuse_not_ready(e, req);
 	} else if (is_ready(e)) {

@@ -157,7 +157,7 @@ void ep_serving_decide(struct client_endpoint *e)
 
 const char *client_endpoint_why_not_serving(const struct client_endpoint *e)
 {
-	if (e->closing)
+	if (e->dismissal.stop)
 		return "the endpoint is stopping";
 	if (!e->is_listening)
 		return "the endpoint is not listening";
@@ -166,5 +166,5 @@ const char *client_endpoint_why_not_serving(const struct client_endpoint *e)
 
 bool client_endpoint_awaits_users(const struct client_endpoint *e)
 {
-	return !e->closing && e->is_listening && e->serving.fault == EP_LACKS_USERS;
+	return !e->dismissal.stop && e->is_listening && e->serving.fault == EP_LACKS_USERS;
 }

@@ -74,6 +74,8 @@ struct ep_client {
 	struct list waiting;            /* struct ep_waiting; the first one needs a route */
 	struct list route_link;         /* in the list of that route */
 	struct mosaic_timer resume;
+	bool knows_go_away;
+	uint64_t dismissal_ns; /* when a stopping endpoint may close it; 0: only at the end */
 	/* Who sends the requests that have no signature. */
 	char user[MOSAIC_USER_BYTES];
 	bool is_local;
@@ -94,6 +96,14 @@ struct ep_group_port {
 	struct peer_handler handler;
 	struct config_group_port config;
 	struct mosaic_listen listen;
+};
+
+/* The first phase of a stop, in which the endpoint still serves. */
+struct ep_dismissal {
+	struct mosaic_req *stop; /* NULL until the stop begins */
+	void (*done)(struct client_endpoint *e);
+	struct mosaic_timer timer;
+	uint64_t until_ns;
 };
 
 struct client_endpoint {
@@ -141,6 +151,7 @@ struct client_endpoint {
 	uint64_t refused_until_ns; /* the same, for a client that was refused for it */
 
 	struct ep_serving serving;
+	struct ep_dismissal dismissal;
 	struct mosaic_req *closing;
 	uint64_t drain_until_ns;
 	bool is_stopped; /* its links have ended */
@@ -300,6 +311,13 @@ bool ep_relay(struct ep_client *c, const struct request *req, bool may_wait);
 /* `group` may be empty. */
 void ep_refuse_unavailable(struct client_endpoint *e, const struct request *req,
 			   struct mosaic_slice group);
+
+/* ---- dismissal.c ---- */
+
+/* Moves the clients to other endpoints, and then calls e->dismissal.done. */
+void ep_dismiss_clients(struct client_endpoint *e);
+/* For a request to a stopping endpoint. Returns true if the client got a refusal. */
+bool ep_dismisses(struct client_endpoint *e, const struct request *req);
 
 /* ---- requests.c ---- */
 

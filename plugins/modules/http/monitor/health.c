@@ -183,6 +183,18 @@ static void finish_response(struct json_writer *w, bool is_ok, struct http_respo
 	response->status = is_ok ? 200 : 503;
 }
 
+/* A load balancer may cut a server's connections after a 503, but lets them finish after a 404. */
+static bool asks_for_draining(struct monitor *m, const struct http_request *request)
+{
+	const char *status = http_parameter(request, "stopping");
+	if (!status || strcmp(status, "404") != 0 || !atomic_load(&m->is_stopping))
+		return false;
+	for (struct monitored *s = m->services; s < m->services + m->n_services; s++)
+		if (watchdog_is_blocked(&s->thread->watchdog))
+			return false;
+	return true;
+}
+
 void health_respond(void *monitor, const struct http_request *request,
 		    struct http_response *response)
 {
@@ -202,6 +214,8 @@ void health_respond(void *monitor, const struct http_request *request,
 	jw_array(&w);
 	bool is_ok = write_results(monitor, check, request, &w);
 	finish_response(&w, is_ok, response);
+	if (!is_ok && asks_for_draining(monitor, request))
+		response->status = 404;
 }
 
 /* ---- before the services exist ---- */

@@ -1,0 +1,106 @@
+/*
+ * A stopping endpoint makes its clients reconnect, so that the load balancer leads them elsewhere.
+ * A connection must not close under a request: an ordered send would fail, and a Go or Java 4.x
+ * consumer would wait 30 s for its pull.
+ *
+ * A client that knows GO_AWAY gets that response, and repeats its request on a new connection.
+ * Any other client is served until it is idle. Its pulls get an error, after which it pauses for
+ * 3 s, so it is idle when its connection closes.
+ */
+#include "endpoint/state.h"
+#include "wire/codes.h"
+
+#define DISMISSAL_NS (3 * SECOND_NS) /* a client gets GO_AWAY only with its next request */
+#define IDLE_NS (30 * MS_NS)
+/* For the heartbeat on the new connection. Until then, the old one keeps the group membership. */
+#define RECONNECT_NS (500 * MS_NS)
+#define POLL_NS (10 * MS_NS)
+
+#define REMARK "service not available now: the endpoint is stopping; connect again"
+
+static int32_t refusal_for(bool knows_go_away)
+{
+	return knows_go_away ? RES_GO_AWAY : RES_SERVICE_NOT_AVAILABLE;
+}
+
+/* Any activity of a client that does not know GO_AWAY postpones the time. */
+static void schedule_close(struct ep_client *c)
+{
+	uint64_t now_ns = host_now_ns(c->endpoint->host);
+	if (!c->knows_go_away)
+		c->dismissal_ns = now_ns + IDLE_NS;
+	else if (c->dismissal_ns == 0)
+		c->dismissal_ns = now_ns + RECONNECT_NS;
+}
+
+bool ep_dismisses(struct client_endpoint *e, const struct request *req)
+{
+	struct ep_client *c = ep_client_of(e, req->ticket.peer);
+	bool knows_go_away = req->header.version >= RELAY_GO_AWAY_VERSION;
+	bool is_refused = knows_go_away ? !req->ticket.oneway : relay_is_pull(req->header.code);
+	if (is_refused)
+		reply_remark(&req->ticket, refusal_for(knows_go_away), REMARK);
+	if (c && (is_refused || !knows_go_away))
+		schedule_close(c);
+	return is_refused;
+}
+
+/* Returns true if there were any. Runs repeatedly, because a pull may be waiting for its link. */
+static bool withdraw_pulls(struct ep_client *c)
+{
+	struct map_entry *entry;
+	int32_t code = refusal_for(c->knows_go_away);
+	bool has_any = false;
+	for (uint32_t pos = 0; (entry = map_next(&c->endpoint->groups, &pos));)
+		has_any |= relay_link_withdraw_pulls(&((struct ep_group *)entry->value)->links,
+						     c->peer, code, REMARK);
+	return has_any;
+}
+
+static bool is_busy(const struct ep_client *c)
+{
+	struct map_entry *entry;
+	for (uint32_t pos = 0; (entry = map_next(&c->endpoint->groups, &pos));)
+		if (relay_link_is_busy(&((const struct ep_group *)entry->value)->links, c->peer))
+			return true;
+	return !list_empty(&c->waiting) || map_count(&c->gathers) > 0;
+}
+
+/* The links end first, so that the client gets a response to a waiting pop. */
+static void close_client(struct ep_client *c)
+{
+	struct map_entry *entry;
+	for (uint32_t pos = 0; (entry = map_next(&c->endpoint->groups, &pos));)
+		relay_link_client_closed(&((struct ep_group *)entry->value)->links, c->peer);
+	peer_close(c->peer, true, "the endpoint is stopping");
+}
+
+static void dismiss(struct ep_client *c)
+{
+	bool had_pulls = withdraw_pulls(c), waits = is_busy(c);
+	if (had_pulls || (!c->knows_go_away && (waits || c->dismissal_ns == 0)))
+		schedule_close(c);
+	if (!waits && c->dismissal_ns != 0 && host_now_ns(c->endpoint->host) >= c->dismissal_ns)
+		close_client(c);
+}
+
+static void on_poll(struct mosaic_timer *timer)
+{
+	struct client_endpoint *e = OBJECT_OF(timer->data, client_endpoint, CLIENT_ENDPOINT_MAGIC);
+	LIST_FOR (it, &e->listener.peers) {
+		struct ep_client *c = ep_client_of(e, LIST_ENTRY(it, struct peer, link));
+		if (c && peer_is_open(c->peer))
+			dismiss(c);
+	}
+	if (map_count(&e->clients) > 0 && host_now_ns(e->host) < e->dismissal.until_ns)
+		e->host->timer_start(e->host, timer, POLL_NS);
+	else
+		e->dismissal.done(e);
+}
+
+void ep_dismiss_clients(struct client_endpoint *e)
+{
+	e->dismissal.until_ns = host_now_ns(e->host) + DISMISSAL_NS;
+	e->dismissal.timer = (struct mosaic_timer){ .fire = on_poll, .data = e };
+	e->host->timer_start(e->host, &e->dismissal.timer, 0);
+}
