@@ -8,6 +8,17 @@
 
 /* ---- queues of deleted topics ---- */
 
+/* Returns true if the queue was kept in memory and belongs to the present topic. Without max_phys,
+ * it has had no record since the previous recovery, which has checked it. */
+static bool is_carried_and_current(const struct recovery *r, const struct queue *q)
+{
+	const struct queue_recovery *qr = q->recovery;
+	const struct carried_queue *carried = carryover_find(r->parts.carryover, q, qr->end);
+	if (!carried || r->start.is_crash)
+		return false;
+	return carried->max_phys == 0 || carried->max_phys > qr->topic.begin;
+}
+
 /* Whether the files are those of the queue that went with its topic. What another broker has made
  * of them since, and closed, is what counts. */
 static int is_of_deleted(struct recovery *r, struct queue *q, bool *is)
@@ -36,7 +47,7 @@ static void drop_step(struct recovery *r)
 		if (!q->stream) {
 			if (!rebuild_reopen(r, q))
 				return;
-		} else if (q->recovery->topic.begin > 0 &&
+		} else if (q->recovery->topic.begin > 0 && !is_carried_and_current(r, q) &&
 			   !recovery_has(r, is_of_deleted(r, q, &is_old),
 					 "cannot read a consume queue")) {
 			return;
