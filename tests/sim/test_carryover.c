@@ -2,6 +2,7 @@
 #include "sim/consumer_scene.h"
 #include "sim/failover_scene.h"
 #include "sim/fault_scene.h"
+#include <stdio.h>
 
 #define GROUPS_FILE "config/subscriptionGroup.json"
 #define MARK 123456 /* a value that no file has */
@@ -139,6 +140,135 @@ static void a_truncation_forgets_the_pops_that_it_removes(void **state)
 	world_destroy(w);
 }
 
+/* ---- the saves of a handover ---- */
+
+#define SYNC_MS 20
+
+/* The names of the metadata files that all replicas have begun to save. */
+static struct {
+	int32_t (*save)(struct mosaic_store *store, struct mosaic_doc *doc);
+	char names[256][64];
+	uint32_t n;
+} saves;
+
+static int32_t record_save(struct mosaic_store *store, struct mosaic_doc *doc)
+{
+	if (saves.n < ARRAY_LEN(saves.names))
+		snprintf(saves.names[saves.n++], sizeof(saves.names[0]), "%s", doc->name);
+	return saves.save(store, doc);
+}
+
+static void record_saves(struct world *w)
+{
+	saves.n = 0;
+	saves.save = w->plugins.store.ops.store.doc_save;
+	w->plugins.store.ops.store.doc_save = record_save;
+}
+
+static uint32_t count_saves(const char *name)
+{
+	uint32_t n = 0;
+	for (uint32_t i = 0; i < saves.n; i++)
+		n += strcmp(saves.names[i], name) == 0;
+	return n;
+}
+
+/* Creates a trio in which each table file has an older stamp than the last change record. */
+static struct world *begin_trio(void)
+{
+	struct world *w = group_create(TRIO);
+	create_group(w, A);
+	set_queues(w, A, "7");
+	send_many(w, A, 10);
+	commit_offset(w, A, "7");
+	pass_ms(w, 6000);
+	return w;
+}
+
+static void begin_handover(struct world *w)
+{
+	for (enum who who = A; who <= C; who++)
+		disk_of(w, who)->sync_ns = SYNC_MS * MS_NS;
+	record_saves(w);
+	assert_int_equal(ask(w, A, REQ_MOSAIC_HAND_OVER,
+			     FIELDS("successor", w->members[B]->address), ""), RES_SUCCESS);
+}
+
+static void end_handover(struct world *w)
+{
+	for (int ms = 0; ms < 10000 && serving_master(w) != B; ms++)
+		pass_ms(w, 1);
+	(void)ms_until_acknowledged(w);
+	assert_int_equal(serving_master(w), B);
+}
+
+static void a_handover_saves_no_unchanged_table(void **state)
+{
+	struct world *w = begin_trio();
+	(void)state;
+	begin_handover(w);
+	end_handover(w);
+	assert_int_equal(count_saves("config/topics.json"), 0);
+	assert_int_equal(count_saves(GROUPS_FILE), 0);
+	assert_int_equal(count_saves("config/messageRequestMode.json"), 0);
+	assert_int_equal(count_saves("config/queueEnds.json"), 0);
+	world_destroy(w);
+}
+
+/* Restarts the replica without a network, so that only its own disk can supply the tables. */
+static void assert_survives_power_cut(struct world *w, enum who who)
+{
+	lose_unsynced_files(w, who);
+	isolate(w, who);
+	start(w, who);
+	const struct tables *t = tables_of(w, who);
+	assert_int_equal(topics_find(t->topics, slice_str(TOPIC))->read_queues, 7);
+	assert_non_null(groups_find(t->groups, slice_str("G")));
+	assert_int_equal(t->changes->lost_tables, 0);
+	heal(w);
+	await_set(w, 3);
+	(void)ms_until_acknowledged(w);
+	assert_true(count_messages(w, serving_master(w)) > 10);
+	assert_int_equal(committed_offset(w, serving_master(w)), 7);
+}
+
+static void a_power_cut_at_any_save_of_a_handover_loses_nothing(void **state)
+{
+	(void)state;
+	struct world *w = begin_trio();
+	begin_handover(w);
+	end_handover(w);
+	uint32_t n_saves = saves.n;
+	world_destroy(w);
+	for (uint32_t n = 0; n <= n_saves; n++) {
+		for (enum who who = A; who <= C; who++) {
+			w = begin_trio();
+			begin_handover(w);
+			for (int ms = 0; ms < 10000 && saves.n < n; ms++)
+				pass_ms(w, 1);
+			assert_survives_power_cut(w, who);
+			world_destroy(w);
+		}
+	}
+}
+
+/* C receives the change in the new master's snapshot, before the change record. */
+static void a_snapshot_with_a_changed_table_survives_a_power_cut(void **state)
+{
+	struct world *w = begin_trio();
+	(void)state;
+	set_queues(w, A, "5");
+	isolate(w, C);
+	await_set(w, 2);
+	set_queues(w, A, "7");
+	begin_handover(w);
+	end_handover(w);
+	heal(w);
+	await_set(w, 3);
+	assert_survives_power_cut(w, C);
+	world_destroy(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -147,6 +277,9 @@ int main(void)
 		cmocka_unit_test(carried_offsets_are_complete_and_can_be_deleted),
 		cmocka_unit_test(a_damaged_file_is_replaced),
 		cmocka_unit_test(a_truncation_forgets_the_pops_that_it_removes),
+		cmocka_unit_test(a_handover_saves_no_unchanged_table),
+		cmocka_unit_test(a_power_cut_at_any_save_of_a_handover_loses_nothing),
+		cmocka_unit_test(a_snapshot_with_a_changed_table_survives_a_power_cut),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -10,7 +10,6 @@
 #define LOST_KEY "mosaicIncomplete"
 /* All files are saved this often, which bounds the replay. */
 #define SAVE_EVERY_RECORDS 100000
-#define QUICK_SAVE_BYTES (64u << 10)
 #define RETRY_BUSY_NS (2 * MS_NS)
 #define RETRY_FULL_NS (100 * MS_NS)
 /* The same as STATE_MARK: the log accepts such a record while it refuses sends for a full disk. */
@@ -94,15 +93,12 @@ int64_t changes_replay_from(const struct changes *c)
 	return from;
 }
 
-/* A role change does not wait for a large file that would only get a later stamp. The file stays as
- * it is on a running broker: after a crash, the records since its stamp are replayed. */
+/* Returns true if the file may keep its earlier stamp, as it does on a running broker: after a
+ * crash, the records since that stamp are replayed. A role change then does not wait for a save. */
 static bool may_keep_stamp(const struct changes *c, uint32_t table)
 {
-	const struct document *doc = c->documents[table];
-	if (!doc->is_carried || doc->is_damaged || doc->file_bytes <= QUICK_SAVE_BYTES)
-		return false;
 	const struct queue *q = log_queue_find(c->log, slice_str(CHANGES_TOPIC), CHANGES_QUEUE_ID);
-	return q && c->file_stamps[table] >= q->min_offset &&
+	return q && !c->documents[table]->is_damaged && c->file_stamps[table] >= q->min_offset &&
 	       c->file_stamps[table] < c->stamps[table];
 }
 
@@ -110,7 +106,7 @@ void changes_save_stamps(struct changes *c)
 {
 	for (uint32_t i = 0; i < N_TABLES; i++) {
 		struct document *doc = c->documents[i];
-		doc->has_skipped_save = may_keep_stamp(c, i);
+		doc->has_skipped_save = doc->is_carried && may_keep_stamp(c, i);
 		if (c->file_stamps[i] != c->stamps[i] && !doc->has_skipped_save)
 			document_changed(doc);
 	}
@@ -161,7 +157,11 @@ void changes_set_stamp(struct changes *c, int64_t stamp)
 	c->offsets_changed_at = num_min(c->offsets_changed_at, of_offsets);
 	c->checkpoint_at = num_min(c->checkpoint_at, of_offsets);
 	changes_forget_lost_tables(c);
-	changes_save_stamps(c);
+	/* Without automatic failover, an acknowledged change may have no record. If it has undone a
+	 * recorded one, only the new stamp keeps a replay from applying that record again. */
+	for (uint32_t i = 0; i < N_TABLES; i++)
+		if (c->file_stamps[i] != c->stamps[i] && !(c->has_failover && may_keep_stamp(c, i)))
+			document_changed(c->documents[i]);
 }
 
 bool changes_allow_offsets(const struct changes *c, int64_t stamp)

@@ -119,7 +119,8 @@ static void raise_rest(struct mosaic_timer *timer)
 void queue_ends_want(struct queue_ends *e, json_t *ends)
 {
 	json_decref(e->wanted);
-	e->wanted = json_is_object(ends) ? json_incref(ends) : NULL;
+	/* An empty list raises no queue, and so needs no save. */
+	e->wanted = json_object_size(ends) > 0 ? json_incref(ends) : NULL;
 }
 
 void queue_ends_raise(struct queue_ends *e, struct mosaic_req *req)
@@ -183,10 +184,13 @@ bool queue_ends_note_poll(struct queue_ends *e, struct mosaic_slice slave, bool 
 
 static int queue_ends_load(void *table, struct mosaic_slice text, struct mosaic_error *err)
 {
+	struct queue_ends *e = table;
 	json_t *root = json_read(text, err);
 	if (!root)
 		return MOSAIC_E_CORRUPT;
-	queue_ends_want(table, root);
+	if (document_is_old(e->document)) /* this is the backup */
+		document_changed(e->document);
+	queue_ends_want(e, root);
 	json_decref(root);
 	return 0;
 }
