@@ -7,13 +7,18 @@
 #define PARENT "Chats"
 #define INVISIBLE_MS 60000
 
-static struct world *begin(void)
+static void create_parent(struct world *w)
 {
-	struct world *w = world_create(SYNC);
 	assert_int_equal(ask(w, A, REQ_UPDATE_AND_CREATE_TOPIC,
 			     FIELDS("topic", PARENT, "readQueueNums", "1", "writeQueueNums", "1",
 				    "perm", "6", "topicFilterType", "SINGLE_TAG", "order", "false",
 				    "attributes", "+message.type=LITE"), ""), RES_SUCCESS);
+}
+
+static struct world *begin(void)
+{
+	struct world *w = world_create(SYNC);
+	create_parent(w);
 	assert_int_equal(ask(w, A, REQ_UPDATE_AND_CREATE_SUBSCRIPTIONGROUP, NULL,
 			     "{\"groupName\":\"G\",\"attributes\":{\"+lite.bind.topic\":\"" PARENT
 			     "\"}}"), RES_SUCCESS);
@@ -177,12 +182,41 @@ static void an_ack_that_the_slave_lacks_is_not_confirmed(void **state)
 	world_destroy(w);
 }
 
+/* Returns the number of lite topics that a replica has indexed. Its promotion replays the rest. */
+static int64_t count_indexed(struct world *w, enum who who)
+{
+	assert_int_equal(ask(w, who, REQ_GET_BROKER_LITE_INFO, NULL, ""), RES_SUCCESS);
+	json_t *root = json_read(slice(w->body, w->body_len), NULL);
+	int64_t n = json_get_i64(root, "currentLmqNum", -1);
+	json_decref(root);
+	return n;
+}
+
+/* The slave looks for parent topics once a second, and all messages arrive within that second. */
+static void an_idle_slave_leaves_no_lite_topic_to_its_promotion(void **state)
+{
+	struct world *w = world_create(SYNC);
+	(void)state;
+	set_queues(w, A, "7");
+	send_many(w, A, 2);
+	pass_ms(w, 100);
+	create_parent(w);
+	send_each(w, A, "a", "p");
+	send_each(w, A, "b", "x");
+	pass_ms(w, 100);
+	assert_int_equal(count_indexed(w, B), 0);
+	pass_ms(w, 1000);
+	assert_int_equal(count_indexed(w, B), 2);
+	world_destroy(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		cmocka_unit_test(a_promoted_slave_continues_after_a_power_cut),
 		cmocka_unit_test(a_client_continues_through_the_former_master),
 		cmocka_unit_test(an_ack_that_the_slave_lacks_is_not_confirmed),
+		cmocka_unit_test(an_idle_slave_leaves_no_lite_topic_to_its_promotion),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -31,6 +31,14 @@ static void topic_deleted(struct topics_watch *w, struct mosaic_slice name)
 	sweep_schedule(l, true);
 }
 
+/* A slave may receive a parent topic in a table copy, after the topic's last message. */
+static void topics_changed(struct topics_watch *w)
+{
+	struct lite *l = CONTAINER_OF(w, struct lite, topics_watch);
+	if (!l->is_watching && log_bytes(l->tables.log)->is_copy)
+		replay_schedule_check(l);
+}
+
 static void lite_lead(void *lite, bool leads)
 {
 	struct lite *l = OBJECT_OF(lite, lite, LITE_MAGIC);
@@ -125,7 +133,8 @@ struct lite *lite_create(const struct lite_config *config)
 			    .tables = *config->tables,
 			    .options = config->options,
 			    .sends = config->sends,
-			    .topics_watch = { .deleted = topic_deleted },
+			    .states = config->states,
+			    .topics_watch = { .changed = topics_changed, .deleted = topic_deleted },
 			    .next_record = -1 };
 	l->state = state_add(config->states, &lite_state_ops, l);
 	table_init(l);
@@ -137,6 +146,7 @@ struct lite *lite_create(const struct lite_config *config)
 
 void lite_destroy(struct lite *l)
 {
+	l->tables.host->timer_stop(l->tables.host, &l->check);
 	l->snapshot = NULL;
 	lookups_free(l);
 	lifecycle_clear(l);

@@ -30,6 +30,7 @@ struct lite {
 	struct tables tables;
 	const struct lite_options *options;
 	struct sends *sends;
+	struct states *states;
 	struct state *state;
 	const struct lite_consumer_ops *ops;
 	void *ctx; /* of ops */
@@ -58,6 +59,7 @@ struct lite {
 	bool is_watching;    /* the index reflects every message below the state's position */
 	int64_t next_record; /* the expected offset in the state's queue; -1: unknown */
 	uint64_t checked_changes, next_check_ns;
+	struct mosaic_timer check; /* runs while a change of the topics awaits its check */
 	uint64_t trimmed_below; /* the beginning of the log when the tails were last trimmed */
 	uint32_t trim_position;
 
@@ -174,6 +176,8 @@ struct send_result lite_store(void *lite, struct message *m, struct props_edit *
 void replay_record(void *lite, const struct message *m);
 int64_t replay_first_open(void *lite);
 bool replay_caught_up(void *lite, bool is_last);
+/* Schedules the check whether the index must watch, which an idle log would not trigger. */
+void replay_schedule_check(struct lite *l);
 /* Reports a gap to the consumers if the record before this offset of the queue was not replayed. */
 void replay_check_gap(struct lite *l, int64_t queue_offset);
 

@@ -6,6 +6,7 @@
  * appears, the replay returns to the position at which the topic was created. The same rule indexes
  * the messages in a store that Apache RocketMQ has written.
  */
+#include "deferred/states.h"
 #include "lite/tail.h"
 #include "metadata/names.h"
 
@@ -121,14 +122,34 @@ static uint64_t first_possible_message(const struct lite *l)
 	return first;
 }
 
+static void check_is_due(struct mosaic_timer *timer)
+{
+	states_follow(OBJECT_OF(timer->data, lite, LITE_MAGIC)->states);
+}
+
+void replay_schedule_check(struct lite *l)
+{
+	const struct mosaic_host *host = l->tables.host;
+	uint64_t now_ns = host_now_ns(host);
+	l->check.fire = check_is_due;
+	l->check.data = l;
+	host->timer_start(host, &l->check,
+			  l->next_check_ns > now_ns ? l->next_check_ns - now_ns : 0);
+}
+
 /* Starts or stops watching. Returns true if the replay has moved back. A slave checks at most once
- * a second, because the check reads all topics and a late start loses nothing. */
+ * a second, because the check reads all topics. It must not omit a check: its promotion would then
+ * wait for the replay of all lite topics. */
 static bool check_watching(struct lite *l, bool is_last)
 {
 	uint64_t now_ns = host_now_ns(l->tables.host), n_changes = l->tables.topics->n_changes;
-	if ((l->is_watching && l->n_objects > 0) || l->checked_changes == n_changes ||
-	    (!is_last && now_ns < l->next_check_ns))
+	if ((l->is_watching && l->n_objects > 0) || l->checked_changes == n_changes)
 		return false;
+	if (!is_last && now_ns < l->next_check_ns) {
+		if (l->check.due_ns == 0)
+			replay_schedule_check(l);
+		return false;
+	}
 	l->checked_changes = n_changes;
 	l->next_check_ns = now_ns + SECOND_NS;
 	uint64_t first = first_possible_message(l);
