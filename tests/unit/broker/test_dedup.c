@@ -546,6 +546,7 @@ static void the_broker_can_stop_at_any_step_of_a_load(void **state)
 		fake_host_advance_ms(&s.r.host, ms);
 	}
 	next_receipt();
+	fake_host_advance_ms(&s.r.host, 100); /* the key index loads independently */
 	assert_int_equal(n_late_reads, 0);
 	assert_int_equal(log_queue_find(s.r.log, slice_str("T"), 0)->max_offset, 1);
 }
