@@ -103,7 +103,7 @@ static void attend(struct mux_link *l)
 	l->is_in_burst = false;
 	if (l->is_closed_there && has_delivered_all)
 		link_end(l, l->status, l->why);
-	if (l->state == LINK_FLUSHING && l->out.pending == 0)
+	if (l->state == LINK_FLUSHING && (l->out.pending == 0 || l->is_closed_there))
 		link_end(l, 0, "closed");
 	if (l->state == LINK_ENDED)
 		report_end(l);

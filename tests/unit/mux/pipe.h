@@ -18,6 +18,7 @@ struct link_user {
 	uint64_t n_bytes;
 	int32_t status;
 	bool is_in_burst, has_wrong_frame;
+	void (*on_frame)(struct link_user *u); /* may be NULL */
 };
 
 struct side {
@@ -69,6 +70,8 @@ static inline void user_frame(void *user, struct mosaic_conn *conn, uint8_t *fra
 	u->n_frames++;
 	u->n_bytes += len;
 	u->is_in_burst = true;
+	if (u->on_frame)
+		u->on_frame(u);
 }
 
 static inline void user_burst_end(void *user, struct mosaic_conn *conn)

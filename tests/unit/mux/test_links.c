@@ -308,6 +308,25 @@ static void a_paused_link_delivers_its_frames_when_the_connection_ends(void **st
 	side_init(&dialer, &host, false);
 }
 
+static void respond_and_close(struct link_user *u)
+{
+	(void)user_send(u, 10);
+	mux_link_ops.conn_close(u->conn, 1, "");
+}
+
+static void a_link_may_flush_while_its_connection_ends(void **state)
+{
+	(void)state;
+	open_links(1);
+	mux_link_ops.pause(master.users[0].conn, 1);
+	assert_true(user_send(&dialer.users[0], 10));
+	settle();
+	master.users[0].on_frame = respond_and_close;
+	side_fini(&master);
+	assert_int_equal(master.users[0].n_frames, 1);
+	side_init(&master, &host, true);
+}
+
 static void a_link_that_closes_at_once_costs_the_master_nothing(void **state)
 {
 	(void)state;
@@ -389,6 +408,7 @@ int main(void)
 		CASE(a_flushed_link_delivers_its_frames_before_it_ends),
 		CASE(a_flush_waits_long_for_a_master_but_not_for_a_client),
 		CASE(a_paused_link_delivers_its_frames_when_the_connection_ends),
+		CASE(a_link_may_flush_while_its_connection_ends),
 		CASE(a_link_that_closes_at_once_costs_the_master_nothing),
 		CASE(a_retired_connection_closes_with_its_last_link),
 		CASE(a_bad_frame_length_ends_only_its_link),
