@@ -189,11 +189,31 @@ static void a_stopping_endpoint_serves_an_older_client_until_it_is_idle(void **s
 	sim_node_pause(w->members[A]->node, 400 * MS_NS);
 	for (int i = 0; i < 2; i++) /* it is not idle while it waits for a response */
 		assert_int_equal(send_as(u, TO("b0")), RES_SUCCESS);
+	sim_node_pause(w->members[A]->node, 200 * MS_NS);
+	assert_int_equal(call(u, REQ_GET_MAX_OFFSET, pull.fields, ""), RES_SUCCESS);
 	pass_ms(w, 100);
 	assert_null(dialer_peek(&u->dialer, u->address));
 	pass_ms(w, 1500);
 	assert_int_equal(w->members[B]->state, MEMBER_DOWN);
 	assert_int_equal(count_messages(w, A), 52);
+}
+
+static void a_stopping_endpoint_sends_a_waiting_pop_away(void **state)
+{
+	struct exchange pop;
+	(void)state;
+	start_groups(1);
+	struct user *u = user_at(0, listens[B]);
+	const char *const *fields =
+		FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "-1", "maxMsgNums", "1",
+		       "invisibleTime", "10000", "pollTime", "15000", "bornTime", "9000000000000",
+		       "initMode", "0", "bname", "b0");
+	begin(&pop, u, REQ_POP_MESSAGE, fields, slice(NULL, 0));
+	pass_ms(w, 200);
+	member_stop(w->members[B]);
+	assert_int_equal(finish(&pop), RES_GO_AWAY);
+	pass_ms(w, 1500);
+	assert_int_equal(w->members[B]->state, MEMBER_DOWN);
 }
 
 int main(void)
@@ -208,6 +228,7 @@ int main(void)
 		SCENE(no_link_opens_unsigned_while_the_broker_reopens),
 		SCENE(a_stopping_endpoint_sends_a_recent_client_away),
 		SCENE(a_stopping_endpoint_serves_an_older_client_until_it_is_idle),
+		SCENE(a_stopping_endpoint_sends_a_waiting_pop_away),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

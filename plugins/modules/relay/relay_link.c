@@ -68,12 +68,17 @@ struct relay_call {
 };
 
 /* The markers in `in_flight`. Only their addresses are used. */
-static char collected_request, waiting_pull, withdrawn_pull, other_request;
+static char collected_request, withdrawn_poll, plain_request[RELAY_NO_POLL + 1];
 
 static const struct share_limit held_limit = { RELAY_HELD_MAX, RELAY_HELD_BYTES_MAX,
 					       "requests that wait to be relayed" };
 
 static struct relay_link *link_create(struct relay_links *r, struct peer *client);
+
+static bool is_waiting_poll(const void *in_flight)
+{
+	return in_flight == &plain_request[RELAY_PULL] || in_flight == &plain_request[RELAY_POP];
+}
 
 static uint64_t now_ns(const struct relay_link *l)
 {
@@ -201,9 +206,8 @@ static bool forward_request(struct relay_link *l, const struct request *req, enu
 	apply_back_pressure(l);
 	if (req->ticket.oneway || (mode != RELAY_COLLECTED && ticket_misreads_errors(&req->ticket)))
 		return false;
-	void *marker = relay_is_pull(req->header.code) ? &waiting_pull : &other_request;
-	if (mode == RELAY_COLLECTED)
-		marker = &collected_request;
+	void *marker = mode == RELAY_COLLECTED ? &collected_request
+					       : &plain_request[relay_poll_of(req->header.code)];
 	map_put(&l->in_flight, opaque_of(&req->header), copy ? copy : marker);
 	return true;
 }
@@ -329,7 +333,7 @@ static void call_client(struct relay_link *l, const struct header *h, struct mos
 	call_end(&cw, body, &c->call, CLIENT_RESPONSE_NS);
 }
 
-/* Returns false if the client must not get the response, because it is collected, its pull was
+/* Returns false if the client must not get the response, because it is collected, its poll was
  * withdrawn, or its send will be repeated. */
 static bool end_request(struct relay_link *l, const struct header *response,
 			struct mosaic_slice body)
@@ -337,9 +341,9 @@ static bool end_request(struct relay_link *l, const struct header *response,
 	if (response->flag & PARTS_MORE) /* the request remains in flight until its last frame */
 		return map_get(&l->in_flight, opaque_of(response)) != &collected_request;
 	void *entry = map_remove(&l->in_flight, opaque_of(response));
-	if (!entry || entry == &other_request || entry == &waiting_pull)
+	if (!entry || entry == &plain_request[RELAY_NO_POLL] || is_waiting_poll(entry))
 		return true;
-	if (entry == &withdrawn_pull)
+	if (entry == &withdrawn_poll)
 		return false;
 	if (entry == &collected_request) {
 		l->relay->collect(l->relay->ctx, l->client, response->opaque, response, body);
@@ -401,7 +405,7 @@ static void fail_in_flight(struct relay_link *l)
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&l->in_flight, &pos));) {
 		struct ticket to = ticket_of(l, e);
-		if (e->value == &withdrawn_pull)
+		if (e->value == &withdrawn_poll)
 			continue;
 		l->relay->n_broken += peer_is_open(l->client);
 		if (e->value == &collected_request)
@@ -634,9 +638,11 @@ enum relay_mode relay_mode_of(const struct request_row *row)
 									       : RELAY_ONCE;
 }
 
-bool relay_is_pull(int32_t code)
+enum relay_poll relay_poll_of(int32_t code)
 {
-	return code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE;
+	if (code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE || code == REQ_NOTIFICATION)
+		return RELAY_PULL;
+	return code == REQ_POP_MESSAGE || code == REQ_POP_LITE_MESSAGE ? RELAY_POP : RELAY_NO_POLL;
 }
 
 bool relay_link_send(struct relay_links *r, const struct request *req, uint32_t place,
@@ -688,17 +694,17 @@ void relay_link_client_closed(struct relay_links *r, struct peer *client)
 		link_end(l);
 }
 
-bool relay_link_withdraw_pulls(struct relay_links *r, struct peer *client, int32_t code,
-			       const char *remark)
+bool relay_link_withdraw(struct relay_links *r, struct peer *client, enum relay_poll kind,
+			 int32_t code, const char *remark)
 {
 	struct relay_link *l = map_get(&r->links, peer_key(&client));
 	struct map_entry *e;
 	bool has_any = false;
 	for (uint32_t pos = 0; l && (e = map_next(&l->in_flight, &pos));) {
-		if (e->value != &waiting_pull)
+		if (e->value != &plain_request[kind])
 			continue;
 		struct ticket to = ticket_of(l, e);
-		e->value = &withdrawn_pull;
+		e->value = &withdrawn_poll;
 		reply_remark(&to, code, "%s", remark);
 		has_any = true;
 	}
@@ -708,6 +714,10 @@ bool relay_link_withdraw_pulls(struct relay_links *r, struct peer *client, int32
 bool relay_link_is_busy(const struct relay_links *r, struct peer *client)
 {
 	const struct relay_link *l = map_get(&r->links, peer_key(&client));
+	struct map_entry *e;
+	for (uint32_t pos = 0; l && (e = map_next(&l->in_flight, &pos));)
+		if (!is_waiting_poll(e->value) && e->value != &withdrawn_poll)
+			return true;
 	return l && (!list_empty(&l->held) || !list_empty(&l->sent));
 }
 

@@ -43,6 +43,12 @@ enum relay_mode {
 	RELAY_COLLECTED  /* the response goes to collect() instead of the client */
 };
 
+enum relay_poll {
+	RELAY_PULL, /* its response can be dropped without harm */
+	RELAY_POP,  /* the messages of a dropped response wait for their invisible time */
+	RELAY_NO_POLL
+};
+
 /* A frame as it has arrived. Decoding overwrites the header, and encoding it again would be the
  * largest cost of relaying. */
 struct relay_frame {
@@ -88,7 +94,7 @@ struct relay_links {
 };
 
 enum relay_mode relay_mode_of(const struct request_row *row);
-bool relay_is_pull(int32_t code);
+enum relay_poll relay_poll_of(int32_t code);
 /* Sends a request that is meant for the master, or holds it until the link is open. Returns false
  * if a limit is reached; the caller then handles the request. */
 bool relay_link_send(struct relay_links *r, const struct request *req, uint32_t place,
@@ -99,11 +105,11 @@ bool relay_link_send_if_open(struct relay_links *r, struct request *req);
 void relay_link_renew(struct relay_links *r, struct peer *client);
 /* Ends the link of a client whose connection has closed. */
 void relay_link_client_closed(struct relay_links *r, struct peer *client);
-/* Responds to the client's pulls that wait at the master, whose own responses are then dropped.
- * Returns true if there were any. */
-bool relay_link_withdraw_pulls(struct relay_links *r, struct peer *client, int32_t code,
-			       const char *remark);
-/* Returns true if a request of the client waits for a master, or a send for its response. */
+/* Responds to the client's polls of one kind that wait at the master, whose own responses are then
+ * dropped. Returns true if there were any. */
+bool relay_link_withdraw(struct relay_links *r, struct peer *client, enum relay_poll kind,
+			 int32_t code, const char *remark);
+/* Returns true if a request of the client waits for a master, or a non-poll for its response. */
 bool relay_link_is_busy(const struct relay_links *r, struct peer *client);
 /* Returns true if a master has yet to respond to a recent send, which a stop would fail. */
 bool relay_links_expect_responses(const struct relay_links *r);

@@ -180,7 +180,8 @@ static bool sends_away(const struct replication *r, const struct request *req)
 static bool pauses_consumer(const struct broker_service *n, const struct request *req)
 {
 	const struct header *h = &req->header;
-	if (n->replication->reason != REASON_DISMISSING || !relay_is_pull(h->code) ||
+	if (n->replication->reason != REASON_DISMISSING ||
+	    (h->code != REQ_PULL_MESSAGE && h->code != REQ_LITE_PULL_MESSAGE) ||
 	    !(failover_facts(n->replication).has_group_address || prefers_master(n, h)))
 		return false;
 	reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, NOT_OPEN_REMARK);

@@ -37,7 +37,8 @@ bool ep_dismisses(struct client_endpoint *e, const struct request *req)
 {
 	struct ep_client *c = ep_client_of(e, req->ticket.peer);
 	bool knows_go_away = req->header.version >= RELAY_GO_AWAY_VERSION;
-	bool is_refused = knows_go_away ? !req->ticket.oneway : relay_is_pull(req->header.code);
+	bool is_poll = relay_poll_of(req->header.code) != RELAY_NO_POLL;
+	bool is_refused = knows_go_away ? !req->ticket.oneway : is_poll;
 	if (is_refused)
 		reply_remark(&req->ticket, refusal_for(knows_go_away), REMARK);
 	if (c && (is_refused || !knows_go_away))
@@ -45,15 +46,15 @@ bool ep_dismisses(struct client_endpoint *e, const struct request *req)
 	return is_refused;
 }
 
-/* Returns true if there were any. Runs repeatedly, because a pull may be waiting for its link. */
-static bool withdraw_pulls(struct ep_client *c)
+/* Returns true if there were any. */
+static bool withdraw(struct ep_client *c, enum relay_poll kind)
 {
 	struct map_entry *entry;
 	int32_t code = refusal_for(c->knows_go_away);
 	bool has_any = false;
 	for (uint32_t pos = 0; (entry = map_next(&c->endpoint->groups, &pos));)
-		has_any |= relay_link_withdraw_pulls(&((struct ep_group *)entry->value)->links,
-						     c->peer, code, REMARK);
+		has_any |= relay_link_withdraw(&((struct ep_group *)entry->value)->links, c->peer,
+					       kind, code, REMARK);
 	return has_any;
 }
 
@@ -66,33 +67,33 @@ static bool is_busy(const struct ep_client *c)
 	return !list_empty(&c->waiting) || map_count(&c->gathers) > 0;
 }
 
-/* The links end first, so that the client gets a response to a waiting pop. */
-static void close_client(struct ep_client *c)
+/* Pops wait until the end, because the master may be about to respond with messages. */
+static void dismiss(struct ep_client *c, bool is_overdue)
 {
-	struct map_entry *entry;
-	for (uint32_t pos = 0; (entry = map_next(&c->endpoint->groups, &pos));)
-		relay_link_client_closed(&((struct ep_group *)entry->value)->links, c->peer);
-	peer_close(c->peer, true, "the endpoint is stopping");
-}
-
-static void dismiss(struct ep_client *c)
-{
-	bool had_pulls = withdraw_pulls(c), waits = is_busy(c);
+	bool had_pulls = withdraw(c, RELAY_PULL), waits = is_busy(c);
 	if (had_pulls || (!c->knows_go_away && (waits || c->dismissal_ns == 0)))
 		schedule_close(c);
-	if (!waits && c->dismissal_ns != 0 && host_now_ns(c->endpoint->host) >= c->dismissal_ns)
-		close_client(c);
+	bool is_due = c->dismissal_ns != 0 && host_now_ns(c->endpoint->host) >= c->dismissal_ns;
+	if (waits || !(is_due || is_overdue))
+		return;
+	(void)withdraw(c, RELAY_POP);
+	peer_close(c->peer, true, "the endpoint is stopping");
 }
 
 static void on_poll(struct mosaic_timer *timer)
 {
 	struct client_endpoint *e = OBJECT_OF(timer->data, client_endpoint, CLIENT_ENDPOINT_MAGIC);
+	bool is_overdue = host_now_ns(e->host) >= e->dismissal.until_ns;
+	bool has_work = map_count(&e->clients) > 0 || e->route_queries.count > 0 ||
+			!list_empty(&e->early) || !list_empty(&e->listings);
 	LIST_FOR (it, &e->listener.peers) {
-		struct ep_client *c = ep_client_of(e, LIST_ENTRY(it, struct peer, link));
-		if (c && peer_is_open(c->peer))
-			dismiss(c);
+		struct peer *peer = LIST_ENTRY(it, struct peer, link);
+		struct ep_client *c = ep_client_of(e, peer);
+		has_work |= access_peer_is_stalled(peer);
+		if (c && peer_is_open(peer))
+			dismiss(c, is_overdue);
 	}
-	if (map_count(&e->clients) > 0 && host_now_ns(e->host) < e->dismissal.until_ns)
+	if (has_work && !is_overdue)
 		e->host->timer_start(e->host, timer, POLL_NS);
 	else
 		e->dismissal.done(e);

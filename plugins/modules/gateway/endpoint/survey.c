@@ -45,7 +45,7 @@ static int64_t scope_of(const char *text)
 struct ep_report ep_survey_report(const struct client_endpoint *e)
 {
 	struct ep_report r = {
-		.is_serving = e->is_listening && !e->closing && !e->serving.is_closed,
+		.is_serving = e->is_listening && !e->dismissal.stop && !e->serving.is_closed,
 		.has_namesrv = host_now_ns(e->host) - e->masters_known_ns < NAMESRV_SILENT_NS,
 	};
 	struct map_entry *entry;
