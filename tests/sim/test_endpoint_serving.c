@@ -216,6 +216,29 @@ static void a_stopping_endpoint_sends_a_waiting_pop_away(void **state)
 	assert_int_equal(w->members[B]->state, MEMBER_DOWN);
 }
 
+static void a_stopping_endpoint_dismisses_many_clients_in_turn(void **state)
+{
+	static struct user crowd[300];
+	(void)state;
+	start_groups(1);
+	const struct user *first = user_at(0, listens[B]); /* all share its transport */
+	for (size_t i = 0; i < ARRAY_LEN(crowd); i++) {
+		crowd[i] = (struct user){ .version = VERSION_V4_9_4 };
+		memcpy(crowd[i].address, first->address, sizeof(first->address));
+		dialer_init(&crowd[i].dialer, first->dialer.host, first->dialer.ops,
+			    first->dialer.transport, NULL);
+		assert_int_equal(send_as(&crowd[i], TO("b0")), RES_SUCCESS);
+	}
+	member_stop(w->members[B]);
+	pass_ms(w, 100);
+	assert_in_range(endpoint_at(B)->listener.n_peers, 180, 200);
+	pass_ms(w, 500);
+	assert_in_range(endpoint_at(B)->listener.n_peers, 80, 100);
+	assert_int_equal(send_as(&crowd[ARRAY_LEN(crowd) - 1], TO("b0")), RES_SUCCESS);
+	pass_ms(w, 2000);
+	assert_int_equal(w->members[B]->state, MEMBER_DOWN);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -229,6 +252,7 @@ int main(void)
 		SCENE(a_stopping_endpoint_sends_a_recent_client_away),
 		SCENE(a_stopping_endpoint_serves_an_older_client_until_it_is_idle),
 		SCENE(a_stopping_endpoint_sends_a_waiting_pop_away),
+		SCENE(a_stopping_endpoint_dismisses_many_clients_in_turn),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -29,6 +29,8 @@ const (
 	codeSystemError, codeBusy, codeUnavailable, codeNoPermission, codeNoTopic = 1, 2, 14, 16, 17
 	codeNoMessage, codePullAgain, codeOffsetMoved, codeNoOffset               = 19, 20, 21, 22
 
+	codeGoAway = 1500
+
 	flagResponse, flagOneway = 1, 2
 
 	endpointPort    = "8080"
@@ -131,12 +133,19 @@ func (c *client) requestRebalance() {
 	}
 }
 
+// abandon makes the next request open a new connection.
+func (c *client) abandon(conn *connection) {
+	c.mutex.Lock()
+	defer c.mutex.Unlock()
+	if c.current == conn {
+		c.current = nil
+	}
+}
+
 // serve opens a connection and reads from it until it fails. Its outstanding requests then fail at once.
 func (c *client) serve(conn *connection) {
 	defer func() {
-		c.mutex.Lock()
-		c.current = nil
-		c.mutex.Unlock()
+		c.abandon(conn)
 		close(conn.closed)
 	}()
 	socket, err := dialTLS(c.address, callTimeout)
@@ -154,6 +163,9 @@ func (c *client) serve(conn *connection) {
 			return
 		}
 		if received.Flag&flagResponse != 0 {
+			if received.Code == codeGoAway {
+				c.abandon(conn)
+			}
 			if caller, isFound := conn.waiting.LoadAndDelete(received.Opaque); isFound {
 				caller.(chan *command) <- received
 			}
@@ -214,7 +226,11 @@ func (c *client) exchange(request *command, timeout time.Duration) (*command, er
 
 // call returns an error unless the response's code is 0 or one of `expected`.
 func (c *client) call(code int, values fields, body []byte, timeout time.Duration, expected ...int) (*command, error) {
+	deadline := time.Now().Add(timeout)
 	response, err := c.exchange(newRequest(code, values, body), timeout)
+	if err == nil && response.Code == codeGoAway {
+		response, err = c.exchange(newRequest(code, values, body), time.Until(deadline))
+	}
 	if err == nil && response.Code != 0 && !slices.Contains(expected, response.Code) {
 		err = response
 	}

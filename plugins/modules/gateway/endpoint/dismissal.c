@@ -6,11 +6,16 @@
  * A client that knows GO_AWAY gets that response, and repeats its request on a new connection.
  * Any other client is served until it is idle. Its pulls get an error, after which it pauses for
  * 3 s, so it is idle when its connection closes.
+ *
+ * The clients take turns. Thousands of TLS handshakes at once would time out at the other hosts.
  */
 #include "endpoint/state.h"
 #include "wire/codes.h"
 
-#define DISMISSAL_NS (3 * SECOND_NS) /* a client gets GO_AWAY only with its next request */
+#define FIRST_TURNS 100 /* begin at once */
+#define TURN_NS (5 * MS_NS)
+#define ALL_TURNS_NS (30 * SECOND_NS)
+#define DISMISSAL_NS (3 * SECOND_NS) /* after the last turn; GO_AWAY needs a request */
 #define IDLE_NS (30 * MS_NS)
 /* For the heartbeat on the new connection. Until then, the old one keeps the group membership. */
 #define RECONNECT_NS (500 * MS_NS)
@@ -39,6 +44,8 @@ bool ep_dismisses(struct client_endpoint *e, const struct request *req)
 	bool knows_go_away = req->header.version >= RELAY_GO_AWAY_VERSION;
 	bool is_poll = relay_poll_of(req->header.code) != RELAY_NO_POLL;
 	bool is_refused = knows_go_away ? !req->ticket.oneway : is_poll;
+	if (c && !c->has_turn)
+		return false;
 	if (is_refused)
 		reply_remark(&req->ticket, refusal_for(knows_go_away), REMARK);
 	if (c && (is_refused || !knows_go_away))
@@ -80,6 +87,17 @@ static void dismiss(struct ep_client *c, bool is_overdue)
 	peer_close(c->peer, true, "the endpoint is stopping");
 }
 
+static void offer_turn(struct ep_client *c)
+{
+	struct ep_dismissal *d = &c->endpoint->dismissal;
+	uint64_t now_ns = host_now_ns(c->endpoint->host);
+	if (c->has_turn || d->next_turn_ns > now_ns + FIRST_TURNS * d->turn_ns)
+		return;
+	c->has_turn = true;
+	d->next_turn_ns += d->turn_ns;
+	d->until_ns = now_ns + DISMISSAL_NS;
+}
+
 static void on_poll(struct mosaic_timer *timer)
 {
 	struct client_endpoint *e = OBJECT_OF(timer->data, client_endpoint, CLIENT_ENDPOINT_MAGIC);
@@ -90,10 +108,13 @@ static void on_poll(struct mosaic_timer *timer)
 		struct peer *peer = LIST_ENTRY(it, struct peer, link);
 		struct ep_client *c = ep_client_of(e, peer);
 		has_work |= access_peer_is_stalled(peer);
-		if (c && peer_is_open(peer))
+		if (!c || !peer_is_open(peer))
+			continue;
+		if (c->has_turn)
 			dismiss(c, is_overdue);
+		offer_turn(c);
 	}
-	if (has_work && !is_overdue)
+	if (has_work && (!is_overdue || host_now_ns(e->host) < e->dismissal.until_ns))
 		e->host->timer_start(e->host, timer, POLL_NS);
 	else
 		e->dismissal.done(e);
@@ -101,7 +122,11 @@ static void on_poll(struct mosaic_timer *timer)
 
 void ep_dismiss_clients(struct client_endpoint *e)
 {
-	e->dismissal.until_ns = host_now_ns(e->host) + DISMISSAL_NS;
-	e->dismissal.timer = (struct mosaic_timer){ .fire = on_poll, .data = e };
-	e->host->timer_start(e->host, &e->dismissal.timer, 0);
+	struct ep_dismissal *d = &e->dismissal;
+	uint64_t share_ns = ALL_TURNS_NS / (map_count(&e->clients) + 1);
+	d->turn_ns = share_ns < TURN_NS ? share_ns : TURN_NS;
+	d->next_turn_ns = host_now_ns(e->host);
+	d->until_ns = d->next_turn_ns + DISMISSAL_NS;
+	d->timer = (struct mosaic_timer){ .fire = on_poll, .data = e };
+	e->host->timer_start(e->host, &d->timer, 0);
 }

@@ -75,6 +75,7 @@ struct ep_client {
 	struct list route_link;         /* in the list of that route */
 	struct mosaic_timer resume;
 	bool knows_go_away;
+	bool has_turn;         /* a stopping endpoint has begun to dismiss it */
 	uint64_t dismissal_ns; /* when a stopping endpoint may close it; 0: only at the end */
 	/* Who sends the requests that have no signature. */
 	char user[MOSAIC_USER_BYTES];
@@ -103,6 +104,7 @@ struct ep_dismissal {
 	struct mosaic_req *stop; /* NULL until the stop begins */
 	void (*done)(struct client_endpoint *e);
 	struct mosaic_timer timer;
+	uint64_t turn_ns, next_turn_ns; /* between two clients, and of the next one */
 	uint64_t until_ns;
 };
 
