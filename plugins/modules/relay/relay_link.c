@@ -44,6 +44,9 @@ struct relay_link {
 	struct list sent;     /* struct held_request: sends that the master may still refuse */
 	/* The requests without a response: opaque -> the member of `sent`, or else a marker. */
 	struct map in_flight;
+	struct {
+		char collected, withdrawn, plain[RELAY_NO_POLL + 1];
+	} marker; /* only the addresses are used */
 	struct list client_calls;
 	uint32_t n_client_calls;
 	bool is_client_paused, is_master_paused;
@@ -67,17 +70,14 @@ struct relay_call {
 	int32_t opaque; /* the master's */
 };
 
-/* The markers in `in_flight`. Only their addresses are used. */
-static char collected_request, withdrawn_poll, plain_request[RELAY_NO_POLL + 1];
-
 static const struct share_limit held_limit = { RELAY_HELD_MAX, RELAY_HELD_BYTES_MAX,
 					       "requests that wait to be relayed" };
 
 static struct relay_link *link_create(struct relay_links *r, struct peer *client);
 
-static bool is_waiting_poll(const void *in_flight)
+static bool is_waiting_poll(const struct relay_link *l, const void *entry)
 {
-	return in_flight == &plain_request[RELAY_PULL] || in_flight == &plain_request[RELAY_POP];
+	return entry == &l->marker.plain[RELAY_PULL] || entry == &l->marker.plain[RELAY_POP];
 }
 
 static uint64_t now_ns(const struct relay_link *l)
@@ -206,8 +206,8 @@ static bool forward_request(struct relay_link *l, const struct request *req, enu
 	apply_back_pressure(l);
 	if (req->ticket.oneway || (mode != RELAY_COLLECTED && ticket_misreads_errors(&req->ticket)))
 		return false;
-	void *marker = mode == RELAY_COLLECTED ? &collected_request
-					       : &plain_request[relay_poll_of(req->header.code)];
+	void *marker = mode == RELAY_COLLECTED ? &l->marker.collected
+					       : &l->marker.plain[relay_poll_of(req->header.code)];
 	map_put(&l->in_flight, opaque_of(&req->header), copy ? copy : marker);
 	return true;
 }
@@ -339,13 +339,13 @@ static bool end_request(struct relay_link *l, const struct header *response,
 			struct mosaic_slice body)
 {
 	if (response->flag & PARTS_MORE) /* the request remains in flight until its last frame */
-		return map_get(&l->in_flight, opaque_of(response)) != &collected_request;
+		return map_get(&l->in_flight, opaque_of(response)) != &l->marker.collected;
 	void *entry = map_remove(&l->in_flight, opaque_of(response));
-	if (!entry || entry == &plain_request[RELAY_NO_POLL] || is_waiting_poll(entry))
+	if (!entry || entry == &l->marker.plain[RELAY_NO_POLL] || is_waiting_poll(l, entry))
 		return true;
-	if (entry == &withdrawn_poll)
+	if (entry == &l->marker.withdrawn)
 		return false;
-	if (entry == &collected_request) {
+	if (entry == &l->marker.collected) {
 		l->relay->collect(l->relay->ctx, l->client, response->opaque, response, body);
 		return false;
 	}
@@ -405,10 +405,10 @@ static void fail_in_flight(struct relay_link *l)
 	struct map_entry *e;
 	for (uint32_t pos = 0; (e = map_next(&l->in_flight, &pos));) {
 		struct ticket to = ticket_of(l, e);
-		if (e->value == &withdrawn_poll)
+		if (e->value == &l->marker.withdrawn)
 			continue;
 		l->relay->n_broken += peer_is_open(l->client);
-		if (e->value == &collected_request)
+		if (e->value == &l->marker.collected)
 			l->relay->collect(l->relay->ctx, l->client, to.opaque, NULL,
 					  slice(NULL, 0));
 		else
@@ -701,10 +701,10 @@ bool relay_link_withdraw(struct relay_links *r, struct peer *client, enum relay_
 	struct map_entry *e;
 	bool has_any = false;
 	for (uint32_t pos = 0; l && (e = map_next(&l->in_flight, &pos));) {
-		if (e->value != &plain_request[kind])
+		if (e->value != &l->marker.plain[kind])
 			continue;
 		struct ticket to = ticket_of(l, e);
-		e->value = &withdrawn_poll;
+		e->value = &l->marker.withdrawn;
 		reply_remark(&to, code, "%s", remark);
 		has_any = true;
 	}
@@ -716,7 +716,7 @@ bool relay_link_is_busy(const struct relay_links *r, struct peer *client)
 	const struct relay_link *l = map_get(&r->links, peer_key(&client));
 	struct map_entry *e;
 	for (uint32_t pos = 0; l && (e = map_next(&l->in_flight, &pos));)
-		if (!is_waiting_poll(e->value) && e->value != &withdrawn_poll)
+		if (!is_waiting_poll(l, e->value) && e->value != &l->marker.withdrawn)
 			return true;
 	return l && (!list_empty(&l->held) || !list_empty(&l->sent));
 }
