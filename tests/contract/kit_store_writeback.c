@@ -16,6 +16,7 @@
 #include <sys/prctl.h>
 #include <sys/uio.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 #include <cmocka.h>
 
 #define MANY_QUEUES 300 /* enough for the store to use syncfs */
@@ -32,6 +33,21 @@ static atomic_uint_fast64_t clock_ns;
 static atomic_int held_call = N_CALLS; /* it blocks while the test has locked `hold` */
 static pthread_mutex_t hold = PTHREAD_MUTEX_INITIALIZER;
 
+static atomic_uint n_syncs_awaited, n_syncs_blocked, n_syncs_together;
+
+/* Blocks a sync until n_syncs_awaited of them are in progress, but for at most 20 s. */
+static void await_other_syncs(void)
+{
+	if (n_syncs_awaited == 0)
+		return;
+	if (++n_syncs_blocked == n_syncs_awaited)
+		n_syncs_together = atomic_exchange(&n_syncs_awaited, 0);
+	for (int i = 0; i < 20000 && n_syncs_awaited > 0; i++)
+		usleep(1000);
+	n_syncs_awaited = 0;
+	n_syncs_blocked--;
+}
+
 /* Counts a call that writes or syncs queues. Returns true, with errno set, if it must fail. */
 static bool fails(enum call call)
 {
@@ -42,6 +58,8 @@ static bool fails(enum call call)
 		return false;
 	int error = atomic_exchange(&next_errno[call], 0);
 	n_calls[call]++;
+	if (call == FDATASYNC || call == FSYNC)
+		await_other_syncs();
 	if (held_call == (int)call) {
 		pthread_mutex_lock(&hold);
 		pthread_mutex_unlock(&hold);
@@ -235,6 +253,51 @@ static void a_new_directory_is_synced_after_a_sync_that_met_a_full_disk(void **s
 	expect_success(&k, 2);
 }
 
+/* ---- concurrent syncs ---- */
+
+static void expect_together(unsigned n_syncs)
+{
+	n_syncs_together = 0;
+	n_syncs_awaited = n_syncs;
+}
+
+static void queues_and_their_new_directories_are_synced_concurrently(void **state)
+{
+	struct store_kit k;
+	start(&k, state, FEW_QUEUES);
+	kit_append(&k, kit_queue(&k, "new", 0), ENTRY_BYTES);
+	expect_together(FEW_QUEUES + 1 + 4);
+	expect_success(&k, FEW_QUEUES + 1);
+	assert_int_equal(n_syncs_together, FEW_QUEUES + 1 + 4);
+}
+
+static void an_index_file_and_its_new_directory_are_synced_concurrently(void **state)
+{
+	const struct mosaic_stream_name name = { .kind = MOSAIC_INDEX,
+						 .topic = "20260102030405006" };
+	struct store_kit k;
+	struct mosaic_stream *index = NULL;
+	start(&k, state, 1);
+	assert_int_equal(k.ops->stream_open(k.store, &name, &index), 0);
+	assert_int_equal(kit_truncate(&k, index, 4096), 0);
+	expect_together(3); /* the file, its directory and the store */
+	assert_int_equal(kit_sync(&k, index, 4096), 0);
+	assert_int_equal(n_syncs_together, 3);
+	expect_success(&k, 2);
+}
+
+static void the_failure_of_one_concurrent_sync_is_final(void **state)
+{
+	static const enum call calls[] = { FDATASYNC, FSYNC };
+	for (size_t i = 0; i < sizeof(calls) / sizeof(calls[0]); i++) {
+		struct store_kit k;
+		start(&k, state, 20); /* more than are synced at once */
+		kit_append(&k, kit_queue(&k, "new", 0), ENTRY_BYTES);
+		next_errno[calls[i]] = EIO;
+		expect_final_failure(&k, MOSAIC_E_IO);
+	}
+}
+
 /* ---- gradual syncs ---- */
 
 struct gradual {
@@ -243,12 +306,17 @@ struct gradual {
 	uint32_t n_done;
 };
 
-static void start_gradual(struct gradual *g, void **state, int32_t n_queues)
+static void request_gradual(struct gradual *g)
 {
-	start(&g->k, state, n_queues);
 	kit_expect(&g->req, &g->n_done);
 	assert_int_equal(g->k.ops->sync_queues_gradually(g->k.store, &g->req), MOSAIC_PENDING);
 	loop_host_turn(&g->k.h, 0);
+}
+
+static void start_gradual(struct gradual *g, void **state, int32_t n_queues)
+{
+	start(&g->k, state, n_queues);
+	request_gradual(g);
 }
 
 static void await_gradual(struct gradual *g, unsigned n_writes)
@@ -277,8 +345,11 @@ static void a_gradual_sync_follows_the_clock_and_the_log_until_appends_stop(void
 static void few_queues_are_synced_at_once(void **state)
 {
 	struct gradual g;
-	start_gradual(&g, state, FEW_QUEUES);
+	start(&g.k, state, FEW_QUEUES);
+	expect_together(FEW_QUEUES);
+	request_gradual(&g);
 	await_gradual(&g, FEW_QUEUES);
+	assert_int_equal(n_syncs_together, FEW_QUEUES);
 	expect_success(&g.k, FEW_QUEUES);
 }
 
@@ -371,6 +442,9 @@ int main(void)
 		KIT_RULE(a_write_error_is_final_also_after_a_shortage_of_descriptors),
 		KIT_RULE(a_full_disk_during_write_back_is_final),
 		KIT_RULE(a_new_directory_is_synced_after_a_sync_that_met_a_full_disk),
+		KIT_RULE(queues_and_their_new_directories_are_synced_concurrently),
+		KIT_RULE(an_index_file_and_its_new_directory_are_synced_concurrently),
+		KIT_RULE(the_failure_of_one_concurrent_sync_is_final),
 		KIT_RULE(a_gradual_sync_follows_the_clock_and_the_log_until_appends_stop),
 		KIT_RULE(few_queues_are_synced_at_once),
 		KIT_RULE(another_sync_ends_the_pauses_of_a_gradual_sync),

@@ -2,6 +2,7 @@
 
 #include "directory.h"
 #include "io.h"
+#include "sync_group.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -194,16 +195,19 @@ int32_t ifile_write(struct ifile *file, struct mosaic_write *write)
 static void sync_run(struct job *job)
 {
 	struct ifile_job *j = (struct ifile_job *)job;
-	int rc = j->file->fd < 0 ? EBADF : io_sync(j->file->fd, false);
-	if (rc != 0)
-		job_fail(job, rc, "cannot sync the index file");
-	if (!j->syncs_folder)
+	struct sync_group group = { .dir_fd = job->store->dir_fd, .limit = SYNC_GROUP_MAX };
+	if (j->file->fd < 0) {
+		job_fail(job, EBADF, "cannot sync the index file");
 		return;
-	rc = io_sync_folder(job->store->dir_fd, INDEX_FOLDER);
-	if (rc == 0)
-		rc = io_sync_folder(job->store->dir_fd, ".");
-	if (rc != 0)
-		job_fail(job, rc, "cannot sync the index directory");
+	}
+	sync_group_add_fd(&group, j->file->fd);
+	bool has_folders = !j->syncs_folder || (sync_group_add_path(&group, INDEX_FOLDER, true) &&
+						sync_group_add_path(&group, ".", true));
+	if (sync_group_finish(&group) != 0 && !group.is_directory_error)
+		job_fail(job, group.os_errno, "cannot sync the index file");
+	else if (group.os_errno != 0 || !has_folders)
+		job_fail(job, has_folders ? group.os_errno : ENOENT,
+			 "cannot sync the index directory");
 }
 
 int32_t ifile_sync(struct ifile *file, struct mosaic_sync *req)

@@ -1,12 +1,13 @@
 /*
  * What the threads do for a batch of consume queues: files and folders that are synced.
  *
- * Nothing more is synced after a failure. The job runs again if it only lacked a descriptor or
+ * No more syncs start after a failure. The job runs again if it only lacked a descriptor or
  * memory, and that second run would not see a write error that the first run had consumed.
  */
 #include "queue_batch.h"
 
 #include "io.h"
+#include "sync_group.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -15,6 +16,8 @@
 #include <unistd.h>
 
 #define SYNCFS_POLL_NS 5000000
+/* A role change keeps a larger number of queues in memory, and cancels their gradual sync. */
+#define QUEUES_FEW 32
 
 /* Returns false if the job has failed, or if a role change has canceled it. */
 static bool continues(struct job *job)
@@ -24,11 +27,22 @@ static bool continues(struct job *job)
 	return job->status == 0;
 }
 
-static void sync_folder(struct job *job, const char *path)
+/* Skips a path that has been trimmed or dropped meanwhile. */
+static void add_path(struct job *job, struct sync_group *group, const char *path, bool is_directory)
 {
-	int rc = continues(job) ? io_sync_folder(job->store->dir_fd, path) : 0;
-	if (rc != 0 && rc != ENOENT)
-		job_fail(job, rc, "cannot sync a consume queue directory");
+	if (group->os_errno == 0 && continues(job))
+		(void)sync_group_add_path(group, path, is_directory);
+}
+
+static void finish_group(struct job *job, struct sync_group *group)
+{
+	if (sync_group_finish(group) == 0)
+		return;
+	if (job->status == MOSAIC_E_CANCELED) /* must not hide a write error */
+		job->status = 0;
+	job_fail(job, group->os_errno,
+		 group->is_directory_error ? "cannot sync a consume queue directory"
+					   : "cannot sync a consume queue");
 }
 
 static int compare_topics(const void *a, const void *b)
@@ -51,7 +65,7 @@ static bool is_first_of_topic(void **seen, const char *topic)
 }
 
 /* Of the new queues, of their topics, of all: each once, as a disk may take a second for it. */
-static void sync_folders(struct job *job)
+static void add_folders(struct job *job, struct sync_group *group)
 {
 	const struct queue_batch *batch = (const struct queue_batch *)job;
 	void *seen = NULL;
@@ -62,34 +76,43 @@ static void sync_folders(struct job *job)
 			continue;
 		any = true;
 		cqueue_folder(path, batch->queues[i].queue);
-		sync_folder(job, path);
+		add_path(job, group, path, true);
 		*strrchr(path, '/') = '\0';
 		if (is_first_of_topic(&seen, batch->queues[i].queue->base.name.topic))
-			sync_folder(job, path);
+			add_path(job, group, path, true);
 	}
 	tdestroy(seen, keep_topic);
 	if (any) {
-		sync_folder(job, QUEUE_FOLDER);
-		sync_folder(job, ".");
+		add_path(job, group, QUEUE_FOLDER, true);
+		add_path(job, group, ".", true);
 	}
 }
 
-/* Calls `step`, which returns 0 or an errno, for each file of the queue that is not durable. */
-static void for_each_file(struct job *job, const struct batch_queue *b, int (*step)(int fd))
+static void check_file(struct job *job, const char *path)
+{
+	int fd = io_open(job->store->dir_fd, path, O_RDWR);
+	if (fd == -ENOENT) /* trimmed or dropped meanwhile */
+		return;
+	int rc = fd < 0 ? -fd : io_written(fd);
+	if (rc != 0)
+		job_fail(job, rc, "cannot sync a consume queue");
+	if (fd >= 0)
+		close(fd);
+}
+
+/* Adds each file of the queue that is not durable to `group`. If that is NULL, only checks the
+ * files for write errors. */
+static void for_each_file(struct job *job, const struct batch_queue *b, struct sync_group *group)
 {
 	uint64_t size = job->store->options.queue_segment_bytes;
 	char path[QUEUE_PATH_BYTES];
 	for (uint64_t start = b->from - b->from % size; start < b->upto && continues(job);
 	     start += size) {
 		cqueue_path(path, b->queue, start);
-		int fd = io_open(job->store->dir_fd, path, O_RDWR);
-		if (fd == -ENOENT) /* trimmed or dropped meanwhile */
-			continue;
-		int rc = fd < 0 ? -fd : step(fd);
-		if (rc != 0)
-			job_fail(job, rc, "cannot sync a consume queue");
-		if (fd >= 0)
-			close(fd);
+		if (group)
+			add_path(job, group, path, false);
+		else
+			check_file(job, path);
 	}
 }
 
@@ -97,14 +120,9 @@ static void check_writeback(struct job *job)
 {
 	const struct queue_batch *batch = (const struct queue_batch *)job;
 	for (uint32_t i = 0; i < batch->n && job->status == 0; i++) {
-		for_each_file(job, &batch->queues[i], io_written);
+		for_each_file(job, &batch->queues[i], NULL);
 		worker_pace(&job->store->slow);
 	}
-}
-
-static int sync_data(int fd)
-{
-	return io_sync(fd, false);
 }
 
 void batch_write_again(struct job *job)
@@ -165,22 +183,27 @@ static bool syncfs_unless_canceled(struct job *job)
  * Syncs the whole file system. Returns false if the files must be synced one by one instead,
  * because an error of syncfs() may concern another program's file.
  */
-static bool sync_file_system(struct job *job)
+static bool sync_file_system(struct job *job, struct sync_group *group)
 {
 	if (!syncfs_unless_canceled(job))
 		return false;
-	check_writeback(job);           /* before Linux 5.8, syncfs() reports no errors */
-	sync_folder(job, QUEUE_FOLDER); /* reports a failed journal */
+	check_writeback(job); /* before Linux 5.8, syncfs() reports no errors */
+	add_path(job, group, QUEUE_FOLDER, true); /* reports a failed journal */
 	return true;
 }
 
 void batch_sync_files(struct job *job)
 {
 	const struct queue_batch *batch = (const struct queue_batch *)job;
-	if (batch->n > QUEUES_MANY && io_keeps_promises(job->store->dir_fd) &&
-	    sync_file_system(job))
-		return;
-	for (uint32_t i = 0; i < batch->n; i++) /* not paced: each file waits for the disk */
-		for_each_file(job, &batch->queues[i], sync_data);
-	sync_folders(job);
+	/* Nothing waits for a large gradual sync, so it leaves the disk to the commit log. */
+	bool is_background = batch->is_gradual && batch->n > QUEUES_FEW;
+	struct sync_group group = { .dir_fd = job->store->dir_fd,
+				    .limit = is_background ? 1 : SYNC_GROUP_MAX };
+	if (batch->n <= QUEUES_MANY || !io_keeps_promises(job->store->dir_fd) ||
+	    !sync_file_system(job, &group)) {
+		for (uint32_t i = 0; i < batch->n; i++) /* not paced: each waits for the disk */
+			for_each_file(job, &batch->queues[i], &group);
+		add_folders(job, &group);
+	}
+	finish_group(job, &group);
 }
