@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #define GROUPS_FILE "config/subscriptionGroup.json"
+#define MAPPINGS_FILE "config/topicQueueMapping.json"
 #define MARK 123456 /* a value that no file has */
 
 static struct tables *tables_of(struct world *w, enum who who)
@@ -178,6 +179,11 @@ static struct world *begin_trio(void)
 {
 	struct world *w = group_create(TRIO);
 	create_group(w, A);
+	assert_int_equal(ask(w, A, REQ_UPDATE_AND_CREATE_STATIC_TOPIC,
+			     FIELDS("topic", "Static", "readQueueNums", "1", "writeQueueNums", "1",
+				    "perm", "6", "topicFilterType", "SINGLE_TAG"),
+			     "{\"totalQueues\":1,\"bname\":\"b0\",\"hostedQueues\":{0:[{\"bname\":"
+			     "\"b0\",\"queueId\":0}]}}"), RES_SUCCESS);
 	set_queues(w, A, "7");
 	send_many(w, A, 10);
 	commit_offset(w, A, "7");
@@ -202,6 +208,11 @@ static void end_handover(struct world *w)
 	assert_int_equal(serving_master(w), B);
 }
 
+static void assert_has_mapping(struct world *w, enum who who)
+{
+	assert_non_null(topics_find(tables_of(w, who)->topics, slice_str("Static"))->mapping);
+}
+
 static void a_handover_saves_no_unchanged_table(void **state)
 {
 	struct world *w = begin_trio();
@@ -212,6 +223,22 @@ static void a_handover_saves_no_unchanged_table(void **state)
 	assert_int_equal(count_saves(GROUPS_FILE), 0);
 	assert_int_equal(count_saves("config/messageRequestMode.json"), 0);
 	assert_int_equal(count_saves("config/queueEnds.json"), 0);
+	assert_int_equal(count_saves(MAPPINGS_FILE), 0);
+	assert_has_mapping(w, B);
+	const struct changes *changes = tables_of(w, B)->changes;
+	assert_int_equal(changes->stamps[TABLE_MAPPINGS], changes->stamps[TABLE_TOPICS]);
+	world_destroy(w);
+}
+
+static void a_handover_replaces_a_damaged_file_of_mappings(void **state)
+{
+	struct world *w = begin_trio();
+	(void)state;
+	write_file(w, B, MAPPINGS_FILE, blob_create((const uint8_t *)"{", 1));
+	begin_handover(w);
+	end_handover(w);
+	assert_has_mapping(w, B);
+	assert_true(document_find(disk_of(w, B), MAPPINGS_FILE)->now->len > 1);
 	world_destroy(w);
 }
 
@@ -224,6 +251,7 @@ static void assert_survives_power_cut(struct world *w, enum who who)
 	const struct tables *t = tables_of(w, who);
 	assert_int_equal(topics_find(t->topics, slice_str(TOPIC))->read_queues, 7);
 	assert_non_null(groups_find(t->groups, slice_str("G")));
+	assert_has_mapping(w, who);
 	assert_int_equal(t->changes->lost_tables, 0);
 	heal(w);
 	await_set(w, 3);
@@ -258,6 +286,8 @@ static void a_snapshot_with_a_changed_table_survives_a_power_cut(void **state)
 	struct world *w = begin_trio();
 	(void)state;
 	set_queues(w, A, "5");
+	pass_ms(w, 1000); /* a slave applies a change only when its record is visible */
+	assert_int_equal(topics_find(tables_of(w, C)->topics, slice_str(TOPIC))->read_queues, 5);
 	isolate(w, C);
 	await_set(w, 2);
 	set_queues(w, A, "7");
@@ -278,6 +308,7 @@ int main(void)
 		cmocka_unit_test(a_damaged_file_is_replaced),
 		cmocka_unit_test(a_truncation_forgets_the_pops_that_it_removes),
 		cmocka_unit_test(a_handover_saves_no_unchanged_table),
+		cmocka_unit_test(a_handover_replaces_a_damaged_file_of_mappings),
 		cmocka_unit_test(a_power_cut_at_any_save_of_a_handover_loses_nothing),
 		cmocka_unit_test(a_snapshot_with_a_changed_table_survives_a_power_cut),
 	};

@@ -31,7 +31,14 @@ static void carry_deletions(void *table, void *previous)
 	d->restored = json_incref(old->restored);
 }
 
-static void renew_topic(struct topics *t, struct topic *topic)
+/* The mappings of static topics have a file of their own, which is loaded if it is current. */
+static bool carries_mappings(const struct topics *previous)
+{
+	const struct document *doc = previous->mappings_document;
+	return doc->has_skipped_save && document_is_saved(doc);
+}
+
+static void renew_topic(struct topics *t, struct topic *topic, bool keeps_mapping)
 {
 	const struct topic old = *topic;
 	*topic = (struct topic){ .name = old.name,
@@ -45,7 +52,10 @@ static void renew_topic(struct topics *t, struct topic *topic)
 				 .is_system = old.is_system,
 				 .changed_at = ++t->n_changes };
 	topic_set_attributes(topic, old.attributes);
-	json_decref(old.mapping); /* it has a file of its own */
+	if (keeps_mapping)
+		topic->mapping = old.mapping;
+	else
+		json_decref(old.mapping);
 	free((void *)old.queues);
 	free(old.lives);
 }
@@ -56,13 +66,20 @@ static void carry_topics(void *table, void *previous)
 	struct map_entry *e;
 	move_map(&t->table, &old->table);
 	for (uint32_t pos = 0; (e = map_next(&t->table, &pos));)
-		renew_topic(t, e->value);
+		renew_topic(t, e->value, carries_mappings(old));
 	t->version = old->version;
 	t->foreign = json_incref(old->foreign);
 	t->told_upto = old->told_upto;
 	t->saved_at = old->saved_at;
 	t->is_of_log = t->deleted->list.log != 0;
 	carry_stamp(t->changes, old->changes, TABLE_TOPICS);
+}
+
+/* carry_topics() has moved the mappings themselves. */
+static void carry_mappings(void *table, void *previous)
+{
+	struct topics *t = table, *old = previous;
+	carry_stamp(t->changes, old->changes, TABLE_MAPPINGS);
 }
 
 static void carry_groups(void *table, void *previous)
@@ -133,6 +150,7 @@ void tables_prepare_carry(const struct tables *t)
 {
 	t->topics->document->is_carried = t->groups->document->is_carried = true;
 	t->offsets->document->is_carried = t->modes->document->is_carried = true;
+	t->topics->mappings_document->is_carried = true;
 }
 
 void tables_carry_out(const struct tables *t)
@@ -150,6 +168,8 @@ void tables_carry_in(const struct tables *t, const struct tables *previous)
 	t->documents->previous = previous->documents;
 	t->deleted->document->carry_in = carry_deletions;
 	t->topics->document->carry_in = carry_topics;
+	if (carries_mappings(previous->topics))
+		t->topics->mappings_document->carry_in = carry_mappings;
 	t->groups->document->carry_in = carry_groups;
 	t->offsets->document->carry_in = carry_offsets;
 	if (t->offsets->light_document)
