@@ -2,6 +2,7 @@
 #include "sim/consumer_scene.h"
 #include "sim/failover_scene.h"
 #include "sim/fault_scene.h"
+#include "memory.h"
 #include <stdio.h>
 
 #define GROUPS_FILE "config/subscriptionGroup.json"
@@ -148,13 +149,15 @@ static void a_truncation_forgets_the_pops_that_it_removes(void **state)
 /* The names of the metadata files that all replicas have begun to save. */
 static struct {
 	int32_t (*save)(struct mosaic_store *store, struct mosaic_doc *doc);
+	const struct disk *only_disk; /* if not NULL, only the saves on this disk count */
 	char names[256][64];
 	uint32_t n;
 } saves;
 
 static int32_t record_save(struct mosaic_store *store, struct mosaic_doc *doc)
 {
-	if (saves.n < ARRAY_LEN(saves.names))
+	if (saves.n < ARRAY_LEN(saves.names) &&
+	    (!saves.only_disk || store->disk == saves.only_disk))
 		snprintf(saves.names[saves.n++], sizeof(saves.names[0]), "%s", doc->name);
 	return saves.save(store, doc);
 }
@@ -242,6 +245,24 @@ static void a_handover_replaces_a_damaged_file_of_mappings(void **state)
 	world_destroy(w);
 }
 
+/* The successor saves its new id first, and its epoch last. */
+static void a_new_master_saves_its_roster_once_while_it_opens(void **state)
+{
+	struct world *w = begin_trio();
+	(void)state;
+	saves.only_disk = disk_of(w, B);
+	begin_handover(w);
+	end_handover(w);
+	saves.only_disk = NULL;
+	uint32_t at = 0;
+	while (at < saves.n && strcmp(saves.names[at], "config/mosaicSettings.json") != 0)
+		at++;
+	assert_true(at + 2 < saves.n);
+	assert_string_equal(saves.names[at + 1], "config/mosaicRoster.json");
+	assert_string_equal(saves.names[at + 2], "epochFileCheckpoint");
+	world_destroy(w);
+}
+
 /* Restarts the replica without a network, so that only its own disk can supply the tables. */
 static void assert_survives_power_cut(struct world *w, enum who who)
 {
@@ -309,6 +330,7 @@ int main(void)
 		cmocka_unit_test(a_truncation_forgets_the_pops_that_it_removes),
 		cmocka_unit_test(a_handover_saves_no_unchanged_table),
 		cmocka_unit_test(a_handover_replaces_a_damaged_file_of_mappings),
+		cmocka_unit_test(a_new_master_saves_its_roster_once_while_it_opens),
 		cmocka_unit_test(a_power_cut_at_any_save_of_a_handover_loses_nothing),
 		cmocka_unit_test(a_snapshot_with_a_changed_table_survives_a_power_cut),
 	};

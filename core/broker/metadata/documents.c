@@ -15,6 +15,7 @@
  */
 #include "base/err.h"
 #include "base/mem.h"
+#include "metadata/document_flush.h"
 #include "metadata/documents_priv.h"
 #include <stdlib.h>
 
@@ -329,6 +330,11 @@ static void flushed_one(struct mosaic_req *req)
 	flush->done(flush);
 }
 
+void document_skip_next_flush(struct document *doc)
+{
+	doc->skips_next_flush = true;
+}
+
 int documents_flush(struct documents *d, struct mosaic_req *req)
 {
 	ASSERT(!d->flush);
@@ -337,8 +343,13 @@ int documents_flush(struct documents *d, struct mosaic_req *req)
 	d->flush_left = d->n;
 	d->flush_status = 0;
 	for (uint32_t i = 0; i < d->n; i++) {
-		d->list[i]->flush = (struct mosaic_req){ .done = flushed_one, .data = d };
-		document_saved(d->list[i], &d->list[i]->flush);
+		struct document *doc = d->list[i];
+		doc->flush = (struct mosaic_req){ .done = flushed_one, .data = d };
+		if (doc->skips_next_flush)
+			d->host->post(d->host, &doc->flush);
+		else
+			document_saved(doc, &doc->flush);
+		doc->skips_next_flush = false;
 	}
 	return 0;
 }

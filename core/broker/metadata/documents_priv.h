@@ -26,6 +26,7 @@ struct document {
 	void (*carry_in)(void *table, void *previous_table);
 	bool is_carried; /* from the previous opening, or into the next one */
 	bool has_skipped_save; /* which would only have advanced the stamp */
+	bool skips_next_flush; /* document_flush.h */
 	struct buf content;
 	struct entry_cache cache; /* of `content` */
 	struct mosaic_sync sync; /* of the log, up to its end when the content was written */

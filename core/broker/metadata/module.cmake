@@ -8,4 +8,5 @@ mosaic_module(
 		mappings.h modes.h names.h offsets.h queue_ends.h read_watch.h settings_port.h
 		offset_index.h offset_key.h offsets_copy.h resend_mark.h topic_case.h usage.h
 		snapshot.h stats.h store_time.h subscription.h system_topics.h tables.h topics.h
-		tables_carryover.h users.h valid_ends.h client_listing.h client_watch.h)
+		tables_carryover.h users.h valid_ends.h client_listing.h client_watch.h
+		document_flush.h)

@@ -10,6 +10,7 @@
 #include "base/mem.h"
 #include "handlers/control.h"
 #include "manual/manual.h"
+#include "metadata/document_flush.h"
 #include "peers/lock_sync.h"
 #include "repair/repair.h"
 #include "replica/pull_restart.h"
@@ -309,6 +310,7 @@ static void join_broker(struct broker_service *n)
 	machine_init(r->machine);
 	roster_init(&r->roster, r->tables, &n->broker->config.self,
 		    settings_document(n->broker->settings));
+	document_skip_next_flush(r->roster.document); /* open_as() saves it, with the new role */
 	r->machine->table_server = (struct table_server){ .tables = r->tables,
 							  .levels = r->levels,
 							  .timers = r->timers,
