@@ -12,7 +12,7 @@
 enum address_check {
 	ADDRESS_CHECK_SUBNET, /* all that a running server can check, having no capabilities */
 	ADDRESS_CHECK_START,  /* the capabilities */
-	ADDRESS_CHECK_USE     /* strangers, which do not prevent a start */
+	ADDRESS_CHECK_USE     /* strangers and the link, which do not prevent a start */
 };
 
 /* Returns the broker's failover options, or NULL if it holds no address. */

@@ -1,7 +1,6 @@
 #include "address/interface.h"
 #include <arpa/inet.h>
 #include <errno.h>
-#include <ifaddrs.h>
 #include <linux/inet_diag.h>
 #include <linux/rtnetlink.h>
 #include <linux/sock_diag.h>
@@ -9,68 +8,12 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 #define LABEL_SUFFIX ":mq" /* distinguishes the held address from those of other programs */
 
-/* ---- finding the interface ---- */
-
-static uint32_t number_of(const struct sockaddr *address)
-{
-	struct sockaddr_in v4;
-	memcpy(&v4, address, sizeof(v4));
-	return ntohl(v4.sin_addr.s_addr);
-}
-
-static bool is_held(const struct ifaddrs *a)
-{
-	const char *suffix = strrchr(a->ifa_name, ':');
-	return suffix && strcmp(suffix, LABEL_SUFFIX) == 0 &&
-	       number_of(a->ifa_netmask) == UINT32_MAX;
-}
-
-/* A subnet's first and last addresses belong to no host. */
-static bool can_carry(const struct ifaddrs *a, uint32_t ip)
-{
-	uint32_t mask = number_of(a->ifa_netmask), host = ip & ~mask;
-	return (a->ifa_flags & (IFF_BROADCAST | IFF_NOARP)) == IFF_BROADCAST &&
-	       (number_of(a->ifa_addr) & mask) == (ip & mask) && host != 0 && host != ~mask;
-}
-
-int interface_find(struct interface *i, struct mosaic_error *err)
-{
-	struct ifaddrs *all = NULL;
-	const struct ifaddrs *best = NULL, *owner = NULL;
-	uint32_t ip = ntohl(i->ip.s_addr);
-	char text[INET_ADDRSTRLEN];
-	int rc = 0;
-	if (getifaddrs(&all) != 0)
-		return err_set_os(err, MOSAIC_E_IO, errno, "cannot list the network interfaces");
-	for (const struct ifaddrs *a = all; a; a = a->ifa_next) {
-		if (!a->ifa_addr || a->ifa_addr->sa_family != AF_INET || is_held(a))
-			continue;
-		if (number_of(a->ifa_addr) == ip)
-			owner = a;
-		if (can_carry(a, ip) &&
-		    (!best || number_of(a->ifa_netmask) > number_of(best->ifa_netmask)))
-			best = a;
-	}
-	inet_ntop(AF_INET, &i->ip, text, sizeof(text));
-	i->index = best ? if_nametoindex(best->ifa_name) : 0;
-	if (!if_indextoname(i->index, i->name))
-		rc = err_set(err, MOSAIC_E_NOTFOUND,
-			     "%s is not a host address in the subnet of any Ethernet interface of "
-			     "this machine; choose an unused address in the replicas' subnet",
-			     text);
-	else if (owner)
-		rc = err_set(err, MOSAIC_E_DENIED,
-			     "%s is already in use on this machine's interface %s; remove it "
-			     "there, or choose an unused address", text, owner->ifa_name);
-	freeifaddrs(all);
-	return rc;
-}
-
-/* ---- changing it ---- */
+/* ---- netlink ---- */
 
 static int open_netlink(int protocol)
 {
@@ -93,6 +36,138 @@ static int call_kernel(int protocol, const struct nlmsghdr *request)
 	close(fd);
 	return os;
 }
+
+/* Sends a request that has NLM_F_DUMP, and visits each result. Returns 0 or an errno value. */
+static int dump(int protocol, const struct nlmsghdr *request,
+		void (*visit)(void *ctx, struct nlmsghdr *m), void *ctx)
+{
+	struct nlmsghdr parts[512];
+	int fd = open_netlink(protocol);
+	if (fd < 0)
+		return errno;
+	int os = send(fd, request, request->nlmsg_len, 0) < 0 ? errno : EINPROGRESS;
+	while (os == EINPROGRESS) {
+		ssize_t left = recv(fd, parts, sizeof(parts), 0);
+		if (left <= 0)
+			os = left < 0 ? errno : EIO;
+		for (struct nlmsghdr *m = parts; NLMSG_OK(m, left); m = NLMSG_NEXT(m, left))
+			if (m->nlmsg_type == NLMSG_DONE || m->nlmsg_type == NLMSG_ERROR)
+				os = -*(const int *)NLMSG_DATA(m);
+			else
+				visit(ctx, m);
+	}
+	close(fd);
+	return os;
+}
+
+/* ---- finding the interface ---- */
+
+/* An address of this machine. Its label is any text, so only the index identifies the interface. */
+struct local_address {
+	uint32_t ip; /* in host byte order */
+	unsigned index, prefix_len;
+	char label[IF_NAMESIZE];
+};
+
+struct search {
+	uint32_t ip;
+	unsigned best_index, best_score;
+	struct local_address owner; /* another program's use of `ip`, unless its index is 0 */
+};
+
+/* Returns 0 if the interface does not exist. */
+static unsigned flags_of(unsigned index)
+{
+	struct ifreq request = { 0 };
+	int fd = open_netlink(NETLINK_ROUTE);
+	if (fd < 0)
+		return 0;
+	bool is_known = if_indextoname(index, request.ifr_name) &&
+			ioctl(fd, SIOCGIFFLAGS, &request) == 0;
+	close(fd);
+	return is_known ? (unsigned short)request.ifr_flags : 0;
+}
+
+static struct local_address parse_address(struct nlmsghdr *m)
+{
+	struct ifaddrmsg *header = NLMSG_DATA(m);
+	struct local_address a = { .index = header->ifa_index,
+				   .prefix_len = header->ifa_prefixlen };
+	int left = (int)IFA_PAYLOAD(m);
+	for (struct rtattr *at = IFA_RTA(header); RTA_OK(at, left); at = RTA_NEXT(at, left))
+		if (at->rta_type == IFA_LOCAL)
+			a.ip = ntohl(*(const uint32_t *)RTA_DATA(at));
+		else if (at->rta_type == IFA_LABEL)
+			snprintf(a.label, sizeof(a.label), "%s", (const char *)RTA_DATA(at));
+	return a;
+}
+
+static bool is_held(const struct local_address *a)
+{
+	const char *suffix = strrchr(a->label, ':');
+	return suffix && strcmp(suffix, LABEL_SUFFIX) == 0 && a->prefix_len == 32;
+}
+
+/* A subnet's first and last addresses belong to no host. */
+static bool is_in_subnet(const struct local_address *a, uint32_t ip)
+{
+	uint32_t host_mask = (uint32_t)(UINT64_C(0xffffffff) >> a->prefix_len);
+	uint32_t host = ip & host_mask;
+	return (a->ip | host_mask) == (ip | host_mask) && host != 0 && host != host_mask;
+}
+
+/* Prefers a working link, then an interface that is up, and then the longest prefix. */
+static void consider_address(void *search, struct nlmsghdr *m)
+{
+	struct search *s = search;
+	const struct local_address a = parse_address(m);
+	if (a.ip == s->ip && !is_held(&a))
+		s->owner = a;
+	unsigned flags = is_in_subnet(&a, s->ip) ? flags_of(a.index) : 0;
+	unsigned score = (flags & IFF_RUNNING ? 128 : 0) + (flags & IFF_UP ? 64 : 0) + a.prefix_len;
+	if ((flags & (IFF_BROADCAST | IFF_NOARP)) == IFF_BROADCAST &&
+	    (s->best_index == 0 || score > s->best_score)) {
+		s->best_index = a.index;
+		s->best_score = score;
+	}
+}
+
+int interface_find(struct interface *i, struct mosaic_error *err)
+{
+	const struct {
+		struct nlmsghdr header;
+		struct ifaddrmsg addresses;
+	} request = { { .nlmsg_len = sizeof(request), .nlmsg_type = RTM_GETADDR,
+			.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP }, { .ifa_family = AF_INET } };
+	struct search s = { .ip = ntohl(i->ip.s_addr) };
+	char text[INET_ADDRSTRLEN];
+	int os = dump(NETLINK_ROUTE, &request.header, consider_address, &s);
+	if (os != 0)
+		return err_set_os(err, MOSAIC_E_IO, os, "cannot list the network interfaces");
+	inet_ntop(AF_INET, &i->ip, text, sizeof(text));
+	i->index = s.best_index;
+	if (!if_indextoname(i->index, i->name))
+		return err_set(err, MOSAIC_E_NOTFOUND,
+			       "%s is not a host address in the subnet of any Ethernet interface "
+			       "of this machine; choose an unused address in the replicas' subnet",
+			       text);
+	if (s.owner.index != 0)
+		return err_set(err, MOSAIC_E_DENIED,
+			       "%s is already in use on this machine's interface %s; remove it "
+			       "there, or choose an unused address", text, s.owner.label);
+	return interface_check_link(i, err);
+}
+
+/* IFF_RUNNING is the operational state UP, or UNKNOWN from a driver that reports none. */
+int interface_check_link(const struct interface *i, struct mosaic_error *err)
+{
+	if (flags_of(i->index) & IFF_RUNNING)
+		return 0;
+	return err_set(err, MOSAIC_E_AGAIN,
+		       "the interface %s is down or has no carrier; restore its link", i->name);
+}
+
+/* ---- changing it ---- */
 
 /* With the prefix length 32, the address is never the source of a connection to another host. */
 static int change_address(const struct interface *i, uint16_t type, uint16_t flags)
@@ -151,8 +226,10 @@ static struct socket_request socket_request(uint8_t family, uint16_t type, uint1
 	};
 }
 
-static void reset_if_at(struct in_addr ip, const struct inet_diag_msg *found)
+static void reset_if_at(void *address, struct nlmsghdr *m)
 {
+	const struct in_addr ip = *(const struct in_addr *)address;
+	const struct inet_diag_msg *found = NLMSG_DATA(m);
 	const uint32_t v4[4] = { ip.s_addr }, mapped[4] = { 0, 0, htonl(0xffff), ip.s_addr };
 	struct socket_request request =
 		socket_request(found->idiag_family, SOCK_DESTROY, NLM_F_ACK);
@@ -164,19 +241,8 @@ static void reset_if_at(struct in_addr ip, const struct inet_diag_msg *found)
 
 static void reset_family(struct in_addr ip, uint8_t family)
 {
-	const struct socket_request dump = socket_request(family, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP);
-	struct nlmsghdr parts[512];
-	int fd = open_netlink(NETLINK_SOCK_DIAG);
-	if (fd < 0)
-		return;
-	bool has_more = send(fd, &dump, sizeof(dump), 0) > 0;
-	for (ssize_t left; has_more && (left = recv(fd, parts, sizeof(parts), 0)) > 0;)
-		for (struct nlmsghdr *m = parts; NLMSG_OK(m, left); m = NLMSG_NEXT(m, left)) {
-			has_more = m->nlmsg_type == SOCK_DIAG_BY_FAMILY;
-			if (has_more)
-				reset_if_at(ip, NLMSG_DATA(m));
-		}
-	close(fd);
+	const struct socket_request all = socket_request(family, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP);
+	(void)dump(NETLINK_SOCK_DIAG, &all.header, reset_if_at, &ip);
 }
 
 void interface_reset_connections(const struct interface *i)

@@ -14,9 +14,12 @@ struct interface {
 	char name[IF_NAMESIZE];
 };
 
-/* Sets `index` and `name` for `ip`. Returns MOSAIC_E_NOTFOUND if no interface is in its subnet, or
- * MOSAIC_E_DENIED if another program has configured the address on this machine. */
+/* Sets `index` and `name` for `ip`. Returns MOSAIC_E_NOTFOUND if no interface is in its subnet,
+ * MOSAIC_E_DENIED if another program has configured the address on this machine, or MOSAIC_E_AGAIN
+ * if no interface in the subnet has a working link. */
 NODISCARD int interface_find(struct interface *i, struct mosaic_error *err);
+/* Returns MOSAIC_E_AGAIN if the interface is down, has no carrier or no longer exists. */
+NODISCARD int interface_check_link(const struct interface *i, struct mosaic_error *err);
 /* Adds or renews the address. The kernel removes it after INTERFACE_LIFETIME_S. */
 NODISCARD int interface_add_address(const struct interface *i, struct mosaic_error *err);
 void interface_remove_address(const struct interface *i);

@@ -388,7 +388,24 @@ def test_errors_name_their_cause(lab):
     for host, text in (STRANGER, 'by another machine'), (HOSTS[0], "on this machine's interface eth0"):
         with used_by(host):
             refuses(['check'], f'{IP} is already in use {text}')
-    subprocess.run([*server.wrapper, lab.mosaic, 'check', 'mosaic.json'], cwd=server.dir, capture_output=True, check=True)
+
+    def accepts(command):
+        subprocess.run([*server.wrapper, lab.mosaic, *command.split(), 'mosaic.json'], cwd=server.dir, capture_output=True, check=True)
+
+    accepts('check')
+    host = f'-n {HOSTS[0]}'
+    with changed(f'{host} link add spare type veth peer name plug', f'{host} link del spare'):
+        ip(f'{host} addr add 10.9.0.99/25 dev spare')  # a longer prefix than that of eth0
+        with used_by(STRANGER):  # which only a probe on eth0 finds
+            refuses(['check'], f'{IP} is already in use by another machine')
+        ip(f'{host} addr add 10.7.0.1/24 dev spare label spare-lan')
+        for state in 'down', 'up':
+            ip(f'{host} link set spare {state}')
+            refuses(['check'], 'the interface spare is down or has no carrier', '10.7.0.100:10911')
+        accepts('run --dry-run')
+        ip(f'{host} link set plug up')
+        until('the carrier', lambda: 'state UP' in ip(f'{host} link show spare'))
+        accepts('check')
 
     for options, text in (('', '--group-address broker-a=IP:10911'),
                           (f'--group-address broker-a={IP}:1', '--group-address broker-a=IP:10911'),
