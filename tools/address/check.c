@@ -83,7 +83,8 @@ int address_prepare(const struct config *config, const struct config_broker *b,
 	int rc = check_options(config, b, &arp->interface.ip, err);
 	if (rc == 0)
 		rc = interface_find(&arp->interface, err);
-	if ((rc == MOSAIC_E_DENIED || rc == MOSAIC_E_AGAIN) && level < ADDRESS_CHECK_USE)
+	if ((rc == MOSAIC_E_DENIED && level == ADDRESS_CHECK_START) ||
+	    (rc == MOSAIC_E_AGAIN && level < ADDRESS_CHECK_USE))
 		rc = 0;
 	return rc == 0 && level >= ADDRESS_CHECK_START ? open_socket(arp, err) : rc;
 }

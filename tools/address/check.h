@@ -8,7 +8,8 @@
 
 #define ADDRESS_CAPABILITIES (CAPABILITY(CAP_NET_ADMIN) | CAPABILITY(CAP_NET_RAW))
 
-/* Each level includes the earlier ones. */
+/* Each level includes the earlier ones, except that a server starts even if this machine already
+ * uses the address: its holder waits until the address is free. */
 enum address_check {
 	ADDRESS_CHECK_SUBNET, /* all that a running server can check, having no capabilities */
 	ADDRESS_CHECK_START,  /* the capabilities */

@@ -385,6 +385,7 @@ def test_errors_name_their_cause(lab):
     refuses(everywhere, 'would not reach it', f'{IP}:10912')
     for only in 'net_admin', 'net_raw':
         refuses(['check', 'run'], 'needs the capabilities CAP_NET_ADMIN and CAP_NET_RAW', wrapper=with_capabilities([only]))
+    refuses(['check', 'run --dry-run'], f"{HOSTS[0]} is already in use on this machine's interface eth0", f'{HOSTS[0]}:10911')
     for host, text in (STRANGER, 'by another machine'), (HOSTS[0], "on this machine's interface eth0"):
         with used_by(host):
             refuses(['check'], f'{IP} is already in use {text}')
