@@ -71,6 +71,11 @@ mosaic_test(address_test_holder unit/address/test_holder.c unit LIBS module_brok
 target_sources(address_test_holder PRIVATE ${CMAKE_SOURCE_DIR}/tools/address/holder.c)
 target_include_directories(address_test_holder PRIVATE ${CMAKE_SOURCE_DIR}/tools)
 target_link_options(address_test_holder PRIVATE -Wl,--wrap=poll)
+mosaic_test(address_test_arp unit/address/test_arp.c unit LIBS module_broker)
+target_sources(address_test_arp PRIVATE ${CMAKE_SOURCE_DIR}/tools/address/arp.c)
+target_include_directories(address_test_arp PRIVATE ${CMAKE_SOURCE_DIR}/tools)
+target_link_options(address_test_arp PRIVATE
+	-Wl,--wrap=sendto,--wrap=recvfrom,--wrap=__recvfrom_chk,--wrap=ioctl,--wrap=if_indextoname)
 foreach(name changes master_look state_copy)
 	target_link_libraries(broker_test_${name} PRIVATE module_tables module_peers)
 endforeach()

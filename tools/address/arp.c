@@ -8,8 +8,10 @@
 #include <netpacket/packet.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <unistd.h>
 
 #define MARK_MAGIC 0x4d51
+#define ETHERTYPE_COPIES 0x88b5 /* IEEE 802 Local Experimental EtherType 1 */
 #define USE_NS (3 * SECOND_NS)  /* for which a packet shows that its sender uses the address */
 #define MARK_NS (5 * SECOND_NS) /* longer than the address can outlast its holder */
 #define BROADCAST ((const uint8_t[ETH_ALEN]){ 0xff, 0xff, 0xff, 0xff, 0xff, 0xff })
@@ -35,22 +37,42 @@ static void read_mac(const struct arp *a, unsigned index, uint8_t mac[ETH_ALEN])
 {
 	struct ifreq request = { 0 };
 	if (if_indextoname(index, request.ifr_name))
-		(void)ioctl(a->fd, SIOCGIFHWADDR, &request);
+		(void)ioctl(a->fds[ARP_STANDARD], SIOCGIFHWADDR, &request);
 	memcpy(mac, request.ifr_hwaddr.sa_data, ETH_ALEN);
+}
+
+static uint16_t protocol_of(enum arp_channel channel)
+{
+	return htons(channel == ARP_STANDARD ? ETHERTYPE_ARP : ETHERTYPE_COPIES);
 }
 
 int arp_open(struct arp *a)
 {
-	a->fd = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, htons(ETHERTYPE_ARP));
-	return a->fd < 0 ? errno : 0;
+	for (enum arp_channel c = 0; c < ARP_CHANNELS; c++) {
+		a->fds[c] = socket(AF_PACKET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK,
+				   protocol_of(c));
+		if (a->fds[c] >= 0)
+			continue;
+		int os = errno;
+		while (c > 0)
+			close(a->fds[--c]);
+		return os;
+	}
+	return 0;
+}
+
+void arp_close(struct arp *a)
+{
+	for (enum arp_channel c = 0; c < ARP_CHANNELS; c++)
+		close(a->fds[c]);
 }
 
 /* ---- sending: each packet is repeated later, so errors are ignored ---- */
 
-static void send_request(const struct arp *a, unsigned index, const uint8_t mac[ETH_ALEN],
-			 const struct arp_mark *mark, bool redirects)
+static void send_request(const struct arp *a, enum arp_channel channel, unsigned index,
+			 const uint8_t mac[ETH_ALEN], const struct arp_mark *mark, bool redirects)
 {
-	struct sockaddr_ll to = { .sll_family = AF_PACKET, .sll_protocol = htons(ETHERTYPE_ARP),
+	struct sockaddr_ll to = { .sll_family = AF_PACKET, .sll_protocol = protocol_of(channel),
 				  .sll_ifindex = (int)index, .sll_halen = ETH_ALEN };
 	struct packet p = { .header = request_header(),
 			    .sender_ip = redirects ? a->interface.ip.s_addr : 0,
@@ -62,17 +84,18 @@ static void send_request(const struct arp *a, unsigned index, const uint8_t mac[
 	}
 	read_mac(a, index, p.sender_mac);
 	memcpy(to.sll_addr, mac, ETH_ALEN);
-	(void)sendto(a->fd, &p, sizeof(p), 0, (const struct sockaddr *)&to, sizeof(to));
+	(void)sendto(a->fds[channel], &p, sizeof(p), 0, (const struct sockaddr *)&to, sizeof(to));
 }
 
 void arp_probe(const struct arp *a)
 {
-	send_request(a, a->interface.index, BROADCAST, NULL, false);
+	arp_announce(a, NULL, false);
 }
 
 void arp_announce(const struct arp *a, const struct arp_mark *mark, bool redirects)
 {
-	send_request(a, a->interface.index, BROADCAST, mark, redirects);
+	for (enum arp_channel c = 0; c < ARP_CHANNELS; c++)
+		send_request(a, c, a->interface.index, BROADCAST, mark, redirects);
 }
 
 /* ---- receiving ---- */
@@ -97,13 +120,41 @@ static struct arp_neighbor *neighbor_of(struct arp *a, const uint8_t mac[ETH_ALE
 	return oldest;
 }
 
-bool arp_receive(struct arp *a, const struct arp_mark *own)
+/* A switch keeps responding for a holder that has failed without a release. A use that begins
+ * later, or outlasts a release, is that of another program on the holder's host. */
+static void note_use(struct arp_neighbor *n, uint64_t now_ns)
+{
+	bool continues = n->is_holder && n->mark.rank != 0 && now_ns - n->used_ns <= USE_NS;
+	n->is_holder = continues || (n->marked_ns != 0 && now_ns - n->marked_ns < MARK_NS);
+	n->used_ns = now_ns;
+}
+
+/* Returns true if the neighbor has just released the address. */
+static bool note_mark(struct arp_neighbor *n, const struct packet *p)
+{
+	bool has_held = n->mark.rank != 0;
+	n->marked_ns = progress_now_ns();
+	n->mark = (struct arp_mark){ be64toh(p->group_id), be64toh(p->rank) };
+	n->is_holder = true;
+	return has_held && n->mark.rank == 0;
+}
+
+/* The kernel responds on every interface, so each needs the mark. Release 0.8 takes every mark of
+ * rank 0 for a release, so a holder without the address responds only to the copy. */
+static void respond(const struct arp *a, enum arp_channel channel, unsigned index,
+		    const struct packet *probe, const struct arp_mark *own)
+{
+	if (own && (own->rank != 0 || channel == ARP_COPIES))
+		send_request(a, channel, index, probe->sender_mac, own, false);
+}
+
+static bool receive_packet(struct arp *a, enum arp_channel channel, const struct arp_mark *own)
 {
 	const struct arphdr expected = request_header();
 	struct sockaddr_ll from = { 0 };
 	struct packet p = { 0 };
 	uint8_t own_mac[ETH_ALEN];
-	ssize_t len = recvfrom(a->fd, &p, sizeof(p), 0, (struct sockaddr *)&from,
+	ssize_t len = recvfrom(a->fds[channel], &p, sizeof(p), 0, (struct sockaddr *)&from,
 			       &(socklen_t){ sizeof(from) });
 	bool is_used = p.sender_ip == a->interface.ip.s_addr;
 	bool is_probe = p.sender_ip == 0 && p.target_ip == a->interface.ip.s_addr;
@@ -113,8 +164,7 @@ bool arp_receive(struct arp *a, const struct arp_mark *own)
 	    p.header.ar_hln != expected.ar_hln || p.header.ar_pln != expected.ar_pln)
 		return false;
 	if (is_probe && !is_marked) {
-		if (own) /* the kernel responds on every interface, so each needs the mark */
-			send_request(a, (unsigned)from.sll_ifindex, p.sender_mac, own, false);
+		respond(a, channel, (unsigned)from.sll_ifindex, &p, own);
 		return false;
 	}
 	read_mac(a, a->interface.index, own_mac);
@@ -123,12 +173,17 @@ bool arp_receive(struct arp *a, const struct arp_mark *own)
 		return false;
 	struct arp_neighbor *n = neighbor_of(a, p.sender_mac);
 	if (is_used)
-		n->used_ns = progress_now_ns();
-	if (!is_marked)
-		return false;
-	n->marked_ns = progress_now_ns();
-	n->mark = (struct arp_mark){ be64toh(p.group_id), be64toh(p.rank) };
-	return n->mark.rank == 0 || (own && arp_is_outranked(a, own, n->marked_ns));
+		note_use(n, progress_now_ns());
+	return is_marked && (note_mark(n, &p) ||
+			     (own && own->rank != 0 && arp_is_outranked(a, own, n->marked_ns)));
+}
+
+bool arp_receive(struct arp *a, const struct arp_mark *own)
+{
+	bool has_news = false;
+	for (enum arp_channel c = 0; c < ARP_CHANNELS; c++)
+		has_news |= receive_packet(a, c, own);
+	return has_news;
 }
 
 int arp_find_stranger(const struct arp *a, uint64_t group_id, bool is_strict,
@@ -137,18 +192,17 @@ int arp_find_stranger(const struct arp *a, uint64_t group_id, bool is_strict,
 	char ip[INET_ADDRSTRLEN];
 	for (size_t i = 0; i < ARRAY_LEN(a->neighbors); i++) {
 		const struct arp_neighbor *n = &a->neighbors[i];
-		bool is_holder = n->marked_ns != 0 && n->used_ns < n->marked_ns + MARK_NS;
 		bool may_match = !is_strict && (group_id == 0 || n->mark.group_id == 0);
 		if (n->used_ns == 0 || progress_now_ns() - n->used_ns > USE_NS ||
-		    (is_holder && (may_match || n->mark.group_id == group_id)))
+		    (n->is_holder && (may_match || n->mark.group_id == group_id)))
 			continue;
 		return err_set(err, MOSAIC_E_DENIED,
 			       "%s is already in use by %s (MAC address "
 			       "%02x:%02x:%02x:%02x:%02x:%02x); remove it there, or choose an "
 			       "unused address",
 			       inet_ntop(AF_INET, &a->interface.ip, ip, sizeof(ip)),
-			       is_holder ? "another replica group" : "another machine", n->mac[0],
-			       n->mac[1], n->mac[2], n->mac[3], n->mac[4], n->mac[5]);
+			       n->is_holder ? "another replica group" : "another machine",
+			       n->mac[0], n->mac[1], n->mac[2], n->mac[3], n->mac[4], n->mac[5]);
 	}
 	return 0;
 }
@@ -157,8 +211,8 @@ bool arp_is_outranked(const struct arp *a, const struct arp_mark *own, uint64_t 
 {
 	for (size_t i = 0; i < ARRAY_LEN(a->neighbors); i++) {
 		const struct arp_neighbor *n = &a->neighbors[i];
-		if (heard_ns(n) >= since_ns && n->mark.group_id == own->group_id &&
-		    n->mark.rank > own->rank)
+		if (heard_ns(n) >= since_ns && heard_ns(n) - n->marked_ns < MARK_NS &&
+		    n->mark.group_id == own->group_id && n->mark.rank > own->rank)
 			return true;
 	}
 	return false;

@@ -65,12 +65,13 @@ static int open_socket(struct arp *arp, struct mosaic_error *err)
 
 static int find_stranger(struct arp *arp, struct mosaic_error *err)
 {
-	struct pollfd input = { .fd = arp->fd, .events = POLLIN };
+	struct pollfd inputs[] = { { .fd = arp->fds[ARP_STANDARD], .events = POLLIN },
+				   { .fd = arp->fds[ARP_COPIES], .events = POLLIN } };
 	for (int i = 0; i < PROBES; i++) {
 		uint64_t end_ns = progress_now_ns() + PROBE_NS;
 		arp_probe(arp);
 		while (progress_now_ns() < end_ns)
-			if (poll(&input, 1, 10) > 0)
+			if (poll(inputs, ARRAY_LEN(inputs), 10) > 0)
 				(void)arp_receive(arp, NULL);
 	}
 	return arp_find_stranger(arp, 0, false, err);
@@ -79,7 +80,7 @@ static int find_stranger(struct arp *arp, struct mosaic_error *err)
 int address_prepare(const struct config *config, const struct config_broker *b,
 		    enum address_check level, struct arp *arp, struct mosaic_error *err)
 {
-	*arp = (struct arp){ .fd = -1 };
+	*arp = (struct arp){ 0 };
 	int rc = check_options(config, b, &arp->interface.ip, err);
 	if (rc == 0)
 		rc = interface_find(&arp->interface, err);
@@ -100,10 +101,10 @@ void address_check(const struct config *config, enum address_check level,
 		if (!address_options(b))
 			continue;
 		path_at(where, sizeof(where), "%s.failover.holdAddress", b->path);
-		if (address_prepare(config, b, level, &arp, &err) != 0 ||
-		    (level == ADDRESS_CHECK_USE && find_stranger(&arp, &err) != 0))
+		int rc = address_prepare(config, b, level, &arp, &err);
+		if (rc != 0 || (level == ADDRESS_CHECK_USE && find_stranger(&arp, &err) != 0))
 			problems_add(problems, where, "%s", err.text);
-		if (arp.fd >= 0)
-			close(arp.fd);
+		if (rc == 0 && level >= ADDRESS_CHECK_START)
+			arp_close(&arp);
 	}
 }

@@ -19,7 +19,7 @@ enum address_check {
 /* Returns the broker's failover options, or NULL if it holds no address. */
 struct failover_options *address_options(const struct config_broker *b);
 /* Checks a broker that holds an address, and prepares *arp. From ADDRESS_CHECK_START on, the caller
- * must close arp->fd after a success. */
+ * must call arp_close() after a success. */
 NODISCARD int address_prepare(const struct config *config, const struct config_broker *b,
 			      enum address_check level, struct arp *arp, struct mosaic_error *err);
 /* Adds a problem for each broker that fails the checks. */

@@ -26,6 +26,7 @@ struct holder_state {
 	uint64_t requested_ns, renewed_ns, next_ns;
 	uint64_t series_ns; /* when the last series of probes began */
 	uint32_t n_probes;  /* of the running series */
+	bool is_used_here;  /* by another program */
 };
 
 static bool holds(const struct holder_state *h)
@@ -85,6 +86,7 @@ static uint64_t probe(struct holder_state *h)
 	const struct arp_mark mark = mark_of(h);
 	bool takes = h->request.action == ADDRESS_TAKE;
 	int rc = interface_find(&h->arp->interface, &err);
+	h->is_used_here = rc == MOSAIC_E_DENIED;
 	if (rc == 0)
 		rc = arp_find_stranger(h->arp, mark.group_id, takes, &err);
 	if (rc != 0 || !takes) {
@@ -138,14 +140,23 @@ static void send_status(struct holder_state *h)
 		h->sent = h->status;
 }
 
+/* The rank 0 tells a probing replica that a response with this host's MAC address is a switch's. */
+static bool receive_packets(struct holder_state *h)
+{
+	struct arp_mark mark = mark_of(h);
+	if (!holds(h))
+		mark.rank = 0;
+	return arp_receive(h->arp, h->is_used_here ? NULL : &mark);
+}
+
 void holder_run(int broker, struct arp *arp, uint64_t lease_ns)
 {
 	struct holder_state h = { .broker = broker, .arp = arp };
 	struct pollfd inputs[] = { { .fd = broker, .events = POLLIN },
-				   { .fd = arp->fd, .events = POLLIN } };
+				   { .fd = arp->fds[ARP_STANDARD], .events = POLLIN },
+				   { .fd = arp->fds[ARP_COPIES], .events = POLLIN } };
 	while (receive_requests(&h)) {
-		const struct arp_mark mark = mark_of(&h);
-		if (arp_receive(arp, holds(&h) ? &mark : NULL) && h.n_probes == 0)
+		if (receive_packets(&h) && h.n_probes == 0)
 			h.next_ns = 0;
 		uint64_t now_ns = progress_now_ns();
 		if (now_ns - h.requested_ns > lease_ns)

@@ -74,7 +74,7 @@ int holders_start(struct holders *h, struct config *config, struct mosaic_error 
 		if (rc != 0)
 			return rc;
 		rc = start_holder(h, address_options(b), &arp, err);
-		close(arp.fd);
+		arp_close(&arp);
 		if (rc != 0)
 			return rc;
 	}

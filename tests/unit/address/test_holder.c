@@ -106,7 +106,7 @@ bool arp_is_outranked(const struct arp *a, const struct arp_mark *own, uint64_t 
 
 bool arp_receive(struct arp *a, const struct arp_mark *own)
 {
-	return own && arp_is_outranked(a, own, 0);
+	return own && own->rank != 0 && arp_is_outranked(a, own, 0);
 }
 
 int arp_find_stranger(const struct arp *a, uint64_t group_id, bool is_strict,
@@ -170,7 +170,7 @@ int __wrap_poll(struct pollfd *fds, nfds_t n, int timeout_ms)
 static void run(const struct phase *phases, size_t n)
 {
 	struct phase all[8] = { { 1000, ADDRESS_TAKE, .state = ADDRESS_HELD, .n_takes = 1 } };
-	struct arp arp = { .fd = -1 };
+	struct arp arp = { 0 };
 	int ends[2];
 	assert_true(n < ARRAY_LEN(all));
 	memcpy(all + 1, phases, n * sizeof(*phases));
