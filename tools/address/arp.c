@@ -163,13 +163,16 @@ static bool receive_packet(struct arp *a, enum arp_channel channel, const struct
 	    from.sll_pkttype == PACKET_OTHERHOST || p.header.ar_pro != expected.ar_pro ||
 	    p.header.ar_hln != expected.ar_hln || p.header.ar_pln != expected.ar_pln)
 		return false;
+	read_mac(a, a->interface.index, own_mac);
+	bool is_own = memcmp(p.sender_mac, own_mac, ETH_ALEN) == 0;
 	if (is_probe && !is_marked) {
-		respond(a, channel, (unsigned)from.sll_ifindex, &p, own);
+		/* A second interface in the subnet receives this holder's probes, and the response
+		 * must not outrank the holder. */
+		const struct arp_mark unranked = { .group_id = own ? own->group_id : 0 };
+		respond(a, channel, (unsigned)from.sll_ifindex, &p, is_own ? &unranked : own);
 		return false;
 	}
-	read_mac(a, a->interface.index, own_mac);
-	if ((unsigned)from.sll_ifindex != a->interface.index ||
-	    memcmp(p.sender_mac, own_mac, ETH_ALEN) == 0)
+	if ((unsigned)from.sll_ifindex != a->interface.index || is_own)
 		return false;
 	struct arp_neighbor *n = neighbor_of(a, p.sender_mac);
 	if (is_used)

@@ -3,7 +3,8 @@
  *   series of probes -> add the address -> renew and announce it twice a second -> release it
  *
  * Failure modes: the holder releases the address if the broker ends or falls silent, or if a
- * replica with a higher rank has it too. The rank is the term, so the later master wins.
+ * replica with a higher rank has it too. The rank is the term, so the later master wins. It also
+ * releases the address if its link stays down, or if a stranger keeps using the address.
  */
 #include "address/holder.h"
 #include "base/host.h"
@@ -17,6 +18,8 @@
 #define RENEWAL_NS (500 * MS_NS)
 #define PROBE_NS (20 * MS_NS) /* the series delays every failover */
 #define PROBES 3
+/* A release breaks all connections, so a short outage or a single packet must not cause one. */
+#define FAULT_NS (4 * SECOND_NS)
 
 struct holder_state {
 	int broker;
@@ -25,6 +28,7 @@ struct holder_state {
 	struct address_status status, sent;
 	uint64_t requested_ns, renewed_ns, next_ns;
 	uint64_t series_ns; /* when the last series of probes began */
+	uint64_t sound_ns;  /* when the held address last had no fault */
 	uint32_t n_probes;  /* of the running series */
 	bool is_used_here;  /* by another program */
 };
@@ -80,6 +84,21 @@ static uint64_t renew(struct holder_state *h)
 	return RENEWAL_NS;
 }
 
+/* A stranger does not respond to announcements, so this probes too. */
+static uint64_t keep(struct holder_state *h)
+{
+	struct mosaic_error err = ERR_INIT;
+	if (interface_check_link(&h->arp->interface, &err) == 0 &&
+	    arp_find_stranger(h->arp, h->request.group_id, false, &err) == 0)
+		h->sound_ns = progress_now_ns();
+	arp_probe(h->arp);
+	if (progress_now_ns() - h->sound_ns <= FAULT_NS)
+		return renew(h);
+	release(h);
+	enter(h, ADDRESS_BLOCKED, err.text);
+	return WATCH_NS;
+}
+
 static uint64_t probe(struct holder_state *h)
 {
 	struct mosaic_error err = ERR_INIT;
@@ -100,6 +119,7 @@ static uint64_t probe(struct holder_state *h)
 		arp_probe(h->arp);
 		return PROBE_NS;
 	}
+	h->sound_ns = progress_now_ns();
 	if (!arp_is_outranked(h->arp, &mark, h->series_ns))
 		return renew(h);
 	enter(h, ADDRESS_AWAITED, "");
@@ -113,7 +133,7 @@ static uint64_t step(struct holder_state *h)
 	if (holds(h) && (h->request.action == ADDRESS_RELEASE || has_expired ||
 			 arp_is_outranked(h->arp, &mark, h->renewed_ns)))
 		release(h);
-	return holds(h) ? renew(h) : probe(h);
+	return holds(h) ? keep(h) : probe(h);
 }
 
 /* Takes the latest request. Returns false if the broker's process has ended. */

@@ -24,7 +24,7 @@ struct phase {
 	enum address_action action;
 	bool is_broker_silent;
 	bool is_holder_frozen;
-	bool fails_to_add;
+	bool fails_to_add, lacks_link, has_stranger;
 	uint64_t other_rank; /* of another replica that announces the address; 0: none */
 	/* Expected at the end. The counts are those of this phase. */
 	enum address_state state;
@@ -38,6 +38,7 @@ static struct {
 	struct address_status status;
 	uint64_t expires_ms; /* of the address on the interface; 0 after a removal */
 	int n_releases, n_takes, n_probes, n_resets, n_farewells;
+	bool has_heard_stranger; /* in response to the last probe */
 } world;
 
 static bool has_address(void)
@@ -52,10 +53,15 @@ uint64_t progress_now_ns(void)
 	return world.now_ms * MS_NS;
 }
 
+int interface_check_link(const struct interface *i, struct mosaic_error *err)
+{
+	(void)i;
+	return world.phase->lacks_link ? err_set(err, MOSAIC_E_AGAIN, "no carrier") : 0;
+}
+
 int interface_find(struct interface *i, struct mosaic_error *err)
 {
-	(void)i, (void)err;
-	return 0;
+	return interface_check_link(i, err);
 }
 
 int interface_add_address(const struct interface *i, struct mosaic_error *err)
@@ -89,6 +95,7 @@ void arp_probe(const struct arp *a)
 {
 	(void)a;
 	world.n_probes++;
+	world.has_heard_stranger = world.phase->has_stranger;
 }
 
 void arp_announce(const struct arp *a, const struct arp_mark *mark, bool redirects)
@@ -112,8 +119,8 @@ bool arp_receive(struct arp *a, const struct arp_mark *own)
 int arp_find_stranger(const struct arp *a, uint64_t group_id, bool is_strict,
 		      struct mosaic_error *err)
 {
-	(void)a, (void)group_id, (void)is_strict, (void)err;
-	return 0;
+	(void)a, (void)group_id, (void)is_strict;
+	return world.has_heard_stranger ? err_set(err, MOSAIC_E_DENIED, "in use") : 0;
 }
 
 /* ---- the passing of time ---- */
@@ -260,6 +267,20 @@ static void a_failed_renewal_is_reported(void **state)
 	assert_string_equal(world.status.problem, "the interface is gone");
 }
 
+static void a_lasting_fault_ends_the_hold_until_it_is_fixed(void **state)
+{
+	(void)state;
+	for (int is_link = 0; is_link <= 1; is_link++) {
+#define FAULT .lacks_link = is_link, .has_stranger = !is_link
+		RUN({ 3000, ADDRESS_TAKE, FAULT, .state = ADDRESS_HELD },
+		    { 1500, ADDRESS_TAKE, .state = ADDRESS_HELD },
+		    { 3000, ADDRESS_TAKE, FAULT, .state = ADDRESS_HELD },
+		    { 3000, ADDRESS_TAKE, FAULT, .state = ADDRESS_BLOCKED, .n_releases = 1 },
+		    { 60000, ADDRESS_TAKE, FAULT, .state = ADDRESS_BLOCKED },
+		    { 3000, ADDRESS_TAKE, .state = ADDRESS_HELD, .n_takes = 1 });
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -270,6 +291,7 @@ int main(void)
 		cmocka_unit_test(only_a_later_master_ends_the_hold_and_not_during_a_handover),
 		cmocka_unit_test(a_holder_that_has_missed_its_renewals_probes_again),
 		cmocka_unit_test(a_failed_renewal_is_reported),
+		cmocka_unit_test(a_lasting_fault_ends_the_hold_until_it_is_fixed),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
