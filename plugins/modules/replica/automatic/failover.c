@@ -1,6 +1,7 @@
 /* The lifecycle of automatic failover, and the periodic step that masters and slaves share. */
 #include "base/mem.h"
 #include "automatic/failover_priv.h"
+#include "automatic/reachability.h"
 #include "automatic/role_check.h"
 #include <inttypes.h>
 
@@ -60,6 +61,7 @@ static void step(struct mosaic_timer *timer)
 	failover_address_step(r);
 	if (!f->is_running)
 		return; /* the broker is reopening */
+	reachability_step(f->reachability);
 	if (r->part == PART_LEADS)
 		failover_complete_record(r);
 	failover_wake_consumers(r);
@@ -169,6 +171,7 @@ void failover_create(struct replication *r)
 				      .responded = peer_responded };
 	peer_poll_init(&f->poll, r->registrar_config);
 	f->role_check = role_check_create(r);
+	f->reachability = reachability_create(r);
 	f->step = (struct mosaic_timer){ .fire = step, .data = r };
 }
 
@@ -287,6 +290,7 @@ void failover_stop(struct replication *r)
 		f->client.kept = NULL;
 	record_client_stop(&f->client);
 	role_check_stop(f->role_check);
+	reachability_stop(f->reachability);
 	peer_poll_stop(&f->poll);
 	if (r->session->is_stopping && r->replica.is_open &&
 	    !log_is_broken(r->log))
@@ -299,6 +303,7 @@ void failover_destroy(struct replication *r)
 	record_client_free(&f->client);
 	record_client_free(&f->opening.client);
 	role_check_destroy(f->role_check);
+	reachability_destroy(f->reachability);
 	peer_poll_free(&f->poll);
 	failover_memory_free(&f->memory);
 }

@@ -100,6 +100,7 @@ struct failover {
 	struct record_client client;
 	struct peer_poll poll;
 	struct role_check *role_check;
+	struct reachability *reachability; /* NULL unless the replica holds a group address */
 	struct lock_replay lock_replay;
 	struct replica_health health;
 	struct opening_heartbeat opening;

@@ -10,10 +10,11 @@
  * Moving the address breaks its connections, and clients do not retry ordered sends. A handover
  * therefore moves the clients first.
  *
- * Failure modes: if the master cannot take the address, the routes list its own. A former master
- * that cannot relay releases the address early.
+ * Failure modes: if the address does not work (reachability.h), the routes list the master's own. A
+ * former master that cannot relay releases the address early.
  */
 #include "automatic/failover_priv.h"
+#include "automatic/reachability.h"
 #include "base/num.h"
 #include "cluster/address_holder.h"
 
@@ -62,18 +63,19 @@ static void log_change(struct replication *r, uint32_t before)
 {
 	const struct address_status *now = &r->options->holder->status;
 	const char *address = r->options->group_address;
+	const char *problem = reachability_problem(r->failover->reachability);
 	char quoted[600];
 	if (now->state == ADDRESS_HELD && before != ADDRESS_HELD)
 		LOG_INFO(r->host, "address_taken", "address=%s", address);
 	else if (now->state != ADDRESS_HELD && before == ADDRESS_HELD)
 		LOG_INFO(r->host, "address_released", "address=%s", address);
-	if (now->state != ADDRESS_BLOCKED)
+	if (!problem)
 		r->session->address.logged_ns = 0;
 	else if (failover_is_log_due(r, &r->session->address.logged_ns))
 		LOG_ERROR(r->host, "address_unavailable",
 			  "address=%s reason=%s text=\"this replica cannot hold the group address. "
 			  "While it is the master, routes list its own address\"",
-			  address, host_log_quote(quoted, sizeof(quoted), now->problem));
+			  address, host_log_quote(quoted, sizeof(quoted), problem));
 }
 
 static void on_timer(struct mosaic_timer *timer)
@@ -115,6 +117,5 @@ void failover_address_write_status(const struct replication *r, struct json_writ
 		return;
 	jw_put_cstr(w, "groupAddress", r->options->group_address);
 	jw_put_bool(w, "holdsAddress", holder->status.state == ADDRESS_HELD);
-	if (holder->status.state == ADDRESS_BLOCKED)
-		jw_put_cstr(w, "addressProblem", holder->status.problem);
+	jw_put_cstr(w, "addressProblem", reachability_problem(r->failover->reachability));
 }

@@ -3,6 +3,7 @@
 #include "cluster/address_holder.h"
 #include "log/epochs.h"
 #include "automatic/failover_priv.h"
+#include "automatic/reachability.h"
 #include <stdio.h>
 #include <string.h>
 
@@ -96,7 +97,9 @@ const char *failover_address_to_list(const struct replication *r, bool is_succes
 	bool is_listed = strcmp(failover_record(r)->group_address, address) == 0;
 	if (holder->status.state == ADDRESS_IDLE) /* it is about to be taken */
 		return is_listed && !is_successor ? address : "";
-	return holder->status.state == ADDRESS_HELD ? address : "";
+	const struct reachability *check = r->failover->reachability;
+	bool works = is_listed ? !reachability_problem(check) : reachability_is_confirmed(check);
+	return holder->status.state == ADDRESS_HELD && works ? address : "";
 }
 
 void failover_put_options(const struct replication *r, struct group_record *record)

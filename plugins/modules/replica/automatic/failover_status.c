@@ -1,6 +1,7 @@
 /* Reports the state of automatic failover to other replicas, to tools and to metrics. */
 #include "metadata/snapshot.h"
 #include "automatic/failover_priv.h"
+#include "automatic/reachability.h"
 
 struct replica_report failover_report(const struct replication *r)
 {
@@ -22,6 +23,7 @@ struct replica_report failover_report(const struct replication *r)
 		.may_copy_back = !session->has_copy_back_failed,
 		.is_broken = log_is_broken(r->log),
 		.ailments = failover_ailments(r),
+		.reach = reachability_reach(r->failover->reachability),
 		.lacks_master = r->failover->watch.state != MASTER_ALIVE,
 		.misses_record = failover_misses_record(r) || election_is_provisional(record),
 		.lacks_slaves = r->failover->health.lacks_slaves_ns != 0,

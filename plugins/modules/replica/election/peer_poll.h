@@ -2,7 +2,8 @@
  * Polls the other replicas for their reports (report.h), with GET_BROKER_HA_STATUS.
  *
  * Unlike the roll call, this poll has no rounds. Each replica has its own request, so an election
- * never waits for a silent replica. A healthy group does not poll at all. All [core].
+ * never waits for a silent replica. A healthy group polls only if it holds a group address.
+ * All [core].
  */
 #ifndef FAILOVER_PEER_POLL_H
 #define FAILOVER_PEER_POLL_H

@@ -3,6 +3,7 @@
 void replica_report_write(const struct replica_report *report, struct json_writer *w)
 {
 	jw_object(w);
+	jw_put_i64(w, "addressReach", report->reach);
 	jw_put_i64(w, "ailments", report->ailments);
 	jw_put_i64(w, "configuredId", report->configured_id);
 	jw_put_bool(w, "containsYours", report->contains_ours);
@@ -37,6 +38,7 @@ void replica_report_write(const struct replica_report *report, struct json_write
 struct replica_report replica_report_read(const json_t *object)
 {
 	int64_t history = json_get_i64(object, "history", LOG_HISTORY_UNKNOWN);
+	uint64_t reach = (uint64_t)json_get_i64(object, "addressReach", REACH_UNTESTED);
 	struct replica_report report = {
 		.store = (uint64_t)json_get_i64(object, "store", 0),
 		.incarnation = (uint64_t)json_get_i64(object, "incarnation", 0),
@@ -53,6 +55,7 @@ struct replica_report replica_report_read(const json_t *object)
 		.ha_port = (uint16_t)json_get_i64(object, "haPort", 0),
 		.tables_checksum = json_get_i64(object, "tablesChecksum", 0),
 		.ailments = (uint32_t)json_get_i64(object, "ailments", 0),
+		.reach = reach <= REACH_FAILS ? (enum address_reach)reach : REACH_UNKNOWN,
 		.contains_ours = json_get_bool(object, "containsYours", false),
 		.has_damage = json_get_bool(object, "hasDamage", false),
 		.lacks_tables = json_get_bool(object, "lacksTables", false),

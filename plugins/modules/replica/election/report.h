@@ -23,6 +23,14 @@ static inline bool record_stamp_is_later(struct record_stamp a, struct record_st
 	return a.created_ms != b.created_ms ? a.created_ms > b.created_ms : a.version > b.version;
 }
 
+/* The result of a slave's test of a held group address (automatic/reachability.h). */
+enum address_reach {
+	REACH_UNTESTED, /* the replica holds no address, or has an earlier version */
+	REACH_UNKNOWN,
+	REACH_WORKS,
+	REACH_FAILS /* although the master responds at its own address */
+};
+
 struct replica_report {
 	uint64_t store, incarnation;
 	int64_t configured_id; /* the option `id`; -1 from an earlier version */
@@ -36,6 +44,7 @@ struct replica_report {
 	uint32_t ha_port;
 	int64_t tables_checksum; /* 0 unless the request asked for it */
 	uint32_t ailments;       /* bits of enum ailment (health.h) */
+	enum address_reach reach;
 	bool contains_ours;      /* its log begins with the whole log of the requester */
 	bool is_in_ours;         /* the reverse; not sent, but set by the requester */
 	bool has_damage;         /* in its log or its metadata files */
