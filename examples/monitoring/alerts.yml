@@ -159,6 +159,15 @@ groups:
         annotations:
           summary: "{{ $labels.node_id }} at {{ $labels.instance }} cannot reach the coordinator, so automatic failover is not possible."
           description: "Start a majority of the NameServers."
+      - alert: MosaicGroupAddressFallback
+        expr: >-
+          mosaic_failover_address_fallback == 1
+        for: 2m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Routes do not list the group address of {{ $labels.node_id }} at {{ $labels.instance }}, so clients would pause for longer after a crash."
+          description: "Run mosaic doctor, or look for address_unavailable in the master's log."
       - alert: MosaicSlowSyncs
         expr: >-
           histogram_quantile(0.99, rate(mosaic_sync_duration_seconds_bucket[5m])) > 1

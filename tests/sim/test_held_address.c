@@ -140,10 +140,14 @@ static void each_failure_doubles_the_wait_for_the_next_listing(void **state)
 		block(i != 1);
 		becomes(false, FALLBACK_MS);
 		stays(false, 5000);
+		assert_int_equal(metric_of(w, A, "mosaicAddressFallback"), 1);
+		assert_int_equal(metric_of(w, B, "mosaicAddressFallback"), 0);
 		net.has_stranger = false;
 		block(false);
 		stays(false, (uint64_t)PROBATION_MS << i);
 		becomes(true, 5000);
+		pass_ms(w, 1000);
+		assert_int_equal(metric_of(w, A, "mosaicAddressFallback"), 0);
 	}
 }
 

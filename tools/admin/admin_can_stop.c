@@ -145,6 +145,10 @@ static void check_replicas(struct admin *a, struct stop_check *c, const struct s
 	if (!is_affected)
 		return;
 	check_keys(a, c, s);
+	/* This is no objection, because sends work, and the remedy may need a restart. */
+	if (master && survey_metric(master, "mosaicAddressFallback") > 0)
+		admin_warnf(a, "%s: routes list the master's own address instead of the group "
+			       "address; \"mosaic doctor\" reports any fault", s->name);
 	if (!master) {
 		admin_warnf(a, "%s: no master responds%s%s", s->name,
 			    s->replicas[0].responds ? "" : ": ", s->replicas[0].problem);

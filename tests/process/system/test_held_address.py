@@ -351,6 +351,7 @@ def test_a_strangers_address_is_never_taken_and_groups_have_their_own(lab):
         mac = ip(f'-n {STRANGER} -br link show eth0').split()[2]
         assert f'{IP} is already in use by another machine (MAC address {mac})' in cluster.await_findings(*['address_unavailable'] * 3)
         until("the master's own address", lambda: cluster.route() == f'{cluster.master()}:10911')
+        assert "broker-a: routes list the master's own address" in cluster.run('admin', 'can-stop', HOSTS[0], status=(0, 1))
         until('the second group', lambda: holders(SECOND_IP) == [cluster.master('broker-a2')])
         for server in cluster.servers.values():
             server.await_log('address_unavailable')

@@ -297,6 +297,10 @@ const struct metric_info metric_catalog[METRIC_COUNT] = {
 	[METRIC_FAILOVER_ELECTIONS] = {
 		"mosaic_failover_elections_won_total", TYPE_COUNTER, "",
 		"Elections that this replica has won since the process started" },
+	[METRIC_FAILOVER_ADDRESS_FALLBACK] = {
+		"mosaic_failover_address_fallback", TYPE_GAUGE, "",
+		"1 if routes list this master's own address, because the group address that it "
+		"should hold is not known to work" },
 	[METRIC_NAMESRV_BROKERS] = {
 		"mosaic_namesrv_brokers", TYPE_GAUGE, "role",
 		"Registered brokers" },

@@ -38,6 +38,7 @@ static const struct {
 	{ "mosaicGroupHasMaster", METRIC_FAILOVER_HAS_MASTER, 1 },
 	{ "mosaicMasterlessMillis", METRIC_FAILOVER_MASTERLESS, 1000 },
 	{ "mosaicElectionsWon", METRIC_FAILOVER_ELECTIONS, 1 },
+	{ "mosaicAddressFallback", METRIC_FAILOVER_ADDRESS_FALLBACK, 1 },
 };
 
 static void add_figure(void *out, const char *key, int64_t value)

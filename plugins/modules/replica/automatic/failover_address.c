@@ -110,6 +110,13 @@ void failover_address_stop(struct replication *r)
 	r->host->timer_stop(r->host, &r->failover->address_timer);
 }
 
+bool failover_address_has_fallen_back(const struct replication *r)
+{
+	const struct address_holder *holder = r->options->holder;
+	return holder && r->part == PART_LEADS && holder->status.state != ADDRESS_AWAITED &&
+	       failover_record(r)->group_address[0] == '\0';
+}
+
 void failover_address_write_status(const struct replication *r, struct json_writer *w)
 {
 	const struct address_holder *holder = r->options->holder;

@@ -74,6 +74,8 @@ void failover_copy_back(struct replication *r, const char *address, uint32_t ha_
 /* Updates the holder of the group address, if there is one, and repeats that until the stop. */
 void failover_address_step(struct replication *r);
 void failover_address_stop(struct replication *r);
+/* Returns true if routes list this master's own address, other than for a handover. */
+bool failover_address_has_fallen_back(const struct replication *r);
 /* Adds the members that `mosaic doctor` reads. */
 void failover_address_write_status(const struct replication *r, struct json_writer *w);
 

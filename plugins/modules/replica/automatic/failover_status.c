@@ -118,4 +118,5 @@ void failover_info(const struct replication *r,
 	put(to, "mosaicMasterlessMillis", (int64_t)(masterless_ns / MS_NS));
 	put(to, "mosaicElectionWaitsFor", f->watch.waits_for);
 	put(to, "mosaicElectionsWon", r->session->n_elections_won);
+	put(to, "mosaicAddressFallback", failover_address_has_fallen_back(r));
 }
