@@ -15,7 +15,6 @@ static struct subnet {
 	bool lacks_holder[C + 1];
 	bool has_stranger;
 	char blocked_address[32];
-	uint64_t read_ns; /* when A last requested the record */
 } net;
 
 static void exchange(struct address_holder *holder, const struct address_request *request)
@@ -36,8 +35,6 @@ void __wrap_question_ask(struct question *q, uint64_t timeout_ns);
  * address that it asked for, so this closes the last one. */
 void __wrap_question_ask(struct question *q, uint64_t timeout_ns)
 {
-	if (q->code == REQ_MOSAIC_READ_RECORD && w->members[A]->node == w->cluster.sim.running)
-		net.read_ns = w->cluster.sim.now_ns;
 	for (enum who who = A; who <= C && strcmp(q->address, GROUP_ADDRESS) == 0; who++)
 		if (w->members[who]->node == w->cluster.sim.running) {
 			q->address = net.is_blocked[who] ? net.blocked_address
@@ -154,20 +151,6 @@ static void each_failure_doubles_the_wait_for_the_next_listing(void **state)
 	}
 }
 
-static void master_makes_the_nameservers_read_each_change_at_once(void **state)
-{
-	(void)state;
-	create_listed();
-	simnet_set_steady(w->cluster.sim.net);
-	for (int i = 0; i < 6; i++) {
-		net.has_stranger = i % 2 == 0;
-		becomes(!net.has_stranger, 5 * PROBATION_MS);
-		pass_ms(w, 50);
-		assert_true(w->cluster.sim.now_ns - net.read_ns <= 200 * MS_NS);
-		pass_ms(w, 1100);
-	}
-}
-
 static void short_failure_causes_no_fallback(void **state)
 {
 	(void)state;
@@ -224,7 +207,6 @@ int main(void)
 #define SCENE(name) cmocka_unit_test_teardown(name, end_scene)
 		SCENE(blocked_address_is_never_listed_by_any_master),
 		SCENE(each_failure_doubles_the_wait_for_the_next_listing),
-		SCENE(master_makes_the_nameservers_read_each_change_at_once),
 		SCENE(short_failure_causes_no_fallback),
 		SCENE(one_blocked_slave_causes_no_fallback_while_the_other_restarts),
 		SCENE(master_that_accepts_no_connection_causes_no_fallback),

@@ -68,10 +68,7 @@ static void step(struct mosaic_timer *timer)
 	if (timer->due_ns == 0)
 		r->host->timer_start(r->host, timer,
 					      is_urgent ? FAILOVER_URGENT_NS : FAILOVER_STEP_NS);
-	/* A NameServer learns of a change only by serving a read, and all should agree soon. */
-	uint64_t period_ns = is_urgent ? URGENT_READ_NS : read_period_ns(r);
-	record_client_read(&f->client, f->has_new_route ? 0 : period_ns, is_urgent);
-	f->has_new_route = false;
+	record_client_read(&f->client, is_urgent ? URGENT_READ_NS : read_period_ns(r), is_urgent);
 }
 
 /* From now on the record replaces the manual rules for ids and identity conflicts. */
@@ -98,10 +95,8 @@ static void record_received(struct record_client *c, const struct group_record *
 	struct failover *f = CONTAINER_OF(c, struct failover, client);
 	if (gives_way_to(f->replication, record))
 		f->memory.record.version = 0;
-	bool is_new_route = strcmp(record->group_address, f->memory.record.group_address) != 0;
 	if (!failover_memory_take(&f->memory, record, text))
 		return;
-	f->has_new_route |= is_new_route;
 	f->is_seed = false;
 	f->missing_ns = 0;
 	come_under_record(f->replication);

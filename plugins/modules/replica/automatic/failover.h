@@ -110,7 +110,6 @@ struct failover {
 	bool is_running;
 	bool is_seed; /* it knows no record, and the manual rules would make it the master */
 	bool is_successor; /* its last candidacy was part of a handover */
-	bool has_new_route; /* the record's group address has changed since the last step */
 	uint64_t opened_ns;
 	uint64_t missing_ns; /* since when the coordinator lacks the record; 0 if it has it */
 	uint64_t unreachable_logged_ns, missing_logged_ns, entry_logged_ns;
