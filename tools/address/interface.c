@@ -69,7 +69,7 @@ struct local_address {
 	char label[IF_NAMESIZE];
 };
 
-struct search {
+struct interface_search {
 	uint32_t ip;
 	unsigned best_index, best_score;
 	struct local_address owner; /* another program's use of `ip`, unless its index is 0 */
@@ -119,7 +119,7 @@ static bool is_in_subnet(const struct local_address *a, uint32_t ip)
 /* Prefers a working link, then an interface that is up, and then the longest prefix. */
 static void consider_address(void *search, struct nlmsghdr *m)
 {
-	struct search *s = search;
+	struct interface_search *s = search;
 	const struct local_address a = parse_address(m);
 	if (a.ip == s->ip && !is_held(&a))
 		s->owner = a;
@@ -139,7 +139,7 @@ int interface_find(struct interface *i, struct mosaic_error *err)
 		struct ifaddrmsg addresses;
 	} request = { { .nlmsg_len = sizeof(request), .nlmsg_type = RTM_GETADDR,
 			.nlmsg_flags = NLM_F_REQUEST | NLM_F_DUMP }, { .ifa_family = AF_INET } };
-	struct search s = { .ip = ntohl(i->ip.s_addr) };
+	struct interface_search s = { .ip = ntohl(i->ip.s_addr) };
 	char text[INET_ADDRSTRLEN];
 	int os = dump(NETLINK_ROUTE, &request.header, consider_address, &s);
 	if (os != 0)

@@ -102,7 +102,8 @@ static void step_as_slave(struct reachability *c)
 	const struct group_replica *master = group_record_replica(record, record->master);
 	struct address_test *t = &c->test;
 	/* With a fault of its own, or with the address, this replica could not tell. */
-	bool can_test = master && r->failover->watch.was_heard && holder_state(c) == ADDRESS_IDLE;
+	bool can_test = master && r->failover->watch.state == MASTER_ALIVE &&
+			holder_state(c) == ADDRESS_IDLE;
 	if (!can_test || t->term != record->term) {
 		if (t->phase != TEST_IDLE)
 			question_cancel(&t->question);
