@@ -204,7 +204,7 @@ static void write_mappings(struct json_writer *w, const struct topic_route *t)
 static const char *group_address_of(const struct namesrv *n, const struct broker_group *g)
 {
 	const struct watched_group *watched = watched_group(&n->watched, slice_str(g->name));
-	return watched && watched->record.group_address[0] ? watched->record.group_address : NULL;
+	return watched ? watched_group_address(watched) : NULL;
 }
 
 static void write_route(struct json_writer *w, const struct route_query *q)

@@ -49,6 +49,14 @@ const struct replica_contact *watched_group_contact(const struct watched_group *
 	return replica ? &g->contacts[replica - g->record.replicas] : NULL;
 }
 
+/* The master's report comes before the changed record, and needs no coordinator. */
+const char *watched_group_address(const struct watched_group *g)
+{
+	const struct replica_contact *master = watched_group_contact(g, g->record.master);
+	bool works = g->record.group_address[0] && !(master && master->address_fails);
+	return works ? g->record.group_address : NULL;
+}
+
 bool watched_groups_is_alive(const struct watched_groups *w, struct mosaic_slice name, int64_t id)
 {
 	const struct watched_group *g = watched_group(w, name);
@@ -103,6 +111,7 @@ static void replace_record(struct watched_group *g, const struct group_record *r
 		if (old && group_record_store(&g->record, record->replicas[i].store)) {
 			contacts[i].request_ns = old->request_ns;
 			contacts[i].incarnation = old->incarnation;
+			contacts[i].address_fails = old->address_fails;
 		}
 		if (old && old->peer && (!has_new_term || peer_is_open(old->peer)))
 			contacts[i].peer = peer_ref(old->peer);
@@ -201,7 +210,7 @@ static void remove_master_if_silent(struct watched_groups *w, struct mosaic_slic
 
 void watched_groups_hear(struct watched_groups *w, struct mosaic_slice name,
 			 struct mosaic_slice address, const struct replica_claim *claim,
-			 struct peer *peer, bool is_opening)
+			 struct peer *peer, bool is_opening, bool address_fails)
 {
 	struct watched_group *g = watched_group(w, name);
 	uint64_t now_ns = host_now_ns(w->routes->host);
@@ -214,8 +223,10 @@ void watched_groups_hear(struct watched_groups *w, struct mosaic_slice name,
 		struct replica_contact *contact = &g->contacts[i];
 		bool is_sender = slice_is(address, g->record.replicas[i].address) &&
 				 (claim->store == 0 || claim->store == g->record.replicas[i].store);
-		if (is_sender)
+		if (is_sender) {
 			contact->request_ns = now_ns;
+			contact->address_fails = address_fails;
+		}
 		if (is_sender && claim->incarnation != 0)
 			contact->incarnation = claim->incarnation;
 		contact->heard_ns += excused_ns;

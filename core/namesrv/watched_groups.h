@@ -15,6 +15,7 @@ struct replica_contact {
 	uint64_t request_ns;  /* as heard_ns, but never advanced to excuse a gap */
 	uint64_t incarnation; /* of the process that sent the last claim, or 0 */
 	uint64_t opening_ns; /* of the last request with isOpening, or 0 */
+	bool address_fails;  /* according to the last request */
 	struct peer *peer; /* of the last request; a reference, or NULL */
 };
 
@@ -44,7 +45,9 @@ void watched_groups_update(struct watched_groups *w, struct mosaic_slice name,
 /* Notes a request of the replica at `address`, and removes a silent master from the routes. */
 void watched_groups_hear(struct watched_groups *w, struct mosaic_slice name,
 			 struct mosaic_slice address, const struct replica_claim *claim,
-			 struct peer *peer, bool is_opening);
+			 struct peer *peer, bool is_opening, bool address_fails);
+/* Returns the address that routes list instead of the master's own, or NULL. */
+const char *watched_group_address(const struct watched_group *g);
 /* Returns true if the record names another master than the broker at `address`. `term` is that
  * broker's term; a record of an earlier term is outdated and deposes nobody. */
 bool watched_group_deposes(const struct watched_group *g, struct mosaic_slice address,

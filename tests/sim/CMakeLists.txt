@@ -92,11 +92,10 @@ target_link_options(sim_repair PRIVATE -Wl,--wrap=reply_end_copy)
 
 # Automatic failover, step by step, with a mutant for each of the rules F1 to F10.
 foreach(name failover failover_rules health replaced_master lost_files lost_record recreation
-		first_record ordered_ack slow_slave give_way held_address)
+		first_record ordered_ack slow_slave give_way)
 	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_cluster)
 endforeach()
 target_link_options(sim_give_way PRIVATE -Wl,--wrap=replica_report_read)
-target_link_options(sim_held_address PRIVATE -Wl,--wrap=question_ask)
 target_sources(sim_failover_rules PRIVATE failover_mutants.c)
 foreach(rule replica_open replica_require in_sync_required membership_remove membership_is_proven
 		election_judge election_propose election_cuts election_write_back_awaits
@@ -120,9 +119,10 @@ target_compile_options(sim_fault_scene PRIVATE -Wno-conversion)
 target_link_libraries(sim_fault_scene PUBLIC sim_cluster)
 target_link_options(sim_fault_scene INTERFACE -Wl,--wrap=dispatch_request)
 foreach(name terms lock_races handover slave_offsets restarts outdated_record epoch_adoption
-		planned_stop readiness store_faults polled_master slow_namesrv carryover lite)
+		planned_stop readiness store_faults polled_master slow_namesrv carryover lite held_address)
 	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_fault_scene)
 endforeach()
+target_link_options(sim_held_address PRIVATE -Wl,--wrap=question_ask)
 mosaic_inside(sim_epoch_adoption PRIVATE log)
 target_link_options(sim_polled_master PRIVATE -Wl,--wrap=jw_put_bool)
 

@@ -1,6 +1,7 @@
 /* Routes list a held group address only while it works. This test supplies the holders. */
 #include "cluster/address_holder.h"
 #include "sim/failover_scene.h"
+#include "sim/fault_scene.h"
 
 #define GROUP_ADDRESS "vip:1"
 #define BLOCKED_PORT 1
@@ -151,6 +152,25 @@ static void each_failure_doubles_the_wait_for_the_next_listing(void **state)
 	}
 }
 
+static bool routes_list_address(void)
+{
+	assert_int_equal(ask(w, NAMESRV, REQ_GET_ROUTEINFO_BY_TOPIC, FIELDS("topic", TOPIC), ""),
+			 RES_SUCCESS);
+	return answer_has(w, GROUP_ADDRESS);
+}
+
+static void routes_fall_back_before_the_record_changes(void **state)
+{
+	(void)state;
+	create_listed();
+	assert_true(routes_list_address());
+	ignore_requests(w, NAMESRV, REQ_MOSAIC_SWAP_RECORD);
+	net.has_stranger = true;
+	stays(true, 1000);
+	assert_false(routes_list_address());
+	accept_requests();
+}
+
 static void short_failure_causes_no_fallback(void **state)
 {
 	(void)state;
@@ -207,6 +227,7 @@ int main(void)
 #define SCENE(name) cmocka_unit_test_teardown(name, end_scene)
 		SCENE(blocked_address_is_never_listed_by_any_master),
 		SCENE(each_failure_doubles_the_wait_for_the_next_listing),
+		SCENE(routes_fall_back_before_the_record_changes),
 		SCENE(short_failure_causes_no_fallback),
 		SCENE(one_blocked_slave_causes_no_fallback_while_the_other_restarts),
 		SCENE(master_that_accepts_no_connection_causes_no_fallback),

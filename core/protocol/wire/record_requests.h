@@ -9,6 +9,8 @@
  *   Request fields   brokerName
  *                    brokerAddr     the sender's address as in the record; tools omit it
  *                    isOpening      true if the sender has won an election and is reopening
+ *                    addressFails   true if the group address does not work at the sender. If
+ *                                   that is the master, routes omit the address at once
  *   SUCCESS          The body is the record. The body is empty if the record does not exist.
  *   CONTROLLER_NOT_LEADER
  *                    The coordinator is unformed or unavailable. The remark has the cause.
@@ -25,7 +27,7 @@
  *
  * MOSAIC_SWAP_RECORD replaces the record if the record has exactly the expected bytes.
  *
- *   Request fields   brokerName, brokerAddr (as above)
+ *   Request fields   brokerName, brokerAddr, addressFails (as above)
  *                    expectedBytes  the length of the expected record. 0: none may exist
  *   Request body     The expected record, followed by the new record. If the new record is empty,
  *                    the swap deletes the record.
@@ -51,6 +53,7 @@
 #define RECORD_FIELD_IS_LEADER "isLeader"
 #define RECORD_FIELD_LEADER_ADDRESS "leaderAddr"
 #define RECORD_FIELD_IS_OPENING "isOpening"
+#define RECORD_FIELD_ADDRESS_FAILS "addressFails"
 #define RECORD_FIELD_MASTER_ADDRESS "masterAddr"
 #define RECORD_FIELD_MASTER_SILENT_MS "masterSilentMs"
 #define RECORD_FIELD_MASTER_CLOSED "masterClosed"

@@ -17,7 +17,8 @@ static void hear_sender(struct coordinator_job *job)
 	watched_groups_hear(&job->namesrv->watched, slice_str(job->key),
 			    header_str(&req->header, RECORD_FIELD_ADDRESS), &claim,
 			    req->ticket.peer,
-			    header_bool(&req->header, RECORD_FIELD_IS_OPENING, false));
+			    header_bool(&req->header, RECORD_FIELD_IS_OPENING, false),
+			    header_bool(&req->header, RECORD_FIELD_ADDRESS_FAILS, false));
 }
 
 /* Ends the job, and returns true, if its sender is a stranger or a copy. */

@@ -37,6 +37,17 @@ static void watch_coordinator(struct replication *r)
 	}
 }
 
+/* A Raft follower learns of a swap late, so the master tells all NameServers of a failure. */
+static void report_address(struct replication *r)
+{
+	struct record_client *client = &r->failover->client;
+	bool fails = r->part == PART_LEADS && reachability_problem(r->failover->reachability);
+	bool is_news = fails && !client->address_fails;
+	client->address_fails = fails;
+	if (is_news)
+		record_client_read(client, 0, false);
+}
+
 static void step(struct mosaic_timer *timer)
 {
 	struct replication *r = OBJECT_OF(timer->data, replication, REPLICATION_MAGIC);
@@ -62,6 +73,7 @@ static void step(struct mosaic_timer *timer)
 	if (!f->is_running)
 		return; /* the broker is reopening */
 	reachability_step(f->reachability);
+	report_address(r);
 	if (r->part == PART_LEADS)
 		failover_complete_record(r);
 	failover_wake_consumers(r);

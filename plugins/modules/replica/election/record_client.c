@@ -148,10 +148,17 @@ static void read_ended(struct question *q, enum question_outcome outcome)
 		c->responded(c);
 }
 
+static void put_sender(const struct record_client *c, struct call_writer *cw)
+{
+	registration_identify(cw, c->tables->self);
+	if (c->address_fails)
+		header_put_bool(&cw->w, RECORD_FIELD_ADDRESS_FAILS, true);
+}
+
 static void put_read(struct question *q, struct call_writer *cw)
 {
 	const struct record_client *c = ((const struct record_server *)q->data)->client;
-	registration_identify(cw, c->tables->self);
+	put_sender(c, cw);
 	if (c->is_opening)
 		header_put_bool(&cw->w, RECORD_FIELD_IS_OPENING, true);
 }
@@ -211,7 +218,7 @@ static void swap_ended(struct question *q, enum question_outcome outcome)
 static void put_swap(struct question *q, struct call_writer *cw)
 {
 	const struct record_client *c = ((const struct record_server *)q->data)->client;
-	registration_identify(cw, c->tables->self);
+	put_sender(c, cw);
 	header_put_i64(&cw->w, RECORD_FIELD_EXPECTED_BYTES, (int64_t)c->expected_bytes);
 }
 

@@ -27,6 +27,7 @@ struct record_client {
 	/* Called for the responses to urgent reads. May run inside record_client_read(). */
 	void (*responded)(struct record_client *c);
 	bool is_opening; /* its reads are the heartbeats of a master that is opening its store */
+	bool address_fails; /* its requests report that the held group address does not work */
 	struct dialer *kept; /* holds its connections while the broker reopens; may be NULL */
 
 	struct dialer dialer; /* private from here */
