@@ -6,6 +6,8 @@
 
 /* Leaves most of a client's 3 s for the rest of its handshake and for its request. */
 #define LONG_WAIT_NS UINT64_C(500000000)
+/* A client that keeps this many connections opening would starve its own first ones. */
+#define FEW_WAITING 32
 
 static struct tls_session *session_at(struct link *l)
 {
@@ -28,6 +30,14 @@ void tls_queue_add(struct tls_session *s)
 	link_move(tls_is_started(s) ? &q->started : &q->fresh, &s->link);
 }
 
+static bool has_many(const struct link *queue)
+{
+	uint32_t n = 0;
+	for (const struct link *l = queue->next; l != queue && n <= FEW_WAITING; l = l->next)
+		n++;
+	return n > FEW_WAITING;
+}
+
 struct tls_session *tls_queue_next(struct tls *tls)
 {
 	const struct mosaic_host *host = tls->transport->host;
@@ -38,7 +48,7 @@ struct tls_session *tls_queue_next(struct tls *tls)
 			continue;
 		bool is_long = host->now_ns(host) - session_at(q->fresh.next)->queued_ns >
 			       LONG_WAIT_NS;
-		return session_at(is_long ? q->fresh.prev : q->fresh.next);
+		return session_at(is_long && has_many(&q->fresh) ? q->fresh.prev : q->fresh.next);
 	}
 	return NULL;
 }

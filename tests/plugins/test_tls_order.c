@@ -17,7 +17,7 @@
 #define SERVER_IP 0x7f000001 /* that the transport dials */
 #define N_WORKERS 2
 #define MAX_HANDSHAKES 8
-#define MAX_PEERS 32
+#define MAX_PEERS 48
 
 extern const struct mosaic_plugin mosaic_plugin_transport_tls;
 
@@ -272,6 +272,8 @@ static void a_long_queue_serves_the_newest_client(void **state)
 	(void)state;
 	occupy_workers();
 	struct tls_peer *first = arrive(CLIENT_IP);
+	for (int i = 1; i < 32; i++) /* so many are served in their order, however long they wait */
+		arrive(CLIENT_IP);
 	rig.now_ns += SECOND_NS;
 	struct tls_peer *second = arrive(CLIENT_IP), *third = arrive(CLIENT_IP);
 	release_workers();
