@@ -293,6 +293,15 @@ static void configure_slow_gateway(struct member *m, struct broker_service_confi
 	config->gateway_config.count = 1;
 }
 
+static void finish_closing(void)
+{
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[OTHER]->node);
+	gateway_closing->done(gateway_closing);
+	sim_leave(&w->cluster.sim, was);
+	pass_ms(w, 1500);
+	assert_int_equal(w->members[OTHER]->state, MEMBER_DOWN);
+}
+
 static void a_closing_gateway_sees_other_hosts_through_an_idle_endpoint(void **state)
 {
 	(void)state;
@@ -305,13 +314,82 @@ static void a_closing_gateway_sees_other_hosts_through_an_idle_endpoint(void **s
 	pass_ms(w, 10000);
 	bool saw_unreachable_host = sites[OTHER].api->has_other_host;
 	heal(w);
-	struct sim_node *was = sim_enter(&w->cluster.sim, w->members[OTHER]->node);
-	gateway_closing->done(gateway_closing);
-	sim_leave(&w->cluster.sim, was);
-	pass_ms(w, 1500);
-	assert_int_equal(w->members[OTHER]->state, MEMBER_DOWN);
+	finish_closing();
 	assert_true(saw_serving_host);
 	assert_false(saw_unreachable_host);
+}
+
+static void a_closing_gateway_retries_while_its_clients_take_turns(void **state)
+{
+	(void)state;
+	start_groups_with(2, configure_slow_gateway);
+	member_stop(w->members[OTHER]);
+	pass_ms(w, 20000);
+	uint32_t before = publish(OTHER, A, "before");
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	pass_ms(w, 100); /* a send that the broken link has carried must not be repeated */
+	uint32_t during = publish(OTHER, A, "during the failover");
+	finish_closing();
+	assert_int_equal(before, OK);
+	assert_int_equal(during, OK);
+}
+
+/* Without endpoints, the gateway of OTHER knows of no other host, so all turns begin at once. */
+static void configure_lone_gateway(struct member *m, struct broker_service_config *config)
+{
+	configure_slow_gateway(m, config);
+	if (m->index == OTHER)
+		config->gateway_config.endpoint = NULL;
+}
+
+static void a_closing_gateway_retries_a_call_after_the_last_turn(void **state)
+{
+	(void)state;
+	start_groups_with(2, configure_lone_gateway);
+	assert_int_equal(publish(OTHER, A, "before"), OK);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	(void)ms_until_acknowledged(w);
+	member_stop(w->members[OTHER]);
+	pass_ms(w, 100);
+	uint32_t outcome = publish(OTHER, A, "with an outdated route");
+	finish_closing();
+	assert_int_equal(outcome, OK);
+}
+
+/* The call's own timeout is 15 s. */
+static void retries_end_soon_after_the_last_turn(void **state)
+{
+	for (int has_turns = 0; has_turns < 2; has_turns++) {
+		if (has_turns)
+			stop_all(state);
+		start_groups_with(2, has_turns ? configure_slow_gateway : configure_lone_gateway);
+		member_stop(w->members[OTHER]);
+		pass_ms(w, has_turns ? 30000 : 100);
+		uint64_t began_ns = w->cluster.sim.now_ns;
+		crash(w, B, MOSAIC_CRASH_PROCESS);
+		crash(w, A, MOSAIC_CRASH_PROCESS);
+		uint32_t outcome = publish(OTHER, A, "without a master");
+		uint64_t took_ms = (w->cluster.sim.now_ns - began_ns) / MS_NS;
+		finish_closing();
+		assert_int_equal(outcome, MOSAIC_OUTCOME_UNAVAILABLE);
+		assert_in_range(took_ms, 3500, 4500);
+	}
+}
+
+static void a_client_that_awaits_its_turn_survives_a_handover(void **state)
+{
+	(void)state;
+	start_groups(2);
+	connect_crowd(user_at(0, listens[OTHER]));
+	member_stop(w->members[OTHER]);
+	member_leave(w->members[A]);
+	for (int i = 0; i < 100; i++) {
+		assert_int_equal(send_as(&crowd[ARRAY_LEN(crowd) - 1], TO("b0")), RES_SUCCESS);
+		pass_ms(w, 20);
+	}
+	assert_true(is_master(w, B));
+	pass_ms(w, 15000);
+	assert_int_equal(w->members[OTHER]->state, MEMBER_DOWN);
 }
 
 /* Returns the consumer "me" on a new connection, on which it has sent no heartbeat. */
@@ -471,6 +549,10 @@ int main(void)
 		SCENE(an_endpoint_without_another_host_stops_at_once),
 		SCENE(endpoints_that_stop_together_skip_the_remaining_turns),
 		SCENE(a_closing_gateway_sees_other_hosts_through_an_idle_endpoint),
+		SCENE(a_closing_gateway_retries_while_its_clients_take_turns),
+		SCENE(a_closing_gateway_retries_a_call_after_the_last_turn),
+		SCENE(retries_end_soon_after_the_last_turn),
+		SCENE(a_client_that_awaits_its_turn_survives_a_handover),
 		SCENE(a_dismissed_consumer_stays_until_its_heartbeat_is_overdue),
 		SCENE(a_dismissed_consumer_that_unregisters_leaves_at_once),
 		SCENE(a_dismissed_consumer_leaves_when_its_group_must_rebalance),

@@ -8,6 +8,9 @@
 #define SLOW_CLOSE_FIRST_S 10
 #define SLOW_CLOSE_AGAIN_S 60
 #define DISMISSAL_S 30 /* a plugin may dismiss its clients in turn */
+/* After the last turn, a call may still begin, and has 3 s by default. It must fail before
+ * gateway-grpc closes its connection, which happens after 5 s. */
+#define LAST_RETRIES_NS (4 * SECOND_NS)
 #define HOST_CHECK_NS (250 * MS_NS)
 #define OTHER_HOST_NS (2 * SECOND_NS) /* a busy host, or one that changes its role, still counts */
 
@@ -182,6 +185,7 @@ static void part_closed(struct gateway_set *set)
 		return;
 	set->hosts->core->timer_stop(set->hosts->core, &set->slow_close);
 	set->hosts->core->timer_stop(set->hosts->core, &set->host_check);
+	set->hosts->core->timer_stop(set->hosts->core, &set->last_retry);
 	set->closing->done(set->closing);
 }
 
@@ -238,6 +242,14 @@ static bool sees_other_host(const struct gateway_set *set)
 	return set->endpoint && client_endpoint_knows_another(set->endpoint);
 }
 
+/* A plugin waits for its calls, and their timeouts can be longer than a stop may take. */
+static void end_retries(struct mosaic_timer *timer)
+{
+	struct gateway_set *set = timer->data;
+	EACH_SLOT (slot, set)
+		gateway_port_stop(slot->port);
+}
+
 /* Clients are dismissed in turn only while they have another host to go to. Otherwise the turns
  * would only prolong their outage, and the stop. */
 static void check_other_host(struct mosaic_timer *timer)
@@ -249,6 +261,8 @@ static void check_other_host(struct mosaic_timer *timer)
 	bool has_other_host = host_now_ns(host) < set->other_host_until_ns;
 	EACH_SLOT (slot, set)
 		gateway_port_set_other_host(slot->port, has_other_host);
+	if (host_now_ns(host) < set->turns_until_ns)
+		host->timer_start(host, &set->last_retry, LAST_RETRIES_NS);
 	if (has_other_host)
 		host->timer_start(host, timer, HOST_CHECK_NS);
 	else if (set->endpoint)
@@ -259,6 +273,8 @@ void gateway_set_close(struct gateway_set *set, struct mosaic_req *req)
 {
 	set->closing = req;
 	set->n_closing = set->count + (set->endpoint != NULL);
+	set->turns_until_ns = host_now_ns(set->hosts->core) + DISMISSAL_S * SECOND_NS;
+	set->last_retry = (struct mosaic_timer){ .fire = end_retries, .data = set };
 	set->host_check = (struct mosaic_timer){ .fire = check_other_host, .data = set };
 	check_other_host(&set->host_check);
 	set->slow_close = (struct mosaic_timer){ .fire = on_slow_close, .data = set };
@@ -272,7 +288,6 @@ void gateway_set_close(struct gateway_set *set, struct mosaic_req *req)
 		slot->close = (struct mosaic_req){ .done = on_plugin_closed, .data = slot };
 		slot->is_closing = true;
 		update_survey_need(set);
-		gateway_port_stop(slot->port);
 		if (!slot->is_open ||
 		    slot->plugin->ops.gateway.close(slot->instance, &slot->close) != MOSAIC_PENDING)
 			on_plugin_closed(&slot->close);

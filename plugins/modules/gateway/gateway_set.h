@@ -40,6 +40,8 @@ struct gateway_set {
 	uint32_t n_closing;
 	struct mosaic_timer host_check;
 	uint64_t other_host_until_ns; /* until then, the clients have another host to go to */
+	uint64_t turns_until_ns;      /* the latest time for the last client's turn */
+	struct mosaic_timer last_retry; /* postponed while clients may be waiting for their turn */
 	struct mosaic_timer slow_close;
 	uint32_t slow_close_s; /* duration of the close when the timer fires */
 };

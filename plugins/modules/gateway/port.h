@@ -63,7 +63,7 @@ void gateway_port_release(struct mosaic_gateway_port *port);
 bool gateway_port_reaches_own_master(const struct mosaic_gateway_port *port);
 /* Sets mosaic_broker_api.has_other_host. */
 void gateway_port_set_other_host(struct mosaic_gateway_port *port, bool has_other_host);
-/* From now on, a call fails instead of waiting for a broker. Call it before the plugin closes. */
+/* From now on, a call fails instead of being retried or waiting for a broker. */
 void gateway_port_stop(struct mosaic_gateway_port *port);
 /* Closes the clients that the plugin has left open. Calls req->done when all work has ended. */
 void gateway_port_close(struct mosaic_gateway_port *port, struct mosaic_req *req);
