@@ -545,6 +545,20 @@ static void former_master_waits_for_the_coordinator_after_relaying(void **state)
 	assert_int_equal(count_messages(w, master), n);
 }
 
+static void both_waits_for_the_coordinator_share_one_limit(void **state)
+{
+	(void)state;
+	relay_ms = 35000;
+	create(TRIO);
+	keep_sending(A, 100);
+	sim_node_pause(w->members[NAMESRV]->node, 15 * SECOND_NS);
+	member_leave(w->members[A]);
+	keep_sending(A, 46000);
+	crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
+	keep_sending(A, 3000);
+	assert_in_range(ms_until_down(A), 5000, 8000); /* 55 s after the signal */
+}
+
 static void wait_of_a_slave_is_limited(void **state)
 {
 	for (int is_in_use = 0; is_in_use < 2; is_in_use++) {
@@ -794,6 +808,7 @@ int main(void)
 		SCENE(whole_cluster_stops_quickly_without_its_coordinator),
 		SCENE(slave_waits_for_an_absent_coordinator),
 		SCENE(former_master_waits_for_the_coordinator_after_relaying),
+		SCENE(both_waits_for_the_coordinator_share_one_limit),
 		SCENE(wait_of_a_slave_is_limited),
 		SCENE(busy_cluster_stops_quickly_without_its_coordinator),
 		SCENE(slave_leaves_the_set_before_it_stops),

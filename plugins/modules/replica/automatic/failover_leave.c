@@ -179,8 +179,16 @@ static bool has_staying_master(struct replication *r)
 	       (view.state == PEER_ANSWERED && !view.report.is_leaving);
 }
 
+/* Returns how long this replica has been leaving as a master, or 0 if it was a slave already. */
+static uint64_t handover_took_ns(const struct replica_session *session)
+{
+	uint64_t demoted_ns = session->demoted_ns, leaving_ns = session->leaving_ns;
+	return demoted_ns > leaving_ns ? demoted_ns - leaving_ns : 0;
+}
+
 /* Returns true if the master may be unable to remove this slave from the in-sync set. Its sends
- * would then fail until the coordinator returns, so the slave continues to replicate. */
+ * would then fail until the coordinator returns, so the slave continues to replicate. A former
+ * master's handover counts against the limit, so that the stop fits a service manager's timeout. */
 static bool awaits_coordinator_as_slave(struct replication *r)
 {
 	struct leaving *l = &r->failover->leaving;
@@ -189,8 +197,9 @@ static bool awaits_coordinator_as_slave(struct replication *r)
 		l->relayed_ns = failover_now(r);
 	if (read_ns >= l->step_ns && since(r, read_ns) <= OVERDUE_READ_NS)
 		return false;
+	uint64_t began_ns = l->relayed_ns - handover_took_ns(r->session);
 	return failover_is_member(r) && failover_record(r)->n_in_sync > failover_minimum(r) &&
-	       may_await_coordinator(r, l->relayed_ns, log_end(r->log) != l->log_end) &&
+	       may_await_coordinator(r, began_ns, log_end(r->log) != l->log_end) &&
 	       has_staying_master(r);
 }
 
