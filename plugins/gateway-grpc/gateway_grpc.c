@@ -17,7 +17,6 @@
 #define HOUSEKEEPING_NS GRPC_SECOND_NS
 #define NOTICE_NS (500 * GRPC_MS_NS)  /* for a client to confirm the announcement of a stop */
 #define DRAIN_NS (5 * GRPC_SECOND_NS) /* connections are closed this long after the last turn */
-#define FIRST_TURNS 20                /* begin at once */
 #define TURN_NS (40 * GRPC_MS_NS)
 #define ALL_TURNS_NS (28 * GRPC_SECOND_NS)
 
@@ -61,12 +60,11 @@ static struct grpc_connection *first_in(const struct link *list)
 	return link_alone(list) ? NULL : CONTAINER(list->next, struct grpc_connection, dismissal);
 }
 
-/* The connections take turns if they have another host to go to. Thousands of TLS handshakes at
- * once would delay all clients of that host. */
-static bool is_turn_due(const struct mosaic_gateway *g, uint64_t now_ns)
+/* The connections take turns if they have another host to go to. */
+static bool take_turn(struct mosaic_gateway *g, uint64_t now_ns)
 {
 	return !MOSAIC_HAS(struct mosaic_broker_api, g->api, has_other_host) ||
-	       !g->api->has_other_host || g->next_turn_ns < now_ns + g->head_start_ns;
+	       !g->api->has_other_host || dismissal_take_turn(&g->turns, now_ns);
 }
 
 static void dismiss_connections(struct mosaic_timer *timer)
@@ -74,8 +72,7 @@ static void dismiss_connections(struct mosaic_timer *timer)
 	struct mosaic_gateway *g = timer->data;
 	uint64_t now_ns = grpc_now_ns(g);
 	struct grpc_connection *c;
-	while ((c = first_in(&g->undismissed)) && is_turn_due(g, now_ns)) {
-		g->next_turn_ns += g->turn_ns;
+	while ((c = first_in(&g->undismissed)) && take_turn(g, now_ns)) {
 		g->close_deadline_ns = now_ns + DRAIN_NS;
 		grpc_connection_announce_stop(c);
 	}
@@ -92,17 +89,14 @@ static void dismiss_connections(struct mosaic_timer *timer)
 static void start_dismissal(struct mosaic_gateway *g)
 {
 	const struct mosaic_ext_threads *threads = g->host->extension(g->host, MOSAIC_EXT_THREADS);
-	uint32_t n_instances = threads ? threads->n_threads : 1;
-	uint64_t turn_ns = TURN_NS * n_instances, n_connections = 0;
+	const struct dismissal_rate rate = { TURN_NS, ALL_TURNS_NS };
+	uint64_t now_ns = grpc_now_ns(g), n_connections = 0;
 	for (struct link *l = g->connections.next; l != &g->connections; l = l->next) {
 		link_move(&g->undismissed, &CONTAINER(l, struct grpc_connection, link)->dismissal);
 		n_connections++;
 	}
-	uint64_t share_ns = ALL_TURNS_NS / (n_connections + 1);
-	g->turn_ns = share_ns < turn_ns ? share_ns : turn_ns;
-	g->head_start_ns = FIRST_TURNS * g->turn_ns / n_instances;
-	g->next_turn_ns = grpc_now_ns(g);
-	g->close_deadline_ns = g->next_turn_ns + DRAIN_NS;
+	g->turns = dismissal_plan(rate, n_connections, threads ? threads->n_threads : 1, now_ns);
+	g->close_deadline_ns = now_ns + DRAIN_NS;
 	g->dismissal = (struct mosaic_timer){ .fire = dismiss_connections, .data = g };
 	dismiss_connections(&g->dismissal);
 }

@@ -8,6 +8,7 @@
 #ifndef GRPC_GRPC_H
 #define GRPC_GRPC_H
 
+#include "../common/dismissal/turns.h"
 #include "../common/transport/link.h"
 #include "text.h"
 
@@ -84,9 +85,8 @@ struct mosaic_gateway {
 	struct link undismissed; /* connections that wait for their turn in a stop */
 	struct link notified;    /* those that have had it and must confirm, the oldest first */
 	struct mosaic_timer dismissal;
-	uint64_t turn_ns, next_turn_ns; /* between two connections, and of the next one */
-	uint64_t head_start_ns;         /* each turn begins this much earlier */
-	uint64_t close_deadline_ns;     /* applies after the last turn */
+	struct dismissal_turns turns;
+	uint64_t close_deadline_ns; /* applies after the last turn */
 };
 
 /* Everything about a connection that access rules can depend on. Compared with memcmp(). */

@@ -7,13 +7,11 @@
  * Any other client is served until it is idle. Its pulls get an error, after which it pauses for
  * 3 s, so it is idle when its connection closes.
  *
- * The clients take turns. Thousands of TLS handshakes at once would time out at the other hosts.
- * If no other host serves, all turns begin at once.
+ * The clients take turns (dismissal/turns.h). If no other host serves, all turns begin at once.
  */
 #include "endpoint/state.h"
 #include "wire/codes.h"
 
-#define FIRST_TURNS 20 /* begin at once */
 #define TURN_NS (20 * MS_NS)
 #define ALL_TURNS_NS (30 * SECOND_NS)
 #define DISMISSAL_NS (3 * SECOND_NS) /* after the last turn; GO_AWAY needs a request */
@@ -91,11 +89,10 @@ static void offer_turn(struct ep_client *c)
 {
 	struct ep_dismissal *d = &c->endpoint->dismissal;
 	uint64_t now_ns = host_now_ns(c->endpoint->host);
-	if (c->has_turn || (!d->skips_turns && d->next_turn_ns > now_ns + FIRST_TURNS * d->turn_ns))
+	if (c->has_turn || (!d->skips_turns && !dismissal_take_turn(&d->turns, now_ns)))
 		return;
 	c->has_turn = true;
 	ep_heartbeat_announce_move(c);
-	d->next_turn_ns += d->turn_ns;
 	d->until_ns = now_ns + DISMISSAL_NS;
 }
 
@@ -126,10 +123,10 @@ static void on_poll(struct mosaic_timer *timer)
 void ep_dismiss_clients(struct client_endpoint *e)
 {
 	struct ep_dismissal *d = &e->dismissal;
-	uint64_t share_ns = ALL_TURNS_NS / (map_count(&e->clients) + 1);
-	d->turn_ns = share_ns < TURN_NS ? share_ns : TURN_NS;
-	d->next_turn_ns = host_now_ns(e->host);
-	d->until_ns = d->next_turn_ns + DISMISSAL_NS;
+	const struct dismissal_rate rate = { TURN_NS, ALL_TURNS_NS };
+	uint64_t now_ns = host_now_ns(e->host);
+	d->turns = dismissal_plan(rate, map_count(&e->clients), 1, now_ns);
+	d->until_ns = now_ns + DISMISSAL_NS;
 	d->timer = (struct mosaic_timer){ .fire = on_poll, .data = e };
 	e->host->timer_start(e->host, &d->timer, 0);
 }

@@ -1,1 +1,1 @@
-mosaic_module(USES relay node cluster metadata metrics config plugin access dispatch rpc mux wire base)
+mosaic_module(USES dismissal relay node cluster metadata metrics config plugin access dispatch rpc mux wire base)

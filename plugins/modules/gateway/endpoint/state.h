@@ -5,6 +5,7 @@
 #include "access/access.h"
 #include "base/host_name.h"
 #include "cluster/namesrv_query.h"
+#include "dismissal/turns.h"
 #include "endpoint/client_endpoint.h"
 #include "endpoint/serving.h"
 #include "plugin/guard.h"
@@ -104,7 +105,7 @@ struct ep_dismissal {
 	struct mosaic_req *stop; /* NULL until the stop begins */
 	void (*done)(struct client_endpoint *e);
 	struct mosaic_timer timer;
-	uint64_t turn_ns, next_turn_ns; /* between two clients, and of the next one */
+	struct dismissal_turns turns;
 	uint64_t until_ns;
 	bool skips_turns;
 	bool keeps_surveying; /* see client_endpoint_keep_surveying() */
