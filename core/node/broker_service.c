@@ -54,18 +54,12 @@ static const struct host_events store_events = { .watermark = on_watermark,
 
 /* ---- requests ---- */
 
-static void hold_or_refuse(struct broker_service *n, struct request *req)
-{
-	if (!client_port_hold(n->config.endpoint.client_port, req))
-		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, NOT_OPEN_REMARK);
-}
-
 /* place: bits of enum request_place. */
 static void take_request(void *ctx, struct request *req, uint32_t place)
 {
 	struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
 	if (UNLIKELY(!n->is_open || !broker_takes(n->broker, req->header.code)))
-		hold_or_refuse(n, req);
+		client_port_hold_or_refuse(n->config.endpoint.client_port, req);
 	else if (UNLIKELY(n->archive.may_wait) && archive_slot_refuses(n, req))
 		return;
 	else if (!n->replication || !REPLICA(n)->takes_request(n, req, place))

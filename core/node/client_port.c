@@ -5,7 +5,9 @@
 #include "plugin/guard.h"
 #include "rpc/call.h"
 #include "rpc/meter.h"
+#include "rpc/reply_reason.h"
 #include "wire/codes.h"
+#include "wire/reasons.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -102,7 +104,8 @@ static void free_copy(struct kept_request *copy, size_t *used)
 
 static void refuse(struct request *req)
 {
-	reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, NOT_OPEN_REMARK);
+	reply_reason(&req->ticket, RES_SERVICE_NOT_AVAILABLE, REASON_NEXT_MASTER,
+		     slice_str(NOT_OPEN_REMARK));
 }
 
 /* Passes the requests whose deadline is not after `until_ns` to `handle`, in their order. */
@@ -295,10 +298,15 @@ bool client_port_hold(struct client_port *p, const struct request *req)
 	return true;
 }
 
+void client_port_hold_or_refuse(struct client_port *p, struct request *req)
+{
+	if (!client_port_hold(p, req))
+		refuse(req);
+}
+
 static void on_request(void *ctx, struct request *req)
 {
-	if (!client_port_hold(OBJECT_OF(ctx, client_port, CLIENT_PORT_MAGIC), req))
-		refuse(req);
+	client_port_hold_or_refuse(OBJECT_OF(ctx, client_port, CLIENT_PORT_MAGIC), req);
 }
 
 static void on_closed(void *ctx, struct peer *peer)

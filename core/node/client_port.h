@@ -70,5 +70,7 @@ void client_port_close_clients(struct client_port *p);
 void client_port_begin_holding(struct client_port *p, const struct dispatch *requests);
 /* Returns true if the next opening will handle the request. `p` may be NULL. */
 bool client_port_hold(struct client_port *p, const struct request *req);
+/* Like client_port_hold(), but refuses a request that is not held, with REASON_NEXT_MASTER. */
+void client_port_hold_or_refuse(struct client_port *p, struct request *req);
 
 #endif

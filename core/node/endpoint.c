@@ -5,7 +5,6 @@
 #include "base/value.h"
 #include "hooks/waiting.h"
 #include "node/start_check.h"
-#include "wire/codes.h"
 #include "wire/frame.h"
 #include <stdio.h>
 #include <stdlib.h>
@@ -185,8 +184,7 @@ static void close_peers(struct endpoint *e, struct peer_listener *l, bool is_ove
 /* The next opening asks the hooks about a held request again. */
 static void hold_or_refuse(void *client_port, struct request *req)
 {
-	if (!client_port_hold(client_port, req))
-		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE, NOT_OPEN_REMARK);
+	client_port_hold_or_refuse(client_port, req);
 }
 
 static void disconnect(struct mosaic_timer *timer)

@@ -702,6 +702,22 @@ static void handover_loses_no_one_way_unlock(void **state)
 	}
 }
 
+static void slave_relays_the_unlock_of_a_client_that_has_left(void **state)
+{
+	(void)state;
+	group_address = "vip:1";
+	create(TRIO);
+	assert_true(locks(A, "me", 0));
+	assert_int_equal(ask(w, C, REQ_GET_BROKER_RUNTIME_INFO, NULL, ""), RES_SUCCESS);
+	pass_ms(w, 4000);
+	struct peer *peer = send_unlock(C, 0, true);
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->client);
+	peer_close(peer, true, "the client shuts down");
+	sim_leave(&w->cluster.sim, was);
+	pass_ms(w, 1000);
+	assert_true(locks(A, "other", 0));
+}
+
 static void master_that_stood_still_applies_the_unlock_of_a_former_client(void **state)
 {
 	(void)state;
@@ -816,6 +832,7 @@ int main(void)
 		SCENE(whole_group_stops_quickly_and_starts_again),
 		SCENE(handover_fails_no_lock_renewal),
 		SCENE(handover_loses_no_one_way_unlock),
+		SCENE(slave_relays_the_unlock_of_a_client_that_has_left),
 		SCENE(master_that_stood_still_applies_the_unlock_of_a_former_client),
 		SCENE(slave_at_a_group_address_gives_the_masters_member_list),
 		SCENE(successor_knows_its_own_and_relayed_consumers),

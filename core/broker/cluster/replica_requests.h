@@ -34,7 +34,7 @@ struct replica_requests {
 	/* Handle LOCK_BATCH_MQ and UNLOCK_BATCH_MQ, and respond. `body` is the request's. */
 	void (*lock)(struct replication *r, const struct ticket *to, struct mosaic_slice group,
 		     struct mosaic_slice client_id, const json_t *body);
-	void (*unlock)(struct replication *r, const struct ticket *to, struct mosaic_slice group,
+	void (*unlock)(struct replication *r, const struct request *req, struct mosaic_slice group,
 		       struct mosaic_slice client_id, const json_t *body);
 };
 

@@ -10,6 +10,7 @@
 #include "rpc/caller.h"
 #include "rpc/request_json.h"
 #include "wire/codes.h"
+#include "wire/gateway_fields.h"
 
 #define BODY_MOST (256 * 1024) /* some 3000 queues */
 
@@ -44,6 +45,19 @@ static void omit_foreign_queues(const struct control *c, const struct request *r
 			json_array_remove(queues, i - 1);
 }
 
+/* Removes the queues that the client may have locked again while a relay delayed its unlock. */
+static void omit_retaken_queues(const struct control *c, const struct request *req,
+				struct mosaic_slice group, const json_t *body)
+{
+	json_t *queues = json_object_get(body, "mqSet");
+	struct lock_queue queue;
+	for (size_t i = json_array_size(queues); i > 0; i--)
+		if (lock_queue_read(json_array_get(queues, i - 1), &queue) &&
+		    locks_may_overtake(c->tables.locks, group, &queue, req->ticket.peer,
+				       HEADER_CLIENT_AGE_MS(req->header.flag)))
+			json_array_remove(queues, i - 1);
+}
+
 static void grant_queues(struct control *c, const struct request *req, struct mosaic_slice group,
 			 struct mosaic_slice client_id, const json_t *body)
 {
@@ -58,7 +72,7 @@ static void grant_queues(struct control *c, const struct request *req, struct mo
 	jw_array(&w);
 	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {
 		if (lock_queue_read(entry, &queue) &&
-		    locks_take(c->tables.locks, group, &queue, client_id))
+		    locks_take_from(c->tables.locks, group, &queue, client_id, req->ticket.peer))
 			lock_queue_write(&queue, &w);
 	}
 	jw_array_end(&w);
@@ -90,8 +104,10 @@ static void unlock_queues(struct control *c, const struct request *req, struct m
 	struct lock_queue queue;
 	size_t i;
 	json_t *entry;
+	if (req->header.flag & HEADER_IS_DELAYED)
+		omit_retaken_queues(c, req, group, body);
 	if (c->replica) {
-		c->replica->unlock(c->replication, &req->ticket, group, client_id, body);
+		c->replica->unlock(c->replication, req, group, client_id, body);
 		return;
 	}
 	json_array_foreach(json_object_get(body, "mqSet"), i, entry) {

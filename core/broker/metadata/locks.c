@@ -315,31 +315,53 @@ bool locks_release(struct locks *l, struct mosaic_slice group, const struct lock
 	return true;
 }
 
+/* A connection that is newer than the grant only has the address of a freed one. */
+static bool was_granted_on(const struct lock *lock, const struct peer *peer)
+{
+	return lock->connection == (uintptr_t)peer && peer->accepted_ns <= lock->granted_ns;
+}
+
+/* Returns how long before its connection was accepted a request can have reached a relay. */
+static uint64_t relay_delay_ns(const struct peer *from, uint32_t client_age_ms)
+{
+	uint64_t age_ns = client_age_ms * MS_NS;
+	if (!from->is_relayed)
+		return 0;
+	return age_ns > 0 && age_ns < RELAY_DELAY_NS ? age_ns : RELAY_DELAY_NS;
+}
+
 bool locks_take_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		     struct mosaic_slice client_id, const struct peer *from)
 {
 	if (!locks_take(l, group, queue, client_id))
 		return false;
 	struct lock *lock = lock_find(l, group, queue);
-	if (lock->connection != (uintptr_t)from)
+	if (!was_granted_on(lock, from))
 		lock->granted_elsewhere_ns = lock->granted_ns;
 	lock->connection = (uintptr_t)from;
 	lock->granted_ns = host_now_ns(l->host);
 	return true;
 }
 
-bool locks_release_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
-			struct mosaic_slice client_id, const struct peer *from)
+bool locks_may_overtake(const struct locks *l, struct mosaic_slice group,
+			const struct lock_queue *queue, const struct peer *from,
+			uint32_t client_age_ms)
 {
 	const struct lock *lock = lock_find(l, group, queue);
 	if (!lock)
 		return false;
-	uint64_t other_ns = lock->connection == (uintptr_t)from ? lock->granted_elsewhere_ns
-								: lock->granted_ns;
-	bool may_be_overtaken =
-		other_ns != 0 && host_now_ns(l->host) - other_ns <= TRUSTED_NS &&
-		from->accepted_ns < other_ns + (from->is_relayed ? RELAY_DELAY_NS : 0);
-	return !may_be_overtaken && locks_release(l, group, queue, client_id);
+	uint64_t other_ns =
+		was_granted_on(lock, from) ? lock->granted_elsewhere_ns : lock->granted_ns;
+	return other_ns != 0 && host_now_ns(l->host) - other_ns <= TRUSTED_NS &&
+	       from->accepted_ns < other_ns + relay_delay_ns(from, client_age_ms);
+}
+
+bool locks_release_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
+			struct mosaic_slice client_id, const struct peer *from,
+			uint32_t client_age_ms)
+{
+	return !locks_may_overtake(l, group, queue, from, client_age_ms) &&
+	       locks_release(l, group, queue, client_id);
 }
 
 bool lock_queue_read(const json_t *entry, struct lock_queue *queue)

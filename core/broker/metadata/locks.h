@@ -39,11 +39,18 @@ bool locks_release(struct locks *l, struct mosaic_slice group, const struct lock
  * Requests on two connections of one client can overtake each other, and the client relies on a
  * lock that it requested after its release. The release is therefore ignored, and the lock expires
  * instead, if a recent grant on another connection may have overtaken the release.
+ * If `from` is a relay's link, `client_age_ms` is the age that the client's own connection had when
+ * the link opened, or 0 if that is unknown.
  */
 bool locks_take_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 		     struct mosaic_slice client_id, const struct peer *from);
 bool locks_release_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
-			struct mosaic_slice client_id, const struct peer *from);
+			struct mosaic_slice client_id, const struct peer *from,
+			uint32_t client_age_ms);
+/* Returns true if locks_release_from() would ignore the release for that reason. */
+bool locks_may_overtake(const struct locks *l, struct mosaic_slice group,
+			const struct lock_queue *queue, const struct peer *from,
+			uint32_t client_age_ms);
 
 /* Reads a message queue as clients write it. Returns false if `entry` is not a valid one. The
  * result borrows from `entry`. */

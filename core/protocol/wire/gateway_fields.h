@@ -12,6 +12,16 @@
 /* A bit of a heartbeat's flag, which no signature covers: a stopping endpoint is about to close the
  * client's connection, and the client will continue on another one (metadata/member_moves.h). */
 #define HEADER_IS_MOVING (1 << 17)
+/* A bit of an unlock's flag: a relay delivers the unlock after the client's connection or the first
+ * link has closed. The client may have locked the queue again meanwhile. */
+#define HEADER_IS_DELAYED (1 << 18)
+/* Bits of an unlock's flag: how long the client had been connected to the endpoint when its link
+ * opened, in milliseconds and rounded up. 0 means unknown or too long. The master uses it to decide
+ * whether a lock on another connection can be newer than the unlock (metadata/locks.h). */
+#define HEADER_CLIENT_AGE_SHIFT 19
+#define HEADER_CLIENT_AGE_MAX 0xFFF
+#define HEADER_CLIENT_AGE_MS(flag)                                                                 \
+	(((uint32_t)(flag) >> HEADER_CLIENT_AGE_SHIFT) & HEADER_CLIENT_AGE_MAX)
 
 /* CHANGE_MESSAGE_INVISIBLETIME: refuse with NO_MESSAGE if a request without this field has changed
  * the invisible time, or has repeated the pop, since the receipt was issued. */

@@ -11,6 +11,9 @@
 #define REASON_NOT_FOUND "not_found" /* the user or the user's rules */
 #define REASON_MIRROR_NAME "mirror_name"   /* the topic belongs to another mirror, or to none */
 #define REASON_MIRROR_PHASE "mirror_phase" /* the topic is in the other phase */
+/* With SERVICE_NOT_AVAILABLE: the broker has not executed the request, because it is giving up its
+ * role or reopening. A relay repeats the request at the next master. */
+#define REASON_NEXT_MASTER "next_master"
 
 /* A member of a broker's runtime information: why it refuses all sends, or "". */
 #define REASON_READ_ONLY_KEY "mosaicReadOnlyReason"

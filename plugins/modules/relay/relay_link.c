@@ -5,6 +5,8 @@
 #include "rpc/parts.h"
 #include "wire/codes.h"
 #include "wire/frame.h"
+#include "wire/gateway_fields.h"
+#include "wire/reasons.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -49,7 +51,15 @@ struct relay_link {
 	} marker; /* only the addresses are used */
 	struct list client_calls;
 	uint32_t n_client_calls;
+	uint32_t client_age_ms; /* see HEADER_CLIENT_AGE_SHIFT */
+	struct orphan *orphan;  /* NULL until the client's connection has closed */
 	bool is_client_paused, is_master_paused;
+};
+
+/* The identity of a client whose link outlasts its connection. */
+struct orphan {
+	char *socket, *user; /* each may be NULL */
+	bool is_local;
 };
 
 struct held_request {
@@ -59,6 +69,7 @@ struct held_request {
 	uint32_t place;
 	enum relay_mode mode;
 	bool is_attributed, is_refused;
+	bool was_lost; /* with an earlier link, which the request may have broken */
 };
 
 /* A request of the master to the client. It gets a new opaque, because other requests are sent
@@ -88,6 +99,40 @@ static uint64_t now_ns(const struct relay_link *l)
 static void check_in(struct relay_link *l, uint64_t delay_ns)
 {
 	l->relay->host->timer_start(l->relay->host, &l->timer, delay_ns);
+}
+
+/* ---- kinds of requests ---- */
+
+/* A consumer needs these for a rebalance, and tries a failed one again only after 20 s. */
+static bool is_query(int32_t code)
+{
+	return code == REQ_GET_CONSUMER_LIST_BY_GROUP || code == REQ_QUERY_ASSIGNMENT ||
+	       code == REQ_QUERY_CONSUMER_OFFSET || code == REQ_GET_MIN_OFFSET ||
+	       code == REQ_GET_MAX_OFFSET || code == REQ_SEARCH_OFFSET_BY_TIMESTAMP;
+}
+
+/* These may be repeated even if a master has executed them. */
+static bool is_idempotent(int32_t code)
+{
+	return is_query(code) || code == REQ_LOCK_BATCH_MQ || code == REQ_UNLOCK_BATCH_MQ;
+}
+
+/* If one of these is refused, a consumer pauses for 20 s or for a message's invisible time. */
+static bool is_worth_repeating(int32_t code)
+{
+	return is_idempotent(code) || code == REQ_ACK_MESSAGE || code == REQ_BATCH_ACK_MESSAGE ||
+	       code == REQ_CHANGE_MESSAGE_INVISIBLETIME;
+}
+
+/* Returns true for a request that is still needed when its client has left. The client repeats any
+ * other one itself, and its membership in a group ends with its link. */
+static bool outlives_client(const struct held_request *h)
+{
+	int32_t code = h->kept->req.header.code;
+	if (h->kept->req.ticket.oneway)
+		return code != REQ_HEART_BEAT && code != REQ_UNREGISTER_CLIENT;
+	return code == REQ_UNLOCK_BATCH_MQ || code == REQ_UPDATE_CONSUMER_OFFSET ||
+	       code == REQ_ACK_MESSAGE || code == REQ_BATCH_ACK_MESSAGE;
 }
 
 /* ---- writing, with back-pressure ---- */
@@ -192,14 +237,19 @@ static bool needs_confirmation(const struct request *req)
 	return req->ticket.oneway && req->header.code == REQ_UNLOCK_BATCH_MQ;
 }
 
-static bool write_request(struct relay_link *l, const struct request *req, bool is_confirmed)
+static bool write_request(struct relay_link *l, const struct request *req,
+			  const struct held_request *copy)
 {
 	const struct request *sent = request_as_sent(req);
-	if (!is_confirmed)
+	if (req->header.code != REQ_UNLOCK_BATCH_MQ)
 		return pass_frame(l->master, l->relay->arriving, &sent->header, req->header.opaque,
 				  sent->body);
-	return write_frame(l->master, &sent->header, req->header.opaque,
-			   sent->header.flag & ~HEADER_ONEWAY, sent->body);
+	int32_t flag = sent->header.flag | (int32_t)(l->client_age_ms << HEADER_CLIENT_AGE_SHIFT);
+	if (copy && needs_confirmation(req))
+		flag &= ~HEADER_ONEWAY;
+	if (l->orphan || (copy && copy->was_lost))
+		flag |= HEADER_IS_DELAYED;
+	return write_frame(l->master, &sent->header, req->header.opaque, flag, sent->body);
 }
 
 /* Returns true if the request is now in `in_flight`. `copy` is that of a send, or NULL. */
@@ -208,7 +258,7 @@ static bool forward_request(struct relay_link *l, const struct request *req, enu
 {
 	struct relay_links *r = l->relay;
 	bool is_confirmed = copy && needs_confirmation(req);
-	if (is_full(l) || !write_request(l, req, is_confirmed)) {
+	if (is_full(l) || !write_request(l, req, copy)) {
 		r->n_busy++;
 		if (mode == RELAY_COLLECTED)
 			r->collect(r->ctx, l->client, req->header.opaque, NULL, slice(NULL, 0));
@@ -221,7 +271,7 @@ static bool forward_request(struct relay_link *l, const struct request *req, enu
 	r->n_relayed++;
 	apply_back_pressure(l);
 	if ((req->ticket.oneway && !is_confirmed) ||
-	    (mode != RELAY_COLLECTED && ticket_misreads_errors(&req->ticket)))
+	    (mode != RELAY_COLLECTED && !copy && ticket_misreads_errors(&req->ticket)))
 		return false;
 	void *marker = mode == RELAY_COLLECTED ? &l->marker.collected
 					       : &l->marker.plain[relay_poll_of(req->header.code)];
@@ -293,30 +343,67 @@ static void begin_draining(struct relay_link *l)
 	l->state = LINK_DRAINING;
 }
 
-/* Returns true if a send has no response yet, and the master is likely to respond. */
+static void drain_now(struct relay_link *l)
+{
+	l->state = LINK_DRAINING;
+	check_in(l, 0);
+}
+
+/* Returns true if a send has no response yet, and the master is likely to respond. A query is
+ * repeated instead, because a master may withhold its refusal. */
 static bool expects_response(const struct relay_link *l)
 {
 	LIST_FOR (it, &l->sent) {
 		const struct held_request *h = LIST_ENTRY(it, struct held_request, link);
 		uint64_t arrived_ns = h->deadline_ns - RELAY_WAIT_NS;
-		if (!h->is_refused)
+		if (!h->is_refused && !is_query(h->kept->req.header.code))
 			return l->master && now_ns(l) - arrived_ns < RESPONSE_NS;
 	}
 	return false;
 }
 
-/* Holds the refused sends again, before all newer requests, and drops the copies of the others. */
-static void take_back_refused(struct relay_link *l)
+/* Drops the copy of a request without a response. The end of the link then fails the request,
+ * unless its client must get no error. */
+static void drop_copy(struct relay_link *l, struct held_request *h)
+{
+	const struct request *req = &h->kept->req;
+	if (map_get(&l->in_flight, opaque_of(&req->header)) == h) {
+		map_remove(&l->in_flight, opaque_of(&req->header));
+		if (!req->ticket.oneway && !ticket_misreads_errors(&req->ticket))
+			map_put(&l->in_flight, opaque_of(&req->header),
+				&l->marker.plain[RELAY_NO_POLL]);
+	}
+	free_held(l, h);
+}
+
+/* A master does not respond to these queries if they fail, so nothing else frees their copies. */
+static void drop_withheld(struct relay_link *l)
+{
+	LIST_FOR_SAFE (it, &l->sent) {
+		struct held_request *h = LIST_ENTRY(it, struct held_request, link);
+		if (h->deadline_ns > now_ns(l))
+			break;
+		if (ticket_misreads_errors(&h->kept->req.ticket))
+			drop_copy(l, h);
+	}
+}
+
+/* Holds the requests that may be repeated again, before all newer ones, and drops the copies of the
+ * others. */
+static void take_back_sent(struct relay_link *l)
 {
 	for (struct list *it = l->sent.prev, *prev; it != &l->sent; it = prev) {
 		struct held_request *h = LIST_ENTRY(it, struct held_request, link);
+		const struct header *header = &h->kept->req.header;
+		bool may_repeat = h->is_refused || (is_idempotent(header->code) && !h->was_lost);
 		prev = it->prev;
-		if (!h->is_refused) {
-			if (h->kept->req.ticket.oneway) /* its client expects no error either */
-				map_remove(&l->in_flight, opaque_of(&h->kept->req.header));
-			free_held(l, h);
+		if (!may_repeat || (l->orphan && !outlives_client(h))) {
+			drop_copy(l, h);
 			continue;
 		}
+		if (map_get(&l->in_flight, opaque_of(header)) == h)
+			map_remove(&l->in_flight, opaque_of(header));
+		h->was_lost |= !h->is_refused;
 		h->is_refused = false;
 		list_remove(it);
 		list_add_tail(l->held.next, it);
@@ -353,6 +440,14 @@ static void call_client(struct relay_link *l, const struct header *h, struct mos
 	call_end(&cw, body, &c->call, CLIENT_RESPONSE_NS);
 }
 
+/* Returns true if the master has not executed the request, and the next master will. */
+static bool is_left_to_next_master(const struct relay_link *l, const struct header *response)
+{
+	return response->code == RES_SERVICE_NOT_AVAILABLE &&
+	       (slice_is(header_str(response, REASON_FIELD), REASON_NEXT_MASTER) ||
+		slice_is(response->remark, l->relay->not_open_remark));
+}
+
 /* Returns false if the client must not get the response, because it is collected, its poll was
  * withdrawn, its request was one-way, or its send will be repeated. */
 static bool end_request(struct relay_link *l, const struct header *response,
@@ -370,8 +465,7 @@ static bool end_request(struct relay_link *l, const struct header *response,
 		return false;
 	}
 	struct held_request *h = entry;
-	if (response->code != RES_SERVICE_NOT_AVAILABLE ||
-	    !slice_is(response->remark, l->relay->not_open_remark)) {
+	if (!is_left_to_next_master(l, response)) {
 		bool is_expected = !h->kept->req.ticket.oneway;
 		free_held(l, h);
 		return is_expected;
@@ -397,11 +491,10 @@ static void on_master_frame(void *user, struct mosaic_conn *conn, uint8_t *frame
 	}
 	if (!header_is_response(&h) && h.code == REQ_MOSAIC_RELAY) {
 		/* The master has closed its broker, and refuses the sends that are on their way. */
-		l->state = LINK_DRAINING;
-		check_in(l, 0);
+		drain_now(l);
 		return;
 	}
-	if (header_is_response(&h) && !end_request(l, &h, body))
+	if ((header_is_response(&h) && !end_request(l, &h, body)) || l->orphan)
 		return;
 	if (!header_is_response(&h) && l->relay->calls_client)
 		l->relay->calls_client(l->relay->ctx, l->client, h.code);
@@ -443,6 +536,11 @@ static void free_if_unused(struct relay_link *l)
 	if (l->master)
 		return;
 	peer_unref(l->client);
+	if (l->orphan) {
+		free(l->orphan->socket);
+		free(l->orphan->user);
+		free(l->orphan);
+	}
 	l->magic = 0;
 	free(l);
 }
@@ -457,7 +555,7 @@ static void link_end(struct relay_link *l)
 	link_cancel(&l->opening);
 	LIST_FOR_SAFE(it, &l->client_calls)
 		call_cancel(&LIST_ENTRY(it, struct relay_call, link)->call);
-	take_back_refused(l); /* first, so that one-way requests get no error */
+	take_back_sent(l); /* first, so that one-way requests get no error */
 	fail_in_flight(l);
 	release_held(l, UINT64_MAX);
 	set_paused(l->client, &l->is_client_paused, false);
@@ -474,10 +572,10 @@ static void on_master_closed(void *ctx, struct peer *master)
 	l->master = NULL;
 	if (l->state == LINK_ENDED)
 		free_if_unused(l);
-	else if (l->state == LINK_OPEN)
+	else if (l->state == LINK_OPEN && list_empty(&l->sent))
 		link_end(l);
 	else
-		check_in(l, 0);
+		drain_now(l);
 }
 
 /* ---- opening a link ---- */
@@ -493,13 +591,35 @@ static void repeat_heartbeat(struct relay_link *l)
 	(void)write_frame(l->master, h, h->opaque, h->flag | HEADER_ONEWAY, heartbeat->body);
 }
 
+static struct relay_identity identity_of(const struct relay_link *l)
+{
+	const struct orphan *o = l->orphan;
+	return o ? (struct relay_identity){ o->socket, o->user, o->is_local }
+		 : l->relay->identity_of(l->relay->ctx, l->client);
+}
+
 static void introduce(struct link_opening *o, struct header_writer *w)
 {
 	const struct relay_link *l = CONTAINER_OF(o, struct relay_link, opening);
 	header_put_str(w, "clientAddress", l->client->address.text);
 	header_put_bool(w, "canDrain", true);
-	if (l->relay->introduce)
-		l->relay->introduce(l->relay->ctx, l->client, w);
+	if (!l->relay->identity_of)
+		return;
+	struct relay_identity id = identity_of(l);
+	if (id.socket)
+		header_put_str(w, "socketAddress", id.socket);
+	if (id.user[0] != '\0')
+		header_put_str(w, "clientUser", id.user);
+	/* A certificate has identified that user, so a new secret must not end the link. */
+	header_put_bool(w, "tracksSecret", true);
+	if (id.is_local)
+		header_put_bool(w, "clientIsLocal", true);
+}
+
+static uint32_t client_age_ms(const struct relay_link *l)
+{
+	uint64_t ms = (now_ns(l) - l->client->accepted_ns) / MS_NS + 1;
+	return l->relay->knows_client_age && ms <= HEADER_CLIENT_AGE_MAX ? (uint32_t)ms : 0;
 }
 
 static void on_not_opened(struct relay_link *l, const struct link_result *result)
@@ -530,8 +650,12 @@ static void on_opened(struct link_opening *o, const struct link_result *result)
 	LOG_DEBUG(r->host, "relay_opened", "peer=%s master=%s", l->client->address.text,
 		  l->address);
 	l->state = LINK_OPEN;
-	repeat_heartbeat(l);
+	l->client_age_ms = client_age_ms(l);
+	if (!l->orphan)
+		repeat_heartbeat(l);
 	release_held(l, UINT64_MAX);
+	if (l->orphan)
+		drain_now(l);
 }
 
 static void link_connect(struct relay_link *l)
@@ -570,7 +694,9 @@ static void start_over(struct relay_link *l)
 	struct relay_links *r = l->relay;
 	struct relay_link *next = link_create(r, l->client);
 	next->needed_ns = l->needed_ns;
-	take_back_refused(l);
+	take_back_sent(l);
+	next->orphan = l->orphan;
+	l->orphan = NULL;
 	LIST_FOR_SAFE(it, &l->held)
 	{
 		list_remove(it);
@@ -590,6 +716,7 @@ static void check_open_link(struct relay_link *l)
 		link_end(l);
 		return;
 	}
+	drop_withheld(l);
 	check_in(l, CHECK_NS);
 	apply_back_pressure(l);
 }
@@ -612,7 +739,7 @@ static void on_timer(struct mosaic_timer *timer)
 	release_held(l, is_hopeless ? UINT64_MAX : now_ns(l));
 	/* In a long queue, each link gets its turn just before its requests expire. It must still
 	 * open for the client's next attempt, or no link ever would. */
-	if (list_empty(&l->held) && !link_is_introduced(&l->opening)) {
+	if (list_empty(&l->held) && (l->orphan || !link_is_introduced(&l->opening))) {
 		link_end(l);
 		return;
 	}
@@ -646,14 +773,6 @@ static struct relay_link *link_create(struct relay_links *r, struct peer *client
 
 /* ---- entry points ---- */
 
-/* If one of these is refused, a consumer pauses for 20 s or for a message's invisible time. */
-static bool is_worth_repeating(int32_t code)
-{
-	return code == REQ_LOCK_BATCH_MQ || code == REQ_UNLOCK_BATCH_MQ ||
-	       code == REQ_ACK_MESSAGE || code == REQ_BATCH_ACK_MESSAGE ||
-	       code == REQ_CHANGE_MESSAGE_INVISIBLETIME;
-}
-
 enum relay_mode relay_mode_of(const struct request_row *row)
 {
 	return row->kind == REQUEST_PUBLISHES || is_worth_repeating(row->code) ? RELAY_LIKE_SEND
@@ -665,6 +784,15 @@ enum relay_poll relay_poll_of(int32_t code)
 	if (code == REQ_PULL_MESSAGE || code == REQ_LITE_PULL_MESSAGE || code == REQ_NOTIFICATION)
 		return RELAY_PULL;
 	return code == REQ_POP_MESSAGE || code == REQ_POP_LITE_MESSAGE ? RELAY_POP : RELAY_NO_POLL;
+}
+
+static void send_on_open_link(struct relay_link *l, const struct request *req, uint32_t place,
+			      enum relay_mode mode)
+{
+	if (mode == RELAY_LIKE_SEND && hold_request(l, req, place, mode))
+		forward_held(l, LIST_ENTRY(l->held.prev, struct held_request, link), req);
+	else
+		forward_request(l, req, mode, NULL);
 }
 
 bool relay_link_send(struct relay_links *r, const struct request *req, uint32_t place,
@@ -684,19 +812,17 @@ bool relay_link_send(struct relay_links *r, const struct request *req, uint32_t 
 		check_in(l, 0);
 	if (l->state != LINK_OPEN)
 		return hold_request(l, req, place, mode);
-	if (mode == RELAY_LIKE_SEND && hold_request(l, req, place, mode))
-		forward_held(l, LIST_ENTRY(l->held.prev, struct held_request, link), req);
-	else
-		forward_request(l, req, mode, NULL);
+	send_on_open_link(l, req, place, mode);
 	return true;
 }
 
-bool relay_link_send_if_open(struct relay_links *r, struct request *req)
+bool relay_link_send_if_open(struct relay_links *r, struct request *req, uint32_t place)
 {
 	struct relay_link *l = map_get(&r->links, peer_key(&req->ticket.peer));
 	if (!l || l->state != LINK_OPEN || is_idle(l))
 		return false;
-	forward_request(l, req, RELAY_ONCE, NULL);
+	send_on_open_link(l, req, place,
+			  is_worth_repeating(req->header.code) ? RELAY_LIKE_SEND : RELAY_ONCE);
 	return true;
 }
 
@@ -709,11 +835,44 @@ void relay_link_renew(struct relay_links *r, struct peer *client)
 		cancel_opening(l);
 }
 
+static bool any_outlives_client(const struct list *requests)
+{
+	LIST_FOR (it, requests)
+		if (outlives_client(LIST_ENTRY(it, struct held_request, link)))
+			return true;
+	return false;
+}
+
+static struct orphan *orphan_create(const struct relay_link *l)
+{
+	struct orphan *o = mem_alloc(sizeof(*o));
+	if (!l->relay->identity_of)
+		return o;
+	struct relay_identity id = identity_of(l);
+	o->socket = id.socket ? mem_strdup(id.socket) : NULL;
+	o->user = mem_strdup(id.user);
+	o->is_local = id.is_local;
+	return o;
+}
+
 void relay_link_client_closed(struct relay_links *r, struct peer *client)
 {
 	struct relay_link *l = map_get(&r->links, peer_key(&client));
-	if (l)
+	if (!l)
+		return;
+	if (r->is_stopped || !(any_outlives_client(&l->held) || any_outlives_client(&l->sent))) {
 		link_end(l);
+		return;
+	}
+	l->orphan = orphan_create(l);
+	LIST_FOR_SAFE (it, &l->held) {
+		struct held_request *h = LIST_ENTRY(it, struct held_request, link);
+		if (!outlives_client(h))
+			free_held(l, h);
+	}
+	set_paused(l->master, &l->is_master_paused, false);
+	if (l->state == LINK_OPEN)
+		drain_now(l);
 }
 
 bool relay_link_withdraw(struct relay_links *r, struct peer *client, enum relay_poll kind,
@@ -746,9 +905,11 @@ bool relay_link_is_busy(const struct relay_links *r, struct peer *client)
 bool relay_links_expect_responses(const struct relay_links *r)
 {
 	struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(&r->links, &pos));)
-		if (expects_response(e->value))
+	for (uint32_t pos = 0; (e = map_next(&r->links, &pos));) {
+		const struct relay_link *l = e->value;
+		if (expects_response(l) || l->orphan)
 			return true;
+	}
 	return false;
 }
 

@@ -7,9 +7,12 @@
  * Failure modes:
  *   - no master accepts the link within RELAY_WAIT_NS: the held requests are handled locally;
  *   - the master changes before it has accepted the link: the held requests wait for the next one;
- *   - a master that is closing refuses a send or an unlock: it waits for the next master;
- *   - the link breaks, or the master changes: requests without a response get SYSTEM_ERROR, and
- *     the client's next request makes a new link;
+ *   - a master that is giving up its role refuses a RELAY_LIKE_SEND request: the request waits for
+ *     the next master;
+ *   - the link breaks, or the master changes: idempotent requests without a response are repeated
+ *     once, others get SYSTEM_ERROR, and the client's next request makes a new link;
+ *   - the client closes its connection: the link still delivers the requests that the client will
+ *     not repeat, within the same RELAY_WAIT_NS;
  *   - one side reads too slowly: the link stops reading from the other side, or refuses the
  *     client's requests (`never_pauses_clients`).
  *
@@ -39,7 +42,7 @@
 
 enum relay_mode {
 	RELAY_ONCE,
-	RELAY_LIKE_SEND, /* the request is repeated if a closing master refuses it unseen */
+	RELAY_LIKE_SEND, /* the request is repeated after a refusal with REASON_NEXT_MASTER */
 	RELAY_COLLECTED  /* the response goes to collect() instead of the client */
 };
 
@@ -60,6 +63,13 @@ struct relay_frame {
 /* Copies the header of a frame that is about to be decoded, unless the header is large. */
 void relay_frame_note(struct relay_frame *f, const uint8_t *frame, uint32_t len);
 
+/* The facts about a client that a master cannot see through an endpoint. */
+struct relay_identity {
+	const char *socket; /* the address behind a PROXY header that was not checked, or NULL */
+	const char *user;   /* of requests without a signature, or "" */
+	bool is_local;
+};
+
 struct relay_links {
 	const struct mosaic_host *host;
 	struct link_pool *pool; /* its timeout should be RELAY_WAIT_NS */
@@ -73,8 +83,8 @@ struct relay_links {
 			struct mosaic_slice body);
 	/* Reports a master's request to a client. May be NULL. */
 	void (*calls_client)(void *ctx, struct peer *client, int32_t code);
-	/* Adds fields to MOSAIC_RELAY. May be NULL. */
-	void (*introduce)(void *ctx, struct peer *client, struct header_writer *w);
+	/* Returns borrowed strings. Is not called after relay_link_client_closed(). May be NULL. */
+	struct relay_identity (*identity_of)(void *ctx, struct peer *client);
 	/* Reports that requests are waiting for a link. `refusal` is the master's response to
 	 * MOSAIC_RELAY, or NULL. May be NULL. */
 	void (*is_waiting)(void *ctx, const struct header *refusal);
@@ -84,7 +94,9 @@ struct relay_links {
 	bool never_pauses_clients;
 	bool expects_no_master; /* a failed connection attempt ends the wait of held requests */
 	bool keeps_idle_links; /* a master knows the client only through its link */
-	const char *not_open_remark; /* with which a closing master refuses a request unseen */
+	/* A client's accepted_ns is when it connected. A broker's own port resets that time. */
+	bool knows_client_age;
+	const char *not_open_remark; /* means REASON_NEXT_MASTER at a master before 0.9 */
 
 	struct map links; /* the address of a client's struct peer -> struct relay_link */
 	struct peer_share held; /* includes the copies of sends without a response */
@@ -100,10 +112,10 @@ enum relay_poll relay_poll_of(int32_t code);
 bool relay_link_send(struct relay_links *r, const struct request *req, uint32_t place,
 		     enum relay_mode mode);
 /* Sends any other client request. Returns false if the client's connection is not relayed. */
-bool relay_link_send_if_open(struct relay_links *r, struct request *req);
+bool relay_link_send_if_open(struct relay_links *r, struct request *req, uint32_t place);
 /* Makes the client's next requests use a new link, which is introduced again. */
 void relay_link_renew(struct relay_links *r, struct peer *client);
-/* Ends the link of a client whose connection has closed. */
+/* Ends the link of a client whose connection has closed, after the client's last requests. */
 void relay_link_client_closed(struct relay_links *r, struct peer *client);
 /* Responds to the client's polls of one kind that wait at the master, whose own responses are then
  * dropped. Returns true if there were any. */
@@ -111,7 +123,7 @@ bool relay_link_withdraw(struct relay_links *r, struct peer *client, enum relay_
 			 int32_t code, const char *remark);
 /* Returns true if a request of the client waits for a master, or a non-poll for its response. */
 bool relay_link_is_busy(const struct relay_links *r, struct peer *client);
-/* Returns true if a master has yet to respond to a recent send, which a stop would fail. */
+/* Returns true if a stop would fail a recent send, or lose the last requests of a client. */
 bool relay_links_expect_responses(const struct relay_links *r);
 /* Responds to all waiting requests and ends all links. Their memory is freed when the transport
  * has closed their connections. */

@@ -1,12 +1,16 @@
 #include "replica/fence.h"
 #include "base/mem.h"
 #include "peers/roll_call.h"
+#include "rpc/reply_reason.h"
 #include "wire/codes.h"
 #include <stdlib.h>
 
 #define STOOD_STILL_MS 1500
 #define HELD_MOST 65536
 #define HELD_BYTES_MOST (64u << 20)
+#define REMARK                                                                                     \
+	"service not available now: this broker must first check with the other replicas that it " \
+	"is still the master and has lost no messages; try again later"
 
 _Static_assert(STOOD_STILL_MS * MS_NS < ROLL_ANSWER_NS,
 	       "a slave must wait longer for its master before it takes over");
@@ -36,15 +40,12 @@ static bool hold(struct fence *f, const struct request *req)
 	return true;
 }
 
-bool fence_passes(struct fence *f, struct request *req, bool needs_master)
+bool fence_passes(struct fence *f, struct request *req, bool needs_master, const char *reason)
 {
 	if (LIKELY(fence_beat(f) && f->state == FENCE_OPEN) || !needs_master)
 		return true;
 	if (f->state == FENCE_REFUSES || !hold(f, req))
-		reply_remark(&req->ticket, RES_SERVICE_NOT_AVAILABLE,
-			     "service not available now: this broker must first check with the "
-			     "other replicas that it is still the master and has lost no messages; "
-			     "try again later");
+		reply_reason(&req->ticket, RES_SERVICE_NOT_AVAILABLE, reason, slice_str(REMARK));
 	return false;
 }
 

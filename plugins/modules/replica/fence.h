@@ -25,8 +25,8 @@ struct fence {
 
 /* Each FENCE_BEAT_NS at least. False: the process has stood still, and woke() has run. */
 bool fence_beat(struct fence *f);
-/* False: the request is held, or answered. */
-bool fence_passes(struct fence *f, struct request *req, bool needs_master);
+/* Returns false if the request is held or refused. A refusal has `reason`, which may be NULL. */
+bool fence_passes(struct fence *f, struct request *req, bool needs_master, const char *reason);
 /* Returns true if a request that needs the master would not pass now. Implements
  * identity.is_fenced. */
 bool fence_is_closed(void *fence);

@@ -199,7 +199,7 @@ bool relay_takes(struct broker_service *n, struct request *req, uint32_t place)
 		return true;
 	bool is_relayed = is_meant_for_master(n, row, &req->header)
 				  ? relay_link_send(relay_of(n), req, place, relay_mode_of(row))
-				  : relay_link_send_if_open(relay_of(n), req);
+				  : relay_link_send_if_open(relay_of(n), req, place);
 	if (is_relayed)
 		copy_membership(n, req, place);
 	return is_relayed;

@@ -6,14 +6,24 @@
 #include "replica/pull_restart.h"
 #include "replica/relay.h"
 #include "wire/codes.h"
+#include "wire/reasons.h"
 #include <stdio.h>
+
+/* Any other refusal may last. A relay must then keep its link, on which this broker serves pulls,
+ * and a producer must soon try another group. */
+static bool gives_up_role(const struct replication *r)
+{
+	return r->state == STATE_HANDING_OVER || r->state == STATE_CLOSING;
+}
 
 /* With failover, a commit or a lock during a handover waits for the successor, as a send does. */
 static bool needs_master(struct broker_service *n, const struct header *h)
 {
+	const struct replication *r = n->replication;
 	int32_t code = h->code;
 	if (relay_is_lock_for_master(n, h))
-		return n->replication->machine->fence.state == FENCE_HOLDS;
+		return r->machine->fence.state == FENCE_HOLDS ||
+		       (gives_up_role(r) && !r->tables->changes->may_append);
 	return dispatch_refuses(&n->dispatch, code, AT_SLAVE) ||
 	       (code == REQ_UPDATE_CONSUMER_OFFSET && n->config.failover.is_enabled &&
 		!n->broker->is_closing);
@@ -34,7 +44,8 @@ bool replication_takes_request(struct broker_service *n, struct request *req, ui
 		return r->part == PART_FOLLOWS &&
 		       (relay_takes(n, req, place) || replication_refuses_read(r, req));
 	if (UNLIKELY(fence_is_closed(fence)) &&
-	    !fence_passes(fence, req, needs_master(n, &req->header)))
+	    !fence_passes(fence, req, needs_master(n, &req->header),
+			  gives_up_role(r) ? REASON_NEXT_MASTER : NULL))
 		return true;
 	return replication_refuses_read(r, req);
 }
@@ -112,13 +123,13 @@ static void lock(struct replication *r, const struct ticket *to, struct mosaic_s
 		lock_grants_lock(&r->roll_call, to, group, client_id, body);
 }
 
-static void unlock(struct replication *r, const struct ticket *to, struct mosaic_slice group,
+static void unlock(struct replication *r, const struct request *req, struct mosaic_slice group,
 		   struct mosaic_slice client_id, const json_t *body)
 {
 	if (r->options->is_enabled)
-		lock_log_unlock(r->tables, to, group, client_id, body);
+		lock_log_unlock(r->tables, req, group, client_id, body);
 	else
-		lock_grants_unlock(&r->roll_call, to, group, client_id, body);
+		lock_grants_unlock(&r->roll_call, &req->ticket, group, client_id, body);
 }
 
 static bool confirm_role(struct replication *r, const struct ticket *to)

@@ -166,6 +166,23 @@ static void a_copied_grant_follows_a_release_of_the_same_instant(void **state)
 	rig_close(&r);
 }
 
+static void a_new_connection_at_the_address_of_a_freed_one_is_another(void **state)
+{
+	struct rig r;
+	struct lock_queue queue = { slice_str("T"), slice_str("broker-a"), 0 };
+	(void)state;
+	rig_open(&r, NULL);
+	struct locks *locks = r.broker->tables.locks;
+	struct peer link = { .is_relayed = true };
+	fake_host_advance_ms(&r.host, 1000);
+	assert_true(locks_take_from(locks, slice_str("G"), &queue, slice_str("a"), &link));
+	fake_host_advance_ms(&r.host, 1000);
+	link.accepted_ns = host_now_ns(r.broker->tables.host);
+	assert_false(locks_release_from(locks, slice_str("G"), &queue, slice_str("a"), &link, 0));
+	assert_true(locks_release_from(locks, slice_str("G"), &queue, slice_str("a"), &link, 900));
+	rig_close(&r);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -175,6 +192,7 @@ int main(void)
 		cmocka_unit_test(lock_expires_a_minute_after_it_was_last_asked_for),
 		cmocka_unit_test(the_group_at_the_limit_is_refused_and_logged),
 		cmocka_unit_test(a_copied_grant_follows_a_release_of_the_same_instant),
+		cmocka_unit_test(a_new_connection_at_the_address_of_a_freed_one_is_another),
 		cmocka_unit_test(nonsense_is_answered),
 		cmocka_unit_test(a_request_names_a_few_thousand_queues_at_most),
 	};

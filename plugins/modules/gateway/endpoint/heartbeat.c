@@ -115,5 +115,5 @@ void ep_heartbeat_announce_move(struct ep_client *c)
 	c->heartbeat->req.header.flag |= HEADER_IS_MOVING;
 	for (uint32_t pos = 0; (entry = map_next(&c->endpoint->groups, &pos));)
 		(void)relay_link_send_if_open(&((struct ep_group *)entry->value)->links,
-					      &c->heartbeat->req);
+					      &c->heartbeat->req, 0);
 }

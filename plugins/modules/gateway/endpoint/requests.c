@@ -42,20 +42,10 @@ static void on_master_request(void *group, struct peer *client, int32_t code)
 		ep_set_add(&ep_client_of(g->endpoint, client)->transactions, g);
 }
 
-static void introduce(void *group, struct peer *client, struct header_writer *w)
+static struct relay_identity identity_of(void *group, struct peer *client)
 {
 	const struct ep_client *c = ep_client_of(group_of(group)->endpoint, client);
-	struct mosaic_conn_info info = { .struct_size = sizeof(info) };
-	if (!c->is_address_checked && peer_is_open(client) && client->ops->conn_info)
-		client->ops->conn_info(client->conn, &info);
-	if (info.flags & MOSAIC_CONN_PROXIED)
-		header_put_str(w, "socketAddress", info.socket.text);
-	if (c->user[0] != '\0')
-		header_put_str(w, "clientUser", c->user);
-	/* A certificate has identified that user, so a new secret must not end the link. */
-	header_put_bool(w, "tracksSecret", true);
-	if (c->is_local)
-		header_put_bool(w, "clientIsLocal", true);
+	return (struct relay_identity){ c->socket, c->user, c->is_local };
 }
 
 static void on_link_waiting(void *group, const struct header *refusal)
@@ -94,11 +84,12 @@ static void on_masters(struct namesrv_query *q, const struct namesrv_result *res
 						.heartbeat_of = ep_heartbeat_of,
 						.collect = ep_gather_collect,
 						.calls_client = on_master_request,
-						.introduce = introduce,
+						.identity_of = identity_of,
 						.is_waiting = on_link_waiting,
 						.arriving = &e->arriving,
 						.never_pauses_clients = true,
 						.keeps_idle_links = true,
+						.knows_client_age = true,
 						.not_open_remark = NOT_OPEN_REMARK });
 	ep_survey_learn(e, cluster);
 	struct map_entry *entry;
@@ -154,6 +145,14 @@ static void note_identity(struct client_endpoint *e, struct ep_client *c, const 
 		relay_link_renew(&((struct ep_group *)entry->value)->links, c->peer);
 }
 
+static char *unchecked_proxy_socket(struct peer *peer)
+{
+	struct mosaic_conn_info info = { .struct_size = sizeof(info) };
+	if (!peer->access && peer->ops->conn_info)
+		peer->ops->conn_info(peer->conn, &info);
+	return info.flags & MOSAIC_CONN_PROXIED ? mem_strdup(info.socket.text) : NULL;
+}
+
 static struct ep_client *client_for(struct client_endpoint *e, struct peer *peer)
 {
 	struct ep_client *c = ep_client_of(e, peer);
@@ -165,7 +164,7 @@ static struct ep_client *client_for(struct client_endpoint *e, struct peer *peer
 	c->resume = (struct mosaic_timer){ .fire = on_route_arrived, .data = c };
 	list_init(&c->waiting);
 	list_init(&c->route_link);
-	c->is_address_checked = peer->access != NULL;
+	c->socket = unchecked_proxy_socket(peer);
 	map_put(&e->clients, peer_key(&peer), c);
 	if (map_count(&e->clients) == 1)
 		e->host->timer_start(e->host, &e->tick, 0); /* it is slow without clients */
@@ -269,13 +268,14 @@ static void on_closed(void *ctx, struct peer *peer)
 	if (!c)
 		return;
 	relay_waiting(c, false); /* a client's last commits are one-way requests */
-	map_remove(&e->clients, peer_key(&peer));
 	list_remove(&c->route_link);
 	e->host->timer_stop(e->host, &c->resume);
+	ep_gather_forget(c);
 	for (uint32_t pos = 0; (entry = map_next(&e->groups, &pos));)
 		relay_link_client_closed(&((struct ep_group *)entry->value)->links, peer);
-	ep_gather_forget(c);
+	map_remove(&e->clients, peer_key(&peer));
 	ep_heartbeat_drop(c);
+	free(c->socket);
 	free(c);
 }
 

@@ -81,7 +81,7 @@ struct ep_client {
 	/* Who sends the requests that have no signature. */
 	char user[MOSAIC_USER_BYTES];
 	bool is_local;
-	bool is_address_checked; /* false: it may be from the PROXY header of any client */
+	char *socket; /* set if the peer's address is from the PROXY header of any client */
 };
 
 /* A request that waits for the broker or for a NameServer. */

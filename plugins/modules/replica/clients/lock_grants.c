@@ -24,7 +24,7 @@ void lock_grants_lock(const struct roll_call *rc, const struct ticket *to,
 		if (!is_held && may_grant && !may_grant_new)
 			lock_sync_log_grace(sync);
 		if ((!is_held && !may_grant_new) ||
-		    (may_grant && !locks_take(locks, group, &queue, client_id)))
+		    (may_grant && !locks_take_from(locks, group, &queue, client_id, to->peer)))
 			continue;
 		must_copy = may_grant;
 		lock_queue_write(&queue, &w);

@@ -3,6 +3,7 @@
 #include "base/num.h"
 #include "metadata/lock_holder.h"
 #include "wire/codes.h"
+#include "wire/gateway_fields.h"
 #include <stdlib.h>
 
 /* Store times may step back at a change of master, so the search begins well before the expiry. */
@@ -16,6 +17,13 @@ struct lock_response {
 	const struct tables *tables;
 	struct buf group, client_id;
 	json_t *new_locks; /* an unlock request for the queues that were free before */
+};
+
+/* The client whose locks a request changes. */
+struct locker {
+	const struct peer *from;
+	struct mosaic_slice group, client_id;
+	uint32_t client_age_ms; /* for locks_release_from() */
 };
 
 /* ---- requests ---- */
@@ -36,15 +44,21 @@ static bool refuses(const struct tables *t, const struct ticket *to, bool needs_
 	return true;
 }
 
+static bool take(struct locks *l, const struct locker *by, const struct lock_queue *queue)
+{
+	return locks_take_from(l, by->group, queue, by->client_id, by->from);
+}
+
+static bool release(struct locks *l, const struct locker *by, const struct lock_queue *queue)
+{
+	return locks_release_from(l, by->group, queue, by->client_id, by->from, by->client_age_ms);
+}
+
 /* Applies `change` to each queue of the request, and writes the queues for which it succeeds as a
  * JSON array. Returns their number. */
-static uint32_t change_queues(const struct tables *t, const struct peer *from,
-			      struct mosaic_slice group, struct mosaic_slice client_id,
-			      const json_t *body,
-			      bool (*change)(struct locks *l, struct mosaic_slice group,
-					     const struct lock_queue *queue,
-					     struct mosaic_slice client_id,
-					     const struct peer *from),
+static uint32_t change_queues(const struct tables *t, const struct locker *by, const json_t *body,
+			      bool (*change)(struct locks *l, const struct locker *by,
+					     const struct lock_queue *queue),
 			      struct buf *out)
 {
 	struct json_writer w;
@@ -55,8 +69,7 @@ static uint32_t change_queues(const struct tables *t, const struct peer *from,
 	jw_init(&w, out);
 	jw_array(&w);
 	json_array_foreach (json_object_get(body, "mqSet"), i, entry) {
-		if (!lock_queue_read(entry, &queue) ||
-		    !change(t->locks, group, &queue, client_id, from))
+		if (!lock_queue_read(entry, &queue) || !change(t->locks, by, &queue))
 			continue;
 		lock_queue_write(&queue, &w);
 		n++;
@@ -102,13 +115,11 @@ static json_t *unheld_queues(const struct tables *t, struct mosaic_slice group, 
 	return request;
 }
 
-static void release_queues(const struct tables *t, const struct peer *from,
-			   struct mosaic_slice group, struct mosaic_slice client_id,
-			   const json_t *body)
+static void release_queues(const struct tables *t, const struct locker *by, const json_t *body)
 {
 	struct buf queues = BUF_INIT;
-	if (change_queues(t, from, group, client_id, body, locks_release_from, &queues) > 0)
-		note_record(t, "unlock", group, client_id, &queues);
+	if (change_queues(t, by, body, release, &queues) > 0)
+		note_record(t, "unlock", by->group, by->client_id, &queues);
 	buf_free(&queues);
 }
 
@@ -117,9 +128,9 @@ static void release_queues(const struct tables *t, const struct peer *from,
  * confirmed the lock, and locks_release_from() keeps a lock that another connection has got. */
 static void release_unknown_grants(const struct lock_response *r)
 {
+	const struct locker by = { r->to.peer, buf_slice(&r->group), buf_slice(&r->client_id), 0 };
 	if (can_record(r->tables))
-		release_queues(r->tables, r->to.peer, buf_slice(&r->group),
-			       buf_slice(&r->client_id), r->new_locks);
+		release_queues(r->tables, &by, r->new_locks);
 }
 
 static void respond(struct change_wait *wait, enum change_outcome outcome)
@@ -166,8 +177,8 @@ void lock_log_lock(const struct tables *t, const struct ticket *to, struct mosai
 		buf_append_slice(&r->group, group);
 		buf_append_slice(&r->client_id, client_id);
 	}
-	uint32_t n_granted =
-		change_queues(t, to->peer, group, client_id, body, locks_take_from, &queues);
+	const struct locker by = { to->peer, group, client_id, 0 };
+	uint32_t n_granted = change_queues(t, &by, body, take, &queues);
 	buf_append_str(&r->body, "{\"lockOKMQSet\":");
 	buf_append_slice(&r->body, buf_slice(&queues));
 	buf_append_byte(&r->body, '}');
@@ -181,12 +192,14 @@ void lock_log_lock(const struct tables *t, const struct ticket *to, struct mosai
 }
 
 /* The response waits even if nothing was released: a successor may have granted the lock. */
-void lock_log_unlock(const struct tables *t, const struct ticket *to, struct mosaic_slice group,
+void lock_log_unlock(const struct tables *t, const struct request *req, struct mosaic_slice group,
 		     struct mosaic_slice client_id, const json_t *body)
 {
+	const struct ticket *to = &req->ticket;
+	uint32_t age_ms = HEADER_CLIENT_AGE_MS(req->header.flag);
 	if (refuses(t, to, false))
 		return;
-	release_queues(t, to->peer, group, client_id, body);
+	release_queues(t, &(struct locker){ to->peer, group, client_id, age_ms }, body);
 	if (!to->oneway)
 		changes_wait(t->changes, &response_create(t, to)->wait);
 }

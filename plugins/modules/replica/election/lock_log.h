@@ -22,10 +22,10 @@
 #include "records/record_read.h"
 #include "rpc/request.h"
 
-/* Handle LOCK_BATCH_MQ and UNLOCK_BATCH_MQ, and respond to `to`. `body` is the request's. */
+/* Handle LOCK_BATCH_MQ and UNLOCK_BATCH_MQ, and respond. `body` is the request's. */
 void lock_log_lock(const struct tables *t, const struct ticket *to, struct mosaic_slice group,
 		   struct mosaic_slice client_id, const json_t *body);
-void lock_log_unlock(const struct tables *t, const struct ticket *to, struct mosaic_slice group,
+void lock_log_unlock(const struct tables *t, const struct request *req, struct mosaic_slice group,
 		     struct mosaic_slice client_id, const json_t *body);
 
 /* The caller owns it until done(). */
