@@ -22,6 +22,7 @@ else()
 endif()
 
 mosaic_test(fault_power test_power.c fault LIBS fault_support)
+mosaic_test(fault_role_change test_role_change.c fault LIBS fault_support)
 mosaic_test(fault_errors test_errors.c fault LIBS fault_support)
 mosaic_test(fault_state test_state.c fault LIBS all_features fault_support)
 mosaic_test(fault_replace test_replace.c unit LIBS client_objects plugin_archive_dir test_files)

@@ -5,6 +5,7 @@
 #include "base/value.h"
 #include "disk.h"
 #include "fibers.h"
+#include "log/reopening.h"
 #include "records/record_read.h"
 #include "uring.h"
 
@@ -17,6 +18,7 @@
 #include <sys/param.h>
 
 #define BODY_MOST 9000
+#define KEY_BYTES 16
 /* So many turns without what is waited for: it will not come. */
 #define TURNS_MOST 200000
 
@@ -90,6 +92,13 @@ static void on_unwatch(const struct mosaic_host *host, struct mosaic_watch *watc
 	for (int i = 0; i < WATCHES; i++)
 		if (w->watches[i] == watch)
 			w->watches[i] = NULL;
+}
+
+static const void *on_extension(const struct mosaic_host *host, const char *id)
+{
+	const struct world *w = world_of(host);
+	bool is_offered = w->reopen_extension.state && strcmp(id, MOSAIC_EXT_REOPEN) == 0;
+	return is_offered ? &w->reopen_extension : NULL;
 }
 
 /* Descriptors that have something to read; true when there was one. */
@@ -237,10 +246,12 @@ const char *world_open(struct world *w, const char *dir)
 	const struct mosaic_flush_ops *flush_ops = w->flush_plugin->ops;
 	struct mosaic_error err = ERR_INIT;
 	fake_host_init(&w->h);
+	w->h.wall_offset_ms = w->wall_offset_ms;
 	w->h.host.watermark = on_watermark;
 	w->h.host.fail = on_fail;
 	w->h.host.watch = on_watch;
 	w->h.host.unwatch = on_unwatch;
+	w->h.host.extension = on_extension;
 	memset(w->watches, 0, sizeof(w->watches));
 	w->failure = (struct mosaic_error)ERR_INIT;
 	w->has_failed = false;
@@ -253,9 +264,13 @@ const char *world_open(struct world *w, const char *dir)
 				     .store = w->store,
 				     .flush_ops = flush_ops,
 				     .flush = w->flush,
+				     .index = w->index,
 				     .flush_gates =
 					     w->flush_plugin->caps & MOSAIC_FLUSH_CAP_GATES };
 	w->log = log_create(&config);
+	w->reopen.should_keep = 0;
+	if (w->reopen.kept)
+		log_carry_in(w->log, &w->carryover);
 	struct waited opened;
 	waited_init(&opened, &w->open.req);
 	if (w->owner)
@@ -263,6 +278,7 @@ const char *world_open(struct world *w, const char *dir)
 	int rc = w->owner ? w->owner->open(w) : log_open(w->log, &w->open);
 	if (rc >= 0 && !world_wait(w, &opened.is_done))
 		return world_wrong(w, "the log does not open and does not say why");
+	carryover_clear(&w->carryover);
 	rc = rc < 0 ? rc : w->open.req.status;
 	if (rc >= 0)
 		return NULL;
@@ -285,7 +301,19 @@ int world_close(struct world *w)
 	return rc < 0 ? rc : req.status;
 }
 
+void world_keep_queues(struct world *w)
+{
+	w->reopen.should_keep = 1;
+	log_carry_out(w->log, &w->carryover);
+}
+
 /* ---- sending ---- */
+
+static const char *key_of(const struct world *w, const struct sent *s, char key[KEY_BYTES])
+{
+	snprintf(key, KEY_BYTES, "key%u", s->serial);
+	return w->index.slots > 0 ? key : "fault";
+}
 
 static void fill_body(uint8_t *body, const struct sent *s)
 {
@@ -324,10 +352,12 @@ static int append(struct world *w, struct sent *s)
 	struct queue *q = log_queue(w->log, topic, s->queue_id);
 	if (!q)
 		return MOSAIC_E_INVAL;
+	char key[KEY_BYTES], props[KEY_BYTES + 16];
+	snprintf(props, sizeof(props), "UNIQ_KEY\1%s\2", key_of(w, s, key));
 	fill_body(body, s);
 	struct message m = { .topic = topic,
 			     .body = slice(body, s->body_len),
-			     .props = slice_str("UNIQ_KEY\1fault\2"),
+			     .props = slice_str(props),
 			     .queue_id = s->queue_id,
 			     .born_ms = (int64_t)host_wall_ms(&w->h.host),
 			     .born_host = { .ip = { 127, 0, 0, 1 }, .ip_len = 4 },
@@ -479,6 +509,37 @@ static const char *check_queue(struct world *w, int topic, int queue_id, uint32_
 	return why;
 }
 
+static const char *check_key(struct world *w, const struct sent *s)
+{
+	char key[KEY_BYTES];
+	struct index_query query = {
+		.hash = index_key_hash(index_topic_hash(slice_str(topics[s->topic])),
+				       slice_str(key_of(w, s, key))),
+		.end_ms = INT64_MAX,
+		.max = INDEX_QUERY_MAX,
+	};
+	struct waited found;
+	waited_init(&found, &query.req);
+	int rc = index_query(w->log->index, &query);
+	if (rc == MOSAIC_PENDING)
+		rc = world_wait(w, &found.is_done) ? query.req.status : MOSAIC_E_TIMEOUT;
+	if (rc == 0 && query.n == 1 && query.phys_offsets[0] == s->at)
+		return NULL;
+	return world_wrong(w, "the key of message %u at %" PRIu64 " has %u entries (status %d)",
+			   s->serial, s->at, query.n, rc);
+}
+
+/* Checks that the index finds each of the first n messages once. */
+static const char *check_keys(struct world *w, uint32_t n)
+{
+	for (int i = 0; i < TURNS_MOST && !index_is_live(w->log->index); i++)
+		world_turn(w);
+	const char *why = NULL;
+	for (uint32_t i = 0; i < n && !why; i++)
+		why = check_key(w, &w->sent[i]);
+	return why;
+}
+
 const char *world_check(struct world *w, uint32_t n_sent, uint64_t now)
 {
 	uint32_t n = 0;
@@ -508,5 +569,5 @@ const char *world_check(struct world *w, uint32_t n_sent, uint64_t now)
 	const char *why = NULL;
 	for (int i = 0; i < TOPICS * QUEUES && !why; i++)
 		why = check_queue(w, i / QUEUES, i % QUEUES, n);
-	return why;
+	return why || w->index.slots == 0 ? why : check_keys(w, n);
 }

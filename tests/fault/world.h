@@ -13,8 +13,10 @@
 #define FAULT_WORLD_H
 
 #include "log/log_priv.h" /* tests look inside */
+#include "recovery/carryover.h"
 #include "support/fake_host.h"
 
+#include <mosaic/draft/reopen.h>
 #include <mosaic/plugin.h>
 
 #define TOPICS 3
@@ -50,7 +52,12 @@ struct world {
 	const struct world_owner *owner; /* NULL: none */
 	void *owner_ctx;
 	uint32_t closed_topics; /* bit t: nothing is sent to this one */
+	struct index_shape index; /* if set, each message has its own key, and is searched by it */
+	struct mosaic_ext_reopen reopen_extension;
+	struct mosaic_reopen_state reopen;
+	struct carryover carryover;
 	struct fake_host h;
+	int64_t wall_offset_ms; /* at the next opening */
 	const struct mosaic_plugin *store_plugin, *flush_plugin;
 	void *store_options, *flush_options;
 	struct mosaic_store *store;
@@ -93,5 +100,7 @@ const char *world_wrong(struct world *w, const char *format, ...)
 const char *world_check(struct world *w, uint32_t n_sent, uint64_t now);
 /* The status of closing. */
 int world_close(struct world *w);
+/* Makes the next world_close() keep the queues in memory for world_open(), as a role change can. */
+void world_keep_queues(struct world *w);
 
 #endif
