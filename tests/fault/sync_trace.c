@@ -1,6 +1,6 @@
 /*
- * A preload library for test_sync_order.py. For each successful write, sync, rename and symbolic
- * link, it appends a line to the file $SYNC_TRACE: the event and its paths, separated by tabs.
+ * A preload library for test_sync_order.py. For each successful write, sync, rename, mkdir() and
+ * symbolic link, it appends the event and its paths, separated by tabs, to the file $SYNC_TRACE.
  */
 #include <dlfcn.h>
 #include <fcntl.h>
@@ -76,3 +76,5 @@ TRACE(int, renameat, (int from_fd, const char *from, int to_fd, const char *to),
 	(from_fd, from, to_fd, to), trace_names("rename", from_fd, from, to_fd, to))
 TRACE(int, symlinkat, (const char *from, int to_fd, const char *to), (from, to_fd, to),
 	trace_names("symlink", to_fd, from, to_fd, to))
+TRACE(int, mkdir, (const char *path, mode_t mode), (path, mode),
+	trace_names("mkdir", AT_FDCWD, path, AT_FDCWD, path))

@@ -22,7 +22,7 @@
 #include "../../plugins/coord-raft/state.h"
 #endif
 
-#define SEEDS 16
+#define SEEDS 64
 #define VERSIONS 3
 #define PATH_BYTES (SCRATCH_MAX + 64)
 

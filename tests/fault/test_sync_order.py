@@ -18,11 +18,14 @@ class Trace:
         self.environment = {'LD_PRELOAD': os.environ['SYNC_TRACE_LIBRARY'], 'SYNC_TRACE': str(self.file)}
         self.wrapper = ['env', *(f'{key}={value}' for key, value in self.environment.items())]
 
+    def events(self):
+        lines = self.file.read_text().split('\n')[:-1]  # a running server may be writing the last one
+        return [line.split('\t') for line in lines]
+
     def replay(self):
         """Returns the targets of all renames, those whose directory is not synced, and the files that are not synced."""
         renamed, unsynced_names, unsynced_files = set(), set(), set()
-        lines = self.file.read_text().split('\n')[:-1]  # a running server may be writing the last one
-        for event, *parts in (line.split('\t') for line in lines):
+        for event, *parts in self.events():
             path = Path(*parts[:2])
             if event == 'write':
                 unsynced_files.add(path)
@@ -31,7 +34,7 @@ class Trace:
                 unsynced_names = {name for name in unsynced_names if name.parent != path}
             elif event == 'symlink':
                 assert path not in unsynced_names, f'a link to {path} could outlast that name'
-            else:
+            elif event == 'rename':
                 target = Path(*parts[2:])
                 assert path not in unsynced_files, f'{path} became {target} without a sync'
                 renamed.add(target)
@@ -48,6 +51,16 @@ class Trace:
     def expect_all_synced(self):
         _, unsynced_names, unsynced_files = self.replay()
         assert not unsynced_names | unsynced_files, (unsynced_names, unsynced_files)
+
+    def durable_names(self):
+        """Returns the files and directories whose parent was synced after their first event."""
+        seen, durable = set(), set()
+        for event, *parts in self.events():
+            path = Path(*parts[:2])
+            if event == 'sync':
+                durable |= {name for name in seen if name.parent == path}
+            seen.add(path)
+        return durable
 
 
 def create_server(lab, store=None, **broker):
@@ -126,4 +139,13 @@ def test_a_restore_from_the_archive(lab):
     lab.run('archive', 'restore', server.dir / 'mosaic.json', '--set', f'broker.store.dir={server.dir / "store"}',
             env=trace.environment)
     trace.expect_replaced('commitlog/*', 'config/archive.json')
+    trace.expect_all_synced()
+
+
+def test_the_output_of_init(lab):
+    output, trace = lab.dir.resolve() / 'etc', Trace(lab, 'init')
+    lab.run('init', output, '--tls', env=trace.environment)
+    names = {output, *output.rglob('*')}
+    assert output / 'mosaic.json' in names, names
+    assert names <= trace.durable_names(), names - trace.durable_names()
     trace.expect_all_synced()
