@@ -153,20 +153,22 @@ static struct {
 	int32_t (*save)(struct mosaic_store *store, struct mosaic_doc *doc);
 	const struct disk *only_disk; /* if not NULL, only the saves on this disk count */
 	char names[256][64];
-	uint32_t n;
+	uint32_t n, n_syncs;
 } saves;
 
 static int32_t record_save(struct mosaic_store *store, struct mosaic_doc *doc)
 {
 	if (saves.n < ARRAY_LEN(saves.names) &&
-	    (!saves.only_disk || store->disk == saves.only_disk))
+	    (!saves.only_disk || store->disk == saves.only_disk)) {
 		snprintf(saves.names[saves.n++], sizeof(saves.names[0]), "%s", doc->name);
+		saves.n_syncs += doc->flags & MOSAIC_DOC_LAZY ? 1 : 2; /* the file, the directory */
+	}
 	return saves.save(store, doc);
 }
 
 static void record_saves(struct world *w)
 {
-	saves.n = 0;
+	saves.n = saves.n_syncs = 0;
 	saves.save = w->plugins.store.ops.store.doc_save;
 	w->plugins.store.ops.store.doc_save = record_save;
 }
@@ -241,10 +243,10 @@ static void a_handover_saves_no_unchanged_table(void **state)
 	world_destroy(w);
 }
 
-/* A save costs two syncs, and each replica's saves run in sequence while the sends wait. */
+/* Each replica's syncs run in sequence while the sends wait. */
 static void a_handover_needs_few_saves(void **state)
 {
-	static const uint32_t limits[] = { [A] = 13, [B] = 9, [C] = 8 };
+	static const uint32_t limits[] = { [A] = 23, [B] = 17, [C] = 13 };
 	(void)state;
 	for (enum who who = A; who <= C; who++) {
 		struct world *w = begin_trio();
@@ -252,7 +254,40 @@ static void a_handover_needs_few_saves(void **state)
 		begin_handover(w);
 		end_handover(w);
 		saves.only_disk = NULL;
-		assert_in_range(saves.n, 1, limits[who]);
+		assert_in_range(saves.n_syncs, 1, limits[who]);
+		world_destroy(w);
+	}
+}
+
+/* Each send moves the log position in the master's delay cursors, which the slaves poll. */
+static void a_handover_after_sends_saves_no_idle_delay_cursors(void **state)
+{
+	struct world *w = begin_trio();
+	(void)state;
+	record_saves(w);
+	send_many(w, A, 1);
+	pass_ms(w, 2000);
+	assert_int_equal(ask(w, A, REQ_MOSAIC_HAND_OVER,
+			     FIELDS("successor", w->members[B]->address), ""), RES_SUCCESS);
+	end_handover(w);
+	assert_int_equal(count_saves("config/delayOffset.json"), 0);
+	world_destroy(w);
+}
+
+/* With coord-raft, each repetition would cost the syncs of another log entry. */
+static void a_handover_repeats_no_swap_of_a_slow_coordinator(void **state)
+{
+	(void)state;
+	for (uint64_t phase_ms = 0; phase_ms < 500; phase_ms += 200) {
+		struct world *w = begin_trio();
+		struct coord_memory *coordinator = w->cluster.coordinator;
+		uint64_t n_done = coordinator->n_done;
+		pass_ms(w, phase_ms);
+		coordinator->faults.commit_ms = 250;
+		begin_handover(w);
+		end_handover(w);
+		assert_int_equal(coordinator->n_done - n_done, 3); /* request, resign, elect */
+		assert_int_equal(coordinator->n_slow_swaps, 3);
 		world_destroy(w);
 	}
 }
@@ -452,6 +487,8 @@ int main(void)
 		cmocka_unit_test(a_truncation_forgets_the_pops_that_it_removes),
 		cmocka_unit_test(a_handover_saves_no_unchanged_table),
 		cmocka_unit_test(a_handover_needs_few_saves),
+		cmocka_unit_test(a_handover_after_sends_saves_no_idle_delay_cursors),
+		cmocka_unit_test(a_handover_repeats_no_swap_of_a_slow_coordinator),
 		cmocka_unit_test(a_handover_replaces_a_damaged_file_of_mappings),
 		cmocka_unit_test(a_new_master_saves_its_roster_once_while_it_opens),
 		cmocka_unit_test(a_handover_postpones_the_registration_of_many_topics),

@@ -15,6 +15,7 @@ struct delayed_completion {
 	struct mosaic_timer timer;
 	const struct mosaic_host *host;
 	struct mosaic_req *req;
+	struct coord_memory *swaps_in; /* if not NULL, req is a swap that has not run yet */
 };
 
 /* ---- the shared store ---- */
@@ -117,48 +118,10 @@ void coord_memory_wipe(struct coord_memory *m)
 
 /* ---- the plugin ---- */
 
-static void complete_now(struct mosaic_timer *timer)
-{
-	struct delayed_completion *d = timer->data;
-	d->host->timer_stop(d->host, timer);
-	d->host->complete(d->host, d->req, 0, NULL);
-	list_remove(&d->link);
-	d->host->free(d->host, d);
-}
-
-static int32_t complete_later(struct mosaic_coordinator *c, struct mosaic_req *req)
-{
-	struct delayed_completion *d = c->host->alloc(c->host, sizeof(*d));
-	ASSERT(d);
-	*d = (struct delayed_completion){ .timer = { .fire = complete_now, .data = d },
-					  .host = c->host,
-					  .req = req };
-	list_add_tail(&c->delayed, &d->link);
-	c->host->timer_start(c->host, &d->timer,
-			     draw(c->shared, c->shared->faults.max_delay_ms + 1) * MS_NS);
-	return MOSAIC_PENDING;
-}
-
 static void return_value(struct mosaic_coordinator_request *request, struct mosaic_slice value)
 {
 	memcpy(request->current, value.ptr, value.len);
 	request->current_len = value.len;
-}
-
-static int32_t memory_read(struct mosaic_coordinator *c, struct mosaic_coordinator_request *request)
-{
-	struct coord_memory *m = c->shared;
-	if (m->faults.is_down)
-		return MOSAIC_E_AGAIN;
-	run_late_swaps(m);
-	uint32_t age = happens(m, m->faults.stale_reads) ? draw(m, COORD_MEMORY_HISTORY) : 0;
-	return_value(request, value_of(key_of(m, request->key), age));
-	return complete_later(c, &request->req);
-}
-
-static bool is_leader(const struct mosaic_coordinator *c)
-{
-	return !c->shared->faults.is_down && !(c->shared->faults.followers >> c->index & 1);
 }
 
 static uint32_t swap_with_faults(struct coord_memory *m, struct mosaic_coordinator_request *request)
@@ -181,8 +144,62 @@ static uint32_t swap_with_faults(struct coord_memory *m, struct mosaic_coordinat
 	return is_done ? MOSAIC_SWAP_DONE : MOSAIC_SWAP_CONFLICT;
 }
 
+static void complete_now(struct mosaic_timer *timer)
+{
+	struct delayed_completion *d = timer->data;
+	d->host->timer_stop(d->host, timer);
+	if (d->swaps_in) {
+		struct mosaic_coordinator_request *request =
+			CONTAINER_OF(d->req, struct mosaic_coordinator_request, req);
+		request->outcome = swap_with_faults(d->swaps_in, request);
+	}
+	d->host->complete(d->host, d->req, 0, NULL);
+	list_remove(&d->link);
+	d->host->free(d->host, d);
+}
+
+static struct delayed_completion *complete_after(struct mosaic_coordinator *c,
+						 struct mosaic_req *req, uint32_t delay_ms)
+{
+	struct delayed_completion *d = c->host->alloc(c->host, sizeof(*d));
+	ASSERT(d);
+	*d = (struct delayed_completion){ .timer = { .fire = complete_now, .data = d },
+					  .host = c->host,
+					  .req = req };
+	list_add_tail(&c->delayed, &d->link);
+	c->host->timer_start(c->host, &d->timer, delay_ms * MS_NS);
+	return d;
+}
+
+static int32_t complete_later(struct mosaic_coordinator *c, struct mosaic_req *req)
+{
+	complete_after(c, req, draw(c->shared, c->shared->faults.max_delay_ms + 1));
+	return MOSAIC_PENDING;
+}
+
+static int32_t memory_read(struct mosaic_coordinator *c, struct mosaic_coordinator_request *request)
+{
+	struct coord_memory *m = c->shared;
+	if (m->faults.is_down)
+		return MOSAIC_E_AGAIN;
+	run_late_swaps(m);
+	uint32_t age = happens(m, m->faults.stale_reads) ? draw(m, COORD_MEMORY_HISTORY) : 0;
+	return_value(request, value_of(key_of(m, request->key), age));
+	return complete_later(c, &request->req);
+}
+
+static bool is_leader(const struct mosaic_coordinator *c)
+{
+	return !c->shared->faults.is_down && !(c->shared->faults.followers >> c->index & 1);
+}
+
 static int32_t memory_swap(struct mosaic_coordinator *c, struct mosaic_coordinator_request *request)
 {
+	if (is_leader(c) && c->shared->faults.commit_ms > 0) {
+		c->shared->n_slow_swaps++;
+		complete_after(c, &request->req, c->shared->faults.commit_ms)->swaps_in = c->shared;
+		return MOSAIC_PENDING;
+	}
 	request->outcome = is_leader(c) ? swap_with_faults(c->shared, request)
 					: MOSAIC_SWAP_NOT_LEADER;
 	return complete_later(c, &request->req);

@@ -29,6 +29,7 @@ struct coord_faults {
 	uint32_t late_swaps;     /* UNKNOWN; the swap runs up to 40 requests later */
 	uint32_t repeated_swaps; /* the swap runs twice, and the caller gets the second outcome */
 	uint32_t max_delay_ms;   /* a request completes after a random time up to this */
+	uint32_t commit_ms;      /* if not 0, each swap runs and completes only after this time */
 	bool is_down;            /* no leader: reads fail and swaps end with NOT_LEADER */
 	uint32_t followers;      /* a bit for each instance that refuses swaps with NOT_LEADER */
 };
@@ -58,6 +59,7 @@ struct coord_memory_options {
 struct coord_memory {
 	struct coord_faults faults;
 	uint64_t n_requests, n_done; /* n_done: swaps that took effect */
+	uint64_t n_slow_swaps;       /* swaps that have waited for faults.commit_ms */
 	/* Called after each swap that took effect, so that a checker sees every record. */
 	void (*on_swap)(void *ctx, const char *key, struct mosaic_slice value);
 	void *ctx;

@@ -222,11 +222,6 @@ void levels_stop(struct levels *s)
 	}
 }
 
-struct document *levels_saved_in(const struct levels *s)
-{
-	return s->document;
-}
-
 int64_t levels_count_waiting(struct levels *s, struct mosaic_slice topic)
 {
 	int64_t n_delayed = backlog_count_of(s->backlog, topic);

@@ -34,7 +34,8 @@ int64_t levels_count_waiting(struct levels *s, struct mosaic_slice topic);
  * is due. */
 int64_t levels_write_pending(const struct levels *s, struct json_writer *w);
 extern const struct document_row levels_document; /* config/delayOffset.json */
-struct document *levels_saved_in(const struct levels *s);
+/* Replaces a slave's state by the master's levels_write() text. Returns 0 or an error. */
+int levels_take_copy(struct levels *s, struct mosaic_slice text, struct mosaic_error *err);
 /* The same, for a slave that asks. */
 void levels_write(const struct levels *s, struct buf *out);
 

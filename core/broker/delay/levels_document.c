@@ -1,6 +1,7 @@
 /* config/delayOffset.json: how far each level has delivered. */
 #include "base/num.h"
 #include "delay/levels_priv.h"
+#include "metadata/names.h"
 
 /* The member that names levels of which the cursor is only known to be too high. */
 #define LEVELS_AHEAD "mosaicLevelsAhead"
@@ -144,6 +145,35 @@ static int levels_load(void *table, struct mosaic_slice text, struct mosaic_erro
 		s->copies_from = 0;
 	json_decref(root);
 	return 0;
+}
+
+/* Returns true if the file's position in the log matters, because the level has messages whose
+ * copies a new master would search for. */
+static bool needs_position(const struct levels *s, int32_t i)
+{
+	const struct queue *q = log_queue_find(s->tables.log, slice_str(TOPIC_SCHEDULE), i);
+	return s->levels[i].is_ahead || (q && s->levels[i].f.cursor != q->max_offset);
+}
+
+/* The master's position advances with each send. Saving it alone would delay each promotion, and an
+ * older position only makes the search for copies begin earlier. */
+int levels_take_copy(struct levels *s, struct mosaic_slice text, struct mosaic_error *err)
+{
+	int64_t cursors[DELAY_LEVELS], longest_ms[DELAY_LEVELS];
+	uint64_t copies_from = s->copies_from;
+	bool must_save = document_is_old(s->document);
+	for (int32_t i = 0; i < DELAY_LEVELS; i++) {
+		cursors[i] = s->levels[i].f.cursor;
+		longest_ms[i] = s->levels[i].longest_ms;
+		must_save |= s->levels[i].is_ahead;
+	}
+	int rc = levels_load(s, text, err);
+	for (int32_t i = 0; i < DELAY_LEVELS; i++)
+		must_save |= s->levels[i].f.cursor != cursors[i] ||
+			     s->levels[i].longest_ms != longest_ms[i] || needs_position(s, i);
+	if (must_save || s->copies_from < copies_from)
+		document_changed(s->document);
+	return rc;
 }
 
 const struct document_row levels_document = {

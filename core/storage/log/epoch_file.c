@@ -133,14 +133,15 @@ static void saved(struct mosaic_req *req)
 }
 
 /* Twice: the first time the backup stays, as the document before may be damaged; then it becomes a
- * second copy of the new one. */
+ * second copy of the new one. Only the second save must be durable, because no byte of a new epoch
+ * is written before it has ended. */
 static void write(struct epoch_file *f)
 {
 	f->doc = (struct mosaic_doc){ .req = { .done = saved, .data = f },
 				      .name = EPOCH_DOC,
 				      .content = f->text.data,
 				      .len = f->text.len,
-				      .flags = f->is_saved ? MOSAIC_DOC_BACKUP : 0 };
+				      .flags = f->is_saved ? MOSAIC_DOC_BACKUP : MOSAIC_DOC_LAZY };
 	int rc = log_doc_save(f->log, &f->doc);
 	if (rc < 0) {
 		f->doc.req.status = rc;

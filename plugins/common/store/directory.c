@@ -183,7 +183,8 @@ static int32_t mark_used(struct mosaic_store *store)
 	int len = snprintf(pid, sizeof(pid), "%d", (int)getpid());
 	/* Before anything is written: a crash from here on must be seen. */
 	int rc = io_write_file(store->dir_fd, ABORT_FILE, pid, (size_t)len, has_clean_text);
-	if (rc == 0)
+	/* After a role change that kept the queues, the file's name is durable already. */
+	if (rc == 0 && !(store->has_adopted && store->found_abort))
 		rc = io_sync_folder(store->dir_fd, ".");
 	if (rc != 0)
 		return store_refuse(store, MOSAIC_E_IO, rc, "cannot write %s/" ABORT_FILE ": %s",
@@ -318,7 +319,7 @@ void directory_close(struct job *job)
 			job_fail(job, rc, "cannot sync the commit log directory");
 		else if (!store->keeps && (rc = mark_clean(store, leaves_abort)) != 0)
 			job_fail(job, rc, "cannot remove or rewrite the file " ABORT_FILE);
-		rc = io_sync_folder(store->dir_fd, ".");
+		rc = store->keeps ? 0 : io_sync_folder(store->dir_fd, "."); /* for mark_clean() */
 		if (rc != 0)
 			job_fail(job, rc, "cannot sync the store's directory");
 	}

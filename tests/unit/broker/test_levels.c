@@ -4,6 +4,7 @@
  * one again.
  */
 #include "rig.h"
+#include "delay/levels_priv.h" /* tests look inside */
 #include "records/checkpoint_file.h"
 #include "wire/light.h"
 #include <mosaic/draft/disk.h>
@@ -671,6 +672,36 @@ static void an_unknown_delay_beyond_the_table_is_not_shortened(void **state)
 	assert_int_equal(delay_of_record_ms(&t, &level_5, 0), 5000);
 }
 
+/* Returns true if the levels' file is saved after they have taken this copy from a master. */
+static bool saves_copy(struct world *w, int position, int cursor)
+{
+	char text[128];
+	struct mosaic_error err = ERR_INIT;
+	struct levels *levels = w->r.broker->levels;
+	uint64_t version = document_version(levels->document);
+	snprintf(text, sizeof(text), "{\"mosaicLogOffset\":%d,\"offsetTable\":{3:%d}}", position,
+		 cursor);
+	assert_int_equal(levels_take_copy(levels, slice_str(text), &err), 0);
+	return document_version(levels->document) != version;
+}
+
+static void a_copied_position_is_saved_only_if_it_matters(void **state)
+{
+	(void)state;
+	struct world *w = malloc(sizeof(*w));
+	world_begin(w, 1);
+	assert_true(saves_copy(w, 1, 0)); /* the file is missing */
+	pass(w, 6000);
+	assert_false(saves_copy(w, 2, 0));
+	send(w, 3);
+	assert_true(saves_copy(w, 3, 0)); /* a message waits */
+	assert_true(saves_copy(w, 4, 1)); /* the cursor has moved */
+	assert_false(saves_copy(w, 5, 1));
+	assert_true(saves_copy(w, 4, 1)); /* the search for copies must begin earlier */
+	world_end(w);
+	free(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -689,6 +720,7 @@ int main(void)
 		cmocka_unit_test(a_record_without_its_delay_is_due_when_its_entry_says),
 		cmocka_unit_test(a_cursor_goes_back_by_the_longest_delay_of_its_level),
 		cmocka_unit_test(a_full_disk_refuses_delayed_messages),
+		cmocka_unit_test(a_copied_position_is_saved_only_if_it_matters),
 		cmocka_unit_test(tables_are_parsed_strictly),
 		cmocka_unit_test(a_damaged_delay_is_not_used),
 		cmocka_unit_test(an_unknown_delay_beyond_the_table_is_not_shortened),

@@ -266,6 +266,9 @@ bool failover_master_step(struct replication *r)
 	maintain_record(r);
 	decide_state(r);
 	log_lone_master(r);
-	return f->resignation.paused_ns != 0 || r->reason == REASON_AWAITS_SLAVES ||
+	/* Without frequent reads, a slow swap counts as lost, and is repeated. The resignation
+	 * would then wait behind the repetitions in the coordinator's log. */
+	return f->resignation.requested != GROUP_RECORD_NOBODY ||
+	       f->resignation.paused_ns != 0 || r->reason == REASON_AWAITS_SLAVES ||
 	       (f->in_sync.n_joiners > 0 && failover_has_coordinator(r));
 }

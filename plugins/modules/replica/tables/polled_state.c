@@ -85,11 +85,9 @@ void polled_state_take_cursors(struct polled_state *p, const struct table_copy *
 {
 	struct mosaic_slice delays = copy->texts[TEXT_DELAYS];
 	struct mosaic_error err = ERR_INIT;
-	if (are_delays_in_log(p, delays) && is_new_text(p, copy, TEXT_DELAYS)) {
-		if (levels_document.load(p->levels, delays, &err) != 0)
-			log_ignored(p, REQ_GET_ALL_DELAY_OFFSET, &err);
-		document_changed(levels_saved_in(p->levels));
-	}
+	if (are_delays_in_log(p, delays) && is_new_text(p, copy, TEXT_DELAYS) &&
+	    levels_take_copy(p->levels, delays, &err) != 0)
+		log_ignored(p, REQ_GET_ALL_DELAY_OFFSET, &err);
 	if (is_new_text(p, copy, TEXT_TIMERS))
 		TIMER_PORT_CALL(p->timers, copy_checkpoint, copy->texts[TEXT_TIMERS]);
 }
