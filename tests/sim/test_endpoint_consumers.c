@@ -227,6 +227,28 @@ static void the_copy_of_a_query_without_a_response_expires(void **state)
 	assert_int_equal(finish(&u->last), NO_ANSWER);
 }
 
+/* A notification makes a member rebalance with the list that the master has at that moment. */
+static void members_are_notified_when_all_have_returned(void **state)
+{
+	(void)state;
+	start_groups(2);
+	struct user *early = user_at(0, listens[B]), *late = user_at(1, listens[OTHER]);
+	assert_int_equal(call(early, REQ_HEART_BEAT, NULL, HEARTBEAT("early")), RES_SUCCESS);
+	assert_int_equal(call(late, REQ_HEART_BEAT, NULL, HEARTBEAT("late")), RES_SUCCESS);
+	assert_int_equal(send_as(early, TO("b0")), RES_SUCCESS);
+	assert_int_equal(send_as(late, TO("b0")), RES_SUCCESS);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	assert_int_equal(send_as(early, TO("b0")), RES_SUCCESS);
+	early->n_notified = 0;
+	pass_ms(w, 100);
+	assert_false(is_consumer_at(B, "\"late\""));
+	assert_int_equal(send_as(late, TO("b0")), RES_SUCCESS);
+	pass_ms(w, 100);
+	assert_int_equal(early->n_notified, 0);
+	pass_ms(w, 200);
+	assert_int_equal(early->n_notified, 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -240,6 +262,7 @@ int main(void)
 		SCENE(idempotent_requests_survive_a_crash_of_the_master),
 		SCENE(a_request_that_breaks_links_is_repeated_only_once),
 		SCENE(the_copy_of_a_query_without_a_response_expires),
+		SCENE(members_are_notified_when_all_have_returned),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

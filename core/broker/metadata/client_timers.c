@@ -16,6 +16,14 @@
 #define QUIET_PER_MEMBER_NS MS_NS
 #define QUIET_MAX_NS (2500 * MS_NS)
 
+/*
+ * After a change of master, relays repeat their clients' heartbeats one link at a time. Members that
+ * rebalanced in that time would get incomplete lists, exchange their queues for nothing, and repeat
+ * messages. Notifications therefore wait for a gap between those heartbeats.
+ */
+#define RETURN_GAP_NS (200 * MS_NS)
+#define RETURN_MAX_NS (5 * SECOND_NS) /* from the broker's opening */
+
 /* ---- notifications ---- */
 
 void consumer_set_notified(struct client_member *m, bool is_notified)
@@ -81,9 +89,18 @@ void clients_wake_group(struct clients *c, struct consumer_group *g)
 		notify_members(g, host_now_ns(c->host));
 }
 
-bool consumer_group_is_due(const struct consumer_group *g, uint64_t now_ns)
+void clients_note_joining(struct clients *c, const struct client_info *client)
 {
-	return g->n_notified <= SMALL_GROUP_MAX || g->quiet_until_ns <= now_ns;
+	uint64_t now_ns = host_now_ns(c->host);
+	bool is_repeated = client->peer->is_relayed && client->ticket->oneway;
+	if (is_repeated && now_ns - c->started_ns < RETURN_MAX_NS)
+		c->returning_until_ns = now_ns + RETURN_GAP_NS;
+}
+
+uint64_t consumer_group_due_ns(const struct clients *c, const struct consumer_group *g)
+{
+	bool is_quiet = g->n_notified > SMALL_GROUP_MAX && g->quiet_until_ns > c->returning_until_ns;
+	return is_quiet ? g->quiet_until_ns : c->returning_until_ns;
 }
 
 void clients_notify(struct mosaic_timer *timer)
@@ -92,10 +109,11 @@ void clients_notify(struct mosaic_timer *timer)
 	uint64_t now_ns = host_now_ns(c->host), next_ns = UINT64_MAX;
 	LIST_FOR_SAFE(it, &c->notify_list) {
 		struct consumer_group *g = LIST_ENTRY(it, struct consumer_group, notify_link);
-		if (consumer_group_is_due(g, now_ns))
+		uint64_t due_ns = consumer_group_due_ns(c, g);
+		if (due_ns <= now_ns)
 			notify_members(g, now_ns);
-		else if (g->quiet_until_ns < next_ns)
-			next_ns = g->quiet_until_ns;
+		else if (due_ns < next_ns)
+			next_ns = due_ns;
 	}
 	if (next_ns != UINT64_MAX)
 		c->host->timer_start(c->host, timer, next_ns - now_ns);

@@ -248,7 +248,7 @@ static void on_notify(struct mosaic_timer *timer)
 	struct clients *c = timer->data;
 	LIST_FOR_SAFE (it, &c->notify_list) {
 		struct consumer_group *g = LIST_ENTRY(it, struct consumer_group, notify_link);
-		if (consumer_group_is_due(g, host_now_ns(c->host)))
+		if (consumer_group_due_ns(c, g) <= host_now_ns(c->host))
 			remove_absent(c, g, 0);
 	}
 	clients_notify(timer);
@@ -287,6 +287,7 @@ void clients_destroy(struct clients *c)
 
 void clients_start(struct clients *c)
 {
+	c->started_ns = host_now_ns(c->host);
 	c->host->timer_start(c->host, &c->scan, CLIENT_SCAN_MS * MS_NS);
 }
 
@@ -467,6 +468,7 @@ struct client_member *clients_add_consumer(struct clients *c, const struct clien
 		m->consumer = g;
 		list_init(&m->notified);
 		g->n_members++;
+		clients_note_joining(c, client);
 	}
 	consumer_refresh(c, m, client);
 	return m;

@@ -133,6 +133,8 @@ struct clients {
 	struct mosaic_timer scan;
 	struct list notify_list;    /* consumer_group.notify_link */
 	struct mosaic_timer notify; /* fires when a group in notify_list may be due */
+	uint64_t started_ns;
+	uint64_t returning_until_ns; /* relays are still restoring members of the previous master */
 	uint32_t n_members, max_members;
 	struct client_watch *watch; /* may be NULL */
 	struct broadcast_filters broadcast;
@@ -176,8 +178,8 @@ struct client_member *clients_add_consumer(struct clients *c, const struct clien
 const char *clients_add_producer(struct clients *c, const struct client_info *client,
 				 struct mosaic_slice group);
 /* Schedules NOTIFY_CONSUMER_IDS_CHANGED for the members, unless the group broadcasts or has turned
- * notifications off. It is sent after this event-loop iteration, or later if the group is large and
- * has just been notified. */
+ * notifications off. It is sent after this event-loop iteration. It is sent later if the group is
+ * large and has just been notified, or while consumers return after a change of master. */
 void clients_group_changed(struct clients *c, struct consumer_group *g);
 /* Notifies the members without delay, also in a large group. The caller limits the rate. */
 void clients_wake_group(struct clients *c, struct consumer_group *g);

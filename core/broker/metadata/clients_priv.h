@@ -9,8 +9,11 @@ void consumer_group_free(struct consumer_group *g);
 void consumer_group_ids_changed(struct consumer_group *g);
 /* Sends NOTIFY_CONSUMER_IDS_CHANGED to this member only, unless it gets no notifications. */
 void consumer_notify(const struct client_member *m);
-/* Returns true if a changed group may be notified now. */
-bool consumer_group_is_due(const struct consumer_group *g, uint64_t now_ns);
+/* Call it when a consumer joins a group. It delays all notifications if that consumer is one of
+ * many that return after a change of master. */
+void clients_note_joining(struct clients *c, const struct client_info *client);
+/* Returns the time from which a changed group may be notified. */
+uint64_t consumer_group_due_ns(const struct clients *c, const struct consumer_group *g);
 /* clients.notify: notifies the changed groups that are due, and waits for the others. */
 void clients_notify(struct mosaic_timer *timer);
 /* clients.scan: connections of silent members are closed. */
