@@ -28,6 +28,12 @@ static void disconnect(struct user *u)
 	sim_leave(&w->cluster.sim, was);
 }
 
+/* Makes a lock so old that it cannot be newer than an unlock that is sent now. */
+static void age_lock(void)
+{
+	pass_ms(w, 4000);
+}
+
 /* Returns a consumer at OTHER's endpoint that has locked a queue of "b0". */
 static struct user *lock_holder(void)
 {
@@ -47,6 +53,7 @@ static void the_last_requests_of_a_client_reach_the_next_master(void **state)
 	(void)state;
 	struct user *u = lock_holder();
 	send_many(w, A, 3);
+	age_lock();
 	part(w, OTHER, B); /* keeps the new link from opening before the client has left */
 	crash(w, A, MOSAIC_CRASH_PROCESS);
 	pass_ms(w, 10);
@@ -85,7 +92,7 @@ static bool delayed_unlock_releases(struct user *u, enum who master, bool locks_
 {
 	enum who endpoint = master == A ? OTHER : B;
 	assert_true(lock_queue(w, master, "me"));
-	pass_ms(w, 4000);
+	age_lock();
 	assert_true(route_lists(u, "b3"));
 	part(w, endpoint, master);
 	send_oneway(u, REQ_UNLOCK_BATCH_MQ, FIELDS("bname", master == A ? "b0" : "b3"), mine);
@@ -113,6 +120,24 @@ static void a_delayed_unlock_spares_a_newer_lock(void **state)
 	assert_true(delayed_unlock_releases(at_other, A, false));
 	assert_false(delayed_unlock_releases(at_b, OTHER, true));
 	assert_true(delayed_unlock_releases(at_b, OTHER, false));
+}
+
+static void a_delayed_unlock_spares_a_newer_lock_of_the_previous_master(void **state)
+{
+	(void)state;
+	struct user *u = lock_holder();
+	age_lock();
+	part(w, OTHER, A);
+	part(w, OTHER, B);
+	send_oneway(u, REQ_UNLOCK_BATCH_MQ, NULL, mine);
+	disconnect(u);
+	pass_ms(w, 100);
+	assert_true(lock_queue(w, A, "me"));
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	heal(w);
+	pass_ms(w, 3000);
+	assert_int_equal(serving_master(w), B);
+	assert_false(lock_queue(w, B, "next"));
 }
 
 static void a_client_that_has_just_moved_can_unlock(void **state)
@@ -160,6 +185,8 @@ static void a_lasting_refusal_keeps_the_link(void **state)
 	struct user *u = lock_holder();
 	struct broker_service *n = &w->members[A]->broker->service;
 	n->replication->machine->fence.state = FENCE_REFUSES;
+	n->replication->state = STATE_HANDING_OVER; /* as when the successor does not respond */
+	n->replication->reason = REASON_HANDOVER_REFUSES;
 	assert_int_equal(send_as(u, TO("b0")), RES_SERVICE_NOT_AVAILABLE);
 	assert_in_range(u->last.took_ms, 0, 100);
 	assert_true(is_consumer_at(A, "\"me\""));
@@ -193,6 +220,7 @@ static void idempotent_requests_survive_a_crash_of_the_master(void **state)
 	const char *const *members = MEMBERS_AT_B0;
 	(void)state;
 	struct user *u = lock_holder();
+	age_lock();
 	sim_node_pause(w->members[A]->node, SECOND_NS);
 	send_oneway(u, REQ_UNLOCK_BATCH_MQ, NULL, mine);
 	begin(&u->last, u, REQ_GET_CONSUMER_LIST_BY_GROUP, members, slice_str(""));
@@ -255,6 +283,7 @@ int main(void)
 		SCENE(the_last_requests_of_a_client_reach_the_next_master),
 		SCENE(the_wait_for_a_master_ends_without_the_client),
 		SCENE(a_delayed_unlock_spares_a_newer_lock),
+		SCENE(a_delayed_unlock_spares_a_newer_lock_of_the_previous_master),
 		SCENE(a_client_that_has_just_moved_can_unlock),
 		SCENE(what_a_leaving_master_refuses_reaches_the_next),
 		SCENE(a_lasting_refusal_keeps_the_link),

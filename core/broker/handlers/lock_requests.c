@@ -53,8 +53,8 @@ static void omit_retaken_queues(const struct control *c, const struct request *r
 	struct lock_queue queue;
 	for (size_t i = json_array_size(queues); i > 0; i--)
 		if (lock_queue_read(json_array_get(queues, i - 1), &queue) &&
-		    locks_may_overtake(c->tables.locks, group, &queue, req->ticket.peer,
-				       HEADER_CLIENT_AGE_MS(req->header.flag)))
+		    locks_may_be_retaken(c->tables.locks, group, &queue, req->ticket.peer,
+					 HEADER_CLIENT_AGE_MS(req->header.flag)))
 			json_array_remove(queues, i - 1);
 }
 

@@ -82,11 +82,12 @@ static void notify_members(struct consumer_group *g, uint64_t now_ns)
 /* This is no change of the group, which would cost its absent members their queues. */
 void clients_wake_group(struct clients *c, struct consumer_group *g)
 {
+	uint64_t now_ns = host_now_ns(c->host);
 	g->quiet_until_ns = 0;
-	if (!list_empty(&g->notify_link))
+	if (!list_empty(&g->notify_link) && consumer_group_due_ns(c, g) <= now_ns)
 		clients_group_changed(c, g);
 	else if (gets_notifications(g))
-		notify_members(g, host_now_ns(c->host));
+		notify_members(g, now_ns);
 }
 
 void clients_note_joining(struct clients *c, const struct client_info *client)

@@ -343,25 +343,38 @@ bool locks_take_from(struct locks *l, struct mosaic_slice group, const struct lo
 	return true;
 }
 
-bool locks_may_overtake(const struct locks *l, struct mosaic_slice group,
-			const struct lock_queue *queue, const struct peer *from,
-			uint32_t client_age_ms)
+/* Returns the time of the last grant on another connection to this broker, or 0. */
+static uint64_t other_grant_ns(const struct lock *lock, const struct peer *from)
 {
-	const struct lock *lock = lock_find(l, group, queue);
-	if (!lock)
-		return false;
-	uint64_t other_ns =
-		was_granted_on(lock, from) ? lock->granted_elsewhere_ns : lock->granted_ns;
-	return other_ns != 0 && host_now_ns(l->host) - other_ns <= TRUSTED_NS &&
-	       from->accepted_ns < other_ns + relay_delay_ns(from, client_age_ms);
+	return was_granted_on(lock, from) ? lock->granted_elsewhere_ns : lock->granted_ns;
+}
+
+static bool may_overtake(const struct locks *l, uint64_t grant_ns, const struct peer *from,
+			 uint32_t client_age_ms)
+{
+	return grant_ns != 0 && host_now_ns(l->host) - grant_ns <= TRUSTED_NS &&
+	       from->accepted_ns < grant_ns + relay_delay_ns(from, client_age_ms);
 }
 
 bool locks_release_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 			struct mosaic_slice client_id, const struct peer *from,
 			uint32_t client_age_ms)
 {
-	return !locks_may_overtake(l, group, queue, from, client_age_ms) &&
+	const struct lock *lock = lock_find(l, group, queue);
+	return lock && !may_overtake(l, other_grant_ns(lock, from), from, client_age_ms) &&
 	       locks_release(l, group, queue, client_id);
+}
+
+bool locks_may_be_retaken(const struct locks *l, struct mosaic_slice group,
+			  const struct lock_queue *queue, const struct peer *from,
+			  uint32_t client_age_ms)
+{
+	const struct lock *lock = lock_find(l, group, queue);
+	if (!lock)
+		return false;
+	bool is_inherited = lock->granted_ns == 0;
+	return may_overtake(l, is_inherited ? lock->taken_ns : other_grant_ns(lock, from), from,
+			    client_age_ms);
 }
 
 bool lock_queue_read(const json_t *entry, struct lock_queue *queue)

@@ -47,10 +47,11 @@ bool locks_take_from(struct locks *l, struct mosaic_slice group, const struct lo
 bool locks_release_from(struct locks *l, struct mosaic_slice group, const struct lock_queue *queue,
 			struct mosaic_slice client_id, const struct peer *from,
 			uint32_t client_age_ms);
-/* Returns true if locks_release_from() would ignore the release for that reason. */
-bool locks_may_overtake(const struct locks *l, struct mosaic_slice group,
-			const struct lock_queue *queue, const struct peer *from,
-			uint32_t client_age_ms);
+/* The same check for a release that has outlasted its client's connection or its first link. Here
+ * a grant by an earlier master counts too. */
+bool locks_may_be_retaken(const struct locks *l, struct mosaic_slice group,
+			  const struct lock_queue *queue, const struct peer *from,
+			  uint32_t client_age_ms);
 
 /* Reads a message queue as clients write it. Returns false if `entry` is not a valid one. The
  * result borrows from `entry`. */

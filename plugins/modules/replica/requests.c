@@ -13,7 +13,7 @@
  * and a producer must soon try another group. */
 static bool gives_up_role(const struct replication *r)
 {
-	return r->state == STATE_HANDING_OVER || r->state == STATE_CLOSING;
+	return r->reason == REASON_HANDOVER_HOLDS || r->state == STATE_CLOSING;
 }
 
 /* With failover, a commit or a lock during a handover waits for the successor, as a send does. */

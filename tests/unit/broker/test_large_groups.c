@@ -150,6 +150,18 @@ static void waking_a_group_ends_its_quiet_period(void **state)
 	assert_int_equal(notifications(members[0]), 1);
 }
 
+static void waking_a_group_does_not_wait_for_returning_members(void **state)
+{
+	(void)state;
+	struct clients *clients = rig.broker->tables.clients;
+	struct consumer_group *g = start_group(3, PUSH);
+	clients->returning_until_ns = host_now_ns(clients->host) + SECOND_NS;
+	leave(members[1]);
+	assert_int_equal(notifications(members[0]), 0);
+	clients_wake_group(clients, g);
+	assert_int_equal(notifications(members[0]), 1);
+}
+
 static void members_of_a_gateway_are_not_notified_and_delay_no_other_member(void **state)
 {
 	(void)state;
@@ -216,6 +228,7 @@ int main(void)
 		CASE(a_small_group_is_notified_of_every_change_at_once),
 		CASE(groups_neither_delay_nor_cancel_each_others_notifications),
 		CASE(waking_a_group_ends_its_quiet_period),
+		CASE(waking_a_group_does_not_wait_for_returning_members),
 		CASE(members_of_a_gateway_are_not_notified_and_delay_no_other_member),
 		CASE(the_member_list_is_built_once_per_change),
 		CASE(the_member_list_follows_joins_reconnections_and_new_ids),
