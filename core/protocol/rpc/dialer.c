@@ -18,6 +18,7 @@
 #include "rpc/dialer_fallback.h"
 #include "rpc/dialer_move.h"
 #include "rpc/dialer_names.h"
+#include "rpc/failure_cause.h"
 #include "rpc/listener.h"
 #include "rpc/name_probe.h"
 #include "rpc/node_transport.h"
@@ -146,21 +147,6 @@ static void waits_end(struct dial_link *l, struct peer *peer, enum mosaic_connec
 	while (!list_empty(&now))
 		wait_end(l->dialer, LIST_ENTRY(now.next, struct dial_wait, link),
 			 peer && peer_is_open(peer) ? peer : NULL, why);
-}
-
-/* Returns why the attempt has failed. Transports before interface 1.4 provide only a text. */
-static enum mosaic_connect_cause failure_cause(const struct mosaic_connect *attempt)
-{
-	const char *text = attempt->error->text;
-	if (attempt->cause == MOSAIC_CAUSE_REFUSED || attempt->cause == MOSAIC_CAUSE_REJECTED)
-		return attempt->cause;
-	if (attempt->cause != MOSAIC_CAUSE_UNREPORTED)
-		return MOSAIC_CAUSE_UNKNOWN;
-	if (strstr(text, "connection refused"))
-		return MOSAIC_CAUSE_REFUSED;
-	if (strstr(text, "TLS ") || strstr(text, "certificate "))
-		return MOSAIC_CAUSE_REJECTED;
-	return MOSAIC_CAUSE_UNKNOWN;
 }
 
 static void link_dial_step(struct dial_link *l, enum dial_step step);

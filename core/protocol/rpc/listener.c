@@ -8,6 +8,7 @@
  */
 #include "rpc/listener.h"
 #include "rpc/call.h"
+#include "rpc/failure_cause.h"
 #include "rpc/meter.h"
 #include "rpc/request.h"
 #include "wire/frame.h"
@@ -57,17 +58,6 @@ static void on_writable(void *user, struct mosaic_conn *conn)
 {
 	(void)user;
 	(void)conn;
-}
-
-/* Returns the status of closed() as interface 1.4 defines it. Earlier transports report both an
- * HTTP/2 client and a TLS failure as E_CORRUPT, and distinguish them only in the text. */
-static int32_t close_status_of(int32_t status, const char *why)
-{
-	if (status != MOSAIC_E_CORRUPT || !why)
-		return status;
-	if (strstr(why, "HTTP/2"))
-		return MOSAIC_E_UNSUPPORTED;
-	return strstr(why, "TLS ") || strstr(why, "certificate ") ? MOSAIC_E_DENIED : status;
 }
 
 static void on_closed(void *user, struct mosaic_conn *conn, int32_t status, const char *why)
