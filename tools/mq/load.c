@@ -18,6 +18,14 @@ static bool has_own_transport(const struct mq *mq)
 	       overrides_find(&mq->overrides, certificate);
 }
 
+/* The loader reports a plugin that it cannot load at the path of the plugin's section. */
+static bool has_transport_problem(const struct start *start, struct problems *problems)
+{
+	char place[64];
+	path_at(place, sizeof(place), ": %s.transport: ", start->server.role->name);
+	return strstr(problems_text(problems), place);
+}
+
 static bool drop_implied_tls(struct start *start)
 {
 	if (!start->is_tls_implied || !start->tls)
@@ -67,7 +75,7 @@ static bool attempt_load(struct mq *mq, struct config **out, struct problems *pr
 		return true;
 	if (rc == 0 && !mq->was_loaded) /* a reload runs on a worker, which creates no plugins */
 		trial_run(*out, problems, NULL);
-	if (strstr(problems_text(problems), "transport-tls") && drop_implied_tls(start)) {
+	if (rc != 0 && has_transport_problem(start, problems) && drop_implied_tls(start)) {
 		convert_advise(c, "tls.server.mode", "the plugin transport-tls cannot be loaded, "
 						     "so clients cannot use TLS");
 		return true;
