@@ -170,6 +170,7 @@ static void print_warning(struct admin *a, const char *topics, json_t *groups)
 			      "groups have a lag of 0, make the change, and resume the producers "
 			      "30 seconds later");
 	admin_warn(a, buf_cstr(&text));
+	a->moves_keys = true;
 	buf_free(&text);
 }
 

@@ -262,6 +262,8 @@ void api_end(struct api_call *c, json_t *result, struct http_response *response)
 		result = describe_failure(c, response);
 	} else {
 		json_object_set(result, "warnings", a->warnings);
+		if (a->moves_keys)
+			json_object_set_new(result, "moves_keys", json_true());
 	}
 	quote_large_integers(result);
 	response->content_type = "application/json";

@@ -3,7 +3,7 @@
 /** An integer. The server sends a string if a JavaScript number would round the value.
  * @typedef {number | string} Int */
 
-/** @typedef {{warnings?: string[]}} Result */
+/** @typedef {{warnings?: string[], moves_keys?: boolean}} Result */
 /** @template Row @typedef {Result & {rows: Row[]}} Rows */
 /** @template Row @typedef {Rows<Row> & {total: number, page: number, size: number, sort: string}} Page */
 /** @template Row @typedef {Rows<Row> & {cursor?: object, has_more: boolean, batches_left?: number,

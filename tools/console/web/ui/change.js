@@ -24,7 +24,7 @@ function changeLine({ setting, from, to }) {
 }
 
 /** @param {Rows<Effect>} plan */
-function renderEffects({ rows, warnings }) {
+function renderEffects({ rows, warnings, moves_keys }) {
 	/** @param {Effect} row */
 	const broker = (row) => [row.broker, session.clusters.length > 1 && h('div', { class: 'muted' }, row.cluster)];
 	/** @param {Effect} row */
@@ -34,7 +34,8 @@ function renderEffects({ rows, warnings }) {
 		{ title: t('column.broker'), kind: 'name', cell: broker },
 		{ title: t('change.effect'), kind: 'wrap', cell: effect },
 	];
-	return [warningsNotice(warnings), h('div', { class: 'preview', tabindex: 0 }, table(columns, rows))];
+	const preview = h('div', { class: 'preview', tabindex: 0 }, table(columns, rows));
+	return [warningsNotice(warnings, moves_keys), preview];
 }
 
 /** Keeps `region` showing the preview for the form's values.

@@ -50,13 +50,13 @@ export function confirmChange({ title, content, confirm, isDangerous, apply, clo
 
 /** Shows the server's report of a change.
  * @param {Result & {done: string, secret?: string, incomplete?: boolean}} result */
-export function changeReport({ done, secret, incomplete, warnings }) {
+export function changeReport({ done, secret, incomplete, warnings, moves_keys }) {
 	return [
 		incomplete
 			? notice('error', h('strong', {}, t('change.missed')), h('code', {}, done))
 			: notice('ok', h('strong', {}, t('change.done')), h('code', {}, done)),
 		secret && notice('warning', h('strong', {}, t('user.secretOnce')), copyable(secret)),
-		warningsNotice(warnings),
+		warningsNotice(warnings, moves_keys),
 	];
 }
 

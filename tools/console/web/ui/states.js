@@ -55,11 +55,11 @@ export function errorNotice(error) {
 	return notice('error', h('strong', {}, title), h('p', {}, advice), h('code', {}, detail));
 }
 
-/** @param {string[] | undefined} warnings */
-export function warningsNotice(warnings) {
+/** @param {string[] | undefined} warnings @param {boolean} [movesKeys] */
+export function warningsNotice(warnings, movesKeys) {
 	if (!warnings?.length) return null;
 	const lines = [...new Set(warnings)].slice(0, WARNINGS_SHOWN_MAX).map((text) => h('code', {}, text));
-	if (warnings.some((text) => text.startsWith('warning: this change moves keys')))
+	if (movesKeys)
 		return notice('warning', h('strong', {}, t('state.keysMove')), h('p', {}, t('state.keysMoveAdvice')), lines);
 	return notice('warning', h('strong', {}, t('state.incomplete')), lines);
 }
