@@ -103,11 +103,12 @@ def test_each_thread_reports_its_busy_time(lab):
     def has_grown():
         for client in clients:
             assert client.ask(GET_RUNTIME_INFO)[0] == 0
-        return any(seconds > before[thread] for thread, seconds in busy_seconds().items())
+        now = busy_seconds()
+        return any(now[thread] > before[thread] for thread in now) and len(set(now.values())) == 2
 
     before = until('a complete scrape', busy_seconds)
     assert sorted(before) == sorted(io_threads(server))
-    until('the busy time to grow', has_grown)
+    until('each thread to have its own, growing busy time', has_grown)
     assert 'mosaicIoThreadSustainedBusyPercent' in str(clients[0].ask(GET_RUNTIME_INFO))
 
 
