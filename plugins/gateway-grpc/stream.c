@@ -9,6 +9,7 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *c, int32_t id)
 		return NULL;
 	*s = (struct grpc_stream){ .gateway = g, .connection = c, .connection_serial = c->serial,
 				   .id = id, .is_authenticated = !grpc_has_users(g) };
+	link_init(&s->calls);
 	link_init(&s->link);
 	link_init(&s->watched);
 	link_init(&s->telemetry);
@@ -25,6 +26,16 @@ void grpc_stream_cancel(struct grpc_stream *s)
 	s->receive = NULL;
 	if (receive && s->client->handle)
 		s->gateway->api->cancel(s->client->handle, receive);
+}
+
+static void abandon_calls(struct grpc_stream *s)
+{
+	const struct mosaic_broker_api *api = s->gateway->api;
+	if (!MOSAIC_HAS(struct mosaic_broker_api, api, abandon) || !api->abandon)
+		return;
+	for (struct link *l = s->calls.next; l != &s->calls; l = l->next)
+		api->abandon(api->port,
+			     (void *)(CONTAINER(l, struct grpc_pending_call, in_stream) + 1));
 }
 
 void grpc_stream_collect(struct grpc_stream *s)
@@ -50,5 +61,6 @@ void grpc_stream_close(struct grpc_stream *s)
 	link_remove(&s->link);
 	link_remove(&s->watched);
 	grpc_stream_cancel(s);
+	abandon_calls(s);
 	grpc_stream_collect(s);
 }

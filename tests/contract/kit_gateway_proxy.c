@@ -22,7 +22,7 @@ struct scene {
 	struct mosaic_transport_ops transport;
 	/* What the broker has seen. */
 	bool is_full;
-	uint32_t n_opened, n_closed, n_canceled, n_calls;
+	uint32_t n_opened, n_closed, n_canceled, n_abandoned, n_calls;
 	int32_t give_back;
 	struct mosaic_gateway_client_info info;
 	struct mosaic_gateway_call *calls[MAX_CALLS];
@@ -61,6 +61,12 @@ static void mock_cancel(struct mosaic_gateway_client *client, struct mosaic_rece
 	scene_of(client)->n_canceled++;
 }
 
+static void mock_abandon(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call)
+{
+	assert_ptr_equal(call, scene_of(port)->calls[0]);
+	scene_of(port)->n_abandoned++;
+}
+
 #define MOCK_CALL(name)                                                                            \
 	static void mock_##name(struct mosaic_gateway_client *client, struct mosaic_##name *c)     \
 	{                                                                                          \
@@ -89,6 +95,7 @@ static int setup(void **state)
 	s->broker.api = (struct mosaic_broker_api){ .port = (void *)s, .client_close = mock_close,
 						    .cancel = mock_cancel, .join = mock_join,
 						    .receive = mock_receive,
+						    .abandon = mock_abandon,
 						    .settle = mock_settle };
 	s->broker.client_open_described = mock_open;
 	s->table.api = &s->broker.api;
@@ -310,6 +317,23 @@ static void a_cancel_finds_only_a_call_in_progress(void **state)
 	close_client(s, client, 0);
 }
 
+static void a_call_can_be_abandoned_after_its_client_has_closed(void **state)
+{
+	struct scene *s = *state;
+	const struct mosaic_broker_api *api = &s->lanes[0].api;
+	struct mosaic_gateway_client *client = open_on(s, 0, "shop");
+	struct mosaic_settle call = { .call = { sizeof(call), .done = on_done } };
+	api->settle(client, &call);
+	close_client(s, client, 0);
+	api->abandon(api->port, &call.call);
+	turn(s);
+	assert_int_equal(s->n_abandoned, 1);
+	s->calls[0]->done(s->calls[0]);
+	api->abandon(api->port, &call.call); /* crosses the result */
+	turn(s);
+	assert_int_equal(s->n_abandoned, 1);
+}
+
 static void messages_are_given_back_while_a_thread_has_too_many_results(void **state)
 {
 	static uint8_t body[17 << 20];
@@ -406,6 +430,7 @@ int main(void)
 		TEST(a_join_survives_the_end_of_the_last_producer_on_another_thread),
 		TEST(an_event_reaches_every_open_handle),
 		TEST(a_cancel_finds_only_a_call_in_progress),
+		TEST(a_call_can_be_abandoned_after_its_client_has_closed),
 		TEST(messages_are_given_back_while_a_thread_has_too_many_results),
 		TEST(transaction_checks_are_skipped_while_a_thread_has_too_many),
 		TEST(waiting_calls_stop_every_transport_that_feeds_them),

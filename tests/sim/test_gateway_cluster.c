@@ -529,6 +529,40 @@ static void sends_of_one_key_keep_their_order_while_they_wait(void **state)
 	}
 }
 
+static void begin_abandoned_send(struct send *s)
+{
+	send_timeout_ns = 60 * SECOND_NS;
+	begin_send(s, A, TOPIC, key_at(OTHER, 0));
+	IN(A, api->abandon(api->port, &s->publish.call));
+}
+
+static void an_abandoned_send_gets_no_further_attempt(void **state)
+{
+	struct send s;
+	(void)state;
+	assert_int_equal(send_via(A, TOPIC, key_at(OTHER, 0)), OK);
+	begin_abandoned_send(&s); /* the attempt in flight finishes */
+	ms_until(&s.n_done, 1);
+	assert_int_equal(s.publish.call.outcome, OK);
+
+	member_set_disk_full(w->members[OTHER], true);
+	pass_ms(w, 15000);
+	assert_int_equal(send_via(A, TOPIC, key_at(OTHER, 0)), UNAVAILABLE);
+	begin_abandoned_send(&s); /* it is refused, and the job does not run again */
+	ms_until(&s.n_done, 1);
+	assert_int_equal(s.publish.call.outcome, MOSAIC_OUTCOME_CANCELED);
+	member_set_disk_full(w->members[OTHER], false);
+
+	stop(w, OTHER);
+	pass_ms(w, 100);
+	begin_abandoned_send(&s); /* it waits for a master */
+	assert_in_range(ms_until(&s.n_done, 1), 0, 50);
+	assert_int_equal(s.publish.call.outcome, MOSAIC_OUTCOME_CANCELED);
+	start(w, OTHER);
+	pass_ms(w, 5000);
+	assert_int_equal(n_stored(OTHER), 2);
+}
+
 static void normal_sends_avoid_a_master_for_as_long_as_it_hangs(void **state)
 {
 	struct send s;
@@ -694,6 +728,7 @@ int main(void)
 		CLUSTER_CASE(a_waiting_receive_finds_a_master_that_joins_its_topic),
 		CLUSTER_CASE(keyed_sends_do_not_wait_for_the_keys_of_another_master),
 		CLUSTER_CASE(sends_of_one_key_keep_their_order_while_they_wait),
+		CLUSTER_CASE(an_abandoned_send_gets_no_further_attempt),
 		CLUSTER_CASE(normal_sends_avoid_a_master_for_as_long_as_it_hangs),
 		CLUSTER_CASE(a_short_timeout_does_not_make_a_healthy_master_a_suspect),
 		CLUSTER_CASE(a_send_fails_at_once_if_all_its_masters_have_a_full_disk),

@@ -127,7 +127,9 @@ void job_run(struct gw_job *job)
 	stop_waiting(job);
 	if (job->link || job->n_children > 0)
 		return; /* the response or the last child resumes the job */
-	if (job->port->is_attached)
+	if (job->has_no_caller)
+		job_cancel(job);
+	else if (job->port->is_attached)
 		job->kind->run(job);
 	else if (job->port->is_stopping)
 		job_error(job, MOSAIC_OUTCOME_UNAVAILABLE, "the broker is stopping: try again");
@@ -259,6 +261,30 @@ void job_time_out(struct gw_job *job)
 void job_cancel(struct gw_job *job)
 {
 	job_error(job, MOSAIC_OUTCOME_CANCELED, "the call was canceled");
+}
+
+/* A job that waits for a response or for children is canceled when it would run again. */
+static void stop_attempts(struct gw_job *job)
+{
+	job->has_no_caller = true;
+	if (!job->link && job->n_children == 0)
+		job_cancel(job);
+}
+
+void job_abandon_call(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call)
+{
+	struct gw_job *job = call->reserved;
+	(void)port;
+	if (!job || job->is_finished)
+		return;
+	stop_attempts(job);
+	if (job->n_children == 0)
+		return;
+	LIST_FOR (it, &job->client->jobs) {
+		struct gw_job *child = LIST_ENTRY(it, struct gw_job, in_client);
+		if (child->parent == job && !child->is_finished)
+			stop_attempts(child);
+	}
 }
 
 /* Returns the code with which a broker refuses a remoting client for the same cause. */

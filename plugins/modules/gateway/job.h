@@ -43,6 +43,7 @@ struct gw_job {
 	struct mosaic_gateway_call *call;
 	struct mosaic_slice topic, group; /* that the call consumes; otherwise `group` is empty */
 	bool is_internal, is_finished;
+	bool has_no_caller; /* the job is canceled instead of being run again */
 	bool has_failed;   /* an attempt has failed, so lookups must be newer than since_ns */
 	uint64_t since_ns; /* when the job began, or when its last attempt failed */
 	uint64_t failing_since_ns; /* when has_failed was set */
@@ -110,6 +111,8 @@ void job_time_out(struct gw_job *job);
 /* Fails the job as UNAVAILABLE, because the result of its request is unknown. */
 void job_fail_unanswered(struct gw_job *job);
 void job_cancel(struct gw_job *job);
+/* Implements mosaic_broker_api.abandon. */
+void job_abandon_call(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call);
 /* Tells the gateway's broker if a consumer's call has failed through the application's fault. */
 void job_report_refusal(const struct gw_job *job, struct mosaic_slice group,
 			struct mosaic_slice topic);

@@ -74,6 +74,13 @@ static void cancel(struct mosaic_gateway_client *client, struct mosaic_receive *
 	request(client, client_cancel, &r, sizeof(r));
 }
 
+static void abandon(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call)
+{
+	struct gateway_lane *lane = (struct gateway_lane *)(void *)port;
+	const uintptr_t address = (uintptr_t)call;
+	mailbox_send(&lane->lane.to_core, client_abandon, lane, &address, sizeof(address));
+}
+
 /* The core thread reads the call in place (GATE-04). */
 static void forward(struct mosaic_gateway_client *client, enum call_kind kind,
 		    struct mosaic_gateway_call *call)
@@ -125,5 +132,8 @@ void broker_api_init(struct gateway_lane *lane)
 		.settle = forward_settle,
 		.subscribe = forward_subscribe,
 		.authenticate = forward_authenticate,
+		.abandon = abandon,
 	};
+	for (size_t i = 0; i < LANE_CALL_BUCKETS; i++)
+		list_init(&lane->calls[i]);
 }

@@ -23,7 +23,7 @@ struct forwarded_call {
 	struct gateway_lane *lane;
 	struct client_handle *handle; /* NULL once it has closed */
 	struct mosaic_gateway_client *client; /* NULL once the broker's client has closed */
-	struct list in_handle;
+	struct list in_handle, in_lane;
 };
 
 /* The body of a command to an I/O thread ends with one of these, after the copies that it uses. */
@@ -361,6 +361,7 @@ static void on_done(struct mosaic_gateway_call *call)
 		refuse(f, "too many responses are waiting for the broker's I/O thread; try again");
 	}
 	list_remove(&f->in_handle);
+	list_remove(&f->in_lane);
 	free(f);
 }
 
@@ -402,6 +403,11 @@ static void start(const struct mosaic_broker_api *api, struct forwarded_call *f)
 	}
 }
 
+static struct list *bucket_of(struct gateway_lane *lane, uintptr_t address)
+{
+	return &lane->calls[address % LANE_CALL_BUCKETS];
+}
+
 static void forward(struct client_handle *h, const struct call_request *r)
 {
 	struct forwarded_call *f = mem_resize(NULL, sizeof(*f));
@@ -419,6 +425,7 @@ static void forward(struct client_handle *h, const struct call_request *r)
 		return;
 	}
 	list_add_tail(&h->core.calls, &f->in_handle);
+	list_add_tail(bucket_of(h->lane, (uintptr_t)r->call), &f->in_lane);
 	start(broker_of(h->lane), f);
 }
 
@@ -434,6 +441,18 @@ void client_cancel(const struct io_command *cmd)
 	LIST_FOR (it, &h->core.calls)
 		if (LIST_ENTRY(it, struct forwarded_call, in_handle)->request.call == r->call)
 			cancel(LIST_ENTRY(it, struct forwarded_call, in_handle));
+}
+
+void client_abandon(const struct io_command *cmd)
+{
+	const struct mosaic_broker_api *api = broker_of(cmd->to);
+	uintptr_t address = *(uintptr_t *)cmd->body;
+	struct list *bucket = bucket_of(cmd->to, address);
+	LIST_FOR (it, bucket) {
+		struct forwarded_call *f = LIST_ENTRY(it, struct forwarded_call, in_lane);
+		if ((uintptr_t)f->request.call == address)
+			api->abandon(api->port, &f->copy.call);
+	}
 }
 
 void client_end_burst(const struct io_command *cmd)

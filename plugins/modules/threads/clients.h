@@ -12,6 +12,7 @@
 
 #define CLIENT_ID_BYTES_MAX 255
 #define LOGIN_NAME_BYTES_MAX 255
+#define LANE_CALL_BUCKETS 1021 /* a prime, because the keys are aligned addresses */
 
 /* The core thread's state for all instances of a gateway. */
 struct client_table {
@@ -24,6 +25,9 @@ struct gateway_lane {
 	struct io_lane lane;
 	struct client_table *table;
 	_Atomic size_t result_bytes; /* relaxed: of the results and notifications in lane.to_io */
+	/* The core thread's: calls in progress, by the address of the plugin's call. Unlike a
+	 * handle's list, they include the calls of closed handles. */
+	struct list calls[LANE_CALL_BUCKETS];
 };
 
 /* The I/O thread fills in a handle, and frees it when the core thread has confirmed its close. */
@@ -57,5 +61,7 @@ io_command_fn client_call;   /* struct call_request */
 io_command_fn client_cancel; /* struct call_request, whose call may have been freed */
 io_command_fn client_end_burst;
 io_command_fn client_close; /* int32_t: give_back */
+/* Addressed to a struct gateway_lane. The body is the address of a call, which may be freed. */
+io_command_fn client_abandon;
 
 #endif

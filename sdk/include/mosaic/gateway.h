@@ -29,8 +29,8 @@
  *           any client of any gateway in the cluster can use them, also after a restart.
  *
  * Kind change log, newest first:
- *   0.5  mosaic_broker_api.authenticate and .has_other_host, mosaic_gateway_client_info.login_name
- *        and the event new_login
+ *   0.5  mosaic_broker_api.authenticate, .has_other_host and .abandon,
+ *        mosaic_gateway_client_info.login_name and the event new_login
  *   0.4  mosaic_join.name_space
  *   0.2  flags in mosaic_join, mosaic_publish and mosaic_settle, three further receive flags and
  *        mosaic_broker_api.idle_ns
@@ -414,6 +414,10 @@ struct mosaic_broker_api {
 	 * change to 0 during close(). */
 	uint32_t has_other_host;
 	uint32_t reserved0;
+	/* Since 0.5; may be NULL. Reports that the caller has left. An attempt in flight may
+	 * finish; otherwise the call ends as CANCELED. Valid until the call's done() runs, even
+	 * after client_close(). For a receive, use cancel(). */
+	void (*abandon)(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call);
 };
 
 struct mosaic_gateway_ops {

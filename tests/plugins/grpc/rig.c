@@ -170,6 +170,15 @@ static void cancel(struct mosaic_gateway_client *client, struct mosaic_receive *
 	c->is_canceled = true;
 }
 
+static void abandon(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call)
+{
+	struct rig_call *c = rig_of(port)->calls;
+	while (c && c->call != call)
+		c = c->next;
+	ASSERT(c && c->kind != RIG_RECEIVE);
+	c->is_abandoned = true;
+}
+
 static void add_call(struct mosaic_gateway_client *client, enum rig_kind kind,
 		     struct mosaic_gateway_call *call, size_t size)
 {
@@ -378,7 +387,7 @@ struct rig *rig_start(const char *const *options)
 		.struct_size = sizeof(rig->api), .max_body = RIG_MAX_BODY, .port = (void *)rig,
 		.transport_ops = &transport_ops, .transport = (void *)rig, .listening = listening,
 		.client_open = client_open, .client_close = client_close, .burst_end = burst_end,
-		.cancel = cancel, .describe_topic = describe_topic,
+		.cancel = cancel, .abandon = abandon, .describe_topic = describe_topic,
 		.describe_group = describe_group, .join = join, .publish = publish,
 		.end_transaction = end_transaction, .recall = recall, .receive = receive,
 		.settle = settle, .subscribe = subscribe,

@@ -37,7 +37,7 @@ struct rig_call {
 	enum rig_kind kind;
 	struct mosaic_gateway_call *call;
 	struct mosaic_gateway_client *client;
-	bool is_canceled;
+	bool is_canceled, is_abandoned;
 };
 
 struct rig_rpc {
