@@ -58,6 +58,7 @@ struct accepted {
 	uint32_t n_to_visit; /* before the background work rests until the next second */
 	uint64_t query_cost; /* in this second */
 	size_t bytes;
+	bool has_lost_filter; /* a group without an entry may have an outdated announcement */
 	struct mosaic_timer timer;
 };
 
@@ -226,7 +227,8 @@ static bool can_reject(const struct subscription *sub)
 	return sub->status == 0 && sub->selector && (!sub->all || sub->reads_messages);
 }
 
-/* Returns NULL at the memory limit. */
+/* Stores a copy of `sub`. Returns NULL if the copy would exceed the memory limit, or if the key is
+ * empty because the names are too long. */
 static struct group_filter *add_filter(struct accepted *a, struct mosaic_slice key,
 				       const struct subscription *sub)
 {
@@ -245,6 +247,19 @@ static struct group_filter *add_filter(struct accepted *a, struct mosaic_slice k
 	return f;
 }
 
+/* Stores a filter that accepts every message, in place of an applied one that add_filter() has
+ * refused. Without an entry, the group's older announcement would apply again. */
+static struct group_filter *add_unknown_filter(struct accepted *a, struct mosaic_slice key)
+{
+	struct subscription all;
+	subscription_init(&all, a->tables->filters, slice_str(""), slice_str("*"), slice_str("TAG"),
+			  0);
+	struct group_filter *f = add_filter(a, key, &all);
+	subscription_fini(&all);
+	a->has_lost_filter |= !f && key.len > 0;
+	return f;
+}
+
 /* Returns NULL if the members have not announced a filter. A pull consumer may announce "*" and
  * still send a filter with each pull. */
 static const struct subscription *find_announced(const struct consumer_group *g,
@@ -260,6 +275,16 @@ static bool has_several_filters(const struct consumer_group *g)
 	       (g->n_members <= COMPARED_MEMBERS_MAX && agreement_has_conflict(g));
 }
 
+/* Returns true if the announcement is later than every applied filter. `f` may be NULL. */
+static bool is_new_announcement(const struct accepted *a, const struct group_filter *f,
+				const struct subscription *announced)
+{
+	if (!f)
+		return !a->has_lost_filter;
+	return f->announced_version != announced->version ||
+	       f->announced_selector != (uintptr_t)announced->selector;
+}
+
 /* Updates the group's filter to the later of the announced and the applied one: a gRPC client may
  * use a new filter minutes before it announces it. `applied` may be NULL. Returns NULL if the
  * filter is unknown or accepts every message. */
@@ -272,17 +297,18 @@ static struct group_filter *update_filter(struct accepted *a, struct mosaic_slic
 	struct offset_key key;
 	offset_key_join(&key, topic, group);
 	struct group_filter *f = map_get(&a->filters, key.text);
-	if (!sub && announced &&
-	    (!f || f->announced_version != announced->version ||
-	     f->announced_selector != (uintptr_t)announced->selector))
+	if (!sub && announced && is_new_announcement(a, f, announced))
 		sub = announced;
 	if (sub && (!f || f->sub.selector != sub->selector)) {
 		if (f)
 			free_filter(a, key.text);
-		bool is_needed = can_reject(sub) || (announced && can_reject(announced));
-		if (!is_needed || !topics_find(a->tables->topics, topic))
+		bool overrides =
+			announced && can_reject(announced) && announced->selector != sub->selector;
+		if (!(can_reject(sub) || overrides) || !topics_find(a->tables->topics, topic))
 			return NULL;
 		f = add_filter(a, key.text, sub);
+		if (!f && overrides)
+			f = add_unknown_filter(a, key.text);
 	}
 	if (f && announced) {
 		f->announced_version = announced->version;

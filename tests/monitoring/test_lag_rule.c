@@ -585,6 +585,51 @@ static void the_filter_of_a_pop_replaces_an_older_announcement(void **state)
 	lite_rig_end();
 }
 
+/* Returns a filter of this length that accepts the tag B. */
+static const char *long_filter(size_t len)
+{
+	static char text[60001] = "B || ";
+	memset(text + 5, 'x', len - 5);
+	text[len] = '\0';
+	return text;
+}
+
+/* Lets the groups `first` to `last` read the topic F with a filter of this length. */
+static void add_filters(int first, int last, size_t len, bool commits)
+{
+	for (int group = first; group <= last; group++)
+		(void)ASK(x.c, REQ_PULL_MESSAGE, "consumerGroup", NUMBER(group), "topic", "F",
+			  "queueId", "0", "queueOffset", "0", "commitOffset", "0", "maxMsgNums",
+			  "1", "sysFlag", commits ? "5" : "4", "subscription", long_filter(len));
+}
+
+/* With commits, the counts of the other groups use up even the space for a small entry. */
+static void a_filter_beyond_the_memory_limit_revives_no_announcement(void **state)
+{
+	(void)state;
+	for (int commits = 0; commits < 2; commits++) {
+		begin(0, POP, "A", true);
+		for (int i = 0; i < 9; i++)
+			send_one(0, "BBC"[i % 3], 0);
+		rig_post(x.c, "F", 0, "", "body");
+		succeeds(x.c);
+		add_filters(1, 200, 60000, commits);
+		if (commits)
+			add_filters(201, 220, 6000, commits);
+		pass_seconds(2);
+		w.filter = long_filter(60000);
+		pop(0, 1);
+		assert_int_equal(ASK(x.c, REQ_DELETE_TOPIC_IN_BROKER, "topic", "F").header.code, 0);
+		pass_seconds(SETTLE_SECONDS);
+		assert_int_equal(metric(METRIC_LAG), 9);
+		w.filter = "B";
+		pop(0, 1);
+		pass_seconds(2);
+		assert_int_equal(metric(METRIC_LAG), 6);
+		lite_rig_end();
+	}
+}
+
 static void an_unreadable_message_counts(void **state)
 {
 	(void)state;
@@ -629,6 +674,7 @@ int main(void)
 		cmocka_unit_test(an_idle_group_has_no_lag_between_two_counts),
 		cmocka_unit_test(one_accepted_message_in_a_long_backlog_always_counts),
 		cmocka_unit_test(the_filter_of_a_pop_replaces_an_older_announcement),
+		cmocka_unit_test(a_filter_beyond_the_memory_limit_revives_no_announcement),
 		cmocka_unit_test(an_unreadable_message_counts),
 		cmocka_unit_test(everything_counts_while_the_filter_is_unknown_or_disputed),
 	};
