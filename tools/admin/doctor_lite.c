@@ -5,10 +5,10 @@
 
 #define PATIENCE_MS (INT64_C(5) * 60 * 1000) /* until then, a long job may be the cause */
 
-static void check_group(struct doctor *d, struct admin_broker *b, const char *parent,
-			const char *group)
+static void check_group(struct doctor *d, struct admin_broker *b, const json_t *caller,
+			const char *parent, const char *group)
 {
-	json_t *info = lite_lag_query(d->admin, b, group);
+	json_t *info = lite_lag_query(d->admin, b, caller, group);
 	const json_t *blocked = json_object_get(info, "mosaicBlocked");
 	const char *name = json_string_value(json_object_get(blocked, "liteTopic"));
 	int64_t waited_ms = json_get_i64(blocked, "waitedMs", 0);
@@ -37,12 +37,16 @@ void doctor_check_lite_topics(struct doctor *d, const struct admin_broker *b)
 	struct admin quiet = *d->admin; /* a refusal must not fail the console's whole overview */
 	struct admin_broker copy = *b;  /* a timeout ends only this check */
 	json_t *info = admin_ask_json(&quiet, b->address, REQ_GET_BROKER_LITE_INFO, NULL);
-	json_t *groups, *group;
+	json_t *parents = json_object_get(info, "groupMeta"), *caller = NULL, *groups, *group;
 	const char *parent;
 	size_t i;
-	json_object_foreach(json_object_get(info, "groupMeta"), parent, groups)
+	if (json_object_size(parents) > 0)
+		caller = admin_ask_json(&quiet, b->address, REQ_MOSAIC_WHO_AM_I, NULL);
+	copy.is_silent = !caller && quiet.code == 0;
+	json_object_foreach(parents, parent, groups)
 		json_array_foreach(groups, i, group)
 			if (json_is_string(group))
-				check_group(d, &copy, parent, json_string_value(group));
+				check_group(d, &copy, caller, parent, json_string_value(group));
+	json_decref(caller);
 	json_decref(info);
 }

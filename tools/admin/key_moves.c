@@ -70,8 +70,9 @@ static void close_quiet(struct admin *quiet)
 }
 
 /* Marks the broker as silent unless it responds soon. Returns true if the user may send requests
- * that need Get on the cluster; the broker would log their refusal. */
-static bool probe(const struct admin *quiet, struct admin_broker *b)
+ * that need Get on the cluster; the broker would log their refusal. If `kept` is not NULL, it may
+ * receive the response to MOSAIC_WHO_AM_I, which the caller then owns. */
+static bool probe(const struct admin *quiet, struct admin_broker *b, json_t **kept)
 {
 	if (b->is_silent)
 		return false;
@@ -80,6 +81,8 @@ static bool probe(const struct admin *quiet, struct admin_broker *b)
 	json_t *user = admin_ask_json(&brief, b->address, REQ_MOSAIC_WHO_AM_I, NULL);
 	bool may_get = json_get_bool(user, "mayGetCluster", brief.code != RES_NO_PERMISSION);
 	b->is_silent = !user && brief.code == 0;
+	if (kept)
+		*kept = json_incref(user);
 	json_decref(user);
 	return may_get && !b->is_silent;
 }
@@ -94,7 +97,8 @@ static void add_lagging(json_t *move, const char *group, int64_t lag)
 }
 
 /* Every group reads a lite topic in order. */
-static void find_lite_groups(struct admin *quiet, struct admin_broker *b, json_t *moves)
+static void find_lite_groups(struct admin *quiet, struct admin_broker *b, const json_t *user,
+			     json_t *moves)
 {
 	json_t *info = admin_hear(quiet, b, REQ_GET_BROKER_LITE_INFO, NULL, 0), *groups, *group;
 	const char *parent;
@@ -103,7 +107,7 @@ static void find_lite_groups(struct admin *quiet, struct admin_broker *b, json_t
 		json_t *move = json_object_get(moves, parent);
 		json_array_foreach(move ? groups : NULL, i, group) {
 			const char *name = json_is_string(group) ? json_string_value(group) : "";
-			json_t *lag = lite_lag_query(quiet, b, name);
+			json_t *lag = lite_lag_query(quiet, b, user, name);
 			add_lagging(move, name, json_get_i64(lag, "totalLagCount", 0));
 			json_decref(lag);
 		}
@@ -123,7 +127,8 @@ static void find_lagging_groups(struct admin *quiet, json_t *moves)
 	}
 	ADMIN_EACH_BROKER(quiet, b) {
 		struct lag_rows rows;
-		bool may_get_cluster = probe(quiet, b);
+		json_t *user = NULL;
+		bool may_get_cluster = probe(quiet, b, &user);
 		(void)admin_lag_open(quiet, b, only, &rows);
 		for (const json_t *row; (row = admin_lag_next(&rows));) {
 			topic = json_string_value(json_object_get(row, "topic"));
@@ -133,7 +138,8 @@ static void find_lagging_groups(struct admin *quiet, json_t *moves)
 					    json_get_i64(row, "lag", 0));
 		}
 		if (has_lite && may_get_cluster)
-			find_lite_groups(quiet, b, moves);
+			find_lite_groups(quiet, b, user, moves);
+		json_decref(user);
 	}
 }
 
@@ -218,7 +224,7 @@ void key_moves_warn_of_deletion(struct admin *a, const char *topic)
 	quiet.warnings = json_array();
 	ADMIN_EACH_BROKER(a, b) {
 		struct admin_broker copy = *b; /* the deletion must report a silent broker itself */
-		bool may_get_cluster = probe(&quiet, &copy);
+		bool may_get_cluster = probe(&quiet, &copy, NULL);
 		json_t *root = admin_query_settings(&quiet, &copy, "topic", topic, "Delete");
 		/* Apache RocketMQ returns statistics, which lack the permission and the type. */
 		if (may_get_cluster &&
@@ -264,7 +270,7 @@ void key_moves_warn_of_setting(struct admin *a, const char *broker, struct mosai
 	json_t *moves = json_object();
 	ADMIN_EACH_BROKER(&quiet, b)
 		if ((strcmp(b->name, broker) == 0 || strcmp(b->address, broker) == 0) &&
-		    probe(&quiet, b) && changes_write_bit(&quiet, b, key, wanted))
+		    probe(&quiet, b, NULL) && changes_write_bit(&quiet, b, key, wanted))
 			note_all_topics(&quiet, b, b->name, moves);
 	warn_of_moves(a, &quiet, moves);
 	json_decref(moves);
@@ -277,7 +283,7 @@ void key_moves_warn_of_removal(struct admin *a, const char *broker)
 	struct admin quiet = open_quiet(a);
 	json_t *moves = json_object();
 	ADMIN_EACH_BROKER(&quiet, b)
-		if (probe(&quiet, b))
+		if (probe(&quiet, b, NULL))
 			note_all_topics(&quiet, b, broker, moves);
 	warn_of_moves(a, &quiet, moves);
 	json_decref(moves);
