@@ -8,11 +8,6 @@
 
 #define STORE_LABELS LABELS("local", "disk")
 
-static int64_t count_of(struct timers *t, struct mosaic_slice topic)
-{
-	return backlog_count_of(t->backlog, topic);
-}
-
 static struct backlog *backlog_of(struct timers *t)
 {
 	return t->backlog;
@@ -28,7 +23,6 @@ static void *create(const struct feature_context *c, const void *options)
 						    .slot_of = timers_slot_of,
 						    .adopt = timers_adopt,
 						    .take_forwarded = timers_take_forwarded,
-						    .count_of = count_of,
 						    .backlog = backlog_of };
 	struct timers *t = timers_create(c->tables, options, c->sends, c->holds, c->states);
 	t->control = c->control;

@@ -31,8 +31,6 @@ struct timer_port_ops {
 	 * at this broker. Returns 0, an error of the log, or MOSAIC_E_UNSUPPORTED if the caller
 	 * must store the message itself. */
 	int (*take_forwarded)(struct timers *t, const struct message *m);
-	/* Returns backlog_count_of() for the timers of a topic. */
-	int64_t (*count_of)(struct timers *t, struct mosaic_slice topic);
 	/* Returns the backlog of the timers, whose owners are their topics. */
 	struct backlog *(*backlog)(struct timers *t);
 };

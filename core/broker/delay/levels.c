@@ -225,16 +225,16 @@ void levels_stop(struct levels *s)
 int64_t levels_count_waiting(struct levels *s, struct mosaic_slice topic)
 {
 	int64_t n_delayed = backlog_count_of(s->backlog, topic);
-	int64_t n_timers = s->timers->ops ? s->timers->ops->count_of(s->timers->timers, topic) : 0;
+	const struct timer_port *port = s->timers;
+	int64_t n_timers =
+		port->ops ? backlog_count_of(port->ops->backlog(port->timers), topic) : 0;
 	return n_delayed < 0 || n_timers < 0 ? -1 : n_delayed + n_timers;
 }
 
 int64_t levels_count_retries(const struct levels *s, struct mosaic_slice topic,
 			     struct mosaic_slice group)
 {
-	size_t prefix_len = strlen(RETRY_PREFIX);
-	if (!slice_has_prefix(topic, RETRY_PREFIX) ||
-	    !slice_eq(slice(topic.ptr + prefix_len, topic.len - prefix_len), group))
+	if (!topic_name_equals(topic, RETRY_PREFIX, group))
 		return 0;
 	int64_t n = backlog_counted_of(s->backlog, topic);
 	if (s->has_carried_retry && s->timers->ops)

@@ -36,6 +36,13 @@ bool topic_name_is_of_group(struct mosaic_slice topic)
 	return slice_has_prefix(topic, RETRY_PREFIX) || slice_has_prefix(topic, DLQ_PREFIX);
 }
 
+bool topic_name_equals(struct mosaic_slice topic, const char *prefix, struct mosaic_slice group)
+{
+	const size_t n = strlen(prefix);
+	return slice_has_prefix(topic, prefix) &&
+	       slice_eq(slice(topic.ptr + n, topic.len - n), group);
+}
+
 const char *topic_name_check(struct mosaic_slice name)
 {
 	bool blank = true;

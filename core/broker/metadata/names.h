@@ -27,6 +27,8 @@ bool name_is_legal(struct mosaic_slice name);
 bool topic_name_is_forbidden(struct mosaic_slice name);
 /* Returns true for a retry or dead-letter topic. */
 bool topic_name_is_of_group(struct mosaic_slice topic);
+/* Returns true if `topic` is the prefix, such as RETRY_PREFIX, followed by the group's name. */
+bool topic_name_equals(struct mosaic_slice topic, const char *prefix, struct mosaic_slice group);
 /* NULL when the name is well-formed, else RocketMQ's remark (code 29). */
 const char *topic_name_check(struct mosaic_slice name);
 

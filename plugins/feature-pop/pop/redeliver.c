@@ -111,20 +111,13 @@ static void store_copy(const struct redelivery *r)
 		sends_answer_failed(sends, &req->ticket, result);
 }
 
-static bool is_topic_of(struct mosaic_slice topic, const char *prefix, struct mosaic_slice group)
-{
-	const size_t n = strlen(prefix);
-	return slice_has_prefix(topic, prefix) &&
-	       slice_eq(slice(topic.ptr + n, topic.len - n), group);
-}
-
 /* Access control has checked only the topic and the group in the header. */
 static bool is_named_by(const struct message *m, const struct poll_key *key)
 {
 	if (slice_eq(m->topic, key->topic))
 		return record_has_unit(m->sys_flag) && !topic_name_is_forbidden(m->topic);
-	return (is_topic_of(m->topic, DLQ_PREFIX, key->group) ||
-		is_topic_of(m->topic, RETRY_PREFIX, key->group)) &&
+	return (topic_name_equals(m->topic, DLQ_PREFIX, key->group) ||
+		topic_name_equals(m->topic, RETRY_PREFIX, key->group)) &&
 	       slice_eq(props_find(m->props, PROP_RETRY_TOPIC), key->topic);
 }
 
