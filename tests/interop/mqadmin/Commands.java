@@ -11,12 +11,14 @@ import java.util.concurrent.Executors;
 import java.util.concurrent.TimeUnit;
 import java.util.regex.Pattern;
 import org.apache.rocketmq.acl.common.AclUtils;
+import org.apache.rocketmq.client.consumer.DefaultMQPullConsumer;
 import org.apache.rocketmq.client.consumer.DefaultMQPushConsumer;
 import org.apache.rocketmq.client.consumer.listener.ConsumeConcurrentlyStatus;
 import org.apache.rocketmq.client.consumer.listener.MessageListenerConcurrently;
 import org.apache.rocketmq.client.producer.DefaultMQProducer;
 import org.apache.rocketmq.client.producer.SendResult;
 import org.apache.rocketmq.common.message.Message;
+import org.apache.rocketmq.common.message.MessageQueue;
 import org.apache.rocketmq.remoting.RPCHook;
 import org.apache.rocketmq.tools.command.MQAdminStartup;
 
@@ -191,6 +193,22 @@ public class Commands extends MQAdminStartup {
         works("resetOffsetByTime -g Copy -t T -s 0", "a +0 +0");
         await("consumerProgress -g Copy -t T", "T +a +0 +2 +0 ");
         works("skipAccumulatedMessage -g Copy -t T", "a +0 +2");
+        cloneOfFilteredGroup(keys);
+    }
+
+    /** The group's filter accepts only the first of two messages, so the reported offset is past that unfinished message. */
+    @SuppressWarnings("deprecation")
+    static void cloneOfFilteredGroup(RPCHook keys) throws Exception {
+        MessageQueue queue = new MessageQueue("T", "a", 0);
+        DefaultMQPullConsumer consumer = new DefaultMQPullConsumer("Filtered", keys);
+        consumer.start();
+        consumer.pull(queue, "tag", 0, 1, 60_000);
+        consumer.getOffsetStore().updateConsumeOffsetToBroker(queue, 0, true);
+        consumer.shutdown();
+        await("consumerProgress -g Filtered -t T", "T +a +0 +2 +1 ");
+        succeed("updateSubGroup -g Clone" + a);
+        succeed("cloneGroupOffset -s Filtered -d Clone -t T");
+        await("consumerProgress -g Clone -t T", "T +a +0 +2 +0 ");
     }
 
     static void servers() throws Exception {

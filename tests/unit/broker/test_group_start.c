@@ -395,6 +395,33 @@ static void a_member_that_continues_within_a_queue_fixes_no_start(void **state)
 	assert_int_equal(stored_in(x, 1), 1);
 }
 
+/* The query is not the member's, which continues at the offset of its last response. */
+static void a_query_expires_when_a_member_continues(void **state)
+{
+	struct pop_rig *x = *state;
+	start_pull_consumer(x);
+	restart(x);
+	age_queues(x);
+	join(x, "ACTIVELY", "LAST_OFFSET");
+	assert_int_equal(pull_from(x, "1", 2), RES_SUCCESS);
+	assert_int_equal(start_in(x, "T", "1"), NOT_FOUND);
+	send_to(x, 1, "g");
+	assert_int_equal(pull_from(x, "1", 3), RES_SUCCESS);
+	assert_int_equal(pull_from(x, "1", 3), RES_SUCCESS); /* the response was lost */
+	commit_in(x, "0", 3);
+	assert_int_equal(stored_in(x, 1), -1);
+}
+
+static void the_first_commit_fixes_no_start_at_a_deleted_message(void **state)
+{
+	struct pop_rig *x = *state;
+	start_pull_consumer(x);
+	assert_int_equal(pull_from(x, "1", 1), RES_SUCCESS);
+	log_queue_find(x->r.log, slice_str("T"), 1)->min_offset = 2;
+	commit_in(x, "0", 3);
+	assert_int_equal(stored_in(x, 1), 2);
+}
+
 /* A lite pull consumer in assign() mode sends no heartbeat before its queries. */
 static void a_query_before_the_group_exists_fixes_the_start_too(void **state)
 {
@@ -596,6 +623,8 @@ int main(void)
 		CASE(the_first_commit_passes_no_message_that_a_member_has_read),
 		CASE(a_member_that_starts_after_the_first_commit_chooses_once),
 		CASE(a_member_that_continues_within_a_queue_fixes_no_start),
+		CASE(a_query_expires_when_a_member_continues),
+		CASE(the_first_commit_fixes_no_start_at_a_deleted_message),
 		CASE(a_query_before_the_group_exists_fixes_the_start_too),
 		CASE(queries_of_unknown_groups_use_limited_memory),
 		CASE(first_pulls_are_deleted_with_the_group),
