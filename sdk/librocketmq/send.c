@@ -51,7 +51,11 @@ int send_failed(const struct send_call *call, int status, const char *text)
 		       "must not contain the bytes 1 and 2";
 	else if (status == MOSAIC_E_LIMIT)
 		text = "the message's properties exceed 32000 bytes";
-	return error_set(call->failure, "cannot send to topic %s: %s", call->topic, text);
+	/* A server that requires TLS closes a plain-text connection without a response. */
+	bool has_hint = status == MOSAIC_E_CLOSED && call->producer &&
+			call->producer->session.may_need_tls;
+	return error_set(call->failure, "cannot send to topic %s: %s%s", call->topic, text,
+			 has_hint ? "; if the server requires TLS, set ROCKETMQ_TLS=true" : "");
 }
 
 CSendResult send_result_convert(const struct mosaic_send_result *sent)

@@ -3,7 +3,6 @@
 #include "error.h"
 #include "namesrv.h"
 #include "process.h"
-#include "tls.h"
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -11,6 +10,7 @@
 #include <unistd.h>
 
 #define TLS_VARIABLE "ROCKETMQ_TLS_PROPERTIES" /* the Python package has no TLS setting */
+#define TLS_SWITCH "ROCKETMQ_TLS" /* enables TLS with the MOSAIC_TLS_* variables */
 #define GROUP_FRAME_BYTES 20 /* around a group's name in a heartbeat */
 
 static bool is_set(const char *text)
@@ -70,18 +70,31 @@ static void find_namespace(struct rmq_session *s)
 		s->name_space[0] = '\0';
 }
 
-/* If TLS was enabled explicitly, its property file or the default files take precedence. */
-static bool uses_tls_variables(const struct rmq_session *s, const char *tls_file)
+/* Returns 0, or -1 after setting the error text. An unset or empty variable means false. */
+static int read_tls_switch(bool *is_on)
 {
-	if (s->tls == TLS_OFF || !tls_has_variables())
-		return false;
-	return s->tls == TLS_UNSET || (!is_set(tls_file) && !tls_has_default_files());
+	static const char *const words[][2] = {
+		{ "false", "true" }, { "no", "yes" }, { "off", "on" }, { "0", "1" }
+	};
+	const char *value = getenv(TLS_SWITCH);
+	*is_on = false;
+	if (!is_set(value))
+		return 0;
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
+		*is_on = strcasecmp(value, words[i][1]) == 0;
+		if (*is_on || strcasecmp(value, words[i][0]) == 0)
+			return 0;
+	}
+	return error_set(-1, "the environment variable " TLS_SWITCH " must be true or false, "
+			     "not \"%s\"", value);
 }
 
-static int attach(struct rmq_session *s, const char *addresses, struct mosaic_error *error)
+static int attach(struct rmq_session *s, const char *addresses, bool is_tls_switch_on,
+		  struct mosaic_error *error)
 {
 	const char *tls_file = s->tls_file ? s->tls_file : getenv(TLS_VARIABLE);
-	bool has_tls_variables = uses_tls_variables(s, tls_file);
+	bool uses_tls = s->tls == TLS_UNSET ? is_tls_switch_on : s->tls == TLS_ON;
+	s->may_need_tls = s->tls == TLS_UNSET && !uses_tls && is_set(getenv("MOSAIC_TLS_TRUST"));
 	const struct connection_settings settings = {
 		.kind = s->ops->kind,
 		.addresses = addresses,
@@ -89,9 +102,9 @@ static int attach(struct rmq_session *s, const char *addresses, struct mosaic_er
 		.instance = s->instance ? s->instance : "",
 		.access_key = s->access_key ? s->access_key : "",
 		.secret_key = s->secret_key ? s->secret_key : "",
-		.uses_tls = s->tls == TLS_ON || has_tls_variables,
+		.uses_tls = uses_tls,
 		.tls_file = tls_file,
-		.has_tls_variables = has_tls_variables,
+		.has_tls_variables = is_tls_switch_on && !is_set(tls_file),
 	};
 	return connection_attach(&s->user, &settings, error);
 }
@@ -100,15 +113,17 @@ int session_open(struct rmq_session *s, const char *group, size_t subscription_b
 {
 	char addresses[NAMESRV_LIST_BYTES], buffer[SESSION_NAME_BYTES];
 	struct mosaic_error error = { .struct_size = sizeof(error) };
+	bool is_tls_switch_on;
 	reserve_standard_streams();
-	if (session_check_usable(s, failure) != OK || find_addresses(s, addresses) != 0)
+	if (session_check_usable(s, failure) != OK || read_tls_switch(&is_tls_switch_on) != 0 ||
+	    find_addresses(s, addresses) != 0)
 		return failure;
 	find_namespace(s);
 	callback_prepare(s);
 	const char *name = session_add_namespace(s, group, buffer);
 	snprintf(s->user.group, sizeof(s->user.group), "%s", s->is_group_member ? name : "");
 	s->user.heartbeat_bytes = GROUP_FRAME_BYTES + strlen(name) + subscription_bytes;
-	int rc = attach(s, addresses, &error);
+	int rc = attach(s, addresses, is_tls_switch_on, &error);
 	if (rc != 0)
 		return error_set(failure, "%s",
 				 is_set(error.text) ? error.text : mosaic_status_text(rc));

@@ -36,7 +36,8 @@ struct rmq_session {
 	struct mosaic_client *client; /* NULL unless the session is open in this process */
 	char name_space[128];         /* "MQ_INST_...%" or ""; set by session_open() */
 	char *addresses, *domain, *instance, *access_key, *secret_key, *tls_file;
-	enum { TLS_UNSET, TLS_OFF, TLS_ON } tls; /* if unset, the MOSAIC_TLS_* variables decide */
+	enum { TLS_UNSET, TLS_OFF, TLS_ON } tls; /* if unset, ROCKETMQ_TLS decides */
+	bool may_need_tls; /* it uses plain text, although MOSAIC_TLS_TRUST is set */
 	bool is_group_member; /* see connection_user.group */
 	sigset_t signal_mask; /* of the thread that opened the session; callbacks get it */
 	_Atomic bool is_from_python;

@@ -1,14 +1,22 @@
 #include "tls.h"
 #include "error.h"
 #include "exit.h"
+
+#ifdef ROCKETMQ_HAS_TLS
+#include <ctype.h>
 #include <errno.h>
+#include <openssl/crypto.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define DEFAULT_DIR "/etc/rocketmq/"
-#define DEFAULT_PROPERTIES DEFAULT_DIR "tls.properties"
 #define DEFAULT_TRUST DEFAULT_DIR "ca.pem"
 #define DEFAULT_CERTIFICATE DEFAULT_DIR "client.pem"
+#define BYTE_ORDER_MARK "\xef\xbb\xbf"
+
+extern const struct mosaic_plugin mosaic_plugin_transport_tls;
 
 enum { TRUST, CERTIFICATE, KEY, PASSWORD, AUTH_SERVER, SERVER_NAME };
 
@@ -18,41 +26,6 @@ static const char *const variables[TLS_SETTINGS] = {
 	[KEY] = "MOSAIC_TLS_KEY",
 	[SERVER_NAME] = "MOSAIC_TLS_SERVER_NAME",
 };
-
-/* Returns "" if the setting has no variable, or if the variable is not set. */
-static const char *read_variable(int setting)
-{
-	const char *value = variables[setting] ? getenv(variables[setting]) : NULL;
-	return value ? value : "";
-}
-
-bool tls_has_variables(void)
-{
-	for (int i = 0; i < TLS_SETTINGS; i++)
-		if (read_variable(i)[0] != '\0')
-			return true;
-	return false;
-}
-
-static bool exists(const char *path)
-{
-	return access(path, F_OK) == 0 || errno != ENOENT;
-}
-
-bool tls_has_default_files(void)
-{
-	return exists(DEFAULT_PROPERTIES) || exists(DEFAULT_TRUST);
-}
-
-#ifdef ROCKETMQ_HAS_TLS
-#include <ctype.h>
-#include <openssl/crypto.h>
-#include <string.h>
-#include <sys/stat.h>
-
-#define BYTE_ORDER_MARK "\xef\xbb\xbf"
-
-extern const struct mosaic_plugin mosaic_plugin_transport_tls;
 
 static const char *const names[TLS_SETTINGS] = {
 	"tls.client.trustCertPath", "tls.client.certPath",   "tls.client.keyPath",
@@ -85,6 +58,11 @@ static int read_properties(const char *path, struct rmq_tls *out)
 	return os;
 }
 
+static bool exists(const char *path)
+{
+	return access(path, F_OK) == 0 || errno != ENOENT;
+}
+
 /* OpenSSL frees its state at exit, while clients may still run. Only its first user in the process
  * can turn that off. Returns false if it has already happened. */
 static bool start_openssl(void)
@@ -99,8 +77,10 @@ static bool start_openssl(void)
 static void load_variables(struct rmq_tls *out)
 {
 	out->is_from_variables = true;
-	for (int i = 0; i < TLS_SETTINGS; i++)
-		snprintf(out->values[i], TLS_LINE_BYTES, "%s", read_variable(i));
+	for (int i = 0; i < TLS_SETTINGS; i++) {
+		const char *value = variables[i] ? getenv(variables[i]) : NULL;
+		snprintf(out->values[i], TLS_LINE_BYTES, "%s", value ? value : "");
+	}
 }
 
 static int load_properties(const char *path, struct rmq_tls *out, struct mosaic_error *error)
@@ -108,7 +88,7 @@ static int load_properties(const char *path, struct rmq_tls *out, struct mosaic_
 	*out = (struct rmq_tls){ .values = { [TRUST] = DEFAULT_TRUST,
 					     [CERTIFICATE] = DEFAULT_CERTIFICATE,
 					     [KEY] = DEFAULT_DIR "client.key" } };
-	const char *file = path ? path : DEFAULT_PROPERTIES;
+	const char *file = path ? path : DEFAULT_DIR "tls.properties";
 	int os = read_properties(file, out);
 	if (os != 0 && (path || os != ENOENT)) {
 		snprintf(error->text, sizeof(error->text),

@@ -15,10 +15,6 @@ struct rmq_tls {
 	bool is_from_variables;
 };
 
-/* Returns true if one of the MOSAIC_TLS_* variables is set and not empty. */
-bool tls_has_variables(void);
-/* Returns true if the default property file or the default trust file exists. */
-bool tls_has_default_files(void);
 /* Reads the variables or else the property file, and starts OpenSSL. `path` may be NULL. The caller
  * holds the process lock. Returns 0 or a libmosaic status. */
 int tls_prepare(const char *path, bool uses_variables, struct rmq_tls *out,

@@ -295,13 +295,58 @@ static int clear_tls_variables(void **state)
 	(void)state;
 	return unsetenv("MOSAIC_TLS_TRUST") | unsetenv("MOSAIC_TLS_SERVER_NAME") |
 	       unsetenv("MOSAIC_TLS_CERTIFICATE") | unsetenv("MOSAIC_TLS_KEY") |
-	       unsetenv("ROCKETMQ_TLS_PROPERTIES");
+	       unsetenv("ROCKETMQ_TLS_PROPERTIES") | unsetenv("ROCKETMQ_TLS");
 }
 
 static int use_variable(const char *name, const char *value)
 {
 	setenv(name, value, 1);
 	return use_once(create_producer(false));
+}
+
+/* Programs often inherit variables that are meant for the mosaic commands. */
+static void the_variables_of_the_mosaic_commands_alone_have_no_effect(void **state)
+{
+	(void)state;
+	assert_int_equal(use_variable("MOSAIC_TLS_TRUST", "other.pem"), OK);
+	assert_int_equal(use_variable("MOSAIC_TLS_TRUST", "gone"), OK);
+	CProducer *producer = create_producer(false);
+	SetProducerSsl(producer, 1);
+	assert_int_equal(StartProducer(producer), OK);
+	DestroyProducer(producer);
+}
+
+static void a_lost_plain_text_connection_suggests_rocketmq_tls(void **state)
+{
+	(void)state;
+	struct child strict;
+	char strict_address[32];
+	child_init(&strict);
+	assert_true(shell_run("cp node.pem node.key %s", strict.dir));
+	child_config_text(&strict, "{ \"namesrv\": { \"listen\": \"127.0.0.1:0\", \"transport\": {"
+				   "\"plugin\": \"transport-tls\", \"certificate\": \"node.pem\","
+				   "\"key\": \"node.key\", \"keyPassword\": \"phrase\" } } }");
+	child_start(&strict);
+	snprintf(strict_address, sizeof(strict_address), "127.0.0.1:%u", strict.namesrv);
+	setenv("MOSAIC_TLS_TRUST", "node.pem", 1);
+	int rc = use_address(strict_address, "");
+	child_fini(&strict);
+	expect_failure(rc, PRODUCER_SEND_SYNC_FAILED, "set ROCKETMQ_TLS=true");
+}
+
+static void rocketmq_tls_is_a_boolean(void **state)
+{
+	(void)state;
+	static const char *const yes[] = { "true", "True", "YES", "on", "1" };
+	static const char *const no[] = { "false", "FALSE", "No", "off", "0" };
+	setenv("MOSAIC_TLS_TRUST", "gone", 1);
+	for (size_t i = 0; i < sizeof(yes) / sizeof(yes[0]); i++) {
+		expect_failure(use_variable("ROCKETMQ_TLS", yes[i]), PRODUCER_START_FAILED, "gone");
+		assert_int_equal(use_variable("ROCKETMQ_TLS", no[i]), OK);
+	}
+	assert_int_equal(use_variable("ROCKETMQ_TLS", ""), OK);
+	expect_failure(use_variable("ROCKETMQ_TLS", "ture"), PRODUCER_START_FAILED,
+		       "ROCKETMQ_TLS must be true or false, not \"ture\"");
 }
 
 /* The running producer shows that a changed variable prevents the sharing of its connection. */
@@ -311,7 +356,7 @@ static void tls_follows_the_variables_of_the_mosaic_commands(void **state)
 	const int failed = PRODUCER_SEND_SYNC_FAILED;
 	assert_true(shell_run("for n in node other; do openssl pkey -in $n.key -passin pass:phrase "
 			      "-out $n.plain; done"));
-	assert_int_equal(use_variable("MOSAIC_TLS_TRUST", ""), OK);
+	expect_failure(use_variable("ROCKETMQ_TLS", "true"), failed, "rejected");
 	expect_failure(use_variable("MOSAIC_TLS_TRUST", "node.pem"), failed, "rejected");
 	assert_int_equal(use_variable("MOSAIC_TLS_SERVER_NAME", "node"), OK);
 	CProducer *running = start_with((struct settings){ 0 });
@@ -331,6 +376,7 @@ static void tls_follows_the_variables_of_the_mosaic_commands(void **state)
 static void explicit_tls_settings_override_those_variables(void **state)
 {
 	(void)state;
+	setenv("ROCKETMQ_TLS", "true", 1);
 	expect_failure(use_variable("MOSAIC_TLS_TRUST", "gone"), PRODUCER_START_FAILED, "gone");
 	CProducer *plain = create_producer(false);
 	SetProducerSsl(plain, 0);
@@ -417,6 +463,11 @@ int main(void)
 		cmocka_unit_test(each_pair_of_keys_has_its_own_connection),
 		cmocka_unit_test(a_producer_does_not_use_the_connection_of_a_consumer),
 		cmocka_unit_test(tls_follows_the_property_file),
+		cmocka_unit_test_teardown(the_variables_of_the_mosaic_commands_alone_have_no_effect,
+					  clear_tls_variables),
+		cmocka_unit_test_teardown(a_lost_plain_text_connection_suggests_rocketmq_tls,
+					  clear_tls_variables),
+		cmocka_unit_test_teardown(rocketmq_tls_is_a_boolean, clear_tls_variables),
 		cmocka_unit_test_teardown(tls_follows_the_variables_of_the_mosaic_commands,
 					  clear_tls_variables),
 		cmocka_unit_test_teardown(explicit_tls_settings_override_those_variables,

@@ -246,7 +246,8 @@ static int write_client(const struct cluster_writer *w, const json_t *user, cons
 	buf_printf(&text,
 		   "'\nMOSAIC_TLS_TRUST=$(realpath -s -- \"$(dirname -- \"${BASH_SOURCE:-$0}\")\")/"
 		   INIT_CA "\nexport MOSAIC_TLS_TRUST MOSAIC_CREDENTIALS=\"${MOSAIC_TLS_TRUST%%/*}/"
-		   "%s\"\n", file);
+		   "%s\"\n# For librocketmq and the Python package.\nexport ROCKETMQ_TLS=true\n",
+		   file);
 	init_migration_environment(&w->cluster->migration, &text);
 	return init_write_text(w->init, "env", 0644, &text);
 }

@@ -271,7 +271,7 @@ void init_migration_environment(const struct init_migration *m, struct buf *out)
 	if (!m->record || !m->stage->has_apache_brokers)
 		return;
 	buf_append_str(out, "# In this stage, the commands must also reach Apache RocketMQ.\n"
-			    "unset MOSAIC_TLS_TRUST\nNAMESRV_ADDR='");
+			    "unset MOSAIC_TLS_TRUST ROCKETMQ_TLS\nNAMESRV_ADDR='");
 	for (size_t i = 0; i < json_array_size(namesrvs); i++)
 		buf_printf(out, "%s%s", i > 0 ? ";" : "",
 			   json_string_value(json_array_get(namesrvs, i)));
