@@ -2,6 +2,7 @@
 #include "base/limit_watch.h"
 #include "timer/timers_priv.h"
 #include "wire/codes.h"
+#include "wire/gateway_fields.h"
 #include "wire/recall_handle.h"
 #include <inttypes.h>
 
@@ -53,7 +54,7 @@ static struct send_result refuse_time(struct timers *t)
 {
 	buf_clear(&t->text);
 	buf_printf(&t->text,
-		   "timer message illegal: the delivery time must be a number and at most "
+		   REMARK_BAD_DELIVERY_TIME ": the delivery time must be a number and at most "
 		   "%" PRIu64 "ms in the future (option \"timers.maxDelay\")",
 		   t->options->max_delay_ms);
 	return send_refused(RES_MESSAGE_ILLEGAL, buf_cstr(&t->text));

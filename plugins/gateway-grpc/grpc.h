@@ -212,7 +212,7 @@ struct grpc_stream {
 	bool is_trusted;                /* a call has succeeded since the client's latest login */
 	struct mosaic_receive *receive; /* the call to cancel if the stream closes */
 	struct grpc_delivery *delivery; /* the messages in its response; may be NULL */
-	struct link calls;              /* the other calls for which its response waits */
+	struct mosaic_gateway_call *send; /* the call to abandon if the stream closes */
 	struct link link, watched, telemetry;
 	struct grpc_metadata metadata;
 	struct grpc_input input;
@@ -367,7 +367,7 @@ void grpc_clients_expire(struct mosaic_gateway *g);
 /* ---- stream.c ---- */
 
 struct grpc_stream *grpc_stream_create(struct grpc_connection *c, int32_t id);
-/* Separates the stream from its connection and stops its calls. May free the stream. */
+/* Separates the stream from its connection and stops its receive or send. May free the stream. */
 void grpc_stream_close(struct grpc_stream *s);
 /* Ends the stream's long poll early, if it has one. */
 void grpc_stream_cancel(struct grpc_stream *s);
@@ -382,7 +382,7 @@ void grpc_request_start(struct grpc_stream *s, const uint8_t *bytes, uint32_t le
 /* Drops a reference. The last one frees the request, and may free its stream. */
 void grpc_request_release(struct grpc_request *r);
 
-/* If one of the next two functions returns NULL, the RPC has ended. */
+/* The next two functions end the RPC with an error if they return NULL. */
 
 /* Returns uninitialized memory that lives as long as the request. */
 void *grpc_request_alloc(struct grpc_request *r, size_t size);
@@ -390,13 +390,6 @@ typedef void grpc_done_fn(struct grpc_request *r, struct mosaic_gateway_call *ca
 /* Returns a zeroed call of `size` bytes with its first member filled in. The caller must pass the
  * call to the broker, which keeps the request alive until `done` (may be NULL) has run. */
 void *grpc_request_call(struct grpc_request *r, size_t size, grpc_done_fn *done);
-
-/* Precedes each call in the arena. */
-struct grpc_pending_call {
-	struct grpc_request *request;
-	grpc_done_fn *done;
-	struct link in_stream;
-};
 
 /* Passes a call from grpc_request_call() to a function of the broker API. */
 #define GRPC_CALL(r, function, call)                                                               \

@@ -16,6 +16,12 @@
 /* A waiting call holds memory, so a distant deadline is shortened. */
 #define MAX_CALL_NS (60 * GRPC_SECOND_NS)
 
+/* Precedes each call in the arena. */
+struct grpc_pending_call {
+	struct grpc_request *request;
+	grpc_done_fn *done;
+};
+
 static bool is_poll(const struct grpc_request *r)
 {
 	return r->stream->method->request_type == &mq__receive_request__descriptor;
@@ -65,12 +71,13 @@ void *grpc_request_alloc(struct grpc_request *r, size_t size)
 
 static void on_call_done(struct mosaic_gateway_call *call)
 {
-	struct grpc_pending_call *pending = call->data;
+	const struct grpc_pending_call *pending = call->data;
 	struct grpc_request *r = pending->request;
 	struct grpc_stream *s = r->stream;
 	struct mosaic_gateway *g = s->gateway;
 	struct grpc_connection *c = s->connection;
-	link_remove(&pending->in_stream);
+	if (s->send == call)
+		s->send = NULL;
 	if (call->outcome == MOSAIC_OUTCOME_OK) {
 		s->is_authenticated = s->is_trusted = true;
 		s->client->trusted_serial = s->connection_serial;
@@ -94,11 +101,6 @@ static uint64_t call_timeout_ns(const struct grpc_stream *s)
 void *grpc_request_call(struct grpc_request *r, size_t size, grpc_done_fn *done)
 {
 	struct grpc_stream *s = r->stream;
-	/* No response waits for a call without `done`. The deadline of a Telemetry stream limits
-	 * the whole stream, not one command. */
-	bool is_awaited = done && !s->method->is_streaming;
-	if (is_awaited && !s->connection)
-		return NULL;
 	if (!s->client->handle) {
 		grpc_finish(s, GRPC_TRAILER_UNAVAILABLE,
 			    "the gateway has closed this client's session; try again");
@@ -107,17 +109,18 @@ void *grpc_request_call(struct grpc_request *r, size_t size, grpc_done_fn *done)
 	struct grpc_pending_call *pending = grpc_request_alloc(r, sizeof(*pending) + size);
 	if (!pending)
 		return NULL;
-	*pending = (struct grpc_pending_call){ .request = r, .done = done };
-	link_init(&pending->in_stream);
+	*pending = (struct grpc_pending_call){ r, done };
 	struct mosaic_gateway_call *call = memset(pending + 1, 0, size);
 	call->struct_size = (uint32_t)size;
 	call->done = on_call_done;
 	call->data = pending;
 	call->credentials = s->metadata.credentials;
-	if (is_awaited)
+	/* No response waits for a call without `done`. The deadline of a Telemetry stream limits
+	 * the whole stream, not one command. */
+	if (done && !s->method->is_streaming)
 		call->timeout_ns = call_timeout_ns(s);
-	if (is_awaited && !is_poll(r))
-		link_move(&s->calls, &pending->in_stream);
+	if (s->method->request_type == &mq__send_request__descriptor)
+		s->send = call;
 	r->n_references++;
 	grpc_clients_burst(s->gateway, s->client);
 	return call;

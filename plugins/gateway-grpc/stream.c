@@ -9,7 +9,6 @@ struct grpc_stream *grpc_stream_create(struct grpc_connection *c, int32_t id)
 		return NULL;
 	*s = (struct grpc_stream){ .gateway = g, .connection = c, .connection_serial = c->serial,
 				   .id = id, .is_authenticated = !grpc_has_users(g) };
-	link_init(&s->calls);
 	link_init(&s->link);
 	link_init(&s->watched);
 	link_init(&s->telemetry);
@@ -28,14 +27,13 @@ void grpc_stream_cancel(struct grpc_stream *s)
 		s->gateway->api->cancel(s->client->handle, receive);
 }
 
-static void abandon_calls(struct grpc_stream *s)
+/* The client repeats a send elsewhere, so a further attempt here would store a duplicate. Other
+ * calls continue: a lost acknowledgement or end of a transaction would do harm. */
+static void abandon_send(struct grpc_stream *s)
 {
 	const struct mosaic_broker_api *api = s->gateway->api;
-	if (!MOSAIC_HAS(struct mosaic_broker_api, api, abandon) || !api->abandon)
-		return;
-	for (struct link *l = s->calls.next; l != &s->calls; l = l->next)
-		api->abandon(api->port,
-			     (void *)(CONTAINER(l, struct grpc_pending_call, in_stream) + 1));
+	if (s->send && MOSAIC_HAS(struct mosaic_broker_api, api, abandon) && api->abandon)
+		api->abandon(api->port, s->send);
 }
 
 void grpc_stream_collect(struct grpc_stream *s)
@@ -61,6 +59,6 @@ void grpc_stream_close(struct grpc_stream *s)
 	link_remove(&s->link);
 	link_remove(&s->watched);
 	grpc_stream_cancel(s);
-	abandon_calls(s);
+	abandon_send(s);
 	grpc_stream_collect(s);
 }

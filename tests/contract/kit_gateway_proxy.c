@@ -76,6 +76,7 @@ static void mock_abandon(struct mosaic_gateway_port *port, struct mosaic_gateway
 MOCK_CALL(join)
 MOCK_CALL(receive)
 MOCK_CALL(settle)
+MOCK_CALL(publish)
 
 /* A connection is the name in its certificate. */
 static void mock_info(const struct mosaic_conn *conn, struct mosaic_conn_info *info)
@@ -96,6 +97,7 @@ static int setup(void **state)
 						    .cancel = mock_cancel, .join = mock_join,
 						    .receive = mock_receive,
 						    .abandon = mock_abandon,
+						    .publish = mock_publish,
 						    .settle = mock_settle };
 	s->broker.client_open_described = mock_open;
 	s->table.api = &s->broker.api;
@@ -322,8 +324,8 @@ static void a_call_can_be_abandoned_after_its_client_has_closed(void **state)
 	struct scene *s = *state;
 	const struct mosaic_broker_api *api = &s->lanes[0].api;
 	struct mosaic_gateway_client *client = open_on(s, 0, "shop");
-	struct mosaic_settle call = { .call = { sizeof(call), .done = on_done } };
-	api->settle(client, &call);
+	struct mosaic_publish call = { .call = { sizeof(call), .done = on_done } };
+	api->publish(client, &call);
 	close_client(s, client, 0);
 	api->abandon(api->port, &call.call);
 	turn(s);

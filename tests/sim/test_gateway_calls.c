@@ -527,16 +527,6 @@ static void a_delivery_becomes_one_dead_letter(void **state)
 	in_each_mode(give_up_three_times);
 }
 
-static void an_abandoned_dead_letter_completes_its_steps(void **state)
-{
-	(void)state;
-	struct result held = start_and_receive(PLAIN, RENEW);
-	struct mosaic_settle s = settlement(&held, MOSAIC_SETTLE_DEAD_LETTER, 0);
-	AT(OTHER, api->settle(client, &s); api->abandon(api->port, &s.call));
-	assert_int_equal(await(), OK);
-	assert_int_equal(count_dead_letters(), 1);
-}
-
 static void a_message_of_an_expired_lite_topic_becomes_one_dead_letter(void **state)
 {
 	(void)state;
@@ -629,7 +619,6 @@ int main(void)
 		CASE(an_idle_poll_does_not_delay_a_stop),
 		CASE(a_repeated_attempt_keeps_the_messages_of_an_abandoned_poll),
 		CASE(a_delivery_becomes_one_dead_letter),
-		CASE(an_abandoned_dead_letter_completes_its_steps),
 		CASE(a_message_of_an_expired_lite_topic_becomes_one_dead_letter),
 		CASE(a_consumer_continues_after_its_topic_was_deleted),
 		CASE(a_lite_consumer_continues_after_its_group_was_deleted),

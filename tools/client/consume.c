@@ -11,6 +11,7 @@
 #include "common/response_text.h"
 #include "common/shell.h"
 #include "wire/lite.h"
+#include "wire/mirror_fields.h"
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -95,7 +96,7 @@ static void on_log(void *data, int32_t level, const char *line)
 	if (strstr(line, "event=listeners_still_run")) /* on purpose, after a failed write */
 		return;
 	if (strstr(line, "event=request_denied")) {
-		atomic_store(&c->is_group_mirrored, strstr(line, "mosaic mirror promote") != NULL);
+		atomic_store(&c->is_group_mirrored, strstr(line, REMARK_PROMOTE_MIRROR) != NULL);
 		fprintf(stderr, "mosaic consume: %s\n", line);
 		atomic_store(&c->is_denied, true);
 	} else if (!atomic_load(&c->is_denied) && !strstr(line, "event=offset_moved") &&

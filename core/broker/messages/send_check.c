@@ -171,7 +171,8 @@ static bool send_check_welcome(const struct sends *sends, const struct send *s, 
 		return false;
 	}
 	if (!(sends->tables.limits->permission & PERM_WRITE) && enforces) {
-		SEND_REFUSE(to, RES_NO_PERMISSION, "the broker[%s] sending message is forbidden",
+		SEND_REFUSE(to, RES_NO_PERMISSION,
+			    REMARK_BROKER_FORBIDS "%s] sending message is forbidden",
 			    sends->tables.self->address);
 		return false;
 	}

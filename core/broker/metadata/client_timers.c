@@ -17,9 +17,9 @@
 #define QUIET_MAX_NS (2500 * MS_NS)
 
 /*
- * After a change of master, relays repeat their clients' heartbeats one link at a time. Members that
- * rebalanced in that time would get incomplete lists, exchange their queues for nothing, and repeat
- * messages. Notifications therefore wait for a gap between those heartbeats.
+ * After a change of master, relays repeat their clients' heartbeats one link at a time. Members
+ * that rebalanced in that time would get incomplete lists, exchange their queues for nothing, and
+ * repeat messages. Notifications therefore wait for a gap between those heartbeats.
  */
 #define RETURN_GAP_NS (200 * MS_NS)
 #define RETURN_MAX_NS (5 * SECOND_NS) /* from the broker's opening */
@@ -100,8 +100,8 @@ void clients_note_joining(struct clients *c, const struct client_info *client)
 
 uint64_t consumer_group_due_ns(const struct clients *c, const struct consumer_group *g)
 {
-	bool is_quiet = g->n_notified > SMALL_GROUP_MAX && g->quiet_until_ns > c->returning_until_ns;
-	return is_quiet ? g->quiet_until_ns : c->returning_until_ns;
+	uint64_t quiet_until_ns = g->n_notified > SMALL_GROUP_MAX ? g->quiet_until_ns : 0;
+	return quiet_until_ns > c->returning_until_ns ? quiet_until_ns : c->returning_until_ns;
 }
 
 void clients_notify(struct mosaic_timer *timer)

@@ -179,7 +179,7 @@ const char *group_refusal(const struct group *group, char *text, size_t size)
 		snprintf(text, size,
 			 "subscription group [%s] is disabled because the mirror %.*s copies its "
 			 "offsets from another cluster; consume from that cluster, or run "
-			 "\"mosaic mirror promote\"", group->name, SLICE_ARG(mirror));
+			 "\"" REMARK_PROMOTE_MIRROR "\"", group->name, SLICE_ARG(mirror));
 	else
 		snprintf(text, size, "subscription group no permission, %s", group->name);
 	return text;

@@ -87,5 +87,8 @@
 
 /* Begins the remark of NO_MESSAGE if the message's lite topic has expired. */
 #define REMARK_NOT_IN_LITE_TOPIC "lite topic \""
+/* These begin remarks of Apache RocketMQ too, whose response codes do not tell the causes apart. */
+#define REMARK_BROKER_FORBIDS "the broker["           /* with NO_PERMISSION */
+#define REMARK_BAD_DELIVERY_TIME "timer message illegal" /* with MESSAGE_ILLEGAL */
 
 #endif

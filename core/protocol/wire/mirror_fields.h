@@ -18,6 +18,9 @@
 #ifndef WIRE_MIRROR_FIELDS_H
 #define WIRE_MIRROR_FIELDS_H
 
+/* Part of the remark with which a broker refuses the consumers of a mirrored group. */
+#define REMARK_PROMOTE_MIRROR "mosaic mirror promote"
+
 /* Attributes of a target topic. Before the phase "done", the broker refuses to remove them, and to
  * take queues from the topic. A group also has the name, and cannot be enabled while it has. */
 #define ATTRIBUTE_MIRROR_NAME "mirror.name"

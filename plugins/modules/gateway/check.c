@@ -280,7 +280,7 @@ static uint32_t outcome_of(const struct header *h)
 	case RES_FLUSH_SLAVE_TIMEOUT: return MOSAIC_OUTCOME_REPLICA_TIMEOUT;
 	case RES_SLAVE_NOT_AVAILABLE: return MOSAIC_OUTCOME_NO_REPLICA;
 	case RES_MESSAGE_ILLEGAL:
-		return slice_has_prefix(h->remark, "timer message illegal")
+		return slice_has_prefix(h->remark, REMARK_BAD_DELIVERY_TIME)
 			       ? MOSAIC_OUTCOME_BAD_DELIVERY_TIME
 			       : MOSAIC_OUTCOME_BAD_MESSAGE;
 	case RES_TOPIC_NOT_EXIST: return MOSAIC_OUTCOME_NO_TOPIC;

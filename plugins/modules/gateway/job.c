@@ -264,27 +264,15 @@ void job_cancel(struct gw_job *job)
 }
 
 /* A job that waits for a response or for children is canceled when it would run again. */
-static void stop_attempts(struct gw_job *job)
-{
-	job->has_no_caller = true;
-	if (!job->link && job->n_children == 0)
-		job_cancel(job);
-}
-
-void job_abandon_call(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call)
+void job_abandon_send(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call)
 {
 	struct gw_job *job = call->reserved;
 	(void)port;
 	if (!job || job->is_finished)
 		return;
-	stop_attempts(job);
-	if (job->n_children == 0)
-		return;
-	LIST_FOR (it, &job->client->jobs) {
-		struct gw_job *child = LIST_ENTRY(it, struct gw_job, in_client);
-		if (child->parent == job && !child->is_finished)
-			stop_attempts(child);
-	}
+	job->has_no_caller = true;
+	if (!job->link && job->n_children == 0)
+		job_cancel(job);
 }
 
 /* Returns the code with which a broker refuses a remoting client for the same cause. */

@@ -112,7 +112,7 @@ void job_time_out(struct gw_job *job);
 void job_fail_unanswered(struct gw_job *job);
 void job_cancel(struct gw_job *job);
 /* Implements mosaic_broker_api.abandon. */
-void job_abandon_call(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call);
+void job_abandon_send(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call);
 /* Tells the gateway's broker if a consumer's call has failed through the application's fault. */
 void job_report_refusal(const struct gw_job *job, struct mosaic_slice group,
 			struct mosaic_slice topic);

@@ -398,7 +398,7 @@ static struct mosaic_broker_api api_of(struct mosaic_gateway_port *port,
 		.subscribe = call_subscribe,
 		.idle_ns = config->idle_ns,
 		.authenticate = config->has_access_control ? call_authenticate : NULL,
-		.abandon = job_abandon_call,
+		.abandon = job_abandon_send,
 	};
 }
 

@@ -375,7 +375,7 @@ static void on_response(struct gw_job *job, const struct header *h, struct mosai
 {
 	struct publishing *p = JOB_STATE(job, publishing);
 	bool is_drained =
-		h->code == RES_NO_PERMISSION && slice_has_prefix(h->remark, "the broker[");
+		h->code == RES_NO_PERMISSION && slice_has_prefix(h->remark, REMARK_BROKER_FORBIDS);
 	bool is_misrouted =
 		h->code == RES_TOPIC_NOT_EXIST || h->code == RES_INVALID_PARAMETER || is_drained;
 	(void)body;

@@ -198,8 +198,6 @@ static void continue_dead_letter(struct gw_job *job, const struct header *h)
 		h->code == RES_NO_MESSAGE && slice_has_prefix(h->remark, REMARK_NOT_IN_LITE_TOPIC);
 	if (s->step != DEAD_LETTER_ACK && (h->code == RES_SUCCESS || has_expired)) {
 		s->step++;
-		/* Stopping between the steps would leave the message hidden, or duplicate it. */
-		job->has_no_caller = false;
 		job_resume(job);
 	} else if (h->code == RES_SUCCESS || (s->step != DEAD_LETTER_COPY && is_outdated(h))) {
 		job_finish(job, MOSAIC_OUTCOME_OK);

@@ -414,9 +414,9 @@ struct mosaic_broker_api {
 	 * change to 0 during close(). */
 	uint32_t has_other_host;
 	uint32_t reserved0;
-	/* Since 0.5; may be NULL. Reports that the caller has left. An attempt in flight may
-	 * finish; otherwise the call ends as CANCELED. Valid until the call's done() runs, even
-	 * after client_close(). For a receive, use cancel(). */
+	/* Since 0.5; may be NULL. Reports that the caller of a publish() has left. An attempt in
+	 * flight may finish; otherwise the call ends as CANCELED. Valid until the call's done()
+	 * runs, even after client_close(). */
 	void (*abandon)(struct mosaic_gateway_port *port, struct mosaic_gateway_call *call);
 };
 

@@ -377,28 +377,21 @@ static void a_call_ends_shortly_before_the_deadline(void **state)
 	assert_int_equal(polled(*state, "soon", RECEIVE).call.timeout_ns, 0);
 }
 
-static void the_calls_of_a_client_that_has_left_are_abandoned(void **state)
+static void only_the_sends_of_a_client_that_has_left_are_abandoned(void **state)
 {
 	struct mosaic_conn *conn = *state;
 	struct rig *rig = conn->rig;
-	struct rig_rpc *canceled = rig_call(conn, "AckMessage", "3{2'r1'} 3{2'r2'}");
-	rig_call(conn, "AckMessage", "3{2'r3'}");
-	const struct rig_call *first = rig->calls, *second = first->next, *other = second->next;
+	struct rig_rpc *canceled = rig_call(conn, "SendMessage", SEND);
+	rig_call(conn, "SendMessage", SEND);
+	rig_call(conn, "AckMessage", "3{2'r1'}");
+	const struct rig_call *first = rig->calls, *second = first->next, *ack = second->next;
 	rig_cancel(canceled);
-	assert_true(first->is_abandoned && second->is_abandoned);
-	assert_false(other->is_abandoned);
+	assert_true(first->is_abandoned);
+	assert_false(second->is_abandoned);
 	conn->is_closing = true;
 	rig_run(rig);
-	assert_true(other->is_abandoned);
-}
-
-static void a_canceled_request_starts_no_further_call(void **state)
-{
-	struct mosaic_conn *conn = *state;
-	rig_cancel(rig_call(conn, "QueryAssignment", "1{2'Orders'} 2{2'billing'}"));
-	assert_non_null(rig_pending(conn->rig, RIG_DESCRIBE_GROUP));
-	rig_complete(conn->rig, MOSAIC_OUTCOME_OK);
-	assert_null(conn->rig->calls);
+	assert_true(second->is_abandoned);
+	assert_false(ack->is_abandoned);
 }
 
 static void only_a_push_consumer_polls_a_single_broker(void **state)
@@ -615,8 +608,7 @@ int main(void)
 		CASE(invalid_utf8_goes_out_only_in_a_body),
 		CASE(a_poll_ends_within_the_limit_and_before_the_deadline),
 		CASE(a_call_ends_shortly_before_the_deadline),
-		CASE(the_calls_of_a_client_that_has_left_are_abandoned),
-		CASE(a_canceled_request_starts_no_further_call),
+		CASE(only_the_sends_of_a_client_that_has_left_are_abandoned),
 		CASE(only_a_push_consumer_polls_a_single_broker),
 		CASE(each_receipt_of_an_ack_has_its_own_result),
 		CASE(a_message_is_postponed_suspended_or_given_up),
