@@ -108,11 +108,9 @@ static void count_committed_lag(struct counting *c)
 		if (!json_object_get(c->offsets, group))
 			json_object_set_new(c->offsets, group, json_object());
 		json_object_set_new(json_object_get(c->offsets, group), topic, json_true());
-		/* Delayed retries are in BACKLOG_DELAYED. A group that returns with another filter
-		 * may want the messages that its last filter has rejected. */
+		/* Delayed retries are in BACKLOG_DELAYED. */
 		add_lag(c, group, topic,
-			json_get_i64(row, "lag", 0) - json_get_i64(row, "delayedRetries", 0) +
-				json_get_i64(row, "unconfirmedRejections", 0));
+			json_get_i64(row, "lag", 0) - json_get_i64(row, "delayedRetries", 0));
 	}
 }
 

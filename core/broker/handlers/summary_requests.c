@@ -382,14 +382,15 @@ static void begin_lag_row(struct sliced *s, const struct topic_reader *reader, b
 		n_rejected += of_queue.n_rejected;
 		s->cost_ns += q ? 3 * QUEUE_LOOKUP_NS : QUEUE_LOOKUP_NS; /* and two offsets */
 	}
+	/* `mosaic admin drain` of every release ends when these rows show no lag. */
+	if (s->control->limits->is_draining && !confirms_filter(t, reader))
+		lag += n_rejected;
 	jw_object(&s->w);
 	jw_put_str(&s->w, "group", reader->group);
 	jw_put_str(&s->w, "topic", topic);
 	jw_put_i64(&s->w, "lag", lag);
 	if (n_retries > 0)
 		jw_put_i64(&s->w, "delayedRetries", n_retries);
-	if (n_rejected > 0 && !confirms_filter(t, reader))
-		jw_put_i64(&s->w, "unconfirmedRejections", n_rejected);
 	if (state->times.n > 0 && losses_awaits_filter(t->offsets, reader->offsets))
 		jw_put_bool(&s->w, "filterUnknown", true);
 	if (refuses_resend(s->control, reader))
