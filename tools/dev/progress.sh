@@ -1,7 +1,32 @@
 # shellcheck shell=bash
-# Filters for the output of Ninja and ctest. On a terminal, they keep one line of progress up to date.
+# Filters for the output of apt-get, Ninja and ctest. On a terminal, they keep one line of progress up to date.
 
-show_progress() { [[ ! -t 1 || ${TERM:-} = dumb ]] || printf '\r\033[K%s' "${1:0:79}"; }
+has_terminal() { [[ -t 1 && ${TERM:-} != dumb ]]; }
+show_progress() { ! has_terminal || printf '\r\033[K%s' "${1:0:79}"; }
+
+# Without a terminal, prints a line for each quarter of each step.
+install_progress() {
+	local line total=0 step n
+	local -A count=()
+	while IFS= read -r line; do
+		[[ ! $line =~ ^([0-9]+)\ upgraded,\ ([0-9]+)\ newly ]] || total=$((BASH_REMATCH[1] + BASH_REMATCH[2]))
+		case $line in
+		Get:*)          step=downloading ;;
+		'Unpacking '*)  step=unpacking ;;
+		'Setting up '*) step='setting up' ;;
+		*)              continue ;;
+		esac
+		if [ "$total" = 0 ]; then
+			show_progress "    updating the package lists"
+			continue
+		fi
+		n=$((${count[$step]:-0} + 1))
+		count[$step]=$n
+		show_progress "    $step package $n of $total"
+		has_terminal || [ $((4 * n / total)) = $((4 * (n - 1) / total)) ] || echo "    $step package $n of $total"
+	done
+	show_progress ''
+}
 
 build_progress() {
 	local line

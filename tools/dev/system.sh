@@ -13,7 +13,7 @@ is_interactive=false
 [ ! -t 0 ] || is_interactive=true
 
 # as_root COMMAND-LINE: offers sudo to a user. Without a terminal, uses sudo only if it needs no password.
-# Otherwise prints the command and fails.
+# Otherwise prints the command and fails. The command's output is in English, so that a filter can parse it.
 as_root() {
 	local sudo=() answer
 	if [ "$(id -u)" != 0 ]; then
@@ -33,7 +33,7 @@ as_root() {
 			return 1
 		fi
 	fi
-	"${sudo[@]}" env DEBIAN_FRONTEND=noninteractive sh -c "$1" < /dev/null > /dev/null
+	"${sudo[@]}" env DEBIAN_FRONTEND=noninteractive LC_ALL=C sh -c "$1" < /dev/null
 }
 
 # ---- packages
@@ -53,7 +53,7 @@ setup() {
 	if has_apt; then
 		echo "==> installing ${missing[*]}"
 		# An unreachable third-party repository fails the update, but need not fail the installation.
-		! as_root "apt-get -qq update; apt-get -qq install --no-install-recommends ${missing[*]}" || return 0
+		! as_root "apt-get -q update; apt-get -qy install --no-install-recommends ${missing[*]}" | install_progress || return 0
 		! is_debian || fail "required packages are missing"
 		[ -z "$(os_release UBUNTU_CODENAME)" ] ||
 			echo "dev: if apt cannot find a package, run add-apt-repository universe as root" >&2
