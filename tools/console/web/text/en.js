@@ -311,9 +311,6 @@ export const en = {
 
 	'group.offline': 'Offline',
 	'group.differ': 'Subscriptions differ',
-	'group.differTitle': 'The members have different subscriptions',
-	'group.differHelp':
-		'Messages can be skipped. Give all members the same topics and filters, or move some members to another group.',
 	'group.model': 'Message model',
 	'group.nextMessage': 'Show the message at this offset',
 	'group.noMembers': 'No member is connected',

@@ -311,8 +311,6 @@ export const zh = {
 
 	'group.offline': '离线',
 	'group.differ': '订阅不一致',
-	'group.differTitle': '成员的订阅关系不一致',
-	'group.differHelp': '这可能导致消息被跳过。请让所有成员订阅相同的主题和过滤条件，或将部分成员移到其他组。',
 	'group.model': '消费模式',
 	'group.nextMessage': '查看该位点的消息',
 	'group.noMembers': '没有在线成员',

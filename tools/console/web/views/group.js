@@ -10,7 +10,7 @@ import { t, term } from '../lib/i18n.js';
 import { link } from '../lib/router.js';
 import { pagedTable } from '../ui/list.js';
 import { Panel, REFRESH_MS } from '../ui/panel.js';
-import { button, card, notice, pageHeader, stats } from '../ui/parts.js';
+import { button, card, pageHeader, stats } from '../ui/parts.js';
 import { settingsCard } from '../ui/settings.js';
 import { emptyState } from '../ui/states.js';
 import { table } from '../ui/table.js';
@@ -59,17 +59,12 @@ function membersCard({ members, subscriptions }) {
 
 /** @param {GroupDetails} data */
 function groupSummary(data) {
-	const differ = data.members.some((member) => member.mosaicSubscription !== undefined);
-	const figures = stats([
+	return stats([
 		[t('column.lag'), count(data.lag)],
 		[t('column.members'), count(data.members.length)],
 		[t('column.queues'), count(data.total)],
 		[t('group.model'), data.model ? term('model', data.model) : UNKNOWN],
 	]);
-	return [
-		differ && notice('error', h('strong', {}, t('group.differTitle')), h('p', {}, t('group.differHelp'))),
-		figures,
-	];
 }
 
 /** @param {Route} route @param {GroupDetails} data @param {() => void} reload */
