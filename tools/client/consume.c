@@ -10,6 +10,7 @@
 #include "common/progress.h"
 #include "common/response_text.h"
 #include "common/shell.h"
+#include "engine/request.h"
 #include "wire/lite.h"
 #include "wire/mirror_fields.h"
 #include <signal.h>
@@ -163,6 +164,8 @@ static int run(struct consume *c)
 		rc = find_queues(c);
 	if (rc != 0)
 		return rc;
+	if (c->has_from)
+		mosaic_tool_honour_from(c->client);
 	if (isatty(STDOUT_FILENO) && isatty(STDERR_FILENO))
 		print_start(c);
 	interrupt_open(&c->interrupt); /* until here signals end it at once */
@@ -230,9 +233,10 @@ static const struct option_row options[] = {
 	  "join this consumer group: share queues with its other members, resume from its "
 	  "offsets and commit new ones (default: read all queues and commit nothing)" },
 	{ "from MOMENT", "f", .take = take_from,
-	  "start position if there is no committed offset: first, last (only new messages; the "
-	  "default), a time such as \"2026-11-22 21:05:09\" or -1h, milliseconds since 1970, or "
-	  "offset=N in each queue", .choices = "first|last" },
+	  "start position if there is no committed offset: first, last (only new messages), a time "
+	  "such as \"2026-11-22 21:05:09\" or -1h, milliseconds since 1970, or offset=N in each "
+	  "queue. A group's --start takes precedence (default: last, but a new group also gets the "
+	  "messages of a young queue, as in Apache RocketMQ)", .choices = "first|last" },
 	{ "queue N", "q", AT(queue), option_number, "read only the queue with this ID",
 	  "0 or more" },
 	{ "tag EXPRESSION", "t", AT(tag), option_text,

@@ -209,7 +209,7 @@ void offset_start_respond(const struct offset_query *query)
 	const struct offset_start s = start_of(query);
 	const struct tables *t = s.tables;
 	const struct group *group = groups_find(t->groups, s.group);
-	enum group_start rule = group_start_rule(t, s.topic, group);
+	enum group_start rule = group_start_rule(t, s.topic, group, &query->req->header);
 	bool wants_end =
 		group && (rule == START_LAST || (rule == START_BY_CLIENT && listens_from_last(&s)));
 	int64_t offset;

@@ -3,12 +3,15 @@
 #include "metadata/attributes.h"
 #include "metadata/names.h"
 #include "wire/light.h"
+#include "wire/start_fields.h"
 #include <inttypes.h>
 
 enum group_start group_start_rule(const struct tables *t, const struct topic *topic,
-				  const struct group *group)
+				  const struct group *group, const struct header *request)
 {
-	if (!topic || ((!group || !group->extra) && !t->limits->honours_consume_from))
+	bool honours_client = t->limits->honours_consume_from ||
+			      (request && header_bool(request, FIELD_HONOUR_FROM, false));
+	if (!topic || ((!group || !group->extra) && !honours_client))
 		return START_DEFAULT;
 	struct mosaic_slice name = slice(topic->name, topic->name_len);
 	if (slice_has_prefix(name, RETRY_PREFIX) || is_light_queue(name) ||
@@ -20,7 +23,7 @@ enum group_start group_start_rule(const struct tables *t, const struct topic *to
 		return START_FIRST;
 	if (slice_is(position, "last"))
 		return START_LAST;
-	return t->limits->honours_consume_from ? START_BY_CLIENT : START_DEFAULT;
+	return honours_client ? START_BY_CLIENT : START_DEFAULT;
 }
 
 bool group_start_is_new(const struct tables *t, const struct topic *topic,
@@ -41,7 +44,7 @@ void group_start_explain(const struct tables *t, const struct queue *q, struct m
 	uint64_t hash = hash_bytes(q->topic, q->topic_len);
 	if (!g || !topic || g->explained_start == hash || q->visible == 0 ||
 	    slice_has_prefix(queue_topic(q), RETRY_PREFIX) ||
-	    group_start_rule(t, topic, g) != START_DEFAULT)
+	    group_start_rule(t, topic, g, NULL) != START_DEFAULT)
 		return;
 	g->explained_start = hash;
 	if (peer_log_takes(&t->groups->start_lines, t->host))

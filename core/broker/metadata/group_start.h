@@ -25,9 +25,9 @@
  *    7   Otherwise.                                            "Not found": the client chooses
  *
  * A group wants the end if "start.position" is "last", or if its push consumers have chosen the end
- * and the option "honourConsumeFrom" is set. Retry topics, lite topics and light queues have no
- * attribute or start position. The broker trusts a pull at any offset that it has returned
- * (earlier_life.h).
+ * and the option "honourConsumeFrom" is set. A request can set that option for itself, with
+ * FIELD_HONOUR_FROM. Retry topics, lite topics and light queues have no attribute or start
+ * position. The broker trusts a pull at any offset that it has returned (earlier_life.h).
  *
  * A pop (pop/take.c), and thus a gRPC receive, names its choice in each request. It follows rows 1
  * to 5, with row 4 regardless of the option, and otherwise starts at the first or the last
@@ -37,12 +37,13 @@
 #define METADATA_GROUP_START_H
 
 #include "metadata/tables.h"
+#include "wire/header.h"
 
 enum group_start { START_DEFAULT, START_FIRST, START_LAST, START_BY_CLIENT };
 
-/* `topic` and `group` may be NULL. */
+/* `topic`, `group` and `request` may be NULL. */
 enum group_start group_start_rule(const struct tables *t, const struct topic *topic,
-				  const struct group *group);
+				  const struct group *group, const struct header *request);
 /* Returns true if the group has no offset in any queue of the topic. */
 bool group_start_is_new(const struct tables *t, const struct topic *topic,
 			const struct group *group);

@@ -136,7 +136,7 @@ static int choose_start(struct take *t)
 	const struct pop *p = t->pop;
 	const struct tables *tables = &p->pops->tables;
 	const struct group *group = groups_find(tables->groups, p->key.group);
-	enum group_start rule = group_start_rule(tables, t->topic, group);
+	enum group_start rule = group_start_rule(tables, t->topic, group, &p->req->header);
 	bool wants_end = rule == START_LAST || (rule == START_BY_CLIENT && p->is_from_last);
 	t->fresh = queue_first_offset(t->queue);
 	if (t->topic != p->topic || rule == START_FIRST)

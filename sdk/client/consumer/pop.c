@@ -252,6 +252,7 @@ static struct pop_request request_of(const struct pop_source *s)
 		.group = p->group, .topic = p->topic, .broker = s->broker->name, .sub = p->sub,
 		.queue_id = -1, .batch = p->batch, .invisible_ms = p->invisible_ms,
 		.hold_ms = s->hold_ms, .is_from_first = p->from == MOSAIC_FROM_FIRST,
+		.honours_from = p->client->engine.honours_from,
 		.now_ms = (int64_t)host_wall_ms(p->client->engine.host) + s->clock.ahead_ms,
 		.client_id = popper_is_lite(p) ? p->lite.client_id : NULL,
 		.attempt_id = s->attempt_id,

@@ -1,6 +1,7 @@
 #include "consumer/pop_request.h"
 #include "consumer/member.h"
 #include "wire/codes.h"
+#include "wire/start_fields.h"
 
 #define FIRST_MS 1000
 #define AHEAD_MAX_MS (INT64_C(2) * 86400 * 1000)
@@ -31,7 +32,7 @@ void pop_clock_learn(struct pop_clock *clock, int64_t pop_ms, int64_t now_ms)
 
 size_t pop_request_room(const struct pop_request *r)
 {
-	return 12 * HEADER_FIELD_ROOM(20, 20) +
+	return 13 * HEADER_FIELD_ROOM(20, 20) +
 	       6 * (strlen(r->group) + strlen(r->topic) + strlen(r->sub->expression) +
 		    strlen(r->broker) +
 		    (r->client_id ? strlen(r->client_id) + strlen(r->attempt_id) : 0));
@@ -64,6 +65,8 @@ void pop_request_put(const struct pop_request *r, struct header_writer *w)
 	header_put_i64(w, "pollTime", (int64_t)r->hold_ms);
 	header_put_i64(w, "bornTime", r->now_ms);
 	header_put_i64(w, "initMode", r->is_from_first ? 0 : 1);
+	if (r->honours_from)
+		header_put_bool(w, FIELD_HONOUR_FROM, true);
 	header_put_str(w, "exp", r->sub->expression);
 	header_put_str(w, "expType", subscription_type(r->sub));
 	header_put_bool(w, "order", false);

@@ -36,6 +36,7 @@ struct pop_request {
 	uint64_t hold_ms;   /* the broker holds an empty answer back */
 	int64_t now_ms;     /* by the broker's clock */
 	bool is_from_first; /* in queues that are new to the group */
+	bool honours_from;  /* sends FIELD_HONOUR_FROM */
 	/* Only for POP_LITE_MESSAGE, else NULL. A pop that is repeated with the same attempt_id
 	 * gets the messages of the response that was lost. */
 	const char *client_id, *attempt_id;

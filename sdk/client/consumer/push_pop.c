@@ -311,6 +311,7 @@ static struct pop_request request_of(const struct pop_share *s, const struct mem
 		.sub = sub, .queue_id = s->id, .batch = c->options.pop_batch,
 		.invisible_ms = c->options.invisible_ms, .hold_ms = HOLD_MS,
 		.is_from_first = c->options.from == MOSAIC_FROM_FIRST,
+		.honours_from = c->member.engine->honours_from,
 		.now_ms = (int64_t)host_wall_ms(c->member.engine->host) + s->clock.ahead_ms,
 	};
 }

@@ -5,6 +5,7 @@
 #include "consumer/member.h"
 #include "consumer/offset_file.h"
 #include "wire/codes.h"
+#include "wire/start_fields.h"
 #include <mosaic/consumer.h>
 #include <stdio.h>
 
@@ -23,6 +24,8 @@ static void put_header(struct ask *ask, struct header_writer *w)
 	header_put_str(w, "bname", s->broker->name);
 	if (ask->code == REQ_QUERY_CONSUMER_OFFSET)
 		header_put_str(w, "consumerGroup", s->member->config.group);
+	if (ask->code == REQ_QUERY_CONSUMER_OFFSET && s->member->engine->honours_from)
+		header_put_bool(w, FIELD_HONOUR_FROM, true);
 	if (ask->code == REQ_SEARCH_OFFSET_BY_TIMESTAMP)
 		header_put_i64(w, "timestamp", s->member->config.from_ms);
 }
@@ -34,7 +37,7 @@ static void ask_broker(struct share *s, int32_t code, void (*done)(struct ask *a
 		.room = HEADER_FIELD_ROOM(5, strlen(s->sub->topic)) + HEADER_FIELD_ROOM(7, 12) +
 			HEADER_FIELD_ROOM(5, strlen(s->broker->name)) +
 			HEADER_FIELD_ROOM(13, strlen(s->member->config.group)) +
-			HEADER_FIELD_ROOM(9, 20),
+			HEADER_FIELD_ROOM(9, 20) + HEADER_FIELD_ROOM(sizeof(FIELD_HONOUR_FROM), 4),
 		.fill = put_header, .data = s,
 	};
 	s->request = (struct broker_request){ .ask = ask, .done = done, .topic = s->topic,

@@ -83,6 +83,7 @@ struct engine {
 	uint32_t n_served;
 	void (*greet)(struct engine *e, struct peer *peer); /* before the first request to it */
 	struct numbers numbers;
+	bool honours_from; /* see mosaic_tool_honour_from() */
 	bool is_closing;
 	bool is_shared; /* see sharing.h; constant after the start, so any thread may read it */
 };

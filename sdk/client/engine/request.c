@@ -118,3 +118,8 @@ void mosaic_tool_use_local_addresses(struct mosaic_client *client)
 {
 	local_network_name(client->engine.local_network);
 }
+
+void mosaic_tool_honour_from(struct mosaic_client *client)
+{
+	client->engine.honours_from = true;
+}

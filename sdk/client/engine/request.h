@@ -39,6 +39,10 @@ MOSAIC_EXPORT void mosaic_tool_request_all(struct mosaic_client *client,
  * mosaic_client_start(). */
 MOSAIC_EXPORT void mosaic_tool_use_local_addresses(struct mosaic_client *client);
 
+/* Makes brokers apply the option `from` of this client's consumers also to young queues, as with
+ * their option "honourConsumeFrom". Call it before you create a consumer. */
+MOSAIC_EXPORT void mosaic_tool_honour_from(struct mosaic_client *client);
+
 /*
  * A tool can run several clients on its own event loop. It attaches each one instead of starting
  * it, and then uses only the engine. These functions run on that loop's thread, and do not block.
