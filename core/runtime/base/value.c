@@ -390,6 +390,12 @@ static void print_folder_of(const char *path, struct buf *out)
 		buf_printf(out, "%s/", folder);
 }
 
+/* A TLS transport generates this certificate instead of reading a file. */
+static bool is_self_signed(const struct mosaic_option *o, const char *text)
+{
+	return text && strcmp(text, "self-signed") == 0 && strcmp(o->name, "certificate") == 0;
+}
+
 void value_print(const struct mosaic_option *o, const void *options, struct buf *out)
 {
 	const uint8_t *member = (const uint8_t *)options + o->offset;
@@ -413,7 +419,7 @@ void value_print(const struct mosaic_option *o, const void *options, struct buf 
 	case MOSAIC_T_STRING:
 	case MOSAIC_T_ADDRESS:
 		memcpy(&text, member, sizeof(text));
-		if ((o->flags & MOSAIC_O_PATH) != 0)
+		if ((o->flags & MOSAIC_O_PATH) != 0 && !is_self_signed(o, text))
 			print_folder_of(text, out);
 		buf_append_str(out, text ? text : "");
 		break;
