@@ -90,9 +90,12 @@ static void print_usage(FILE *to)
 		"\n"
 		"A message broker compatible with Apache RocketMQ. To get started:\n"
 		"\n"
-		"  mosaic run\n"
+		"  mosaic init demo\n"
+		"  mosaic run demo/mosaic.json\n"
 		"  mosaic produce Hello \"a message\"\n"
 		"  mosaic consume Hello --from first\n"
+		"\n"
+		"For a cluster with automatic failover, see 'mosaic init --help'.\n"
 		"\n");
 	for (size_t i = 0; i < ARRAY_LEN(commands); i++)
 		fprintf(to, "  %-13s %s\n", commands[i].name, commands[i].summary);

@@ -60,7 +60,7 @@ mosaic_run(cli_requests unit
 	COMMAND tests/cli/same_output docs/requests.md $<TARGET_FILE:mosaic> plugins requests)
 
 # Each mistake is named, and what to do instead.
-cli_test(usage 0 "usage: mosaic COMMAND.*mosaic produce Hello" help)
+cli_test(usage 0 "usage: mosaic COMMAND.*mosaic init demo.  mosaic run demo/mosaic.json.  mosaic produce Hello" help)
 cli_test(usage_file 2 "mosaic run: expected one FILE, but got the extra argument .b..Run 'mosaic run --help" run a b)
 cli_test(usage_level 2 "mosaic run: --log-level must be error, warn, info or debug, not .loud"
 	run --log-level loud)
@@ -81,7 +81,7 @@ endforeach()
 mosaic_run(cli_exit_codes unit COMMAND tests/cli/exit_codes $<TARGET_FILE:mosaic>)
 cli_test(unreadable 1 "mosaic run: cannot read the KV config /: Is a directory"
 	run tests/cli/unreadable.json)
-foreach(script admin archive_reads backup check convert credentials init init_cluster joining_broker messages overrides text changes stories selecting lite bench store_of_ours take_over warnings why mirror)
+foreach(script admin archive_reads backup check consume_from convert credentials failover_pause init init_cluster joining_broker messages overrides text changes stories selecting lite bench store_of_ours take_over warnings why mirror)
 	mosaic_run(cli_${script} unit COMMAND tests/cli/${script} $<TARGET_FILE:mosaic>)
 endforeach()
 mosaic_run(cli_matrix unit COMMAND tests/cli/matrix $<TARGET_FILE:mosaic> $<TARGET_FILE:bad_good>

@@ -3,6 +3,7 @@
 #include "common/command.h"
 #include "server/check_json.h"
 #include "server/defaults.h"
+#include "server/failover_pause.h"
 #include "node/options.h"
 #include "server/trial.h"
 #include "server/trial_store.h"
@@ -37,8 +38,9 @@ static const struct option_row options[] = {
 const struct syntax check_syntax = {
 	"usage: mosaic check [FILE] [options]\n"
 	"Validates the configuration FILE, loads its plugins, and prints which failures an\n"
-	"acknowledged message survives. Without FILE, checks the defaults of `mosaic run`.\n"
-	"Also lists where each value came from. No server is started.\n",
+	"acknowledged message survives, and what applications notice when a master fails.\n"
+	"Without FILE, checks the defaults of `mosaic run`. Also lists where each value came\n"
+	"from. No server is started.\n",
 	.options = options,
 	ENVIRONMENT_USAGE
 	"Exit status: 0 valid; 1 invalid (all problems are printed); 2 invalid command line.\n",
@@ -73,6 +75,14 @@ static void warn_of_unchecked(const char *files, struct buf *notes)
 			   "like the program's file:\n%s", files);
 }
 
+static void print_pauses(const struct config *config, struct buf *out)
+{
+	json_t *report = json_object();
+	failover_pause_add(report, config);
+	failover_pause_print(report, out);
+	json_decref(report);
+}
+
 static int check(const char *file, const struct overrides *overrides, struct plugins *plugins,
 		 bool tries_archive, bool as_json)
 {
@@ -96,6 +106,7 @@ static int check(const char *file, const struct overrides *overrides, struct plu
 				 buf_cstr(&notes));
 	} else if (rc == 0) {
 		config_print(config, &out);
+		print_pauses(config, &out);
 		config_print_sources(config, overrides, plugins, &out);
 		output_text(stdout, slice_str(config->file));
 		fputs(" is valid.\n\n", stdout);

@@ -205,8 +205,9 @@ static const struct option_row options[] = {
 	  "create a user who owns the topics and groups NAME_* (may be repeated)",
 	  .id = INIT_OPTION_TENANT },
 	{ "group-address GROUP=HOST:PORT", NULL, .take = take_for_cluster,
-	  "one address for the group's replicas, such as a load balancer's, which shortens the "
-	  "clients' pause after a crash (may be repeated)", .id = INIT_OPTION_GROUP_ADDRESS },
+	  "recommended: one address for the group's replicas, which shortens the clients' pause "
+	  "after a crash from about 30 s to 1 to 5 s (may be repeated). Add --hold-address, or "
+	  "--restart-pulls for a load balancer's address", .id = INIT_OPTION_GROUP_ADDRESS },
 	{ "hold-address", NULL, .take = take_for_cluster,
 	  "each master holds its --group-address itself, which must be an unused IPv4 address in "
 	  "the hosts' subnet", .id = INIT_OPTION_HOLD_ADDRESS },
@@ -263,7 +264,8 @@ static const struct option_row options[] = {
 const struct syntax init_syntax = {
 	"usage: mosaic init [DIR] [options]\n"
 	"Writes configurations with access control into DIR (default: the current directory),\n"
-	"with generated secrets. No file is overwritten.\n",
+	"with generated secrets. No file is overwritten. The recommended cluster is:\n"
+	"  mosaic init DIR --hosts A,B,C --group-address broker-a=UNUSED_IP:10911 --hold-address\n",
 	.options = options,
 	"Exit status: 0 written; 1 error (no file is left behind); 2 invalid command line.\n",
 	.operands = "DIR",
@@ -394,6 +396,8 @@ static int generate(struct init *init, struct init_cluster *cluster, const char 
 		init_cluster_print(init, cluster);
 	else
 		print_next_steps(init);
+	if (rc == 0 && cluster->earlier.dir)
+		init_warn_of_expiry(init, cluster->earlier.dir);
 	if (rc == 0 && init->endpoint)
 		print_endpoint(init, cluster);
 	buf_free(&init->group_ports);
@@ -407,7 +411,8 @@ static int generate(struct init *init, struct init_cluster *cluster, const char 
 int cmd_init(int argc, char **argv)
 {
 	struct init_options o = { .init = { .store = INIT_STORE, .err = ERR_INIT },
-				  .cluster.options = json_object() };
+				  .cluster = { .options = json_object(),
+					       .pauses = json_object() } };
 	int status = parse(&o, argc, argv);
 	if (status < 0)
 		status = generate(&o.init, &o.cluster, o.dir, argv[0]);
@@ -415,6 +420,7 @@ int cmd_init(int argc, char **argv)
 	json_decref(o.cluster.earlier.record);
 	json_decref(o.cluster.earlier.configs);
 	json_decref(o.cluster.options);
+	json_decref(o.cluster.pauses);
 	buf_free(&o.init.notes);
 	return status;
 }

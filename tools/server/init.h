@@ -120,6 +120,9 @@ bool init_is_ip_address(const char *host);
  * the subdirectory of the certificate authority. `address` may be NULL. */
 NODISCARD int init_authority(struct init *init);
 NODISCARD int init_node_certificate(struct init *init, const char *authority, const char *address);
+/* Prints a warning if the certificate authority that was copied from the directory `from` has
+ * expired, or expires before the new certificates. */
+void init_warn_of_expiry(const struct init *init, const char *from);
 /* Appends a certificate's names as openssl prints them: "DNS:a, IP Address:192.0.2.1". Appends
  * nothing if the file is unreadable. */
 void init_certificate_names(const char *path, struct buf *out);

@@ -4,6 +4,7 @@
  */
 #include "server/init_cluster.h"
 #include "common/output.h"
+#include "server/failover_pause.h"
 #include "server/init_monitoring.h"
 #include <errno.h>
 #include <string.h>
@@ -223,6 +224,8 @@ static int write_host(const struct cluster_writer *w, const struct init_machine 
 {
 	json_t *config = init_earlier_configuration(w->init, &w->cluster->earlier, m->host,
 						    json_object_get(w->generated, m->host));
+	if (config)
+		failover_pause_add_generated(w->cluster->pauses, config);
 	int rc = config ? write_host_files(w, m->host, config) : w->init->err.code;
 	json_decref(config);
 	return rc;
@@ -319,6 +322,15 @@ static void print_host(const struct init *init, const struct init_cluster *clust
 	json_decref(config);
 }
 
+static void print_pauses(const struct init_cluster *cluster)
+{
+	struct buf text = BUF_INIT;
+	failover_pause_print(cluster->pauses, &text);
+	putchar('\n');
+	output_lines(stdout, buf_cstr(&text));
+	buf_free(&text);
+}
+
 void init_cluster_print(const struct init *init, const struct init_cluster *cluster)
 {
 	puts("Created these directories:");
@@ -351,6 +363,7 @@ void init_cluster_print(const struct init *init, const struct init_cluster *clus
 			       : ", and no more credentials than before");
 		return;
 	}
+	print_pauses(cluster);
 	puts("\nCopy each host's directory to that host, and start the hosts in any order:\n"
 	     "  mosaic run PATH/" INIT_CONFIG);
 	init_print_path(init, "\nThen check the cluster:\n  . ", "admin/env");

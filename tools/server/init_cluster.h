@@ -58,6 +58,7 @@ struct init_cluster {
 	const char *name;
 	struct init_earlier earlier;
 	json_t *options; /* for the record (init_earlier.h) */
+	json_t *pauses;  /* for the summary (failover_pause.h) */
 	uint32_t n_replicas;
 	uint32_t n_groups; /* on each host */
 	bool has_async_flush, listens_on_host, has_port_per_group, holds_address;

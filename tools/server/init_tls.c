@@ -2,6 +2,7 @@
  * program does not link OpenSSL. */
 #include "base/buf.h"
 #include "common/installed.h"
+#include "common/output.h"
 #include "server/init.h"
 #include <arpa/inet.h>
 #include <errno.h>
@@ -15,6 +16,8 @@
 #include <unistd.h>
 
 #define HOST_NAME_BYTES_MAX 253
+#define NODE_DAYS "825"
+#define NODE_SECONDS "71280000" /* the same time */
 #define NEW_CERTIFICATE                                                                            \
 	"openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256",         \
 		"-nodes", "-config", "/dev/null"
@@ -103,7 +106,7 @@ int init_node_certificate(struct init *init, const char *authority, const char *
 	/* The common name is no user's name, so the certificate alone grants no permissions. */
 	const char *const argv[] = { NEW_CERTIFICATE,
 				     "-days",
-				     "825",
+				     NODE_DAYS,
 				     "-subj",
 				     subject,
 				     "-CA",
@@ -138,6 +141,35 @@ int init_authority(struct init *init)
 				     "-addext", "basicConstraints=critical,CA:TRUE",
 				     "-addext", "keyUsage=critical,keyCertSign,cRLSign", NULL };
 	return run_openssl(init, argv);
+}
+
+static bool expires_within(const char *path, const char *seconds)
+{
+	const char *const argv[] = { "openssl", "x509", "-noout", "-checkend", seconds,
+				     "-in", path, NULL };
+	int status = 0, output = memfd_create("openssl", MFD_CLOEXEC);
+	if (output < 0)
+		return false;
+	bool expires = run_program(argv, output, &status) == 0 && status != 0;
+	(void)close(output);
+	return expires;
+}
+
+void init_warn_of_expiry(const struct init *init, const char *from)
+{
+	struct buf text = BUF_INIT;
+	char ca[PATH_MAX + 32];
+	snprintf(ca, sizeof(ca), "%s/authority/" INIT_CA, init->dir);
+	if (!expires_within(ca, NODE_SECONDS))
+		return;
+	buf_printf(&text,
+		   "warning: the CA certificate %s/authority/" INIT_CA " %s. Renew it with the "
+		   "same key, run this command again, and give the result to all hosts and clients",
+		   from, expires_within(ca, "0")
+				 ? "has expired, so TLS peers reject the new certificates"
+				 : "expires before the new certificates, which then stop working");
+	output_error("mosaic init", buf_cstr(&text));
+	buf_free(&text);
 }
 
 void init_certificate_names(const char *path, struct buf *out)
