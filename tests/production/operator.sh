@@ -28,12 +28,14 @@ ssh() {
 	local words=("${@//\/etc\/mosaic/${folder:?}/$1/etc}")
 	case "${*:2}" in
 	'chown mosaic '*) sh -c "ls ${words[*]:3}" > /dev/null ;;
+	'mkdir -p /etc/systemd/system/mosaic.service.d' | 'systemctl daemon-reload') ;; # the lab's root has the capabilities
 	'systemctl reload mosaic') kill -HUP "$(< "$1/mosaic.pid")" ;;
 	'systemctl restart mosaic')
 		lab_stop "$1/mosaic"
 		[ ! -e "$1/mosaic.log" ] || cat "$1/mosaic.log" >> "$1/earlier.log"
 		: > "$1/mosaic.log"
 		sed -i '/relayOnStop/s/35s/3s/' "$1/etc/mosaic.json" # the tests' clients refresh their routes sooner
+		sed -i 's/"timeout": "1s"/"timeout": "2s"/' "$1/etc/mosaic.json" # a busy machine stalls a master for a second
 		lab_start "$1" mosaic env -u NAMESRV_ADDR mosaic run "$folder/$1/etc/mosaic.json"
 		lab_until "$1 to start" grep -q '^listening' "$1/mosaic.log"
 		;;

@@ -69,10 +69,10 @@ broker:
   # master while clients have its old address: the cluster's DNS caches that for 30 seconds, and Java for 30
   # more. The next pod's preStop hook adds 5.
   warmupSeconds: 55
-  # Gives each group a Service, which routes list as the master's address. Clients inside Kubernetes
-  # then pause for only a few seconds after a crash. Needs `failover`.
+  # Recommended. Gives each group a Service, which routes list as the master's address. Clients inside
+  # Kubernetes then pause for a few seconds after a crash, instead of about 30. Needs `failover`.
   groupService: false
-  # Extends that to Go and Java 4.x consumers, which then receive their unfinished messages again.
+  # Recommended. Extends that to Go and Java 4.x consumers, which then receive their unfinished messages again.
   restartPulls: false
   storage: {size: 50Gi, className: ""}
   resources:
