@@ -21,14 +21,16 @@ struct pause_settings {
 static void describe_group_address(const struct pause_settings *s, unsigned timeout_s,
 				   struct buf *out)
 {
-	const bool restarts_pulls = s->failover.restarts_pulls;
 	buf_printf(out, "remoting clients pause for about 1 s after a crash, and for up to %u s if "
 			"the host goes silent.\n", timeout_s + RECONNECT_S);
 	if (!s->failover.holds_address)
 		buf_append_str(out, "this needs a load balancer at the group address that closes a "
 				    "failed host's connections.\n");
-	buf_printf(out, "%sGo consumers and Java consumers before 5.1.3 pause for up to 30 s.\n",
-		   restarts_pulls ? "broadcasting " : "");
+	buf_printf(out, "Go consumers and Java consumers before 5.1.3 %s.\n",
+		   s->failover.restarts_pulls
+			   ? "receive unfinished messages again; in broadcasting mode, they pause "
+			     "for up to 30 s"
+			   : "pause for up to 30 s");
 	if (s->has_networks)
 		buf_printf(out, "clients in one of \"networks\" do not get the group address, and "
 				"pause for up to %u s.\n", timeout_s + REFRESH_S);
@@ -41,7 +43,9 @@ static void describe_election(const struct pause_settings *s, struct buf *out)
 		describe_group_address(s, timeout_s, out);
 	else
 		buf_printf(out, "remoting clients pause for up to %u s, until they refresh their "
-				"routes; sends use other masters or fail.\n",
+				"routes; sends use other masters or fail.\n"
+				"if the host goes silent and also runs their NameServer, the pause "
+				"lasts about a minute.\n",
 			   timeout_s + REFRESH_S);
 	if (s->has_endpoint)
 		buf_append_str(out, "clients of an endpoint wait only for the election; if their "
@@ -50,6 +54,9 @@ static void describe_election(const struct pause_settings *s, struct buf *out)
 	if (s->is_gateway_direct)
 		buf_append_str(out, "gRPC clients pause for up to 30 s after the election, because "
 				    "the gateway has the option \"advertise\".\n");
+	else if (s->has_gateway && s->failover.holds_address)
+		buf_append_str(out, "gRPC clients that connect to the group address wait only for "
+				    "the election.\n");
 	else if (s->has_gateway)
 		buf_append_str(out, "gRPC clients wait only for the election; if their gateway "
 				    "fails too, they need a load balancer or a second address.\n");

@@ -86,9 +86,11 @@ static void print_next_steps(const struct init *init)
 		printf(is_ipv6 ? "\ngRPC clients (the RocketMQ 5.x SDKs) connect to [%s]:%d.\n"
 			       : "\ngRPC clients (the RocketMQ 5.x SDKs) connect to %s:%d.\n",
 		       init->address ? init->address : "127.0.0.1", INIT_GRPC_PORT);
-	if (init->has_tls)
+	if (init->has_tls) {
 		init_print_path(init,
 				"\nAll connections need TLS:\n  export MOSAIC_TLS_TRUST=", INIT_CA);
+		puts("  export ROCKETMQ_TLS=true");
+	}
 	if (init->missing.auth)
 		return;
 	puts(init->has_remote_endpoint
