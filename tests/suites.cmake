@@ -68,6 +68,8 @@ set(mosaic_exhaustive
 	containers_pods production_balancer production_rolling_restart
 	# These compile Mosaic again. CI has cmake_configure, with the CMake of 22.04, and cmake_jansson_names.
 	package_ubuntu2[24]
+	# Builds a whole release. CI has dev_release, with mocks, and dist_tarball and dist_wheel.
+	package_release
 	# interop_why_mosaic has the same clients, and cli_why a broker without pull ranges.
 	interop_why_apache
 	# CI has the switch from DLedger. The mirror reads every source with the same requests.

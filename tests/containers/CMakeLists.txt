@@ -14,7 +14,8 @@ mosaic_run(containers_podman containers COMMAND tests/containers/podman ${image}
 set_tests_properties(containers_podman PROPERTIES FIXTURES_REQUIRED image)
 mosaic_run(containers_values containers COMMAND tests/containers/values $<TARGET_FILE:mosaic>)
 # Not with the other linters, so that `./dev lint` needs no micromamba.
-mosaic_run(containers_workflow containers COMMAND build/container-tools/bin/actionlint .github/workflows/ci.yml)
+mosaic_run(containers_workflow containers COMMAND build/container-tools/bin/actionlint
+	.github/workflows/ci.yml .github/workflows/release.yml)
 
 # Clients time out after 3 s, so no other test may take the processors.
 mosaic_label(kubernetes mosaic_program)

@@ -4,6 +4,11 @@ if(NOT MOSAIC_SANITIZE AND NOT CMAKE_CROSSCOMPILING)
 	set_tests_properties(package_install PROPERTIES TIMEOUT 1800) # compiles everything
 
 	add_executable(package_confine confine.c)
+	mosaic_label(package package_confine)
+	mosaic_run(package_release package COMMAND tests/package/release $<TARGET_FILE:package_confine>)
+	# It compiles everything twice, and shares build/package with package_install.
+	set_tests_properties(package_release PROPERTIES TIMEOUT 3600 RUN_SERIAL ON)
+
 	mosaic_label(debian13 package_confine)
 	mosaic_run(package_debian13 debian13 COMMAND tests/package/debian13 $<TARGET_FILE:package_confine>)
 
