@@ -119,8 +119,6 @@ void *grpc_request_call(struct grpc_request *r, size_t size, grpc_done_fn *done)
 	 * the whole stream, not one command. */
 	if (done && !s->method->is_streaming)
 		call->timeout_ns = call_timeout_ns(s);
-	if (s->method->request_type == &mq__send_request__descriptor)
-		s->send = call;
 	r->n_references++;
 	grpc_clients_burst(s->gateway, s->client);
 	return call;

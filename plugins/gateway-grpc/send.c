@@ -79,6 +79,7 @@ void grpc_send_message(struct grpc_request *r)
 	publish->messages = messages;
 	publish->n_messages = (uint32_t)request->n_messages;
 	publish->flags = MOSAIC_PUBLISH_MAY_REPEAT;
+	r->stream->send = &publish->call;
 	GRPC_CALL(r, publish, publish);
 }
 

@@ -175,7 +175,7 @@ static void abandon(struct mosaic_gateway_port *port, struct mosaic_gateway_call
 	struct rig_call *c = rig_of(port)->calls;
 	while (c && c->call != call)
 		c = c->next;
-	ASSERT(c && c->kind != RIG_RECEIVE);
+	ASSERT(c && c->kind == RIG_PUBLISH);
 	c->is_abandoned = true;
 }
 
