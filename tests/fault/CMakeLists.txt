@@ -65,6 +65,9 @@ if(TARGET mosaic)
 		add_library(fault_sync_trace MODULE sync_trace.c)
 		set_target_properties(fault_sync_trace PROPERTIES PREFIX "" C_VISIBILITY_PRESET default)
 		target_link_libraries(fault_sync_trace PRIVATE ${CMAKE_DL_LIBS})
+		# It is also loaded into openssl, and AddressSanitizer calls its mkdir() while it starts.
+		target_compile_options(fault_sync_trace PRIVATE -fno-sanitize=all)
+		target_link_options(fault_sync_trace PRIVATE -fno-sanitize=all)
 		mosaic_label(fault fault_sync_trace mosaic_program)
 		mosaic_run(fault_sync_order fault
 			COMMAND tests/process/run $<TARGET_FILE:mosaic> tests/fault/test_sync_order.py
