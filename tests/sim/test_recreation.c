@@ -212,6 +212,25 @@ static void a_replay_drops_the_offsets_of_an_unrecorded_deletion(void **state)
 	world_destroy(w);
 }
 
+/* The group has followed the recreation, and has then read the deleted topic at another replica. */
+static void a_refused_offset_stays_invalid_at_the_next_master(void **state)
+{
+	struct world *w = add_group(group_create(TRIO));
+	(void)state;
+	assert_int_equal(delete_topic(w), RES_SUCCESS);
+	make_topic(w, A);
+	send_many(w, A, 1);
+	assert_int_equal(consume_at(w, A, "0"), RES_SUCCESS);
+	assert_int_equal(consume_at(w, A, "25"), RES_PULL_OFFSET_MOVED);
+	send_many(w, A, 30);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	(void)ms_until_acknowledged(w);
+	assert_int_equal(consume_at(w, serving_master(w), "25"), RES_PULL_OFFSET_MOVED);
+	assert_int_equal(consume_at(w, serving_master(w), "0"), RES_SUCCESS);
+	assert_int_equal(consume_at(w, serving_master(w), "25"), RES_SUCCESS);
+	world_destroy(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -221,6 +240,7 @@ int main(void)
 		cmocka_unit_test(a_poll_does_not_anticipate_a_deletion_with_manual_failover),
 		cmocka_unit_test(a_late_deletion_record_keeps_newer_valid_ends),
 		cmocka_unit_test(a_replay_drops_the_offsets_of_an_unrecorded_deletion),
+		cmocka_unit_test(a_refused_offset_stays_invalid_at_the_next_master),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

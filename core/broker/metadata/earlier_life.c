@@ -315,6 +315,17 @@ static int64_t judge_by_valid_end(const struct tables *t, const struct named_off
 	return c->offset > q->max_offset || !was_told(t, c) ? begin : -1;
 }
 
+/* A group can have followed a recreation, and then have read the deleted topic again at a replica
+ * that missed it. judge_by_opening() notices that, but the next opening would not. */
+static void remember_distrust(struct tables *t, const struct named_offset *c, int64_t begin)
+{
+	int64_t stored = stored_offset(t, c);
+	if (t->self->is_slave || !is_consumer(t, c) || is_checked_by_member(t, c))
+		return;
+	valid_ends_revoke_lift(t->offsets, c->queue, c->group,
+			       stored <= c->queue->max_offset ? num_max(begin, stored) : begin);
+}
+
 /* ---- requests ---- */
 
 /* Returns true in the usual state of a queue, in which both judgements trust every offset. */
@@ -347,6 +358,8 @@ static __attribute__((noinline)) int64_t judge_pull(struct tables *t, const stru
 		begin = judge_by_opening(t, c);
 	if (begin < 0 && !redirects && c->offset <= q->max_offset)
 		earlier_life_trust(t, c);
+	if (begin >= 0)
+		remember_distrust(t, c, begin);
 	return begin;
 }
 
@@ -367,6 +380,8 @@ bool earlier_life_commit(struct tables *t, const struct named_offset *c)
 	if (begin > 0 && begin > stored_offset(t, c) && !is_unknown)
 		offsets_commit(t->offsets, queue_topic(c->queue), c->group, c->queue->queue_id,
 			       begin);
+	if (begin >= 0)
+		remember_distrust(t, c, begin);
 	return begin >= 0;
 }
 

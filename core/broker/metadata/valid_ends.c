@@ -122,6 +122,15 @@ void valid_ends_note_recreation(struct offsets *o, struct mosaic_slice topic)
 		valid_ends_start_expiry(o);
 }
 
+void valid_ends_revoke_lift(struct offsets *o, const struct queue *q, struct mosaic_slice group,
+			    int64_t end)
+{
+	if (offset_table_get(find(o, queue_topic(q), group), q->queue_id) != VALID_END_NONE)
+		return;
+	(void)set(o, queue_topic(q), group, q->queue_id, end);
+	note_change(o, queue_topic(q), group, q->queue_id);
+}
+
 /* A limit from an earlier loss stays if it is lower: its group has not returned yet. */
 static void lower_to_queue_ends(struct offsets *o, struct mosaic_slice topic,
 				struct offset_table *t)

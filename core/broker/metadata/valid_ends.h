@@ -1,7 +1,8 @@
 /*
  * Valid ends: how far a consumer's offset can be trusted after a queue has become shorter, because
  * the log may have lost its end or the topic was recreated. An offset above the valid end may be
- * from before. The limit holds for each group until that group has pulled at a trusted offset.
+ * from before. The limit holds for each group until that group has pulled at a trusted offset, and
+ * returns if the master then refuses an offset of that group.
  *
  * Valid ends are saved with the consumer offsets and replicated in change records, so restarts and
  * changes of master do not forget them (invariant M10). They expire when one master has served them
@@ -51,6 +52,9 @@ void valid_ends_take_lifts(struct offsets *o, const json_t *response, uint64_t e
 void valid_ends_note_loss(struct offsets *o);
 /* Limits all groups to offset 0 in the topic. */
 void valid_ends_note_recreation(struct offsets *o, struct mosaic_slice topic);
+/* Limits the group to `end` again, if its limit in this queue has been lifted. */
+void valid_ends_revoke_lift(struct offsets *o, const struct queue *q, struct mosaic_slice group,
+			    int64_t end);
 /* Starts the time after which new valid ends expire. Call it when a master begins to serve. */
 void valid_ends_start_expiry(struct offsets *o);
 /* Writes all valid ends to the log. A master may have some without a record there: it has polled
