@@ -111,4 +111,5 @@ jobs:
         run: |
           sha256sum --check --strict SHA256SUMS
           gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag \
-            --title "Mosaic ${GITHUB_REF_NAME#v}" --notes 'See CHANGELOG.md and docs/upgrade.md.' ./*
+            --title "Mosaic ${GITHUB_REF_NAME#v}" ./* \
+            --notes 'See CHANGELOG.md and docs/upgrade.md. Install packages by name: librocketmq-mosaic displaces another librocketmq.so.'
