@@ -231,6 +231,24 @@ static void a_refused_offset_stays_invalid_at_the_next_master(void **state)
 	world_destroy(w);
 }
 
+static void a_refused_commit_of_a_tool_does_not_move_the_group_back(void **state)
+{
+	struct world *w = add_group(group_create(TRIO));
+	(void)state;
+	recreate_topic(w);
+	assert_int_equal(consume_at(w, A, "0"), RES_SUCCESS);
+	assert_int_equal(consume_at(w, A, "1"), RES_SUCCESS);
+	assert_int_not_equal(ask(w, A, REQ_UPDATE_CONSUMER_OFFSET,
+				 FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0",
+					"commitOffset", "99"), ""), RES_SUCCESS);
+	assert_int_equal(ask(w, A, REQ_PULL_MESSAGE,
+			     FIELDS("consumerGroup", "G", "topic", TOPIC, "queueId", "0", "sysFlag",
+				    "4", "queueOffset", "99", "maxMsgNums", "1", "subscription",
+				    "*"), ""), RES_PULL_OFFSET_MOVED);
+	assert_int_equal(consume_at(w, A, "2"), RES_SUCCESS);
+	world_destroy(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -241,6 +259,7 @@ int main(void)
 		cmocka_unit_test(a_late_deletion_record_keeps_newer_valid_ends),
 		cmocka_unit_test(a_replay_drops_the_offsets_of_an_unrecorded_deletion),
 		cmocka_unit_test(a_refused_offset_stays_invalid_at_the_next_master),
+		cmocka_unit_test(a_refused_commit_of_a_tool_does_not_move_the_group_back),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

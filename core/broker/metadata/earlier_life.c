@@ -316,14 +316,14 @@ static int64_t judge_by_valid_end(const struct tables *t, const struct named_off
 }
 
 /* A group can have followed a recreation, and then have read the deleted topic again at a replica
- * that missed it. judge_by_opening() notices that, but the next opening would not. */
+ * that missed it. judge_by_opening() notices that, but the next opening would not. A tool's
+ * request in the group's name must not move the group back, so only a consumer's own counts. */
 static void remember_distrust(struct tables *t, const struct named_offset *c, int64_t begin)
 {
-	int64_t stored = stored_offset(t, c);
-	if (t->self->is_slave || !is_consumer(t, c) || is_checked_by_member(t, c))
-		return;
-	valid_ends_revoke_lift(t->offsets, c->queue, c->group,
-			       stored <= c->queue->max_offset ? num_max(begin, stored) : begin);
+	bool is_own = c->source == FROM_CONSUMING_PULL ||
+		      clients_consumer_on(t->clients, c->peer, c->group);
+	if (is_own && !t->self->is_slave && !is_checked_by_member(t, c))
+		valid_ends_revoke_lift(t->offsets, c->queue, c->group, begin);
 }
 
 /* ---- requests ---- */
