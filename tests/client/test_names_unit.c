@@ -1,4 +1,5 @@
 /* Dialling host names while DNS is slow, down or changing. The test replaces getaddrinfo(). */
+#include <errno.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -222,15 +223,28 @@ struct scene {
 #define FIRST "127.0.0.1"
 #define SECOND "127.0.0.2"
 
-static int scene_open(void **state)
+/* Returns 0 if another socket has the first address's port at the second address. */
+static uint16_t bind_both(struct scene *s)
 {
-	struct scene *s = *state = mem_alloc(sizeof(*s));
 	uint16_t port = listen_somewhere(&s->fds[0]);
 	s->second = (struct sockaddr_in){ .sin_family = AF_INET,
 					  .sin_port = htons(port),
 					  .sin_addr.s_addr = inet_addr(SECOND) };
 	s->fds[1] = socket(AF_INET, SOCK_STREAM, 0);
-	assert_int_equal(bind(s->fds[1], (struct sockaddr *)&s->second, sizeof(s->second)), 0);
+	if (bind(s->fds[1], (struct sockaddr *)&s->second, sizeof(s->second)) == 0)
+		return port;
+	assert_int_equal(errno, EADDRINUSE);
+	close(s->fds[0]);
+	close(s->fds[1]);
+	return 0;
+}
+
+static int scene_open(void **state)
+{
+	struct scene *s = *state = mem_alloc(sizeof(*s));
+	uint16_t port = 0;
+	while (port == 0)
+		port = bind_both(s);
 	assert_int_equal(listen(s->fds[1], 16), 0);
 	snprintf(s->address, sizeof(s->address), "moving.test:%u", port);
 	set_dns(FIRST, NULL, 0, false);
