@@ -425,7 +425,9 @@ static void forward(struct client_handle *h, const struct call_request *r)
 		return;
 	}
 	list_add_tail(&h->core.calls, &f->in_handle);
-	list_add_tail(bucket_of(h->lane, (uintptr_t)r->call), &f->in_lane);
+	list_init(&f->in_lane);
+	if (r->kind == CALL_PUBLISH) /* no other call can be abandoned */
+		list_add_tail(bucket_of(h->lane, (uintptr_t)r->call), &f->in_lane);
 	start(broker_of(h->lane), f);
 }
 

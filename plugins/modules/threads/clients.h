@@ -25,8 +25,8 @@ struct gateway_lane {
 	struct io_lane lane;
 	struct client_table *table;
 	_Atomic size_t result_bytes; /* relaxed: of the results and notifications in lane.to_io */
-	/* The core thread's: calls in progress, by the address of the plugin's call. Unlike a
-	 * handle's list, they include the calls of closed handles. */
+	/* The core thread's: sends in progress, by the address of the plugin's call. Unlike a
+	 * handle's list, they include the sends of closed handles. */
 	struct list calls[LANE_CALL_BUCKETS];
 };
 
