@@ -123,6 +123,12 @@ void lose_file(struct world *w, enum who who, const char *name)
 	}
 }
 
+void break_port(struct world *w, enum who from, enum who to, uint32_t port, enum port_fault fault)
+{
+	simnet_break_port(w->cluster.sim.net, w->members[from]->node, w->members[to]->node, port,
+			  fault);
+}
+
 void heal(struct world *w)
 {
 	simnet_heal(w->cluster.sim.net);

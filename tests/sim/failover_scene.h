@@ -33,6 +33,8 @@ void await_set(struct world *w, uint32_t n);
 void switch_failover(struct world *w, enum who who, bool is_on, uint64_t settle_ms);
 /* Cuts the replica off from all other servers, but not from the client. */
 void isolate(struct world *w, enum who who);
+/* Breaks the connections that one replica opens to a port of another. */
+void break_port(struct world *w, enum who from, enum who to, uint32_t port, enum port_fault fault);
 void heal(struct world *w);
 /* Deletes a metadata file and its .bak. */
 void lose_file(struct world *w, enum who who, const char *name);

@@ -28,13 +28,6 @@ struct replica_report __wrap_replica_report_read(const json_t *object)
 
 /* ---- faults ---- */
 
-static void break_port(struct world *w, enum who from, enum who to, uint32_t port,
-		       enum port_fault fault)
-{
-	simnet_break_port(w->cluster.sim.net, w->members[from]->node, w->members[to]->node, port,
-			  fault);
-}
-
 static void break_replication(struct world *w, enum who who, enum port_fault fault)
 {
 	for (enum who from = A; from <= C; from++)

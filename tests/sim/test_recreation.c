@@ -249,6 +249,32 @@ static void a_refused_commit_of_a_tool_does_not_move_the_group_back(void **state
 	world_destroy(w);
 }
 
+/* B takes over without the recreation, and gives the role back before A has truncated its log. */
+static void an_unreplicated_recreation_lifts_no_valid_end(void **state)
+{
+	struct world *w = add_group(group_create(STRICT_PAIR));
+	(void)state;
+	break_port(w, B, A, REPLICATION_PORT, PORT_DROPS_OUTBOUND);
+	break_port(w, A, B, REPLICATION_PORT, PORT_DROPS_OUTBOUND);
+	request_change(w, REQ_DELETE_TOPIC_IN_BROKER, TOPIC);
+	request_change(w, REQ_UPDATE_AND_CREATE_TOPIC, TOPIC);
+	assert_int_equal(consume_at(w, A, "0"), RES_PULL_NOT_FOUND);
+	await_master(w, B);
+	assert_int_equal(consume_at(w, B, "0"), RES_SUCCESS);
+	await_master(w, A);
+	heal(w);
+	(void)ms_until_acknowledged(w);
+	send_many(w, A, 30);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	start(w, A);
+	await_master(w, B);
+	await_set(w, 2);
+	assert_int_equal(consume_at(w, B, "1"), RES_PULL_OFFSET_MOVED);
+	assert_int_equal(consume_at(w, B, "0"), RES_SUCCESS);
+	assert_int_equal(consume_at(w, B, "1"), RES_SUCCESS);
+	world_destroy(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -260,6 +286,7 @@ int main(void)
 		cmocka_unit_test(a_replay_drops_the_offsets_of_an_unrecorded_deletion),
 		cmocka_unit_test(a_refused_offset_stays_invalid_at_the_next_master),
 		cmocka_unit_test(a_refused_commit_of_a_tool_does_not_move_the_group_back),
+		cmocka_unit_test(an_unreplicated_recreation_lifts_no_valid_end),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

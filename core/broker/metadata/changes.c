@@ -303,12 +303,24 @@ void changes_note(struct changes *c, struct table_change change)
 		c->offsets_changed_at = c->stamps[TABLE_TOPICS];
 	if (change.kind == CHANGE_RESET)
 		c->reset_at = c->stamps[TABLE_TOPICS];
+	if (change.kind == CHANGE_VALID_ENDS && change.group.len == 0)
+		c->valid_ends_at = c->stamps[TABLE_TOPICS];
+}
+
+static bool may_lose_records_below(const struct changes *c, int64_t stamp)
+{
+	const struct queue *q = log_queue_find(c->log, slice_str(CHANGES_TOPIC), CHANGES_QUEUE_ID);
+	return c->has_failover && (q ? q->visible : 0) < stamp;
 }
 
 bool changes_may_lose_reset(const struct changes *c)
 {
-	const struct queue *q = log_queue_find(c->log, slice_str(CHANGES_TOPIC), CHANGES_QUEUE_ID);
-	return c->has_failover && (q ? q->visible : 0) < c->reset_at;
+	return may_lose_records_below(c, c->reset_at);
+}
+
+bool changes_may_lose_valid_ends(const struct changes *c)
+{
+	return may_lose_records_below(c, c->valid_ends_at);
 }
 
 void changes_confirm_role(struct changes *c)
@@ -354,7 +366,8 @@ void changes_start_master(struct changes *c)
 	if (c->has_failover)
 		changes_start_recording(c);
 	c->last_end = log_end(c->log); /* the replayed records may not be replicated either */
-	c->reset_at = c->stamps[TABLE_TOPICS]; /* the term's first record confirms older resets */
+	/* The term's first record confirms the older ones. */
+	c->reset_at = c->valid_ends_at = c->stamps[TABLE_TOPICS];
 }
 
 void changes_start_appending(struct changes *c)

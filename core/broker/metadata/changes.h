@@ -91,6 +91,7 @@ struct changes {
 	uint32_t lost_tables;          /* TABLE_BITs: lost, and not yet taken from a replica */
 	int64_t offsets_changed_at;    /* the stamp after the last record that changed offsets */
 	int64_t reset_at;              /* on a master: the same for offset resets */
+	int64_t valid_ends_at;         /* on a master: the same for the valid ends of all groups */
 	int64_t checkpoint_at;         /* on a slave: the same for offset checkpoints */
 	struct {
 		uint64_t version; /* of the table's document when the sum was computed, plus 1 */
@@ -173,6 +174,8 @@ static inline bool changes_can_append(const struct changes *c)
 }
 /* Returns true if a failover could still undo an offset reset of this master. */
 bool changes_may_lose_reset(const struct changes *c);
+/* The same for a topic's valid ends, and so for the recreation that has caused them. */
+bool changes_may_lose_valid_ends(const struct changes *c);
 /* Returns the stamp of a slave that has applied all records that it can expect. */
 int64_t changes_reachable_stamp(const struct changes *c);
 /* Returns true if so many records are pending that only deletions may be accepted. */

@@ -336,6 +336,14 @@ static inline bool is_settled(const struct tables *t, const struct named_offset 
 	       map_count(&t->offsets->valid_ends) == 0;
 }
 
+/* Until a recreation is replicated, the next master may serve the deleted topic. A lift would then
+ * vouch for its offsets if this broker became the master again. A visible message follows the
+ * recreation in the log, and the pull that receives it lifts the valid end in time. */
+static bool may_be_undone(const struct tables *t, const struct queue *q)
+{
+	return q->visible == 0 && changes_may_lose_valid_ends(t->changes);
+}
+
 static __attribute__((noinline)) int64_t judge_pull(struct tables *t, const struct named_offset *c)
 {
 	const struct identity *self = t->self;
@@ -356,7 +364,7 @@ static __attribute__((noinline)) int64_t judge_pull(struct tables *t, const stru
 		offsets_commit(t->offsets, queue_topic(q), c->group, q->queue_id, begin);
 	if (begin < 0 && (self->is_slave ? redirects : !self->is_unsure))
 		begin = judge_by_opening(t, c);
-	if (begin < 0 && !redirects && c->offset <= q->max_offset)
+	if (begin < 0 && !redirects && c->offset <= q->max_offset && !may_be_undone(t, q))
 		earlier_life_trust(t, c);
 	if (begin >= 0)
 		remember_distrust(t, c, begin);
