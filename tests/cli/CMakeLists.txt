@@ -135,6 +135,8 @@ if(NOT MOSAIC_SANITIZE) # its program is compiled as users do it, which a saniti
 	list(APPEND pages examples/README.md)
 endif()
 mosaic_run(cli_manual_tour unit COMMAND tests/cli/manual $<TARGET_FILE:mosaic> docs/internals/tour.md)
+mosaic_run(cli_manual_replica_statistics unit
+	COMMAND tests/cli/manual $<TARGET_FILE:mosaic> plugins/modules/replica/README.md)
 set(cross_compiler)
 if(CMAKE_CROSSCOMPILING)
 	set(cross_compiler ENV CROSS_CC=${CMAKE_C_COMPILER} CROSS_SYSROOT=${CMAKE_SYSROOT})
