@@ -5,7 +5,6 @@ import os
 import sys
 import threading
 import time
-from concurrent.futures import ThreadPoolExecutor
 
 from rocketmq.client import ConsumeStatus, Message, Producer, PushConsumer
 
@@ -37,23 +36,35 @@ def application(topic):
 
 
 def fork_while_sending(topic):
-    """Prints the IDs of all messages. Each child uses the inherited producer and a new one."""
+    """Prints the IDs of all messages. Each child uses the inherited producer and a new one.
+
+    The senders are plain threads: on PyPy, a child can inherit the locked queue of a ThreadPoolExecutor, and hang at its exit.
+    """
     send = sender(topic)
 
     def report(send_one):
         os.write(1, f'{send_one()}\n'.encode())
 
-    with ThreadPoolExecutor(3) as threads:
-        for _ in range(8):
-            sends = [threads.submit(report, send) for _ in range(100)]
-            sends[10].result()
-            child = multiprocessing.get_context('fork').Process(
-                target=lambda: (report(send), report(sender(topic))), daemon=True)
-            child.start()
-            child.join(SECONDS / 2)
-            assert child.exitcode == 0, child.exitcode
-            for future in sends:
-                future.result()
+    def keep_sending(is_sending, finished):
+        for number in range(33):
+            report(send)
+            if number == 3:
+                is_sending.set()
+        finished.append(True)
+
+    for _ in range(8):
+        is_sending, finished = threading.Event(), []
+        threads = [threading.Thread(target=keep_sending, args=(is_sending, finished)) for _ in range(3)]
+        for thread in threads:
+            thread.start()
+        assert is_sending.wait(SECONDS)
+        child = multiprocessing.get_context('fork').Process(target=lambda: (report(send), report(sender(topic))), daemon=True)
+        child.start()
+        child.join(SECONDS / 2)
+        assert child.exitcode == 0, child.exitcode
+        for thread in threads:
+            thread.join()
+        assert len(finished) == len(threads), 'a send has failed'
 
 
 def exit_during(topic, work, n_calls):
