@@ -323,8 +323,7 @@ static void assert_served_without_further_connections(void (*fault)(void))
 
 static void refuse_connections(void)
 {
-	simnet_break_port(w->cluster.sim.net, w->members[OTHER]->node, w->members[A]->node,
-			  BROKER_PORT, PORT_REFUSES);
+	break_port(w, OTHER, A, BROKER_PORT, PORT_REFUSES);
 }
 
 static void ignore_connections(void)
@@ -349,8 +348,7 @@ static void a_silent_connection_gets_no_further_links(void **state)
 	(void)state;
 	start_behind_endpoint();
 	assert_served(0, 1, TO("b0"));
-	simnet_break_port(w->cluster.sim.net, w->members[OTHER]->node, w->members[A]->node,
-			  BROKER_PORT, PORT_DROPS_OUTBOUND);
+	break_port(w, OTHER, A, BROKER_PORT, PORT_DROPS_OUTBOUND);
 	begin_sending(1, 2, TO("b0"));
 	pass_ms(w, 3000);
 	simnet_heal(w->cluster.sim.net);

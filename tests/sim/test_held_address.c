@@ -72,8 +72,7 @@ static void create(void)
 		 (int)strcspn(silent, ":"), silent, BLOCKED_PORT);
 	start(w, NAMESRV);
 	for (enum who who = A; who <= C; who++) {
-		simnet_break_port(w->cluster.sim.net, w->members[who]->node,
-				  w->members[NAMESRV]->node, BLOCKED_PORT, PORT_DROPS_INBOUND);
+		break_port(w, who, NAMESRV, BLOCKED_PORT, PORT_DROPS_INBOUND);
 		start(w, who);
 	}
 	await_set(w, 3);
@@ -200,8 +199,7 @@ static void master_that_accepts_no_connection_causes_no_fallback(void **state)
 	(void)state;
 	create_listed();
 	for (enum who who = B; who <= C; who++)
-		simnet_break_port(w->cluster.sim.net, w->members[who]->node, w->members[A]->node,
-				  BROKER_PORT, PORT_DROPS_INBOUND);
+		break_port(w, who, A, BROKER_PORT, PORT_DROPS_INBOUND);
 	stays(true, 2 * FALLBACK_MS);
 	assert_int_equal(serving_master(w), A);
 }

@@ -243,8 +243,7 @@ static bool commit_waits_for_the_record_of_an_equal_one(struct world *w)
 	const struct mosaic_stream *log = member_log(w->members[A]);
 	assert_int_equal(commit(w, A, "5"), RES_SUCCESS);
 	assert_int_equal(consume_at(w, A, "G", "12"), RES_SUCCESS);
-	simnet_break_port(w->cluster.sim.net, w->members[B]->node, w->members[A]->node,
-			  REPLICATION_PORT, PORT_DROPS_OUTBOUND);
+	break_port(w, B, A, REPLICATION_PORT, PORT_DROPS_OUTBOUND);
 	uint64_t end = log->end;
 	for (int ms = 0; ms < 1100 && log->end == end; ms++)
 		pass_ms(w, 1);
