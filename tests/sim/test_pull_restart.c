@@ -16,11 +16,12 @@ bool __wrap_pull_restart_takes(struct broker_service *n, const struct request *r
 {
 	if (w->cluster.sim.running != w->members[B]->node)
 		return false;
-	struct request from_go; /* a kept request ends after its last field */
-	memcpy(&from_go, req, (size_t)((const char *)(req->header.fields + req->header.n_fields) -
-				       (const char *)req));
-	from_go.header.language = LANGUAGE_GO;
-	return __real_pull_restart_takes(n, &from_go);
+	struct kept_request *from_go = request_keep(req);
+	assert_non_null(from_go);
+	from_go->req.header.language = LANGUAGE_GO;
+	bool is_taken = __real_pull_restart_takes(n, &from_go->req);
+	kept_request_free(from_go);
+	return is_taken;
 }
 
 static int n_wakes; /* of groups at B */

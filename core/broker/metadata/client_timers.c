@@ -38,14 +38,9 @@ void consumer_set_notified(struct client_member *m, bool is_notified)
 	}
 }
 
-static bool gets_notifications(const struct consumer_group *g)
-{
-	return g->model != MODEL_BROADCASTING && g->notify_enabled;
-}
-
 void clients_group_changed(struct clients *c, struct consumer_group *g)
 {
-	if (!gets_notifications(g))
+	if (!consumer_group_gets_notifications(g))
 		return;
 	if (list_empty(&g->notify_link))
 		list_add_tail(&c->notify_list, &g->notify_link);
@@ -66,7 +61,7 @@ static void send_notification(const struct client_member *m)
 
 void consumer_notify(const struct client_member *m)
 {
-	if (gets_notifications(m->consumer) && !list_empty(&m->notified))
+	if (consumer_group_gets_notifications(m->consumer) && !list_empty(&m->notified))
 		send_notification(m);
 }
 
@@ -86,7 +81,7 @@ void clients_wake_group(struct clients *c, struct consumer_group *g)
 	g->quiet_until_ns = 0;
 	if (!list_empty(&g->notify_link) && consumer_group_due_ns(c, g) <= now_ns)
 		clients_group_changed(c, g);
-	else if (gets_notifications(g))
+	else if (consumer_group_gets_notifications(g))
 		notify_members(g, now_ns);
 }
 

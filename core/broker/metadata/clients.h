@@ -105,6 +105,11 @@ struct consumer_group {
 	int64_t changed_ms;
 };
 
+static inline bool consumer_group_gets_notifications(const struct consumer_group *g)
+{
+	return g->model != MODEL_BROADCASTING && g->notify_enabled;
+}
+
 struct producer_group {
 	char *name;
 	uint32_t name_len;

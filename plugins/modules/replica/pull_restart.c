@@ -221,7 +221,7 @@ static void notify_unlisted(struct broker_service *n, const struct request *req)
 		return;
 	struct mosaic_slice group = header_str(&req->header, "consumerGroup");
 	const struct consumer_group *g = clients_consumers(r->tables->clients, group);
-	if (!g || g->model == MODEL_BROADCASTING || !g->notify_enabled ||
+	if (!g || !consumer_group_gets_notifications(g) ||
 	    clients_consumer_on(r->tables->clients, peer, group))
 		return;
 	if (!list_empty(&g->notify_link))

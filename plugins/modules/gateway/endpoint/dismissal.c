@@ -51,7 +51,7 @@ bool ep_dismisses(struct client_endpoint *e, const struct request *req)
 	bool knows_go_away = req->header.version >= RELAY_GO_AWAY_VERSION;
 	bool is_poll = relay_poll_of(req->header.code) != RELAY_NO_POLL;
 	bool is_refused = knows_go_away ? !req->ticket.oneway : is_poll;
-	if (c && (!c->has_turn || (is_poll && awaits_request(c))))
+	if (c && (c->turn_ns == 0 || (is_poll && awaits_request(c))))
 		return false;
 	if (is_refused)
 		reply_remark(&req->ticket, refusal_for(knows_go_away), REMARK);
@@ -100,9 +100,8 @@ static void offer_turn(struct ep_client *c)
 {
 	struct ep_dismissal *d = &c->endpoint->dismissal;
 	uint64_t now_ns = host_now_ns(c->endpoint->host);
-	if (c->has_turn || (!d->skips_turns && !dismissal_take_turn(&d->turns, now_ns)))
+	if (c->turn_ns != 0 || (!d->skips_turns && !dismissal_take_turn(&d->turns, now_ns)))
 		return;
-	c->has_turn = true;
 	c->turn_ns = now_ns;
 	ep_heartbeat_announce_move(c);
 	d->until_ns = now_ns + DISMISSAL_NS;
@@ -122,7 +121,7 @@ static void on_poll(struct mosaic_timer *timer)
 		has_work |= access_peer_is_stalled(peer);
 		if (!c || !peer_is_open(peer))
 			continue;
-		if (c->has_turn || is_last)
+		if (c->turn_ns != 0 || is_last)
 			dismiss(c, is_overdue);
 		offer_turn(c);
 	}

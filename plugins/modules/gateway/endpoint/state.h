@@ -76,8 +76,7 @@ struct ep_client {
 	struct list route_link;         /* in the list of that route */
 	struct mosaic_timer resume;
 	bool knows_go_away;
-	bool has_turn;         /* a stopping endpoint has begun to dismiss it */
-	uint64_t turn_ns;      /* when its turn began */
+	uint64_t turn_ns;      /* when a stopping endpoint began to dismiss it; 0: not yet */
 	uint64_t dismissal_ns; /* when a stopping endpoint may close it; 0: not scheduled yet */
 	/* Who sends the requests that have no signature. */
 	char user[MOSAIC_USER_BYTES];
