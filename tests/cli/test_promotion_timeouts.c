@@ -16,6 +16,7 @@ enum fault {
 	SLAVE_MISSES_LAST_MESSAGE,
 	CHANGE_IS_IGNORED,
 	SLAVE_REOPENS_AS_SLAVE,
+	OTHER_IS_ELECTED,
 	HANDOVER_HANGS,
 	SUCCESSOR_IS_GONE
 };
@@ -36,7 +37,9 @@ static void change(struct group *g, int who, const struct survey_request *reques
 	g->n_changes++;
 	if (g->fault == CHANGE_IS_IGNORED || g->fault == SLAVE_REOPENS_AS_SLAVE)
 		return;
-	if (request->code == REQ_UPDATE_BROKER_CONFIG) {
+	if (g->fault == OTHER_IS_ELECTED) {
+		g->ids[who] = 2;
+	} else if (request->code == REQ_UPDATE_BROKER_CONFIG) {
 		g->ids[who] = (int)strtol(request->body + strlen("brokerId="), NULL, 10);
 	} else {
 		g->ids[MASTER] = 2;
@@ -49,12 +52,14 @@ static void describe(const struct group *g, int who, int32_t code, struct buf *o
 	bool is_behind = g->fault == SLAVE_LAGS ||
 			 (g->fault == SLAVE_MISSES_LAST_MESSAGE && g->n_changes > 0);
 	int end = who == MASTER && is_behind ? 200 : 100;
+	bool reopens = g->fault == SLAVE_REOPENS_AS_SLAVE || g->fault == OTHER_IS_ELECTED;
 	if (code == REQ_GET_BROKER_CONFIG)
 		buf_append_str(out, "brokerName=g\n");
 	else if (code == REQ_GET_BROKER_RUNTIME_INFO)
 		buf_printf(out, "{table:{mosaicVersion:'1',commitLogMaxOffset:%d,"
-				"mosaicTableCopies:%d,bootTimestamp:%d}}", end, g->n_requests,
-			   g->fault == SLAVE_REOPENS_AS_SLAVE ? g->n_changes : 0);
+				"mosaicTableCopies:%d,bootTimestamp:%d,mosaicFailover:%d}}",
+			   end, g->n_requests, reopens ? g->n_changes : 0,
+			   g->fault == OTHER_IS_ELECTED);
 	else
 		buf_printf(out, "{mosaic:{id:%d,end:%d,canHandOver:%s,hasRecord:%s}}", g->ids[who],
 			   end, g->setup == OLD_RELEASE ? "false" : "true",
@@ -122,6 +127,7 @@ static const struct {
 	  "the promotion was cancelled" },
 	{ OLD_RELEASE, CHANGE_IS_IGNORED, MOSAIC_E_TIMEOUT, 1, 0, "did not reopen its store" },
 	{ MASTER_LOST, SLAVE_REOPENS_AS_SLAVE, MOSAIC_E_AGAIN, 1, 0, "remains a slave because" },
+	{ MASTER_LOST, OTHER_IS_ELECTED, MOSAIC_E_TIMEOUT, 1, 0, "another replica was elected" },
 	{ MASTER_LOST_WITH_RECORD, CHANGE_IS_IGNORED, MOSAIC_E_TIMEOUT, 1, 0,
 	  "did not become the master" },
 };
@@ -138,7 +144,7 @@ static void each_fault_fails_the_promotion_and_leaves_the_slave_a_slave(void **s
 			fail_msg("expected \"%s\", but got %d: %s", cases[i].reason, rc, err.text);
 		assert_int_equal(faulty.n_changes, cases[i].n_changes);
 		assert_int_equal(faulty.ids[MASTER], cases[i].master_id);
-		assert_int_equal(faulty.ids[SLAVE], 1);
+		assert_int_equal(faulty.ids[SLAVE], cases[i].fault == OTHER_IS_ELECTED ? 2 : 1);
 		assert_int_equal(promote(&healthy, &err), 0);
 		assert_int_equal(healthy.ids[SLAVE], 0);
 	}

@@ -45,6 +45,13 @@ static int64_t current_id(const struct promotion_plan *plan, const struct survey
 	return id;
 }
 
+static int fail_election(const struct promotion_plan *plan, const char *address)
+{
+	return err_set(&plan->promotion->err, MOSAIC_E_TIMEOUT,
+		       "%s did not become the master; see its log, and check with \"mosaic admin "
+		       "cluster\" whether another replica was elected", address);
+}
+
 /* Changes a broker's id, and waits until the broker has reopened with it. */
 static int set_id(const struct promotion_plan *plan, const struct surveyed_replica *r, int64_t id)
 {
@@ -58,8 +65,9 @@ static int set_id(const struct promotion_plan *plan, const struct surveyed_repli
 	if (rc != 0)
 		return rc;
 	uint64_t deadline_ns = step_deadline(plan);
+	bool has_reopened;
 	do {
-		bool has_reopened = opened_ms >= 0 && metric(plan, r, "bootTimestamp") > opened_ms;
+		has_reopened = opened_ms >= 0 && metric(plan, r, "bootTimestamp") > opened_ms;
 		int64_t now = current_id(plan, r);
 		if (now >= 0 && (now == 0) == (id == 0))
 			return 0;
@@ -73,6 +81,8 @@ static int set_id(const struct promotion_plan *plan, const struct surveyed_repli
 				       "Stop that broker, or run \"mosaic promote\" from a host "
 				       "that can reach both brokers", r->address);
 	} while (poll_again(plan, deadline_ns));
+	if (has_reopened && id == 0)
+		return fail_election(plan, r->address);
 	return err_set(err, MOSAIC_E_TIMEOUT,
 		       "%s did not reopen its store in time after its broker id was changed to "
 		       "%" PRId64 "; see that broker's log for the cause", r->address, id);
@@ -226,9 +236,7 @@ static int force_election(const struct promotion_plan *plan)
 		if (has_won(plan))
 			return 0;
 	} while (poll_again(plan, deadline_ns));
-	return err_set(&plan->promotion->err, MOSAIC_E_TIMEOUT,
-		       "%s did not become the master; see its log, and check with \"mosaic admin "
-		       "cluster\" whether another replica was elected", address);
+	return fail_election(plan, address);
 }
 
 static int replace_lost_master(const struct promotion_plan *plan)
