@@ -281,11 +281,12 @@ static void broker_service_destroy(void *service)
 		n->store_ops->destroy(n->store);
 	if (n->replication)
 		REPLICA(n)->destroy(n);
+	uint32_t port = n->endpoint.port;
 	endpoint_destroy(&n->endpoint);
 	mute(n, n->flush_host);
 	mute(n, n->store_host);
-	/* Health checks run between two openings too, and reach the gateways through the config. */
-	*n = (struct broker_service){ .config = n->config };
+	/* Health checks and the report of a finished start can read these between two openings. */
+	*n = (struct broker_service){ .config = n->config, .endpoint.port = port };
 }
 
 int broker_service_create(struct broker_service *n, const struct broker_service_config *config,

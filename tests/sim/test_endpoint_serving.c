@@ -115,6 +115,7 @@ static void a_fault_of_all_closes_none(void **state)
 
 static const struct broker_service *examined; /* just before it is created again */
 static struct service_health health_between;
+static uint32_t port_between;
 
 int __real_broker_service_create(struct broker_service *n, const struct broker_service_config *c,
 				 struct mosaic_error *err);
@@ -129,11 +130,12 @@ int __wrap_broker_service_create(struct broker_service *n, const struct broker_s
 	if (n == examined) {
 		examined = NULL;
 		health_examine(&service, &health_between);
+		port_between = n->endpoint.port;
 	}
 	return __real_broker_service_create(n, c, err);
 }
 
-static void a_health_check_between_two_openings_reports_the_endpoint(void **state)
+static void a_broker_reports_its_endpoint_and_port_between_two_openings(void **state)
 {
 	(void)state;
 	start_groups(1);
@@ -143,6 +145,7 @@ static void a_health_check_between_two_openings_reports_the_endpoint(void **stat
 	pass_ms(w, 5000);
 	assert_non_null(strstr(health_between.not_ready, "change its role"));
 	assert_null(health_between.endpoint_fault);
+	assert_int_equal(port_between, w->members[A]->broker->service.endpoint.port);
 }
 
 /* Each send needs a new link, so some links are opening when the broker closes. */
@@ -615,7 +618,7 @@ int main(void)
 		SCENE(a_proxy_that_reaches_no_broker_closes),
 		SCENE(an_endpoint_that_starts_without_a_name_server_does_not_serve),
 		SCENE(a_fault_of_all_closes_none),
-		SCENE(a_health_check_between_two_openings_reports_the_endpoint),
+		SCENE(a_broker_reports_its_endpoint_and_port_between_two_openings),
 		SCENE(no_link_opens_unsigned_while_the_broker_reopens),
 		SCENE(a_stopping_endpoint_sends_a_recent_client_away),
 		SCENE(a_stopping_endpoint_serves_an_older_client_until_it_is_idle),
