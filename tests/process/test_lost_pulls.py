@@ -23,9 +23,9 @@ class Consumer(remoting.Client):
     def write(self, code, fields=None, body=b''):
         self.socket.sendall(remoting.request_frame(code, fields, body, opaque=code, language=self.kind[0], version=self.kind[1]))
 
-    def heartbeat(self, version=0, kind='CONSUME_PASSIVELY'):
+    def heartbeat(self, version=0, kind='CONSUME_PASSIVELY', model='CLUSTERING'):
         topics = [{'topic': topic, 'subString': '*', 'subVersion': version} for topic in ('Orders', '%RETRY%readers')]
-        group = {'groupName': 'readers', 'messageModel': 'CLUSTERING', 'consumeType': kind, 'subscriptionDataSet': topics}
+        group = {'groupName': 'readers', 'messageModel': model, 'consumeType': kind, 'subscriptionDataSet': topics}
         return json.dumps({'clientID': self.name, 'consumerDataSet': [group]}).encode()
 
     def join(self, version=0, kind='CONSUME_PASSIVELY'):
@@ -169,7 +169,7 @@ def test_only_a_reconnected_older_client_is_restarted(lab):
     assert 'other' in Consumer(lab, group.master().address, GO).finish_restart()
 
 
-def test_a_recent_client_that_pulls_without_a_heartbeat_is_notified_once_per_member_list(lab):
+def test_a_recent_client_that_pulls_without_a_heartbeat_is_notified_as_often_as_a_member(lab):
     def count_notifications(consumer):
         consumer.pull(flags=7)  # with a commit, so that a slave relays it
         count = 0
@@ -177,9 +177,9 @@ def test_a_recent_client_that_pulls_without_a_heartbeat_is_notified_once_per_mem
             count += frame['extFields']['consumerGroup'] in NOBODY
         return count
 
-    def join_and_await_notification(name):
+    def join_and_await_notification(name, **group):
         member = Consumer(lab, master.address, JAVA_5, name)
-        member.write(HEARTBEAT, {}, member.heartbeat())
+        member.write(HEARTBEAT, {}, member.heartbeat(**group))
         awaited = {0, NOTIFY}
         while awaited:
             awaited.discard(member.frame()['code'])
@@ -198,6 +198,13 @@ def test_a_recent_client_that_pulls_without_a_heartbeat_is_notified_once_per_mem
         member = join_and_await_notification(name)
         assert list(map(count_notifications, [*silent, member])) == [1, 1, 0]
         assert list(map(count_notifications, silent)) == [0, 0]
+    Consumer(lab, master.address, JAVA_5, 'first').join()  # a second connection changes no list
+    assert list(map(count_notifications, silent)) == [0, 0]
+    join_and_await_notification('puller', kind='CONSUME_ACTIVELY')
+    assert list(map(count_notifications, silent)) == [0, 0]
+    broadcaster = Consumer(lab, master.address, JAVA_5, 'broadcaster')
+    assert broadcaster.call(HEARTBEAT, {}, broadcaster.heartbeat(model='BROADCASTING'))['code'] == 0
+    assert list(map(count_notifications, silent)) == [0, 0]
 
 
 def test_a_group_without_a_known_position_keeps_its_queues(lab):

@@ -1,6 +1,7 @@
 /* When `failover.restartPulls` restarts pulls, mostly at a replica that has had no heartbeat. */
 #include "log/replica_port.h"
 #include "replica/pull_restart.h"
+#include "rpc/call.h"
 #include "sim/consumer_scene.h"
 #include "sim/failover_scene.h"
 
@@ -11,11 +12,11 @@ static struct world *w;
 bool __real_pull_restart_takes(struct broker_service *n, const struct request *req);
 bool __wrap_pull_restart_takes(struct broker_service *n, const struct request *req);
 
-/* Only B takes the scene's client for a Go client, so that requests to A prepare a case. */
+/* Only B takes the scene's client for a Go client. For A, it is a recent client. */
 bool __wrap_pull_restart_takes(struct broker_service *n, const struct request *req)
 {
 	if (w->cluster.sim.running != w->members[B]->node)
-		return false;
+		return __real_pull_restart_takes(n, req);
 	struct kept_request *from_go = request_keep(req);
 	assert_non_null(from_go);
 	from_go->req.header.language = LANGUAGE_GO;
@@ -33,6 +34,21 @@ void __wrap_clients_wake_group(struct clients *c, struct consumer_group *g)
 {
 	n_wakes += w->cluster.sim.running == w->members[B]->node;
 	__real_clients_wake_group(c, g);
+}
+
+static int n_notifications; /* from A, to clients that are not relayed */
+
+bool __real_call_begin(struct call_writer *cw, struct peer *peer, int32_t code, bool oneway,
+		       uint32_t room, uint32_t body_room);
+bool __wrap_call_begin(struct call_writer *cw, struct peer *peer, int32_t code, bool oneway,
+		       uint32_t room, uint32_t body_room);
+
+bool __wrap_call_begin(struct call_writer *cw, struct peer *peer, int32_t code, bool oneway,
+		       uint32_t room, uint32_t body_room)
+{
+	n_notifications += code == REQ_NOTIFY_CONSUMER_IDS_CHANGED && !peer->is_relayed &&
+			   w->cluster.sim.running == w->members[A]->node;
+	return __real_call_begin(cw, peer, code, oneway, room, body_room);
 }
 
 static void configure(struct member *m, struct broker_service_config *config)
@@ -303,6 +319,41 @@ static void a_group_that_starts_after_the_loss_is_not_restarted(void **state)
 	assert_int_equal(count_omissions(12), 0);
 }
 
+/* Pulls at A, where the connection has had no heartbeat. */
+static int count_notifications_of_pull(void)
+{
+	n_notifications = 0;
+	assert_int_equal(pull_at(w, A, "0"), RES_PULL_NOT_FOUND);
+	return n_notifications;
+}
+
+/* A member joins at the slave, and the master postpones the notifications by a second. */
+static void join_with_postponed_round(enum who slave)
+{
+	struct clients *clients = w->members[A]->broker->service.broker->tables.clients;
+	clients->returning_until_ns = host_now_ns(clients->host) + SECOND_NS;
+	char body[200];
+	snprintf(body, sizeof(body),
+		 "{\"clientID\":\"member-%d\",\"consumerDataSet\":[{\"groupName\":\"G\"}]}", slave);
+	assert_int_equal(ask(w, slave, REQ_HEART_BEAT, NULL, body), RES_SUCCESS);
+	pass_ms(w, 100);
+	assert_false(list_empty(&clients_consumers(clients, slice_str("G"))->notify_link));
+}
+
+/* In a large group whose members return one by one, a round is pending nearly all the time. */
+static void an_unlisted_consumer_gets_each_round_even_if_the_next_is_pending(void **state)
+{
+	(void)state;
+	join_with_postponed_round(B);
+	assert_int_equal(count_notifications_of_pull(), 0);
+	pass_ms(w, 1000);
+	join_with_postponed_round(C);
+	assert_int_equal(count_notifications_of_pull(), 1);
+	assert_int_equal(count_notifications_of_pull(), 0);
+	pass_ms(w, 1000);
+	assert_int_equal(count_notifications_of_pull(), 1);
+}
+
 #define SCENE(name) cmocka_unit_test_setup_teardown(name, begin_scene, end_scene)
 
 int main(void)
@@ -322,6 +373,7 @@ int main(void)
 		SCENE(a_connection_as_new_as_the_loss_is_restarted_once),
 		SCENE(an_older_connection_has_lost_no_pull),
 		SCENE(a_group_that_starts_after_the_loss_is_not_restarted),
+		SCENE(an_unlisted_consumer_gets_each_round_even_if_the_next_is_pending),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -68,6 +68,7 @@ void consumer_notify(const struct client_member *m)
 static void notify_members(struct consumer_group *g, uint64_t now_ns)
 {
 	uint64_t quiet_ns = QUIET_BASE_NS + g->n_notified * QUIET_PER_MEMBER_NS;
+	g->notified_ns = now_ns;
 	g->quiet_until_ns = now_ns + (quiet_ns < QUIET_MAX_NS ? quiet_ns : QUIET_MAX_NS);
 	list_remove(&g->notify_link);
 	LIST_FOR(it, &g->notified)

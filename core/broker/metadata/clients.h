@@ -93,6 +93,7 @@ struct consumer_group {
 	struct member_ids ids;
 	struct list notified; /* the members that get NOTIFY_CONSUMER_IDS_CHANGED */
 	uint32_t n_notified;
+	uint64_t notified_ns;     /* the time of the last round of notifications; 0: none yet */
 	uint64_t quiet_until_ns;  /* a large group gets no notification before this time */
 	struct map subscriptions; /* topic -> struct subscription */
 	int32_t consume_type;     /* 0 CONSUME_ACTIVELY, 1 CONSUME_PASSIVELY, 2 CONSUME_POP */
