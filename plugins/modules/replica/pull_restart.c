@@ -28,9 +28,9 @@
 struct consumer_connection {
 	uint32_t magic;
 	struct peer *peer;
-	/* A bit for the hash of each queue that an older client has opened or pulled here, or of
-	 * each round of notifications that a recent client has received. */
+	/* A bit for the hash of each queue that an older client has opened or pulled here. */
 	uint8_t marks[MARK_BITS / 8];
+	uint64_t round_ns; /* the latest round of notifications that a recent client has received */
 	uint32_t n_restarts; /* only those in which the client was left out of a list */
 	bool is_restarting, is_counted; /* is_counted: n_restarts includes the last restart */
 	bool ignores_lists;             /* as a sign, which counts only once */
@@ -212,8 +212,8 @@ static void inspect_new_connection(struct broker_service *n, const struct reques
 /* Notifies a consumer that pulls without a heartbeat on its connection, as recent Java clients do
  * if the route has a host name. The listed members would otherwise take queues that it still
  * consumes. If the list lacks the consumer, it releases its queues and sends a heartbeat. A pull
- * consumer would only release them, so it is left alone. Before the members' first round, the list
- * may be incomplete. */
+ * consumer would only release them, so it is left alone. The notification follows a round of
+ * the members' notifications, because the list may be incomplete before that. */
 static void notify_unlisted(struct broker_service *n, const struct request *req)
 {
 	const struct replication *r = n->replication;
@@ -222,16 +222,14 @@ static void notify_unlisted(struct broker_service *n, const struct request *req)
 		return;
 	struct mosaic_slice group = header_str(&req->header, "consumerGroup");
 	const struct consumer_group *g = clients_consumers(r->tables->clients, group);
-	if (!g || g->notified_ns == 0 || g->consume_type == CONSUME_ACTIVELY ||
-	    !consumer_group_gets_notifications(g) ||
+	if (!g || g->consume_type == CONSUME_ACTIVELY || !consumer_group_gets_notifications(g) ||
 	    clients_consumer_on(r->tables->clients, peer, group))
 		return;
 	struct consumer_connection *c = connection_of(n, peer);
-	const uint64_t round[] = { hash_field(&req->header, "consumerGroup"), g->notified_ns };
-	uint64_t hash = hash_bytes(round, sizeof(round));
-	if (!has_mark(c, hash))
-		notify(&c->timer);
-	set_mark(c, hash);
+	if (g->notified_ns <= c->round_ns)
+		return; /* a notification makes the client rebalance all its groups */
+	c->round_ns = g->notified_ns;
+	notify(&c->timer);
 }
 
 /* ---- entry points ---- */

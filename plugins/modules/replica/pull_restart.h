@@ -8,7 +8,7 @@
  *   a sign of lost pulls -> notifications, and lists without the client -> a last notification
  *
  * A broadcasting consumer requests no member list, so it is not affected. A recent client gets no
- * such lists. If it pulls without a heartbeat, the master notifies it as often as a member.
+ * such lists. If it pulls without a heartbeat, the master notifies it at most once per round.
  *
  * Invariants:
  *   1. Only this connection receives those lists. The group's table stays unchanged, so no other
