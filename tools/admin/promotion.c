@@ -65,9 +65,9 @@ static int set_id(const struct promotion_plan *plan, const struct surveyed_repli
 	if (rc != 0)
 		return rc;
 	uint64_t deadline_ns = step_deadline(plan);
-	bool has_reopened;
+	bool has_reopened = false;
 	do {
-		has_reopened = opened_ms >= 0 && metric(plan, r, "bootTimestamp") > opened_ms;
+		has_reopened |= opened_ms >= 0 && metric(plan, r, "bootTimestamp") > opened_ms;
 		int64_t now = current_id(plan, r);
 		if (now >= 0 && (now == 0) == (id == 0))
 			return 0;
