@@ -40,6 +40,7 @@ const (
 var (
 	master     = flag.String("master", "", "the master's HOST:PORT, at which the topics are created")
 	front      = flag.String("front", "", "the IP address that all clients connect to")
+	hasGroup   = flag.Bool("group", false, "remoting clients use a NameServer and the group address instead of the endpoint")
 	serverName = flag.String("name", "", "a name in every server's certificate; $SSL_CERT_FILE names the authority")
 	user       = flag.String("user", "", "the user of all clients; $FLEET_SECRET is the secret")
 	kindNames  = flag.String("kinds", "", "pull, orderly and grpc, separated by commas")

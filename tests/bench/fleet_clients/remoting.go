@@ -33,7 +33,8 @@ const (
 
 	flagResponse, flagOneway = 1, 2
 
-	endpointPort    = "8080"
+	endpointPort, nameServerPort, groupPort = "8080", "9876", "10911"
+
 	brokerName      = "broker-a"
 	heartbeatPeriod = 30 * time.Second
 )
@@ -116,6 +117,7 @@ type client struct {
 	kind, address string
 	heartbeatBody []byte
 	wakeUp        chan struct{} // starts a consumer's rebalance
+	nameServer    *client       // the client itself, if it uses an endpoint
 
 	mutex   sync.Mutex
 	current *connection
@@ -246,7 +248,7 @@ func (c *client) heartbeat() bool {
 // refreshRoute keeps the previous route if the request fails.
 func (c *client) refreshRoute(topic string) {
 	var route struct{ QueueDatas []struct{ ReadQueueNums int } }
-	response, err := c.call(codeRoute, fields{"topic": topic}, nil, callTimeout)
+	response, err := c.nameServer.call(codeRoute, fields{"topic": topic}, nil, callTimeout)
 	if err == nil && len(must(&route, json.Unmarshal(response.body, &route)).QueueDatas) > 0 {
 		c.mutex.Lock()
 		defer c.mutex.Unlock()
@@ -269,6 +271,10 @@ func (c *client) queuesOf(topic string) int {
 
 func startClient(kind string, heartbeat fields, topics ...string) *client {
 	c := newClient(kind, net.JoinHostPort(*front, endpointPort))
+	if c.nameServer = c; *hasGroup {
+		c.address = net.JoinHostPort(*front, groupPort)
+		c.nameServer = newClient(kind, net.JoinHostPort(*front, nameServerPort))
+	}
 	c.heartbeatBody = must(json.Marshal(heartbeat))
 	for c.queuesOf(topics[0]) == 0 {
 		time.Sleep(time.Second)
