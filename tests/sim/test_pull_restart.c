@@ -354,6 +354,22 @@ static void an_unlisted_consumer_gets_each_round_even_if_the_next_is_pending(voi
 	assert_int_equal(count_notifications_of_pull(), 1);
 }
 
+static void one_notification_covers_the_earlier_rounds_of_all_groups(void **state)
+{
+	(void)state;
+	join_as_push_consumer(w, B);
+	pass_ms(w, 1000);
+	(void)ask(w, B, REQ_HEART_BEAT, NULL,
+		  "{\"clientID\":\"me\",\"consumerDataSet\":[{\"groupName\":\"Later\"}]}");
+	pass_ms(w, 1000);
+	n_notifications = 0;
+	(void)ask(w, A, REQ_PULL_MESSAGE,
+		  FIELDS("consumerGroup", "Later", "topic", TOPIC, "queueId", "0", "queueOffset",
+			 "0", "maxMsgNums", "1", "sysFlag", "4", "subscription", "*"), "");
+	assert_int_equal(n_notifications, 1);
+	assert_int_equal(count_notifications_of_pull(), 0);
+}
+
 #define SCENE(name) cmocka_unit_test_setup_teardown(name, begin_scene, end_scene)
 
 int main(void)
@@ -374,6 +390,7 @@ int main(void)
 		SCENE(an_older_connection_has_lost_no_pull),
 		SCENE(a_group_that_starts_after_the_loss_is_not_restarted),
 		SCENE(an_unlisted_consumer_gets_each_round_even_if_the_next_is_pending),
+		SCENE(one_notification_covers_the_earlier_rounds_of_all_groups),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
