@@ -455,6 +455,24 @@ static void a_closed_client_gives_back_what_a_slow_pop_has_taken(void **state)
 	in_each_mode(close_during_a_pop);
 }
 
+/* A role change of the gateway's broker ends its links too, but the crash is easier to time. */
+static void a_master_takes_back_a_slow_pop_whose_link_has_ended(void **state)
+{
+	(void)state;
+	struct result first = start_and_receive(PLAIN, 0);
+	assert_int_equal(ack(A, first), OK);
+	store_lite(A, "mine");
+	sim_node_pause(w->members[B]->node, 800 * MS_NS);
+	struct mosaic_receive r = { .call = call_with(on_received), .flags = RENEW,
+				    .topic = slice_str(TOPIC), .group = slice_str("G"),
+				    .broker = slice_str("b0"), .wait_ms = 20000 };
+	AT(OTHER, api->receive(client, &r));
+	pass_ms(w, 100);
+	crash(w, OTHER, MOSAIC_CRASH_PROCESS);
+	assert_int_equal(receive(A, 3000, 0), 1);
+	assert_int_equal(last.attempt, first.attempt);
+}
+
 static void an_idle_poll_does_not_delay_a_stop(void **state)
 {
 	(void)state;
@@ -616,6 +634,7 @@ int main(void)
 		CASE(a_give_back_does_not_shorten_a_retry_delay),
 		CASE(an_abandoned_poll_holds_ordered_messages_for_a_second),
 		CASE(a_closed_client_gives_back_what_a_slow_pop_has_taken),
+		CASE(a_master_takes_back_a_slow_pop_whose_link_has_ended),
 		CASE(an_idle_poll_does_not_delay_a_stop),
 		CASE(a_repeated_attempt_keeps_the_messages_of_an_abandoned_poll),
 		CASE(a_delivery_becomes_one_dead_letter),

@@ -137,6 +137,14 @@ void journal_add(struct journal *j, const struct entry *e)
 	entry_write(&open_page(j, false)->writer, e);
 }
 
+void journal_add_unawaited(struct journal *j, const struct entry *e)
+{
+	if (!j->is_started)
+		return;
+	journal_add(j, e);
+	j->tables->host->timer_start(j->tables->host, &j->retry, 0);
+}
+
 void journal_add_barrier(struct journal *j)
 {
 	(void)open_page(j, false);
@@ -245,10 +253,12 @@ void journal_start(struct journal *j)
 {
 	j->end = log_end(j->tables->log);
 	j->overdue_end = 0;
+	j->is_started = true;
 }
 
 void journal_stop(struct journal *j)
 {
+	j->is_started = false;
 	journal_flush(j);
 	LIST_FOR_SAFE(it, &j->pages) /* the next master finds the same corrections */
 		page_free(j, LIST_ENTRY(it, struct page, link));

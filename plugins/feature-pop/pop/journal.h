@@ -49,6 +49,7 @@ struct journal {
 	uint64_t end;      /* of the last record */
 	uint64_t overdue_end; /* of the last record that was not flushed or replicated in time */
 	struct mosaic_timer retry;
+	bool is_started;
 };
 
 void journal_init(struct journal *j); /* the members above are set */
@@ -62,6 +63,8 @@ bool journal_admits(struct journal *j, const struct ticket *to);
  * would count as delivery attempts, and an outage would turn unseen messages into dead letters. */
 bool journal_is_stalled(const struct journal *j);
 void journal_add(struct journal *j, const struct entry *e);
+/* Adds an entry outside a request, and writes it soon. A stopped journal ignores it. */
+void journal_add_unawaited(struct journal *j, const struct entry *e);
 /* Ensures that the next journal_write() appends a record, if need be one without entries. */
 void journal_add_barrier(struct journal *j);
 /* Applies an entry at once, and writes it before any later entry as soon as the log has space. It

@@ -26,6 +26,8 @@ struct answer {
 	int64_t pop_ms, invisible_ms, n_left;
 	struct buf starts, offsets, counts, records;
 	struct outbox_charge charge;
+	struct entry_writer leases; /* of an unordered pop, for give_back() */
+	uint64_t invisible_until_ns;
 };
 
 /* ---- sending ---- */
@@ -59,11 +61,32 @@ static void answer_write(struct answer *a, const struct ticket *to, int32_t code
 		reply_end(&r);
 }
 
+/* The connection has closed while the response waited for the disk or a slave. No consumer has a
+ * receipt, so the messages need not stay invisible. An ordered consumer repeats its attempt id
+ * instead, and may already have them again. */
+static void give_back(const struct answer *a)
+{
+	struct journal *journal = a->owed.journal;
+	if (host_now_ns(journal->tables->host) >= a->invisible_until_ns)
+		return; /* another pop may have them, with an entry that is not written yet */
+	struct unpacker entries = entries_of(entry_writer_body(&a->leases));
+	for (struct entry e = { 0 }; entry_read(&entries, &e);) {
+		e.set = ledger_fitting(journal->ledger, &e, e.pop_ms);
+		e.kind = ENTRY_SUSPEND;
+		e.invisible_ms = 0;
+		if (e.set != 0)
+			journal_add_unawaited(journal, &e);
+	}
+}
+
 /* Also when disk or slave are late: a lease that gets lost lets its message come early, no more. */
 static void answer_found(struct owed *owed, int32_t code)
 {
 	(void)code;
-	answer_write(CONTAINER_OF(owed, struct answer, owed), &owed->to, RES_SUCCESS);
+	struct answer *a = CONTAINER_OF(owed, struct answer, owed);
+	if (!peer_is_open(owed->to.peer))
+		give_back(a);
+	answer_write(a, &owed->to, RES_SUCCESS);
 }
 
 static void answer_release(struct owed *owed)
@@ -73,6 +96,7 @@ static void answer_release(struct owed *owed)
 	buf_free(&a->offsets);
 	buf_free(&a->counts);
 	buf_free(&a->records);
+	buf_free(&a->leases.body);
 	outbox_release(&a->charge);
 }
 
@@ -244,9 +268,11 @@ static void report_picks(const struct pop *p)
 	}
 }
 
-static void lease_picks(const struct pop *p)
+static void lease_picks(const struct pop *p, struct answer *a)
 {
 	const struct pick *end = p->picks + p->n_picks;
+	a->invisible_until_ns =
+		host_now_ns(p->pops->tables.host) + (uint64_t)p->invisible_ms * MS_NS;
 	for (const struct pick *pick = p->picks; pick < end;) {
 		struct entry e = { .kind = pick->kind,
 				   .topic = slice(pick->topic->name, pick->topic->name_len),
@@ -262,6 +288,8 @@ static void lease_picks(const struct pop *p)
 		} while (++pick < end && !is_first_of_queue(p, pick) && pick->kind == e.kind &&
 			 pick->offset - e.offset < ENTRY_SET_BITS);
 		journal_add(&p->pops->journal, &e);
+		if (!p->is_ordered)
+			entry_write(&a->leases, &e);
 	}
 	report_picks(p);
 	p->pops->stats.popped += p->n_picks;
@@ -284,7 +312,7 @@ void pop_answer(struct pop *p)
 			      .invisible_ms = p->invisible_ms,
 			      .n_left = p->n_left + (p->only_looks ? p->n_picks : 0) };
 	if (!p->only_looks)
-		lease_picks(p);
+		lease_picks(p, a);
 	for (uint32_t i = 0; i < p->n_picks; i++)
 		describe(p, &p->picks[i], a);
 	take_records(p, &a->records);
