@@ -428,6 +428,18 @@ static void an_abandoned_poll_holds_ordered_messages_for_a_second(void **state)
 	}
 }
 
+/* Returns while the pop has taken a message, and its response waits for the slave. */
+static void begin_slow_pop(enum who via, struct mosaic_receive *r)
+{
+	store_lite(A, "mine");
+	sim_node_pause(w->members[B]->node, 800 * MS_NS);
+	*r = (struct mosaic_receive){ .call = call_with(on_received), .flags = RENEW,
+				      .topic = slice_str(TOPIC), .group = slice_str("G"),
+				      .broker = slice_str("b0"), .wait_ms = 20000 };
+	AT(via, api->receive(client, r));
+	pass_ms(w, 100);
+}
+
 /* The slave is slow, so the pop has taken the message long before its response arrives. */
 static void close_during_a_pop(enum consumption mode)
 {
@@ -436,13 +448,8 @@ static void close_during_a_pop(enum consumption mode)
 			stop_cluster(NULL);
 		enum who via = is_local ? A : OTHER;
 		assert_int_equal(ack(A, start_and_receive(mode, 0)), OK);
-		store_lite(A, "mine");
-		sim_node_pause(w->members[B]->node, 800 * MS_NS);
-		struct mosaic_receive r = { .call = call_with(on_received), .flags = RENEW,
-					    .topic = slice_str(TOPIC), .group = slice_str("G"),
-					    .broker = slice_str("b0"), .wait_ms = 20000 };
-		AT(via, api->receive(client, &r));
-		pass_ms(w, 100);
+		struct mosaic_receive r;
+		begin_slow_pop(via, &r);
 		AT(via, api->client_close(client, 0));
 		assert_int_equal(await(), MOSAIC_OUTCOME_CANCELED);
 		assert_int_equal(receive(is_local ? OTHER : A, 3000, 0), 1);
@@ -461,13 +468,8 @@ static void a_master_takes_back_a_slow_pop_whose_link_has_ended(void **state)
 	(void)state;
 	struct result first = start_and_receive(PLAIN, 0);
 	assert_int_equal(ack(A, first), OK);
-	store_lite(A, "mine");
-	sim_node_pause(w->members[B]->node, 800 * MS_NS);
-	struct mosaic_receive r = { .call = call_with(on_received), .flags = RENEW,
-				    .topic = slice_str(TOPIC), .group = slice_str("G"),
-				    .broker = slice_str("b0"), .wait_ms = 20000 };
-	AT(OTHER, api->receive(client, &r));
-	pass_ms(w, 100);
+	struct mosaic_receive r;
+	begin_slow_pop(OTHER, &r);
 	crash(w, OTHER, MOSAIC_CRASH_PROCESS);
 	assert_int_equal(receive(A, 3000, 0), 1);
 	assert_int_equal(last.attempt, first.attempt);

@@ -49,7 +49,7 @@ struct journal {
 	uint64_t end;      /* of the last record */
 	uint64_t overdue_end; /* of the last record that was not flushed or replicated in time */
 	struct mosaic_timer retry;
-	bool is_started;
+	bool is_started; /* unlike state_leads(), already false while the journal stops */
 };
 
 void journal_init(struct journal *j); /* the members above are set */

@@ -271,7 +271,8 @@ func (c *client) queuesOf(topic string) int {
 
 func startClient(kind string, heartbeat fields, topics ...string) *client {
 	c := newClient(kind, net.JoinHostPort(*front, endpointPort))
-	if c.nameServer = c; *hasGroup {
+	c.nameServer = c
+	if *hasGroup {
 		c.address = net.JoinHostPort(*front, groupPort)
 		c.nameServer = newClient(kind, net.JoinHostPort(*front, nameServerPort))
 	}
