@@ -22,7 +22,7 @@
 
 struct answer {
 	struct owed owed;
-	bool is_peek, is_ordered;
+	bool is_peek, is_ordered, has_sent_receipts;
 	int64_t pop_ms, invisible_ms, n_left;
 	struct buf starts, offsets, counts, records;
 	struct outbox_charge charge;
@@ -61,9 +61,9 @@ static void answer_write(struct answer *a, const struct ticket *to, int32_t code
 		reply_end(&r);
 }
 
-/* The connection has closed while the response waited for the disk or a slave. No consumer has a
- * receipt, so the messages need not stay invisible. An ordered consumer repeats its attempt id
- * instead, and may already have them again. */
+/* The pop has ended with an error, or its connection has closed while the response waited. No
+ * consumer has a receipt, so the messages need not stay invisible. An ordered consumer repeats its
+ * attempt id instead, and may already have them again. */
 static void give_back(const struct answer *a)
 {
 	struct journal *journal = a->owed.journal;
@@ -84,20 +84,26 @@ static void answer_found(struct owed *owed, int32_t code)
 {
 	(void)code;
 	struct answer *a = CONTAINER_OF(owed, struct answer, owed);
-	if (!peer_is_open(owed->to.peer))
-		give_back(a);
+	a->has_sent_receipts = peer_is_open(owed->to.peer);
 	answer_write(a, &owed->to, RES_SUCCESS);
 }
 
-static void answer_release(struct owed *owed)
+static void answer_fini(struct answer *a)
 {
-	struct answer *a = CONTAINER_OF(owed, struct answer, owed);
 	buf_free(&a->starts);
 	buf_free(&a->offsets);
 	buf_free(&a->counts);
 	buf_free(&a->records);
 	buf_free(&a->leases.body);
 	outbox_release(&a->charge);
+}
+
+static void answer_release(struct owed *owed)
+{
+	struct answer *a = CONTAINER_OF(owed, struct answer, owed);
+	if (!a->has_sent_receipts)
+		give_back(a);
+	answer_fini(a);
 }
 
 static void answer_notification(const struct request *req, bool has_message, bool is_full)
@@ -123,7 +129,7 @@ void pop_answer_nothing(struct pops *pops, const struct request *req, bool is_fu
 		answer_write(&a, &req->ticket, RES_PULL_NOT_FOUND);
 	else
 		answer_write(&a, &req->ticket, is_full ? RES_POLLING_FULL : RES_POLLING_TIMEOUT);
-	answer_release(&a.owed);
+	answer_fini(&a);
 }
 
 /* ---- the header ---- */

@@ -568,7 +568,7 @@ static void pops_wait_after_one_has_failed_for_a_late_slave(void **state)
 	gate_set_ackable(gate, log_end(x->r.log));
 	pass_ms(x, 200);
 	gate_set_ackable(gate, log_end(x->r.log));
-	answer_has(x, x->c, "b");
+	answer_has(x, x->c, "a b");
 	gate->repl_gates = false;
 }
 
