@@ -463,7 +463,7 @@ static void a_closed_client_gives_back_what_a_slow_pop_has_taken(void **state)
 }
 
 /* A role change of the gateway's broker ends its links too, but the crash is easier to time. */
-static void a_master_takes_back_a_slow_pop_whose_link_has_ended(void **state)
+static void a_master_gives_back_a_slow_pop_whose_link_has_ended(void **state)
 {
 	(void)state;
 	struct result first = start_and_receive(PLAIN, 0);
@@ -636,7 +636,7 @@ int main(void)
 		CASE(a_give_back_does_not_shorten_a_retry_delay),
 		CASE(an_abandoned_poll_holds_ordered_messages_for_a_second),
 		CASE(a_closed_client_gives_back_what_a_slow_pop_has_taken),
-		CASE(a_master_takes_back_a_slow_pop_whose_link_has_ended),
+		CASE(a_master_gives_back_a_slow_pop_whose_link_has_ended),
 		CASE(an_idle_poll_does_not_delay_a_stop),
 		CASE(a_repeated_attempt_keeps_the_messages_of_an_abandoned_poll),
 		CASE(a_delivery_becomes_one_dead_letter),

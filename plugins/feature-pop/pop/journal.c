@@ -139,7 +139,8 @@ void journal_add(struct journal *j, const struct entry *e)
 
 void journal_add_unawaited(struct journal *j, const struct entry *e)
 {
-	if (!j->is_started)
+	/* A log can break while it appends the last page, which must then stay unchanged. */
+	if (!j->is_started || log_is_broken(j->tables->log))
 		return;
 	journal_add(j, e);
 	j->tables->host->timer_start(j->tables->host, &j->retry, 0);
@@ -229,8 +230,10 @@ int journal_write(struct journal *j)
 
 void journal_flush(struct journal *j)
 {
-	if (journal_write(j) == MOSAIC_E_AGAIN)
-		give_up(j, MOSAIC_E_AGAIN);
+	/* The responses of the first round can add entries. The second round has no responses. */
+	for (int round = 0; round < 2; round++)
+		if (journal_write(j) == MOSAIC_E_AGAIN)
+			give_up(j, MOSAIC_E_AGAIN);
 }
 
 static void write_again(struct mosaic_timer *timer)

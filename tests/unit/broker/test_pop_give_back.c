@@ -35,6 +35,14 @@ static void a_closed_connection_costs_no_time_and_no_attempt(void **state)
 	assert_int_equal(figures(x).popped_again, 0);
 }
 
+static void a_client_that_does_not_read_costs_no_time(void **state)
+{
+	struct pop_rig *x = *state;
+	fake_conn_block(begin_slow_pop(x, PLAIN), true);
+	flush(x);
+	pop_gives(x, PLAIN, "a");
+}
+
 static void a_replication_timeout_costs_no_time_and_no_attempt(void **state)
 {
 	struct pop_rig *x = *state;
@@ -88,6 +96,48 @@ static void an_expired_pop_does_not_give_back_what_another_has_taken(void **stat
 	pop_gives(x, PLAIN, "");
 }
 
+static void a_pop_from_before_a_reset_does_not_give_back_what_another_has_taken(void **state)
+{
+	struct pop_rig *x = *state;
+	struct mosaic_conn *first = begin_slow_pop(x, PLAIN);
+	x->r.log->gate.flush_gates = false;
+	pop_rig_reset(x, "G", 0, 0);
+	pass_ms(x, 1);
+	pop_gives(x, PLAIN, "a");
+	close_and_flush(x, first);
+	pop_gives(x, PLAIN, "");
+}
+
+static const struct mosaic_store_ops *real_store;
+
+/* An append reserves its consume-queue entry first, and then its record. */
+static int32_t room_for_one(struct mosaic_stream *stream, uint32_t len, struct mosaic_span *span)
+{
+	if (len > QUEUE_UNIT_BYTES)
+		slow_disk.ops.reserve = no_room;
+	return real_store->reserve(stream, len, span);
+}
+
+/* The deletion writes the waiting pop. The entry that gives its message back finds no space. */
+static void a_deleted_group_gets_no_offset(void **state)
+{
+	struct pop_rig *x = *state;
+	struct mosaic_conn *c = rig_dial(&x->r);
+	send_to(x, 0, "ab");
+	pop_gives(x, ASK(.most = 1), "a");
+	fill_disk(x, MOSAIC_E_AGAIN);
+	post_pop(c, PLAIN);
+	rig_no_answer(&x->r, c);
+	fake_conn_close(c);
+	fake_host_run(&x->r.host);
+	real_store = x->r.store_ops;
+	slow_disk.ops.reserve = room_for_one;
+	offsets_delete_group(x->r.broker->tables.offsets, slice_str("G"));
+	restore_disk(x);
+	pass_ms(x, 10);
+	assert_int_equal(pop_rig_offset(x, "G", 0), -1);
+}
+
 static void a_former_master_appends_nothing(void **state)
 {
 	struct pop_rig *x = *state;
@@ -102,10 +152,13 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 		CASE(a_closed_connection_costs_no_time_and_no_attempt),
+		CASE(a_client_that_does_not_read_costs_no_time),
 		CASE(a_replication_timeout_costs_no_time_and_no_attempt),
 		CASE(a_late_response_keeps_its_messages),
 		CASE(an_ordered_pop_keeps_its_messages_for_its_attempt),
 		CASE(an_expired_pop_does_not_give_back_what_another_has_taken),
+		CASE(a_pop_from_before_a_reset_does_not_give_back_what_another_has_taken),
+		CASE(a_deleted_group_gets_no_offset),
 		CASE(a_former_master_appends_nothing),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
