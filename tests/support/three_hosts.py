@@ -49,9 +49,9 @@ def start_cluster(topics: tuple[str, ...], *init_options: str) -> None:
         lab('lab_until', topic, 'mosaic', 'admin', 'create-topic', topic, '--queues', '2')
 
 
-def start_balancer() -> None:
+def start_balancer(algorithm: str = 'first') -> None:
     # With `first`, all clients use one host, so that each of them meets the worst case.
-    config = (ROOT / 'examples/clusters/haproxy.cfg').read_text().replace('balance leastconn', 'balance first')
+    config = (ROOT / 'examples/clusters/haproxy.cfg').read_text().replace('balance leastconn', f'balance {algorithm}')
     Path(BALANCER, 'haproxy.cfg').write_text(config)
     Path(BALANCER, 'ca.pem').symlink_to('../cluster/admin/ca.pem')
     libraries = f'LD_LIBRARY_PATH={ROOT}/build/haproxy/usr/lib/{sysconfig.get_config_var("MULTIARCH")}'

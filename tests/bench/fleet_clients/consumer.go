@@ -18,6 +18,7 @@ const (
 	rebalanceInterval = time.Second // the minimum
 	commitPeriod      = 5 * time.Second
 	pullTimeout       = 30 * time.Second
+	firstPullDelay    = 500 * time.Millisecond
 	pullRetryDelay    = 3 * time.Second
 	offsetTimeout     = 5 * time.Second
 	lockTimeout       = time.Second
@@ -44,28 +45,26 @@ type ownedQueue struct {
 
 type pushConsumer struct {
 	*client
-	id         string
-	group      *group
-	state      *consumerState
-	isOrderly  bool
-	subVersion int64
+	id          string
+	group       *group
+	state       *consumerState
+	isOrderly   bool
+	subVersions map[string]*atomic.Int64 // by topic
 
 	owning sync.Mutex
 	owned  map[queueName]*ownedQueue
 }
 
 func runPushConsumer(id string, g *group, state *consumerState) {
-	c := &pushConsumer{id: id, group: g, state: state, isOrderly: g.kind == "orderly", subVersion: time.Now().UnixMilli(),
+	c := &pushConsumer{id: id, group: g, state: state, isOrderly: g.kind == "orderly", subVersions: map[string]*atomic.Int64{},
 		owned: map[queueName]*ownedQueue{}}
 	topics := []string{g.topic, "%RETRY%" + g.name}
-	var subscriptions []fields
 	for _, topic := range topics {
-		subscriptions = append(subscriptions, fields{"topic": topic, "subString": "*", "expressionType": "TAG", "subVersion": c.subVersion})
+		c.subVersions[topic] = new(atomic.Int64)
+		c.subVersions[topic].Store(time.Now().UnixMilli())
 	}
-	c.client = startClient(g.kind, fields{"clientID": id, "consumerDataSet": []fields{{"groupName": g.name,
-		"consumeType": "CONSUME_PASSIVELY", "messageModel": "CLUSTERING", "consumeFromWhere": "CONSUME_FROM_FIRST_OFFSET",
-		"subscriptionDataSet": subscriptions}}}, topics...)
-	every(commitPeriod, func() {
+	c.client = startClient(g.kind, c.describe, topics...)
+	c.schedule(commitPeriod, func() {
 		for _, q := range c.ownedQueues() {
 			c.commit(q)
 		}
@@ -74,6 +73,17 @@ func runPushConsumer(id string, g *group, state *consumerState) {
 		every(lockPeriod, func() { c.lock(c.ownedQueues()...) })
 	}
 	c.rebalanceForever(topics)
+}
+
+// describe returns the content of a heartbeat.
+func (c *pushConsumer) describe() fields {
+	var subscriptions []fields
+	for _, topic := range slices.Sorted(maps.Keys(c.subVersions)) {
+		subscriptions = append(subscriptions,
+			fields{"topic": topic, "subString": "*", "expressionType": "TAG", "subVersion": c.subVersions[topic].Load()})
+	}
+	return fields{"clientID": c.id, "consumerDataSet": []fields{{"groupName": c.group.name, "consumeType": "CONSUME_PASSIVELY",
+		"messageModel": "CLUSTERING", "consumeFromWhere": "CONSUME_FROM_FIRST_OFFSET", "subscriptionDataSet": subscriptions}}}
 }
 
 func (c *pushConsumer) ownedQueues() []*ownedQueue {
@@ -135,6 +145,7 @@ func (c *pushConsumer) rebalance(topic string) bool {
 	}
 	nLeft := len(slices.DeleteFunc(missing, c.take))
 	if nDropped > 0 || nLeft < len(missing) { // RebalancePushImpl.messageQueueChanged()
+		c.subVersions[topic].Store(time.Now().UnixMilli())
 		c.heartbeat()
 	}
 	return nLeft == 0
@@ -167,7 +178,7 @@ func (c *pushConsumer) take(name queueName) bool {
 	c.owned[name] = q
 	c.owning.Unlock()
 	c.report(q.Topic, true)
-	go c.pullUntilDropped(q)
+	time.AfterFunc(firstPullDelay, func() { c.pullUntilDropped(q) })
 	return true
 }
 
@@ -224,7 +235,8 @@ func (c *pushConsumer) pullUntilDropped(q *ownedQueue) {
 	for committed := q.consumed.Load(); !q.isDropped.Load(); {
 		offset, values := q.consumed.Load(), c.queueFields(q)
 		maps.Copy(values, fields{"queueOffset": offset, "maxMsgNums": batch, "sysFlag": pullCommits | pullSuspends,
-			"commitOffset": committed, "suspendTimeoutMillis": longPoll.Milliseconds(), "subVersion": c.subVersion, "expressionType": "TAG"})
+			"commitOffset": committed, "suspendTimeoutMillis": longPoll.Milliseconds(), "subVersion": c.subVersions[q.Topic].Load(),
+			"expressionType": "TAG"})
 		if committed == 0 {
 			values["sysFlag"] = pullSuspends
 		}

@@ -250,6 +250,6 @@ func (l *eventLog) print() {
 	l.Lock()
 	defer l.Unlock()
 	for _, text := range slices.Sorted(maps.Keys(l.counts)) {
-		fmt.Fprintf(os.Stderr, "%8d %s\n", l.counts[text], text)
+		fmt.Fprintf(os.Stderr, "%8d %s%s\n", l.counts[text], *prefix, text)
 	}
 }

@@ -1,4 +1,4 @@
-// The clients of tests/bench/fleet: thousands of imitated RocketMQ clients, each with its own TLS connection.
+// The clients of tests/bench/fleet: thousands of imitated RocketMQ clients, each with its own connections.
 //
 // The program reports each stage with a line on standard output, and begins the next after a line on standard input:
 //
@@ -20,6 +20,7 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"runtime/metrics"
 	"slices"
 	"strings"
 	"time"
@@ -41,9 +42,11 @@ var (
 	master     = flag.String("master", "", "the master's HOST:PORT, at which the topics are created")
 	front      = flag.String("front", "", "the IP address that all clients connect to")
 	hasGroup   = flag.Bool("group", false, "remoting clients use a NameServer and the group address instead of the endpoint")
+	isPlain    = flag.Bool("plain", false, "remoting clients use no TLS")
 	serverName = flag.String("name", "", "a name in every server's certificate; $SSL_CERT_FILE names the authority")
 	user       = flag.String("user", "", "the user of all clients; $FLEET_SECRET is the secret")
 	kindNames  = flag.String("kinds", "", "pull, orderly and grpc, separated by commas")
+	prefix     = flag.String("prefix", "", "prefix for the names of topics, groups and clients")
 	nConsumers = flag.Int("consumers", 0, "number of consumers")
 	nProducers = flag.Int("producers", 0, "number of producers")
 	interval   = flag.Duration("interval", 0, "time between two sends of a producer")
@@ -60,10 +63,14 @@ func must[T any](value T, err error) T {
 	return value
 }
 
+func newDialer(timeout time.Duration) *net.Dialer {
+	return &net.Dialer{Timeout: timeout, KeepAlive: -1}
+}
+
 func dialTLS(address string, timeout time.Duration, protocols ...string) (net.Conn, error) {
 	// Go's default, a post-quantum key share, would cost processor time that the servers need.
 	curves := []tls.CurveID{tls.X25519, tls.CurveP256, tls.CurveP384}
-	dialer := tls.Dialer{NetDialer: &net.Dialer{Timeout: timeout, KeepAlive: -1},
+	dialer := tls.Dialer{NetDialer: newDialer(timeout),
 		Config: &tls.Config{ServerName: *serverName, NextProtos: protocols, CurvePreferences: curves}}
 	return dialer.Dial("tcp", address)
 }
@@ -100,9 +107,23 @@ func rampUp(what string, count int, groups []*group, start func(i int), isReady 
 	}
 }
 
+// longestQueueing returns the longest time for which a runnable client has waited for the others in this process.
+// Real clients have processors of their own, so they do not lose this time.
+func longestQueueing() (seconds float64) {
+	samples := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
+	metrics.Read(samples)
+	histogram := samples[0].Value.Float64Histogram()
+	for i, count := range histogram.Counts {
+		if count > 0 {
+			seconds = histogram.Buckets[i]
+		}
+	}
+	return seconds
+}
+
 func startConsumer(g *group, number int) {
 	state := g.addConsumer()
-	if id := fmt.Sprintf("consumer@%d", number); g.kind == "grpc" {
+	if id := fmt.Sprintf("%sconsumer@%d", *prefix, number); g.kind == "grpc" {
 		go runSimpleConsumer(id, g, state)
 	} else {
 		go runPushConsumer(id, g, state)
@@ -111,7 +132,7 @@ func startConsumer(g *group, number int) {
 
 func startProducer(g *group, number int) {
 	p := g.addProducer()
-	if id := fmt.Sprintf("producer@%d", number); g.kind == "grpc" {
+	if id := fmt.Sprintf("%sproducer@%d", *prefix, number); g.kind == "grpc" {
 		go func() { p.run(newGrpcSender(id, g)) }()
 	} else {
 		go func() { p.run(newRemotingSender(id, g)) }()
@@ -133,7 +154,7 @@ func main() {
 	groups := make([]*group, max(len(kinds), (*nConsumers+groupSize-1)/groupSize))
 	for i := range groups {
 		kind := kinds[i%len(kinds)]
-		groups[i] = &group{kind: kind, name: fmt.Sprintf("%s-%d", kind, i), topic: fmt.Sprintf("Fleet%d", i)}
+		groups[i] = &group{kind: kind, name: fmt.Sprintf("%s%s-%d", *prefix, kind, i), topic: fmt.Sprintf("%sFleet%d", *prefix, i)}
 	}
 	createTopics(groups)
 	finishStage("prepared")
@@ -161,5 +182,6 @@ func main() {
 		g.judge(results[g.kind])
 	}
 	events.print()
+	fmt.Fprintf(os.Stderr, "%sclients have waited up to %.1f s for each other\n", *prefix, longestQueueing())
 	fmt.Println(string(must(json.Marshal(results))))
 }

@@ -36,6 +36,7 @@ const (
 	endpointPort, nameServerPort, groupPort = "8080", "9876", "10911"
 
 	brokerName      = "broker-a"
+	masterID        = 0
 	heartbeatPeriod = 30 * time.Second
 )
 
@@ -115,13 +116,17 @@ func (c *connection) write(request *command, response chan *command) {
 
 type client struct {
 	kind, address string
-	heartbeatBody []byte
+	heartbeatData func() fields
 	wakeUp        chan struct{} // starts a consumer's rebalance
 	nameServer    *client       // the client itself, if it uses an endpoint
 
+	beating, scheduler sync.Mutex // held during a heartbeat, and during a periodic task
+
 	mutex   sync.Mutex
 	current *connection
-	routes  map[string]int // the number of queues of each topic
+	routes  map[string]int     // the number of queues of each topic
+	slaves  map[string]*client // by address, also former ones; nil unless this is a consumer that uses the group address
+	listed  []*client          // the slaves in the latest route
 }
 
 func newClient(kind, address string) *client {
@@ -144,13 +149,20 @@ func (c *client) abandon(conn *connection) {
 	}
 }
 
+func (c *client) dial() (net.Conn, error) {
+	if *isPlain {
+		return newDialer(callTimeout).Dial("tcp", c.address)
+	}
+	return dialTLS(c.address, callTimeout)
+}
+
 // serve opens a connection and reads from it until it fails. Its outstanding requests then fail at once.
 func (c *client) serve(conn *connection) {
 	defer func() {
 		c.abandon(conn)
 		close(conn.closed)
 	}()
-	socket, err := dialTLS(c.address, callTimeout)
+	socket, err := c.dial()
 	if err != nil {
 		return
 	}
@@ -240,19 +252,61 @@ func (c *client) oneway(code int, values fields, body []byte) {
 	}
 }
 
+// heartbeat returns true if the master has responded. A consumer also registers at each slave in its route.
+// It does nothing while another heartbeat is in progress.
 func (c *client) heartbeat() bool {
-	_, err := c.call(codeHeartbeat, nil, c.heartbeatBody, callTimeout)
+	if !c.beating.TryLock() {
+		return false
+	}
+	defer c.beating.Unlock()
+	body := must(json.Marshal(c.heartbeatData()))
+	_, err := c.call(codeHeartbeat, nil, body, callTimeout)
+	c.mutex.Lock()
+	slaves := c.listed
+	c.mutex.Unlock()
+	for _, slave := range slaves {
+		slave.call(codeHeartbeat, nil, body, callTimeout)
+	}
 	return err == nil
+}
+
+// updateSlaves lists a route's slaves in the order of their IDs. The caller holds the mutex.
+func (c *client) updateSlaves(addresses map[int64]string) {
+	delete(addresses, masterID)
+	c.listed = nil
+	for _, id := range slices.Sorted(maps.Keys(addresses)) {
+		address := addresses[id]
+		if c.slaves[address] == nil {
+			c.slaves[address] = newClient(c.kind+" at a slave", address)
+			c.slaves[address].wakeUp = c.wakeUp
+		}
+		c.listed = append(c.listed, c.slaves[address])
+	}
+}
+
+// schedule repeats a task on the real client's only timer thread, where a slow task delays the others.
+func (c *client) schedule(period time.Duration, task func()) {
+	every(period, func() {
+		c.scheduler.Lock()
+		defer c.scheduler.Unlock()
+		task()
+	})
 }
 
 // refreshRoute keeps the previous route if the request fails.
 func (c *client) refreshRoute(topic string) {
-	var route struct{ QueueDatas []struct{ ReadQueueNums int } }
+	var route struct {
+		QueueDatas  []struct{ ReadQueueNums int }
+		BrokerDatas []struct{ BrokerAddrs map[int64]string }
+	}
 	response, err := c.nameServer.call(codeRoute, fields{"topic": topic}, nil, callTimeout)
 	if err == nil && len(must(&route, json.Unmarshal(response.body, &route)).QueueDatas) > 0 {
 		c.mutex.Lock()
 		defer c.mutex.Unlock()
 		c.routes[topic] = route.QueueDatas[0].ReadQueueNums
+		if c.slaves != nil {
+			c.updateSlaves(route.BrokerDatas[0].BrokerAddrs)
+		}
 	}
 }
 
@@ -269,14 +323,17 @@ func (c *client) queuesOf(topic string) int {
 	return cached()
 }
 
-func startClient(kind string, heartbeat fields, topics ...string) *client {
+func startClient(kind string, heartbeatData func() fields, topics ...string) *client {
 	c := newClient(kind, net.JoinHostPort(*front, endpointPort))
 	c.nameServer = c
 	if *hasGroup {
 		c.address = net.JoinHostPort(*front, groupPort)
 		c.nameServer = newClient(kind, net.JoinHostPort(*front, nameServerPort))
+		if heartbeatData()["consumerDataSet"] != nil {
+			c.slaves = map[string]*client{}
+		}
 	}
-	c.heartbeatBody = must(json.Marshal(heartbeat))
+	c.heartbeatData = heartbeatData
 	for c.queuesOf(topics[0]) == 0 {
 		time.Sleep(time.Second)
 	}
@@ -285,8 +342,8 @@ func startClient(kind string, heartbeat fields, topics ...string) *client {
 		time.Sleep(time.Second)
 	}
 	c.requestRebalance()
-	every(heartbeatPeriod, func() { c.heartbeat() })
-	every(routePeriod, func() {
+	c.schedule(heartbeatPeriod, func() { c.heartbeat() })
+	c.schedule(routePeriod, func() {
 		for _, topic := range topics {
 			c.refreshRoute(topic)
 		}
@@ -301,7 +358,8 @@ func isRetriable(err error) bool {
 
 // newRemotingSender returns a function that sends one message. All its attempts share one timeout.
 func newRemotingSender(id string, g *group) func(queue int, id string, body []byte) error {
-	c := startClient(g.kind, fields{"clientID": id, "producerDataSet": []fields{{"groupName": g.topic}}}, g.topic)
+	heartbeat := fields{"clientID": id, "producerDataSet": []fields{{"groupName": g.topic}}}
+	c := startClient(g.kind, func() fields { return heartbeat }, g.topic)
 	attempts := sendAttempts
 	if g.kind == "orderly" {
 		attempts = 1 // the client does not retry a send to a selected queue
