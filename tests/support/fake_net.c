@@ -30,7 +30,7 @@ struct mosaic_conn {
 	uint32_t room_len;
 	struct mosaic_out_span *spans; /* written, not released yet */
 	struct mosaic_req release, closed;
-	bool is_blocked, release_posted, is_closing, is_closed;
+	bool is_blocked, refuses_spans, release_posted, is_closing, is_closed;
 	char why[96];
 	int32_t version, flag, next_opaque;
 };
@@ -249,7 +249,7 @@ static int32_t conn_send_span(struct mosaic_conn *conn, struct mosaic_out_span *
 	struct mosaic_out_span **last = &conn->spans;
 	if (conn->is_closing)
 		return MOSAIC_E_CLOSED;
-	if (conn->is_blocked)
+	if (conn->is_blocked || conn->refuses_spans)
 		return MOSAIC_E_AGAIN;
 	buf_append(&conn->out, span->ptr, span->len);
 	span->next = NULL;
@@ -456,6 +456,11 @@ void fake_conn_block(struct mosaic_conn *conn, bool blocked)
 	conn->is_blocked = blocked;
 	if (was_blocked && !blocked && !conn->is_closing)
 		conn->events->writable(conn->user, conn);
+}
+
+void fake_conn_refuse_spans(struct mosaic_conn *conn)
+{
+	conn->refuses_spans = true;
 }
 
 void fake_conn_close(struct mosaic_conn *conn)

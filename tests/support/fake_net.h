@@ -66,6 +66,8 @@ void fake_conn_version(struct mosaic_conn *conn, int32_t version);
 void fake_conn_set_flag(struct mosaic_conn *conn, int32_t flag);
 /* While blocked, reserve() and send_span() refuse; unblocking calls writable(). */
 void fake_conn_block(struct mosaic_conn *conn, bool blocked);
+/* Makes only send_span() refuse, as if a header still fitted but its body did not. */
+void fake_conn_refuse_spans(struct mosaic_conn *conn);
 /* The far end is gone: closed() runs at the next fake_host_run. */
 void fake_conn_close(struct mosaic_conn *conn);
 /* The same with the given arguments for closed(). */

@@ -63,7 +63,8 @@ bool journal_admits(struct journal *j, const struct ticket *to);
  * would count as delivery attempts, and an outage would turn unseen messages into dead letters. */
 bool journal_is_stalled(const struct journal *j);
 void journal_add(struct journal *j, const struct entry *e);
-/* Adds an entry outside a request, and writes it soon. A stopped journal ignores it. */
+/* Adds an entry outside a request, and writes it soon. Ignores it if the journal is stopped or the
+ * log is broken. */
 void journal_add_unawaited(struct journal *j, const struct entry *e);
 /* Ensures that the next journal_write() appends a record, if need be one without entries. */
 void journal_add_barrier(struct journal *j);

@@ -37,14 +37,13 @@ static void put_info(struct reply *r, const char *name, struct buf *info)
 	header_put_str(&r->w, name, buf_cstr(info));
 }
 
-/* Returns false if the connection takes no response. */
-static bool answer_write(struct answer *a, const struct ticket *to, int32_t code)
+static void answer_write(struct answer *a, const struct ticket *to, int32_t code)
 {
 	size_t room = REPLY_ROOM +
 		      HEADER_FIELD_ROOM(64, a->starts.len + a->offsets.len + a->counts.len);
 	struct reply r;
 	if (!reply_begin(&r, to, code, (uint32_t)room, 0))
-		return false;
+		return;
 	header_put_i64(&r.w, "popTime", a->is_peek ? 0 : a->pop_ms);
 	header_put_i64(&r.w, "invisibleTime", a->invisible_ms);
 	header_put_i64(&r.w, "reviveQid", a->is_ordered ? POP_ORDERED_REVIVE_QUEUE : 0);
@@ -60,7 +59,6 @@ static bool answer_write(struct answer *a, const struct ticket *to, int32_t code
 		outbox_reply(&r, &a->records, &a->charge);
 	else
 		reply_end(&r);
-	return true;
 }
 
 /* The pop has ended with an error, or its connection has closed while the response waited. No
@@ -86,7 +84,8 @@ static void answer_found(struct owed *owed, int32_t code)
 {
 	(void)code;
 	struct answer *a = CONTAINER_OF(owed, struct answer, owed);
-	a->has_sent_receipts = answer_write(a, &owed->to, RES_SUCCESS);
+	answer_write(a, &owed->to, RES_SUCCESS); /* closes a connection that has no space for it */
+	a->has_sent_receipts = peer_is_open(owed->to.peer);
 }
 
 static void answer_fini(struct answer *a)

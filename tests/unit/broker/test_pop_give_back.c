@@ -43,6 +43,14 @@ static void a_client_that_does_not_read_costs_no_time(void **state)
 	pop_gives(x, PLAIN, "a");
 }
 
+static void a_body_that_does_not_fit_costs_no_time(void **state)
+{
+	struct pop_rig *x = *state;
+	fake_conn_refuse_spans(begin_slow_pop(x, PLAIN));
+	flush(x);
+	pop_gives(x, PLAIN, "a");
+}
+
 static void a_replication_timeout_costs_no_time_and_no_attempt(void **state)
 {
 	struct pop_rig *x = *state;
@@ -153,6 +161,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 		CASE(a_closed_connection_costs_no_time_and_no_attempt),
 		CASE(a_client_that_does_not_read_costs_no_time),
+		CASE(a_body_that_does_not_fit_costs_no_time),
 		CASE(a_replication_timeout_costs_no_time_and_no_attempt),
 		CASE(a_late_response_keeps_its_messages),
 		CASE(an_ordered_pop_keeps_its_messages_for_its_attempt),
