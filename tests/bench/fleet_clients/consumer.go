@@ -63,7 +63,7 @@ func runPushConsumer(id string, g *group, state *consumerState) {
 		c.subVersions[topic] = new(atomic.Int64)
 		c.subVersions[topic].Store(time.Now().UnixMilli())
 	}
-	c.client = startClient(g.kind, c.describe, topics...)
+	c.client = startClient(g.kind, true, c.describe, topics...)
 	c.schedule(commitPeriod, func() {
 		for _, q := range c.ownedQueues() {
 			c.commit(q)

@@ -107,15 +107,18 @@ func rampUp(what string, count int, groups []*group, start func(i int), isReady 
 	}
 }
 
-// longestQueueing returns the longest time for which a runnable client has waited for the others in this process.
+// queueing returns a sample of the times for which runnable clients have waited for the others in this process.
 // Real clients have processors of their own, so they do not lose this time.
-func longestQueueing() (seconds float64) {
+func queueing() *metrics.Float64Histogram {
 	samples := []metrics.Sample{{Name: "/sched/latencies:seconds"}}
 	metrics.Read(samples)
-	histogram := samples[0].Value.Float64Histogram()
-	for i, count := range histogram.Counts {
-		if count > 0 {
-			seconds = histogram.Buckets[i]
+	return samples[0].Value.Float64Histogram()
+}
+
+func longestQueueingSince(before *metrics.Float64Histogram) (seconds float64) {
+	for i, count := range queueing().Counts {
+		if count > before.Counts[i] {
+			seconds = before.Buckets[i]
 		}
 	}
 	return seconds
@@ -165,6 +168,7 @@ func main() {
 	finishStage("ready")
 
 	events.reset()
+	queued := queueing()
 	for _, g := range groups {
 		g.beginCounting()
 	}
@@ -182,6 +186,6 @@ func main() {
 		g.judge(results[g.kind])
 	}
 	events.print()
-	fmt.Fprintf(os.Stderr, "%sclients have waited up to %.1f s for each other\n", *prefix, longestQueueing())
+	fmt.Fprintf(os.Stderr, "a %sclient has waited %.1f s for the others\n", *prefix, longestQueueingSince(queued))
 	fmt.Println(string(must(json.Marshal(results))))
 }

@@ -323,13 +323,13 @@ func (c *client) queuesOf(topic string) int {
 	return cached()
 }
 
-func startClient(kind string, heartbeatData func() fields, topics ...string) *client {
+func startClient(kind string, isConsumer bool, heartbeatData func() fields, topics ...string) *client {
 	c := newClient(kind, net.JoinHostPort(*front, endpointPort))
 	c.nameServer = c
 	if *hasGroup {
 		c.address = net.JoinHostPort(*front, groupPort)
 		c.nameServer = newClient(kind, net.JoinHostPort(*front, nameServerPort))
-		if heartbeatData()["consumerDataSet"] != nil {
+		if isConsumer {
 			c.slaves = map[string]*client{}
 		}
 	}
@@ -359,7 +359,7 @@ func isRetriable(err error) bool {
 // newRemotingSender returns a function that sends one message. All its attempts share one timeout.
 func newRemotingSender(id string, g *group) func(queue int, id string, body []byte) error {
 	heartbeat := fields{"clientID": id, "producerDataSet": []fields{{"groupName": g.topic}}}
-	c := startClient(g.kind, func() fields { return heartbeat }, g.topic)
+	c := startClient(g.kind, false, func() fields { return heartbeat }, g.topic)
 	attempts := sendAttempts
 	if g.kind == "orderly" {
 		attempts = 1 // the client does not retry a send to a selected queue
