@@ -61,7 +61,7 @@ static void answer_write(struct answer *a, const struct ticket *to, int32_t code
 		reply_end(&r);
 }
 
-/* The pop has ended with an error, or its connection has closed while the response waited. No
+/* The pop has ended with an error, or its connection has closed without the whole response. No
  * consumer has a receipt, so the messages need not stay invisible. An ordered consumer repeats its
  * attempt id instead, and may already have them again. */
 static void give_back(const struct answer *a)

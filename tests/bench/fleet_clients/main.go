@@ -186,6 +186,6 @@ func main() {
 		g.judge(results[g.kind])
 	}
 	events.print()
-	fmt.Fprintf(os.Stderr, "a %sclient has waited %.1f s for the others\n", *prefix, longestQueueingSince(queued))
+	fmt.Fprintf(os.Stderr, "the longest wait of a %sclient for the others was %.1f s\n", *prefix, longestQueueingSince(queued))
 	fmt.Println(string(must(json.Marshal(results))))
 }
