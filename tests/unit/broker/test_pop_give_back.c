@@ -1,4 +1,5 @@
 /* Pops that have taken messages, but whose consumer gets no receipts. */
+#include "pop/pops_priv.h"
 #include "pop_steps.h"
 
 /* Returns the connection of a pop that has taken "a", and whose response waits for the disk. */
@@ -156,6 +157,15 @@ static void a_former_master_appends_nothing(void **state)
 	assert_int_equal(log_end(x->r.log), end);
 }
 
+static void a_log_that_breaks_leaves_the_journal_unchanged(void **state)
+{
+	struct pop_rig *x = *state;
+	fake_conn_close(begin_slow_pop(x, PLAIN));
+	fake_host_run(&x->r.host);
+	log_fail(x->r.log, &(struct mosaic_error){ .code = MOSAIC_E_IO });
+	assert_true(journal_is_empty(&broker_pops(x->r.broker)->journal));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -169,6 +179,7 @@ int main(void)
 		CASE(a_pop_from_before_a_reset_does_not_give_back_what_another_has_taken),
 		CASE(a_deleted_group_gets_no_offset),
 		CASE(a_former_master_appends_nothing),
+		CASE(a_log_that_breaks_leaves_the_journal_unchanged),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
