@@ -252,8 +252,8 @@ func (c *client) oneway(code int, values fields, body []byte) {
 	}
 }
 
-// heartbeat returns true if the master has responded. A consumer also registers at each slave in its route.
-// It does nothing while another heartbeat is in progress.
+// heartbeat returns true if the master has responded. It is skipped while another heartbeat is in progress.
+// A consumer also registers at each slave in its route.
 func (c *client) heartbeat() bool {
 	if !c.beating.TryLock() {
 		return false
