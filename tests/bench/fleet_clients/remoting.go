@@ -252,7 +252,7 @@ func (c *client) oneway(code int, values fields, body []byte) {
 	}
 }
 
-// heartbeat returns true if the master has responded. It is skipped while another heartbeat is in progress.
+// heartbeat returns true if the master has responded. While one heartbeat is in progress, others are skipped.
 // A consumer also registers at each slave in its route.
 func (c *client) heartbeat() bool {
 	if !c.beating.TryLock() {
