@@ -139,7 +139,8 @@ target_link_options(sim_machine PRIVATE -Wl,--wrap=states_allow)
 mosaic_test(sim_pull_restart test_pull_restart.c sim LIBS sim_cluster)
 mosaic_inside(sim_pull_restart PRIVATE replica)
 target_link_options(sim_pull_restart PRIVATE
-	-Wl,--wrap=pull_restart_takes,--wrap=clients_wake_group,--wrap=call_begin)
+	-Wl,--wrap=pull_restart_takes,--wrap=clients_wake_group,--wrap=call_begin
+	-Wl,--wrap=clients_add_consumer)
 
 # Run-time settings of a replica group.
 mosaic_test(sim_settings test_settings.c sim LIBS sim_cluster)

@@ -1,11 +1,13 @@
 /* When `failover.restartPulls` restarts pulls, mostly at a replica that has had no heartbeat. */
 #include "log/replica_port.h"
+#include "messages/pulls.h"
 #include "replica/pull_restart.h"
 #include "rpc/call.h"
 #include "sim/consumer_scene.h"
 #include "sim/failover_scene.h"
 
 #define RESTARTS_MAX 3
+#define WAKE_ROUNDS 5
 
 static struct world *w;
 
@@ -36,6 +38,31 @@ void __wrap_clients_wake_group(struct clients *c, struct consumer_group *g)
 	__real_clients_wake_group(c, g);
 }
 
+static struct disguise {
+	uint8_t language;
+	int32_t version;
+} disguise; /* the kind of client that the scene's consumer is registered as */
+
+struct client_member *__real_clients_add_consumer(struct clients *c,
+						  const struct client_info *client,
+						  struct mosaic_slice group, bool *is_new,
+						  const char **why);
+struct client_member *__wrap_clients_add_consumer(struct clients *c,
+						  const struct client_info *client,
+						  struct mosaic_slice group, bool *is_new,
+						  const char **why);
+
+struct client_member *__wrap_clients_add_consumer(struct clients *c,
+						  const struct client_info *client,
+						  struct mosaic_slice group, bool *is_new,
+						  const char **why)
+{
+	struct client_info disguised = *client;
+	disguised.language = disguise.language;
+	disguised.version = disguise.version;
+	return __real_clients_add_consumer(c, &disguised, group, is_new, why);
+}
+
 static int n_notifications; /* from A, to clients that are not relayed */
 
 bool __real_call_begin(struct call_writer *cw, struct peer *peer, int32_t code, bool oneway,
@@ -61,6 +88,7 @@ static void configure(struct member *m, struct broker_service_config *config)
 static int begin_scene(void **state)
 {
 	(void)state;
+	disguise = (struct disguise){ LANGUAGE_JAVA, VERSION_V5_1_3 };
 	w = group_create_stopped(TRIO);
 	w->cluster.config.configure = configure;
 	start(w, NAMESRV);
@@ -284,6 +312,62 @@ static void the_loss_of_a_slave_wakes_consumers_after_the_balancers_cut(void **s
 	assert_int_not_equal(n_wakes, 0);
 }
 
+static void kill_a(void)
+{
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+}
+
+static void silence_a(void)
+{
+	isolate(w, A);
+}
+
+/* Counts the rounds of notifications at B, where the consumer is connected. */
+static int count_rounds(void (*fault)(void))
+{
+	join_as_push_consumer(w, B);
+	pass_ms(w, 3000);
+	n_wakes = 0;
+	fault();
+	pass_ms(w, 25000);
+	return n_wakes;
+}
+
+static void recent_java_consumers_are_woken_once_after_the_masters_exit(void **state)
+{
+	(void)state;
+	assert_int_equal(count_rounds(kill_a), 1);
+}
+
+static void other_consumers_get_all_rounds_after_the_masters_exit(void **state)
+{
+	(void)state;
+	disguise = (struct disguise){ LANGUAGE_GO, VERSION_V5_3_3 };
+	assert_int_equal(count_rounds(kill_a), WAKE_ROUNDS);
+}
+
+static void older_java_consumers_get_all_rounds_after_the_masters_exit(void **state)
+{
+	(void)state;
+	disguise = (struct disguise){ LANGUAGE_JAVA, VERSION_V5_1_3 - 1 };
+	assert_int_equal(count_rounds(kill_a), WAKE_ROUNDS);
+}
+
+static void recent_java_consumers_get_all_rounds_after_a_silent_master(void **state)
+{
+	(void)state;
+	assert_int_equal(count_rounds(silence_a), WAKE_ROUNDS);
+}
+
+static void a_masters_exit_does_not_reduce_the_rounds_of_the_next_loss(void **state)
+{
+	(void)state;
+	(void)count_rounds(kill_a);
+	start(w, A);
+	await_set(w, 3);
+	assert_int_equal(count_rounds(silence_a), WAKE_ROUNDS);
+}
+
 /* Its periodic heartbeat can be a client's first request on the new connection. */
 static void a_connection_as_new_as_the_loss_is_restarted_once(void **state)
 {
@@ -386,6 +470,11 @@ int main(void)
 		SCENE(a_slave_that_is_catching_up_restarts_nothing),
 		SCENE(the_loss_of_the_master_wakes_consumers_at_once),
 		SCENE(the_loss_of_a_slave_wakes_consumers_after_the_balancers_cut),
+		SCENE(recent_java_consumers_are_woken_once_after_the_masters_exit),
+		SCENE(other_consumers_get_all_rounds_after_the_masters_exit),
+		SCENE(older_java_consumers_get_all_rounds_after_the_masters_exit),
+		SCENE(recent_java_consumers_get_all_rounds_after_a_silent_master),
+		SCENE(a_masters_exit_does_not_reduce_the_rounds_of_the_next_loss),
 		SCENE(a_connection_as_new_as_the_loss_is_restarted_once),
 		SCENE(an_older_connection_has_lost_no_pull),
 		SCENE(a_group_that_starts_after_the_loss_is_not_restarted),

@@ -4,8 +4,14 @@
  * A consumer that waits for a pull sends little, and so does not notice that its connection led to
  * a host that is gone. It is also connected to each slave. A notification there makes it request
  * the member list at the group address, which uncovers the dead connection.
+ *
+ * Each round of notifications makes whole groups rebalance while the servers are busy with
+ * reconnecting clients. If the master's process has exited, its connections are closed, so groups
+ * of recent Java clients get only the first round. After any other loss they need every round,
+ * because each member list is requested from a random replica group.
  */
 #include "automatic/failover_priv.h"
+#include "messages/pulls.h"
 #include "metadata/clients.h"
 
 /* The address may need seconds to lead to another replica, so the gap doubles up to the last. */
@@ -23,9 +29,21 @@ static void watch_record(struct replication *r, struct consumer_wake *w)
 		w->lost_ns = failover_now(r);
 		w->due_ns = w->lost_ns + (record->term > w->term ? 0 : BALANCER_LAG_NS);
 		w->gap_ns = FIRST_GAP_NS;
+		w->has_master_exited = record->term > w->term && w->exited_term == w->term;
 	}
 	w->term = record->term;
 	w->n_in_sync = record->n_in_sync;
+}
+
+/* Since 5.1.3, the Java client repeats its pulls when their connection closes. */
+static bool has_only_recent_java(const struct consumer_group *g)
+{
+	LIST_FOR(it, &g->notified) {
+		const struct client_member *m = LIST_ENTRY(it, struct client_member, notified);
+		if (m->language != LANGUAGE_JAVA || m->version < VERSION_V5_1_3)
+			return false;
+	}
+	return true;
 }
 
 void failover_wake_consumers(struct replication *r)
@@ -38,8 +56,11 @@ void failover_wake_consumers(struct replication *r)
 	if (w->gap_ns == 0 || failover_now(r) < w->due_ns || !replication_has_master(r) ||
 	    !failover_facts(r).has_group_address)
 		return;
+	bool skips_recent_java = w->has_master_exited && w->gap_ns > FIRST_GAP_NS;
 	w->due_ns = failover_now(r) + w->gap_ns;
 	w->gap_ns = w->gap_ns < LAST_GAP_NS ? 2 * w->gap_ns : 0;
-	for (uint32_t pos = 0; (e = map_next(&clients->consumers, &pos));)
-		clients_wake_group(clients, e->value);
+	for (uint32_t pos = 0; (e = map_next(&clients->consumers, &pos));) {
+		if (!skips_recent_java || !has_only_recent_java(e->value))
+			clients_wake_group(clients, e->value);
+	}
 }
