@@ -8,6 +8,7 @@
 
 #define RESTARTS_MAX 3
 #define WAKE_ROUNDS 5
+#define GO_ID "go" /* a consumer with this ID is registered as a Go client */
 
 static struct world *w;
 
@@ -58,7 +59,7 @@ struct client_member *__wrap_clients_add_consumer(struct clients *c,
 						  const char **why)
 {
 	struct client_info disguised = *client;
-	disguised.language = disguise.language;
+	disguised.language = slice_is(client->client_id, GO_ID) ? LANGUAGE_GO : disguise.language;
 	disguised.version = disguise.version;
 	return __real_clients_add_consumer(c, &disguised, group, is_new, why);
 }
@@ -368,6 +369,62 @@ static void a_masters_exit_does_not_reduce_the_rounds_of_the_next_loss(void **st
 	assert_int_equal(count_rounds(silence_a), WAKE_ROUNDS);
 }
 
+static void a_brief_refusal_does_not_reduce_the_rounds_of_the_next_loss(void **state)
+{
+	(void)state;
+	int64_t term = current_record(w).term;
+	crash(w, B, MOSAIC_CRASH_PROCESS); /* ends its connections to A */
+	break_port(w, B, A, BROKER_PORT, PORT_REFUSES);
+	start(w, B);
+	pass_ms(w, 15000);
+	heal(w);
+	await_set(w, 3);
+	pass_ms(w, 10000);
+	assert_int_equal(current_record(w).term, term);
+	assert_int_equal(count_rounds(silence_a), WAKE_ROUNDS);
+}
+
+static void put_no_fields(struct question *q, struct call_writer *cw)
+{
+	(void)q;
+	(void)cw;
+}
+
+static void expect_response(struct question *q, enum question_outcome outcome)
+{
+	(void)q;
+	assert_int_equal(outcome, QUESTION_ANSWERED);
+}
+
+/* Adds a member to the group at B, on its own connection. */
+static void join_go_consumer(void)
+{
+	static struct dialer dialer;
+	static struct question heartbeat;
+	client_dialer_init(&dialer, w->client, &w->plugins.transport);
+	heartbeat = (struct question){
+		.dialer = &dialer,
+		.address = w->members[B]->address,
+		.code = REQ_HEART_BEAT,
+		.room = 4096,
+		.body = slice_str("{\"clientID\":\"" GO_ID "\",\"consumerDataSet\":[{"
+				  "\"groupName\":\"G\",\"consumeType\":\"CONSUME_PASSIVELY\"}]}"),
+		.put_fields = put_no_fields,
+		.done = expect_response,
+	};
+	struct sim_node *was = sim_enter(&w->cluster.sim, w->client);
+	question_ask(&heartbeat, SECOND_NS);
+	sim_leave(&w->cluster.sim, was);
+	pass_ms(w, 1000);
+}
+
+static void a_mixed_group_gets_all_rounds_after_the_masters_exit(void **state)
+{
+	(void)state;
+	join_go_consumer();
+	assert_int_equal(count_rounds(kill_a), WAKE_ROUNDS);
+}
+
 /* Its periodic heartbeat can be a client's first request on the new connection. */
 static void a_connection_as_new_as_the_loss_is_restarted_once(void **state)
 {
@@ -475,6 +532,8 @@ int main(void)
 		SCENE(older_java_consumers_get_all_rounds_after_the_masters_exit),
 		SCENE(recent_java_consumers_get_all_rounds_after_a_silent_master),
 		SCENE(a_masters_exit_does_not_reduce_the_rounds_of_the_next_loss),
+		SCENE(a_brief_refusal_does_not_reduce_the_rounds_of_the_next_loss),
+		SCENE(a_mixed_group_gets_all_rounds_after_the_masters_exit),
 		SCENE(a_connection_as_new_as_the_loss_is_restarted_once),
 		SCENE(an_older_connection_has_lost_no_pull),
 		SCENE(a_group_that_starts_after_the_loss_is_not_restarted),

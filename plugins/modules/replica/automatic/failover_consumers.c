@@ -6,9 +6,10 @@
  * the member list at the group address, which uncovers the dead connection.
  *
  * Each round of notifications makes whole groups rebalance while the servers are busy with
- * reconnecting clients. If the master's process has exited, its connections are closed, so groups
- * of recent Java clients get only the first round. After any other loss they need every round,
- * because each member list is requested from a random replica group.
+ * reconnecting clients. A master that is down has closed its connections, so groups of recent Java
+ * clients get only the first round. After a silent loss they need every round, because each member
+ * list is requested from a random replica group. A firewall that rejects connections looks like a
+ * master that is down. The client's next offset commit, within 5 s, then uses the dead connection.
  */
 #include "automatic/failover_priv.h"
 #include "messages/pulls.h"
@@ -29,7 +30,8 @@ static void watch_record(struct replication *r, struct consumer_wake *w)
 		w->lost_ns = failover_now(r);
 		w->due_ns = w->lost_ns + (record->term > w->term ? 0 : BALANCER_LAG_NS);
 		w->gap_ns = FIRST_GAP_NS;
-		w->has_master_exited = record->term > w->term && w->exited_term == w->term;
+		/* A slave watches the next master only after it has saved this record. */
+		w->was_master_down = w->down_term == w->term;
 	}
 	w->term = record->term;
 	w->n_in_sync = record->n_in_sync;
@@ -56,7 +58,7 @@ void failover_wake_consumers(struct replication *r)
 	if (w->gap_ns == 0 || failover_now(r) < w->due_ns || !replication_has_master(r) ||
 	    !failover_facts(r).has_group_address)
 		return;
-	bool skips_recent_java = w->has_master_exited && w->gap_ns > FIRST_GAP_NS;
+	bool skips_recent_java = w->was_master_down && w->gap_ns > FIRST_GAP_NS;
 	w->due_ns = failover_now(r) + w->gap_ns;
 	w->gap_ns = w->gap_ns < LAST_GAP_NS ? 2 * w->gap_ns : 0;
 	for (uint32_t pos = 0; (e = map_next(&clients->consumers, &pos));) {

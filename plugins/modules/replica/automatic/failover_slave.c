@@ -144,8 +144,8 @@ static enum master_state observe_master(struct replication *r, uint64_t period_n
 	struct peer_view view = peer_poll_ask(&f->poll, (uint32_t)(master - record->replicas),
 					      master->address, period_ns);
 	bool has_answered = view.state == PEER_ANSWERED && view.report.store == master->store;
-	if (w->was_heard && view.state == PEER_DOWN)
-		r->session->wake.exited_term = record->term;
+	if (view.state == PEER_DOWN)
+		r->session->wake.down_term = record->term;
 	if (has_answered && view.report.leads_term == record->term) {
 		w->was_heard = true;
 		w->heard_ns = view.asked_ns > w->heard_ns ? view.asked_ns : w->heard_ns;
@@ -176,6 +176,7 @@ static void watch_master(struct replication *r, uint64_t period_ns)
 	if (w->state == MASTER_ALIVE) {
 		w->lost_ns = w->logged_ns = 0;
 		w->waits_for = GROUP_RECORD_NOBODY;
+		r->session->wake.down_term = 0;
 	} else if (w->lost_ns == 0) {
 		w->lost_ns = failover_now(r);
 	}

@@ -28,8 +28,8 @@ struct consumer_wake {
 	uint64_t lost_ns; /* when the term last rose or the in-sync set shrank, or 0 */
 	uint64_t due_ns;
 	uint64_t gap_ns; /* 0: no notification is left */
-	int64_t exited_term;    /* the latest term whose master's process was found to be down */
-	bool has_master_exited; /* the loss is such an exit, which closed its connections */
+	int64_t down_term;    /* its master was PEER_DOWN, and has not been seen alive since */
+	bool was_master_down; /* at the latest loss */
 };
 
 /* The state of failover_address.c. */
