@@ -15,6 +15,7 @@
 
 #define ALWAYS INT32_MAX
 #define HEARTBEAT_WAIT_NS (40 * SECOND_NS) /* clients send one every 30 seconds */
+#define VERSION_WAIT_NS (500 * MS_NS)      /* Java repeats a refused pull after 1 to 3 s */
 
 enum forbidden_type {
 	FORBIDDEN_BROKER = 1,
@@ -203,10 +204,31 @@ static bool pull_refuse_unsubscribed(const struct pull *p)
 	return false;
 }
 
-static inline bool pull_check_version(const struct pull *p, int64_t version)
+/* Such a client can get all messages while its subscription is unknown. */
+static bool checks_tags_itself(const struct pull *p)
 {
-	if (version >= p->args.sub_version)
-		return true;
+	const struct header *h = &p->req->header;
+	return h->language == LANGUAGE_JAVA && p->args.sub_version > 0 &&
+	       slice_is(field_value(h, p->args.type), "TAG");
+}
+
+static bool pull_accept_all_tags(struct pull *p)
+{
+	return pull_check_own_sub(p, slice_str("*"), slice_str("TAG"));
+}
+
+/* Handles a pull whose version no heartbeat has announced yet. Java raises the version in a
+ * rebalance, and normally sends a heartbeat at once. It skips that if another is in progress, and
+ * the next one follows after up to 30 s. */
+static bool pull_check_newer_sub(struct pull *p, struct consumer_group *g)
+{
+	uint64_t now_ns = host_now_ns(p->pulls->tables.host);
+	if (p->args.sub_version > g->awaited_version) {
+		g->awaited_version = p->args.sub_version;
+		g->awaited_ns = now_ns;
+	}
+	if (checks_tags_itself(p) && now_ns - g->awaited_ns >= VERSION_WAIT_NS)
+		return pull_accept_all_tags(p);
 	reply_remark(&p->req->ticket, RES_SUBSCRIPTION_NOT_LATEST,
 		     "the consumer's subscription not latest");
 	return false;
@@ -221,13 +243,13 @@ static inline bool pull_check_usable(const struct pull *p)
 }
 
 /* Broadcasting members share no offsets, so each can have its own filter. */
-static bool pull_check_broadcast_sub(struct pull *p, const struct consumer_group *g)
+static bool pull_check_broadcast_sub(struct pull *p, struct consumer_group *g)
 {
 	struct member_filter own = { "", "", 0 };
 	if (!find_broadcast_filter(p, g, &own))
 		return (!p->sub || pull_check_usable(p)) && pull_refuse_unsubscribed(p);
-	if (!pull_check_version(p, own.version))
-		return false;
+	if (own.version < p->args.sub_version)
+		return pull_check_newer_sub(p, g);
 	if (p->sub && is_same_filter(&own, p->sub->type, p->sub->expression))
 		return pull_check_usable(p); /* it is already compiled */
 	return pull_check_own_sub(p, slice_str(own.expression), slice_str(own.type));
@@ -245,15 +267,12 @@ static bool may_reconnect_silently(const struct pull *p)
 }
 
 /* Returns true for the pull of a Java client whose subscription a restart may have erased. It
- * repeats that only with its next heartbeat, after up to 30 s. As it checks tags itself, it can get
- * all messages until then. */
+ * repeats that only with its next heartbeat, after up to 30 s. */
 static bool precedes_heartbeat(const struct pull *p)
 {
 	const struct tables *t = &p->pulls->tables;
-	const struct header *h = &p->req->header;
 	const struct peer *peer = p->req->ticket.peer;
-	return h->language == LANGUAGE_JAVA && may_reconnect_silently(p) &&
-	       p->args.sub_version > 0 && slice_is(field_value(h, p->args.type), "TAG") &&
+	return checks_tags_itself(p) && may_reconnect_silently(p) &&
 	       host_now_ns(t->host) - peer->accepted_ns < HEARTBEAT_WAIT_NS &&
 	       !clients_consumer_on(t->clients, peer, p->group);
 }
@@ -262,7 +281,7 @@ static bool pull_check_group_sub(struct pull *p)
 {
 	const struct tables *t = &p->pulls->tables;
 	const struct ticket *to = &p->req->ticket;
-	const struct consumer_group *g = clients_subscribed(t->clients, p->group);
+	struct consumer_group *g = clients_subscribed(t->clients, p->group);
 	if (!g && !precedes_heartbeat(p)) {
 		reply_remark(to, RES_SUBSCRIPTION_NOT_EXIST,
 			     "the consumer's group info not exist" FAQ_SUFFIX);
@@ -281,10 +300,12 @@ static bool pull_check_group_sub(struct pull *p)
 	if (is_broadcast && !slice_has_prefix(p->topic, RETRY_PREFIX))
 		return pull_check_broadcast_sub(p, g);
 	if ((!p->sub || p->sub->version < p->args.sub_version) && precedes_heartbeat(p))
-		return pull_check_own_sub(p, slice_str("*"), slice_str("TAG"));
+		return pull_accept_all_tags(p);
 	if (!p->sub)
 		return pull_refuse_unsubscribed(p);
-	return pull_check_version(p, p->sub->version) && pull_check_usable(p);
+	if (p->sub->version < p->args.sub_version)
+		return pull_check_newer_sub(p, g);
+	return pull_check_usable(p);
 }
 
 /* The topic of delayed messages lists 18 queues, but a mirror must read those of all levels. */

@@ -96,6 +96,8 @@ struct consumer_group {
 	uint64_t notified_ns;     /* the time of the last round of notifications; 0: none yet */
 	uint64_t quiet_until_ns;  /* a large group gets no notification before this time */
 	struct map subscriptions; /* topic -> struct subscription */
+	int64_t awaited_version;  /* the highest that a pull has named before its heartbeat */
+	uint64_t awaited_ns;      /* when a pull first named it */
 	int32_t consume_type;     /* 0 CONSUME_ACTIVELY, 1 CONSUME_PASSIVELY, 2 CONSUME_POP */
 	int32_t model;            /* enum message_model */
 	int32_t from_where;       /* ordinal of ConsumeFromWhere */
@@ -162,7 +164,7 @@ void clients_stop(struct clients *c);
 struct consumer_group *clients_consumers(const struct clients *c, struct mosaic_slice group);
 /* Like clients_consumers(), but also finds a group that was connected before this broker reopened.
  * Such a group has subscriptions and no members. */
-const struct consumer_group *clients_subscribed(const struct clients *c, struct mosaic_slice group);
+struct consumer_group *clients_subscribed(const struct clients *c, struct mosaic_slice group);
 /* Returns the group's member that has sent its heartbeat on this connection, or NULL. */
 const struct client_member *clients_consumer_on(const struct clients *c, const struct peer *peer,
 						struct mosaic_slice group);

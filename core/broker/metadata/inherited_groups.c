@@ -84,12 +84,12 @@ void clients_free_groups(struct map *saved)
 	map_free(saved);
 }
 
-const struct consumer_group *clients_subscribed(const struct clients *c, struct mosaic_slice group)
+struct consumer_group *clients_subscribed(const struct clients *c, struct mosaic_slice group)
 {
-	const struct consumer_group *g = map_get(&c->consumers, group);
+	struct consumer_group *g = map_get(&c->consumers, group);
 	/* A heartbeat may name a group without its subscriptions (heartbeat V2). */
 	if (LIKELY(g && map_count(&g->subscriptions) > 0))
 		return g;
-	const struct consumer_group *inherited = map_get(&c->inherited, group);
+	struct consumer_group *inherited = map_get(&c->inherited, group);
 	return inherited ? inherited : g;
 }

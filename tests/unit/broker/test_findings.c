@@ -511,6 +511,50 @@ static void broadcasting_members_keep_their_own_filters(void **state)
 	expect_only_queue(m, 0);
 }
 
+/* The member raises its version in a rebalance, but sends no heartbeat. */
+static void skip_heartbeat(struct member *m)
+{
+	m->version += 10;
+	assert_int_equal(pull_at(m, 0), RES_SUBSCRIPTION_NOT_LATEST);
+	fake_host_advance_ms(&x.r.host, 100);
+	assert_int_equal(pull_at(m, 0), RES_SUBSCRIPTION_NOT_LATEST);
+	fake_host_advance_ms(&x.r.host, 900);
+}
+
+static void expect_all_messages_until_heartbeat(struct member *m)
+{
+	for (int rebalance = 0; rebalance < 2; rebalance++) {
+		skip_heartbeat(m);
+		assert_int_equal(pull_at(m, 0), RES_SUCCESS);
+		assert_int_equal(pull_at(m, 1), RES_SUCCESS);
+		beat(m);
+		expect_only_queue(m, 0);
+	}
+}
+
+static void a_skipped_heartbeat_does_not_stall_a_tag_consumer(void **state)
+{
+	(void)state;
+	send_to(0, "TAGS\1a\2");
+	send_to(1, "TAGS\1b\2");
+	join(0, "one", "a", PUSH);
+	expect_all_messages_until_heartbeat(&members[0]);
+}
+
+static void a_skipped_heartbeat_does_not_stall_a_broadcasting_consumer(void **state)
+{
+	(void)state;
+	expect_all_messages_until_heartbeat(broadcast_to("a", "b"));
+}
+
+static void an_sql_consumer_waits_for_its_skipped_heartbeat(void **state)
+{
+	(void)state;
+	struct member *m = broadcast_to("TAGS = 'a'", "TAGS = 'b'");
+	skip_heartbeat(m);
+	assert_int_equal(pull_at(m, 0), RES_SUBSCRIPTION_NOT_LATEST);
+}
+
 static void a_version_identifies_a_broadcast_sql_filter(void **state)
 {
 	(void)state;
@@ -1276,6 +1320,9 @@ int main(void)
 		CASE(skipped_offsets_are_remembered_until_they_are_read_again),
 		CASE(members_with_different_settings_are_found),
 		CASE(broadcasting_members_keep_their_own_filters),
+		CASE(a_skipped_heartbeat_does_not_stall_a_tag_consumer),
+		CASE(a_skipped_heartbeat_does_not_stall_a_broadcasting_consumer),
+		CASE(an_sql_consumer_waits_for_its_skipped_heartbeat),
 		CASE(a_version_identifies_a_broadcast_sql_filter),
 		CASE(an_inherited_broadcast_filter_serves_only_its_member),
 		CASE(a_broadcast_pull_without_a_version_awaits_one_heartbeat),
