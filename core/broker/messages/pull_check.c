@@ -227,7 +227,10 @@ static bool pull_check_newer_sub(struct pull *p, struct consumer_group *g)
 		g->awaited_version = p->args.sub_version;
 		g->awaited_ns = now_ns;
 	}
-	if (checks_tags_itself(p) && now_ns - g->awaited_ns >= VERSION_WAIT_NS)
+	/* Only the newest version waits, so that other members' rebalances prolong no wait. */
+	bool has_waited = p->args.sub_version < g->awaited_version ||
+			  now_ns - g->awaited_ns >= VERSION_WAIT_NS;
+	if (has_waited && checks_tags_itself(p))
 		return pull_accept_all_tags(p);
 	reply_remark(&p->req->ticket, RES_SUBSCRIPTION_NOT_LATEST,
 		     "the consumer's subscription not latest");

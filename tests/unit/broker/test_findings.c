@@ -547,6 +547,28 @@ static void a_skipped_heartbeat_does_not_stall_a_broadcasting_consumer(void **st
 	expect_all_messages_until_heartbeat(broadcast_to("a", "b"));
 }
 
+static void a_skipped_heartbeat_does_not_stall_a_consumer_at_a_new_master(void **state)
+{
+	(void)state;
+	struct member *m = &members[0];
+	send_to(0, "TAGS\1a\2");
+	join(0, "one", "a", PUSH);
+	reopen();
+	m->c = rig_dial(&x.r);
+	skip_heartbeat(m);
+	assert_int_equal(pull_at(m, 0), RES_SUCCESS);
+}
+
+static void another_members_rebalance_starts_no_second_wait(void **state)
+{
+	(void)state;
+	struct member *m = broadcast_to("a", "b");
+	skip_heartbeat(m);
+	members[1].version += 10;
+	assert_int_equal(pull_at(&members[1], 1), RES_SUBSCRIPTION_NOT_LATEST);
+	assert_int_equal(pull_at(m, 0), RES_SUCCESS);
+}
+
 static void an_sql_consumer_waits_for_its_skipped_heartbeat(void **state)
 {
 	(void)state;
@@ -1322,6 +1344,8 @@ int main(void)
 		CASE(broadcasting_members_keep_their_own_filters),
 		CASE(a_skipped_heartbeat_does_not_stall_a_tag_consumer),
 		CASE(a_skipped_heartbeat_does_not_stall_a_broadcasting_consumer),
+		CASE(a_skipped_heartbeat_does_not_stall_a_consumer_at_a_new_master),
+		CASE(another_members_rebalance_starts_no_second_wait),
 		CASE(an_sql_consumer_waits_for_its_skipped_heartbeat),
 		CASE(a_version_identifies_a_broadcast_sql_filter),
 		CASE(an_inherited_broadcast_filter_serves_only_its_member),
