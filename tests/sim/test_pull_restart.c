@@ -1,6 +1,5 @@
 /* When `failover.restartPulls` restarts pulls, mostly at a replica that has had no heartbeat. */
 #include "log/replica_port.h"
-#include "messages/pulls.h"
 #include "replica/pull_restart.h"
 #include "rpc/call.h"
 #include "sim/consumer_scene.h"

@@ -16,8 +16,6 @@ enum pull_sys_flag {
 
 struct pulls;
 
-#define VERSION_V5_1_3 439
-
 /* Returns true if this client can wait 30 s for a pull whose connection has closed. The Go client
  * always does. Java before 5.1.3 does unless the connection was reset. */
 static inline bool pull_outlives_connection(const struct header *h)

@@ -12,8 +12,8 @@
  * master that is down. The client's next offset commit, within 5 s, then uses the dead connection.
  */
 #include "automatic/failover_priv.h"
-#include "messages/pulls.h"
 #include "metadata/clients.h"
+#include "wire/header.h"
 
 /* The address may need seconds to lead to another replica, so the gap doubles up to the last. */
 #define FIRST_GAP_NS (250 * MS_NS)
