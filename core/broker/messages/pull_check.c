@@ -204,7 +204,8 @@ static bool pull_refuse_unsubscribed(const struct pull *p)
 	return false;
 }
 
-/* Such a client can get all messages while its subscription is unknown. */
+/* Java filters by tag again, so it can get all messages while its subscription is unknown. Only
+ * the broker evaluates an SQL filter, so such a consumer must wait for its heartbeat. */
 static bool checks_tags_itself(const struct pull *p)
 {
 	const struct header *h = &p->req->header;
@@ -218,8 +219,8 @@ static bool pull_accept_all_tags(struct pull *p)
 }
 
 /* Handles a pull whose version no heartbeat has announced yet. Java raises the version in a
- * rebalance, and normally sends a heartbeat at once. It skips that if another is in progress, and
- * the next one follows after up to 30 s. */
+ * rebalance, and normally sends a heartbeat at once, so the pull is refused at first. But Java
+ * skips that heartbeat if another is in progress, and the next one follows after up to 30 s. */
 static bool pull_check_newer_sub(struct pull *p, struct consumer_group *g)
 {
 	uint64_t now_ns = host_now_ns(p->pulls->tables.host);
@@ -227,7 +228,7 @@ static bool pull_check_newer_sub(struct pull *p, struct consumer_group *g)
 		g->awaited_version = p->args.sub_version;
 		g->awaited_ns = now_ns;
 	}
-	/* Only the newest version waits, so that other members' rebalances prolong no wait. */
+	/* Only the newest version waits. Otherwise, each rebalance would delay all members. */
 	bool has_waited = p->args.sub_version < g->awaited_version ||
 			  now_ns - g->awaited_ns >= VERSION_WAIT_NS;
 	if (has_waited && checks_tags_itself(p))

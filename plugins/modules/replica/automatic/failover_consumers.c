@@ -30,7 +30,7 @@ static void watch_record(struct replication *r, struct consumer_wake *w)
 		w->lost_ns = failover_now(r);
 		w->due_ns = w->lost_ns + (record->term > w->term ? 0 : BALANCER_LAG_NS);
 		w->gap_ns = FIRST_GAP_NS;
-		/* A slave watches the next master only after it has saved this record. */
+		/* down_term is still valid: a slave saves this record before it polls again. */
 		w->was_master_down = w->down_term == w->term;
 	}
 	w->term = record->term;

@@ -28,8 +28,8 @@ struct consumer_wake {
 	uint64_t lost_ns; /* when the term last rose or the in-sync set shrank, or 0 */
 	uint64_t due_ns;
 	uint64_t gap_ns; /* 0: no notification is left */
-	int64_t down_term;    /* its master was PEER_DOWN, and has not been seen alive since */
-	bool was_master_down; /* at the latest loss */
+	int64_t down_term;    /* the term whose master was found down; 0 once a master is alive */
+	bool was_master_down; /* the latest loss was that of a master that was down, not silent */
 };
 
 /* The state of failover_address.c. */
