@@ -106,7 +106,6 @@ static void replace_record(struct watched_group *g, const struct group_record *r
 		int64_t id = record->replicas[i].id;
 		const struct replica_contact *old = watched_group_contact(g, id);
 		bool has_new_term = id == record->master && record->term != g->record.term;
-		contacts[i].id = id;
 		contacts[i].heard_ns = old && !has_new_term ? old->heard_ns : now_ns;
 		if (old && group_record_store(&g->record, record->replicas[i].store)) {
 			contacts[i].request_ns = old->request_ns;

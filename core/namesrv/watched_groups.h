@@ -10,7 +10,6 @@
 #include "wire/group_record.h"
 
 struct replica_contact {
-	int64_t id;
 	uint64_t heard_ns;
 	uint64_t request_ns;  /* as heard_ns, but never advanced to excuse a gap */
 	uint64_t incarnation; /* of the process that sent the last claim, or 0 */
