@@ -51,7 +51,7 @@ void change_apply_entry(struct tables *t, const struct change_body *b)
 	else if (b->kind == CHANGE_MODE)
 		modes_take(t->modes, b->topic, b->group, b->value);
 	else if (b->kind == CHANGE_USERS)
-		(void)users_take(t->users, b->value); /* if invalid, the checksums will differ */
+		users_take(t->users, b->value); /* if invalid, the checksums will differ */
 	else if (b->kind == CHANGE_SETTINGS)
 		t->settings->merge(t->settings->settings, b->root, false);
 }

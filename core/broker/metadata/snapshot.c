@@ -219,7 +219,7 @@ uint32_t snapshot_take(struct tables *t, uint32_t tables, struct mosaic_slice te
 	if (!(tables & TABLE_BIT(TABLE_MODES)))
 		modes_replace(t->modes, modes);
 	else if (!s.has_users)
-		(void)users_take(t->users, NULL);
+		users_take(t->users, NULL);
 	json_decref(modes);
 	map_free(&s.topics);
 	map_free(&s.groups);

@@ -43,12 +43,10 @@ static int replace(struct users *u, const json_t *value)
 	return rc;
 }
 
-bool users_take(struct users *u, const json_t *value)
+void users_take(struct users *u, const json_t *value)
 {
-	int rc = replace(u, value);
-	if (rc == 1)
+	if (replace(u, value) == 1)
 		note_change(u);
-	return rc >= 0;
 }
 
 void users_carry_in(void *table, void *previous)

@@ -28,9 +28,8 @@ extern const struct document_row users_document;
 
 /* Stores the plugin's document after a change on this broker. */
 void users_set(struct users *u, struct mosaic_slice exported);
-/* Applies the value of a change record. NULL removes all users. Returns false for an invalid value,
- * which changes nothing. */
-bool users_take(struct users *u, const json_t *value);
+/* Applies the value of a change record. NULL removes all users. An invalid one changes nothing. */
+void users_take(struct users *u, const json_t *value);
 /* Takes the users of the previous opening instead of loading their file. Both arguments point to a
  * struct users. */
 void users_carry_in(void *table, void *previous);
