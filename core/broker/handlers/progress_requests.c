@@ -83,11 +83,6 @@ static void want_time(struct queue_report *p, int64_t offset)
 	message_times_add(&p->times, buf_slice(&p->topic), p->queue_id, offset);
 }
 
-static void times_read(struct message_times *t)
-{
-	sliced_resume(t->data);
-}
-
 /* Returns SLICED_NEXT when the topic has no more rows. */
 static enum sliced_result step_row(struct sliced *s, const struct row_kind *kind)
 {
@@ -114,10 +109,7 @@ static enum sliced_result step_row(struct sliced *s, const struct row_kind *kind
 		return SLICED_ANSWERED;
 	}
 	kind->choose(s, q);
-	p->times.done = times_read;
-	p->times.data = s;
-	message_times_read(&p->times, log);
-	return SLICED_WAIT;
+	return sliced_read_times(s, &p->times);
 }
 
 static void write_row_key(struct sliced *s)

@@ -2,6 +2,8 @@
 #include "base/fair_share.h"
 #include "base/mem.h"
 #include "base/scheduler.h"
+#include "handlers/control.h"
+#include "handlers/message_times.h"
 #include "metadata/offsets.h"
 #include "rpc/parts.h"
 #include "wire/codes.h"
@@ -375,6 +377,19 @@ void sliced_resume(struct sliced *s)
 	job->is_waiting = false;
 	list_add_tail(&slicer->ready, &job->lane->link);
 	run_ready(slicer);
+}
+
+static void times_read(struct message_times *times)
+{
+	sliced_resume(times->data);
+}
+
+enum sliced_result sliced_read_times(struct sliced *s, struct message_times *times)
+{
+	times->done = times_read;
+	times->data = s;
+	message_times_read(times, s->control->tables.log);
+	return SLICED_WAIT;
 }
 
 static struct sliced_lane *lane_add(struct slicer *slicer, uintptr_t key)

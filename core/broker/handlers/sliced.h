@@ -23,6 +23,7 @@
 #include "wire/json.h"
 
 struct control;
+struct message_times;
 struct scheduler;
 struct slicer;
 
@@ -79,5 +80,7 @@ const struct map_entry *sliced_next_offsets(struct sliced *s, const struct offse
 					    enum offset_side side, struct mosaic_slice name);
 /* Ends a wait. It may be called before the phase has returned SLICED_WAIT. */
 void sliced_resume(struct sliced *s);
+/* Starts to read the messages' times, and returns SLICED_WAIT. The phase then continues. */
+enum sliced_result sliced_read_times(struct sliced *s, struct message_times *times);
 
 #endif

@@ -276,11 +276,6 @@ static void release_lag_summary(void *state)
 	message_times_free(&((struct lag_summary *)state)->times);
 }
 
-static void resume_lag_row(struct message_times *times)
-{
-	sliced_resume(times->data);
-}
-
 static void put_age(struct sliced *s, const struct message_time *oldest, int64_t now_ms)
 {
 	struct log *log = s->control->tables.log;
@@ -441,10 +436,7 @@ static enum sliced_result write_lag(struct sliced *s)
 		end_lag_row(s, now_ms);
 		return SLICED_AGAIN;
 	}
-	state->times.done = resume_lag_row;
-	state->times.data = s;
-	message_times_read(&state->times, t->log);
-	return SLICED_WAIT;
+	return sliced_read_times(s, &state->times);
 }
 
 /* ---- clients ---- */

@@ -19,11 +19,6 @@ static int64_t local_messages(const struct queue *q)
 	return q ? num_max(q->visible - q->min_offset, 0) : 0;
 }
 
-static void resume(struct message_times *samples)
-{
-	sliced_resume(samples->data);
-}
-
 /* Returns the position of a sample among all messages: the middle of its share of them. */
 static int64_t position_of(const struct topic_storage *t, int64_t sample)
 {
@@ -53,10 +48,7 @@ enum sliced_result topic_storage_sample(struct sliced *s)
 			message_times_add(&t->samples, name, id, q->min_offset + at);
 		before += local_messages(q);
 	}
-	t->samples.done = resume;
-	t->samples.data = s;
-	message_times_read(&t->samples, log);
-	return SLICED_WAIT;
+	return sliced_read_times(s, &t->samples);
 }
 
 static void put_size(struct sliced *s, const struct topic_storage *t)
