@@ -5,6 +5,7 @@
 #include "gateway_broker.h"
 #include "base/buf.h"
 #include "base/hash.h"
+#include "base/host.h"
 #include "base/mem.h"
 #include "versions.h"
 #include <stdio.h>
@@ -13,7 +14,6 @@
 #define MAX_BODY (4u << 20)
 #define CLIENT_ID_MAX 255
 #define REMARK_BYTES 600
-#define MS UINT64_C(1000000)
 
 struct mosaic_gateway_client {
 	struct mosaic_gateway_client *next;
@@ -32,12 +32,6 @@ struct broker_call {
 	uint64_t due_ns;   /* not 0: a receive that finds no message */
 	bool is_canceled;
 };
-
-static uint64_t now_ns(const struct gateway_broker *b)
-{
-	const struct mosaic_host *host = mosaic_kit_host(b->kit);
-	return host->now_ns(host);
-}
 
 /* ---- the memory of a call ---- */
 
@@ -219,7 +213,8 @@ static void receive(struct mosaic_gateway_client *client, struct mosaic_receive 
 	struct broker_call *c = submit(client, GATEWAY_RECEIVE, &r->call, sizeof(*r));
 	RECORD_SLICES(c, r->topic, r->group, r->broker, r->filter_type, r->filter, r->attempt_id);
 	if (client->has_received)
-		c->due_ns = now_ns(client->broker) + (r->wait_ms + 1) * MS;
+		c->due_ns = host_now_ns(mosaic_kit_host(client->broker->kit)) +
+			    (r->wait_ms + 1) * MS_NS;
 	client->has_received = true;
 }
 
@@ -249,7 +244,7 @@ static bool is_due(const struct gateway_broker *b, const struct broker_call *c)
 {
 	if (c->operation == b->chosen)
 		return !b->holds_chosen;
-	return c->is_canceled || c->due_ns <= now_ns(b);
+	return c->is_canceled || c->due_ns <= host_now_ns(mosaic_kit_host(b->kit));
 }
 
 /* Removes and returns a call that is due, or returns NULL. */

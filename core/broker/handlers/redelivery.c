@@ -31,7 +31,7 @@ static uint32_t kinds_of(const struct consumer_group *g)
 	return kinds;
 }
 
-static bool subscribes_to_retries(const struct consumer_group *g)
+bool subscribes_to_retries(const struct consumer_group *g)
 {
 	char retry[sizeof(RETRY_PREFIX) + TOPIC_NAME_LOADED_MAX];
 	snprintf(retry, sizeof(retry), "%s%s", RETRY_PREFIX, g->name);

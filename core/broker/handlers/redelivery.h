@@ -25,6 +25,7 @@ struct redelivery_route {
 	const char *reason; /* why no retry topic reaches the group, or NULL */
 };
 
+bool subscribes_to_retries(const struct consumer_group *g);
 struct redelivery_route redelivery_route(const struct control *c, struct mosaic_slice topic,
 					 const struct group *group);
 /* Records whether the connected members pull, so that the route is known after they stop. */

@@ -169,11 +169,9 @@ static bool ignores_retry_topic(const struct control *c, const struct group *gro
 {
 	struct mosaic_slice name = slice(group->name, group->name_len);
 	const struct consumer_group *online = clients_consumers(c->tables.clients, name);
-	char retry[sizeof(RETRY_PREFIX) + TOPIC_NAME_LOADED_MAX];
-	snprintf(retry, sizeof(retry), "%s%s", RETRY_PREFIX, group->name);
 	if (locks_group_has_any(c->tables.locks, name)) /* it would become a dead letter */
 		return true;
-	if (online && consumer_group_subscription(online, slice_str(retry)))
+	if (online && subscribes_to_retries(online))
 		return false;
 	if (online &&
 	    (online->consume_type != CONSUME_PASSIVELY || online->model == MODEL_BROADCASTING))

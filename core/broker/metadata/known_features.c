@@ -139,11 +139,10 @@ void reply_feature_absent(const struct ticket *to, enum feature_id id)
 uint32_t features_read(struct mosaic_slice names)
 {
 	uint32_t features = 0;
-	for (size_t at = 0, len; at < names.len; at += len + 1) {
-		const uint8_t *comma = memchr(names.ptr + at, ',', names.len - at);
-		len = comma ? (size_t)(comma - names.ptr) - at : names.len - at;
+	while (names.len > 0) {
+		struct mosaic_slice name = slice_take_item(&names);
 		for (uint32_t id = 0; id < N_KNOWN_FEATURES; id++)
-			if (slice_is(slice(names.ptr + at, len), known_features[id].name))
+			if (slice_is(name, known_features[id].name))
 				features |= FEATURE_BIT(id);
 	}
 	return features;

@@ -2,6 +2,7 @@
 #include "hooks/messages.h"
 #include "rpc/caller.h"
 #include "wire/codes.h"
+#include "wire/signature.h"
 
 #define NAME_BYTES_MAX 511
 
@@ -53,12 +54,6 @@ void view_describe(struct mosaic_request *view, struct buf *names, const struct 
 					 .field = find_field };
 }
 
-static bool is_credential(struct mosaic_slice name)
-{
-	return slice_is(name, "AccessKey") || slice_is(name, "Signature") ||
-	       slice_is(name, "SecurityToken");
-}
-
 void view_attach(struct mosaic_request *view, const struct request *req,
 		 struct mosaic_field fields[HEADER_MAX_FIELDS])
 {
@@ -66,7 +61,7 @@ void view_attach(struct mosaic_request *view, const struct request *req,
 	view->fields = fields;
 	view->n_fields = 0;
 	for (const struct field *f = h->fields; f < h->fields + h->n_fields; f++)
-		if (f->value.ptr && !is_credential(f->key))
+		if (f->value.ptr && !is_credential_field(f->key))
 			fields[view->n_fields++] = (struct mosaic_field){ f->key, f->value };
 	bool has_password = h->code == REQ_AUTH_CREATE_USER || h->code == REQ_AUTH_UPDATE_USER ||
 			    h->code == REQ_MOSAIC_SYNC_USERS;

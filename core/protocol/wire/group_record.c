@@ -158,9 +158,7 @@ static bool get_hex(const json_t *object, const char *key, uint64_t *out)
 	uint8_t bytes[8];
 	if (num_parse_hex(json_get_str(object, key), bytes, sizeof(bytes)) != 0)
 		return false;
-	*out = 0;
-	for (size_t i = 0; i < sizeof(bytes); i++)
-		*out = *out << 8 | bytes[i];
+	*out = get_be64(bytes);
 	return true;
 }
 
