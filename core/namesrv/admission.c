@@ -4,12 +4,13 @@
  */
 #include "namesrv/admission.h"
 #include "namesrv/namesrv_priv.h"
+#include "wire/route.h"
 #include <stdio.h>
 
 /* Replicas read their record twice a second. An older copy may have been deleted meanwhile. */
 #define RECORD_FRESH_NS (5 * SECOND_NS)
 #define PROCESS_ALIVE_NS (2 * SECOND_NS)
-#define PINGED_NS (7 * SECOND_NS) /* a registered broker pings every 5 s */
+#define PINGED_NS ((NAMESRV_PING_S + 2) * SECOND_NS)
 
 /* The process that the in-sync set names is the original, whichever process connected first. */
 static bool is_copy(const struct namesrv *n, const struct watched_group *g,

@@ -1,8 +1,9 @@
 /* Whether a NameServer is still there, between two registrations. */
 #include "cluster/registrar_priv.h"
 #include "wire/codes.h"
+#include "wire/route.h"
 
-#define PING_NS (5 * SECOND_NS)
+#define PING_NS (NAMESRV_PING_S * SECOND_NS)
 #define PING_TIMEOUT_NS (3 * SECOND_NS)
 
 void nameserver_ping_later(struct nameserver *ns)

@@ -9,8 +9,6 @@
 
 /* ---- 308 QUERY_CORRECTION_OFFSET ---- */
 
-#define LOOKUP_NS 100
-
 /* Of each queue, the lowest offset of a group that still has its message. */
 struct lowest {
 	struct mosaic_slice topic, group, unread_filter; /* borrowed from the request */
@@ -75,7 +73,7 @@ static enum sliced_result take_group(struct sliced *s)
 		bool is_lower = l->offsets[id] < 0 || t->offsets[id] < l->offsets[id];
 		if (is_lower && t->offsets[id] >= (q ? queue_first_offset(q) : 0))
 			l->offsets[id] = t->offsets[id];
-		s->cost_ns += LOOKUP_NS;
+		s->cost_ns += QUEUE_LOOKUP_NS;
 	}
 	return SLICED_AGAIN;
 }
@@ -140,7 +138,7 @@ static enum sliced_result copy_next_topic(struct sliced *s)
 	if (header_bool(h, "offline", false) || !members ||
 	    consumer_group_subscription(members, e->key))
 		copy_topic(t, e->value, from, header_str(h, "destGroup"));
-	s->cost_ns += 4 * LOOKUP_NS * (uint64_t)(1 + topic_queue_count(e->value));
+	s->cost_ns += 4 * QUEUE_LOOKUP_NS * (uint64_t)(1 + topic_queue_count(e->value));
 	return SLICED_AGAIN;
 }
 

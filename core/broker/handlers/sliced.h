@@ -49,6 +49,7 @@ struct sliced {
 };
 
 #define SLICED_PHASES_MAX 8
+#define QUEUE_LOOKUP_NS 100
 #define SLICED_READ_NS(record_bytes) (1500 + (uint64_t)(record_bytes) / 2)
 
 struct sliced_ops {

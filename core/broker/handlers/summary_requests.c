@@ -26,7 +26,6 @@
 #include "metadata/client_listing.h"
 #include <stdio.h>
 
-#define QUEUE_LOOKUP_NS 100
 #define PENDING_LOOKUP_NS 1000
 /* Each age of lag may need a disk read. After this time and this number of reads, a response omits
  * further ages. */

@@ -7,7 +7,6 @@
 /* Topics share the commit log, so only reading every entry of their queues would give the exact
  * size. The size is estimated from this number of evenly spaced messages instead. */
 #define SAMPLES 128
-#define QUEUE_LOOKUP_NS 100
 
 static const struct topic *requested_topic(const struct sliced *s)
 {

@@ -4,8 +4,7 @@
 #include "wire/codes.h"
 
 #define SCAN_RECORDS 4096
-#define COST_MOST 500000 /* half a millisecond of a filter */
-#define DECODE_NS 150    /* for the scheduler: even a tag filter must decode each record */
+#define DECODE_NS 150 /* for the scheduler: even a tag filter must decode each record */
 
 static void archive_has_result(struct mosaic_req *req)
 {
@@ -30,7 +29,7 @@ static bool is_selected(struct gather *g, const struct message *m, struct mosaic
 static int select_records(struct gather *g, struct mosaic_slice left, struct buf *copy)
 {
 	const struct queue *q = g->want.queue;
-	for (uint32_t n = 0; left.len > 0 && n < SCAN_RECORDS && g->cost < COST_MOST; n++) {
+	for (uint32_t n = 0; left.len > 0 && n < SCAN_RECORDS && g->cost < FILTER_COST_MAX; n++) {
 		struct message m;
 		uint32_t len;
 		scheduler_charge(g->want.scheduler, DECODE_NS);

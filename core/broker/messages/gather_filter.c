@@ -4,8 +4,6 @@
  */
 #include "messages/gather_priv.h"
 
-#define COST_MOST 500000 /* half a millisecond, then the client asks again */
-
 /* Replaces the batch by one with the record of `unit`, and with the candidates from `at` on. */
 static int fetch_candidates(struct gather *g, const struct queue_unit *unit, const uint8_t *at,
 			    const uint8_t *end)
@@ -52,7 +50,7 @@ int gather_filter(struct gather *g, struct mosaic_slice units)
 		queue_unit_decode(at, &unit);
 		if (!subscription_matches(g->want.sub, unit.tags_code))
 			continue;
-		if (g->cost >= COST_MOST || gather_is_full(g, &unit))
+		if (g->cost >= FILTER_COST_MAX || gather_is_full(g, &unit))
 			return WALK_ENDS;
 		bool is_fetched = read_batch_has(g->batch, &unit);
 		if (!is_fetched && !gather_has_record(g, &unit))

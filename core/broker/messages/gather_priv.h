@@ -7,6 +7,7 @@
 
 #define WALK_ENDS 2 /* beside 0, MOSAIC_PENDING and errors */
 #define NEEDS_BATCH 3
+#define FILTER_COST_MAX 500000 /* half a millisecond, then the client pulls again */
 
 /* ---- gather_lend.c ---- */
 

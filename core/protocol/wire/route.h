@@ -7,6 +7,8 @@
 /* After this uptime, all running brokers have registered with a NameServer, because a broker dials
  * it at least every 3 s. */
 #define NAMESRV_SETTLED_MS 3500
+/* A registered broker pings its NameServers with this period. */
+#define NAMESRV_PING_S 5
 /* A NameServer remembers a departed group for this long, which exceeds a usual restart. */
 #define NAMESRV_DEPARTED_MS 20000
 
