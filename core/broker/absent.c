@@ -4,7 +4,6 @@
  * A master does the same for an unused feature that a replica lacks (metadata/feature_use.h).
  */
 #include "base/mem.h"
-#include "base/num.h"
 #include "broker/feature_host.h"
 #include "metadata/feature_use.h"
 #include "records/timer.h"

@@ -3,7 +3,6 @@
 #include "base/err.h"
 #include "base/mem.h"
 #include "rules.h"
-#include <stdio.h>
 #include <stdlib.h>
 
 #define PORT 8081

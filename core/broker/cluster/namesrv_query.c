@@ -1,5 +1,4 @@
 #include "cluster/namesrv_query.h"
-#include "base/mem.h"
 #include "base/num.h"
 #include "cluster/registrar_priv.h"
 #include "wire/codes.h"

@@ -12,7 +12,6 @@
 #include "handlers/requests.h"
 #include "metadata/attributes.h"
 #include "rpc/caller.h"
-#include "wire/codes.h"
 
 static const struct intent {
 	const char *action;

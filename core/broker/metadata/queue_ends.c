@@ -1,5 +1,4 @@
 #include "metadata/queue_ends.h"
-#include "base/err.h"
 #include "base/mem.h"
 #include "base/num.h"
 #include <stdio.h>

@@ -4,7 +4,6 @@
 #include "metadata/groups_priv.h"
 #include "metadata/topics_priv.h"
 #include "metadata/users.h"
-#include <stdlib.h>
 
 /* Either sums the entries that it visits, or writes them. */
 struct table_walk {

@@ -2,9 +2,7 @@
 #include "base/log_format.h"
 #include "base/mem.h"
 #include "rpc/listener.h"
-#include "wire/codes.h"
 #include "wire/response_name.h"
-#include <stdlib.h>
 
 #define LOGGED_NAME_BYTES 255
 #define UNKNOWN_REQUEST INT32_MIN /* the key of all codes that the service does not know */

@@ -3,7 +3,6 @@
  * brokers[1].maxMessage. The double underscore keeps these names apart from other variables that
  * begin with MOSAIC_, such as those that Kubernetes defines for a Service named "mosaic-broker".
  */
-#include "base/mem.h"
 #include "config/overrides.h"
 #include <ctype.h>
 #include <stdlib.h>

@@ -4,7 +4,6 @@
 #include "plugin/kind.h"
 #include "plugin/wrap_layer.h"
 #include <mosaic/draft/threads.h>
-#include <stdlib.h>
 #include <string.h>
 
 /* All tables of the kinds that can be wrapped have only functions from here on. */

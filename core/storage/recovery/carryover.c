@@ -1,6 +1,5 @@
 #include "recovery/carryover.h"
 #include "base/mem.h"
-#include <stdlib.h>
 
 static struct mosaic_slice key_of(const struct queue *q)
 {
