@@ -43,7 +43,6 @@ struct lite_stats {
 	uint64_t memory_bytes; /* used now by the lite topics and the state of their consumers */
 	/* The other members count from the start of the broker. */
 	uint64_t created, expired; /* lite topics */
-	uint64_t messages;
 	uint64_t pages_written, pages_read, pages_damaged;
 };
 struct lite_stats lite_stats(const struct lite *l);

@@ -74,7 +74,6 @@ struct send_result lite_store(void *lite, struct message *m, struct props_edit *
 	}
 	lifecycle_add_message(l, t, t->next, m);
 	l->is_watching = true;
-	l->stats.messages++;
 	l->stats.created += is_new;
 	if (is_new)
 		sweep_schedule(l, false);

@@ -70,7 +70,6 @@ static bool read_receipt(struct lite_pops *p, const struct request *req, struct 
 	if (fits)
 		lite_change_init(change, g, t, ENTRY_ACK, offset);
 	change->entry.set = fits;
-	p->stats.stale += !fits;
 	return pop_check_conditions(&p->tables, req, receipt, fit->lease);
 }
 
@@ -86,7 +85,6 @@ void lite_pop_on_ack(void *service, struct request *req)
 		pop_answer_when_kept(&p->journal, req);
 		return;
 	}
-	p->stats.acked++;
 	journal_add(&p->journal, &change.entry);
 	pop_answer_ordered_ack(p->pops, &p->journal, req, fit.lane);
 }

@@ -99,12 +99,10 @@ void lite_answer(struct lite_pop *pop)
 		if (i > 0)
 			a->counts[a->counts_len++] = ';';
 		a->counts_len += num_format_i64(a->counts + a->counts_len, pop->attempts[i]);
-		p->stats.popped_again += pop->attempts[i] > 0;
 	}
 	a->records = pop->records;
 	pop->records = (struct buf)BUF_INIT;
 	a->charge = outbox_charge(pops_outbox(p->pops), to->peer, a->records.len);
-	p->stats.popped += pop->n_messages;
 	stats_got(p->tables.stats, g->parent, g->name, pop->n_messages, a->records.len,
 		  &(uint32_t){ 0 });
 	ticket_delivers(to, pop->n_messages, a->records.len);

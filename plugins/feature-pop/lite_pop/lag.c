@@ -138,7 +138,6 @@ void lite_pops_report(struct lite_pops *p,
 	EACH_VALUE(&p->groups, const struct lite_group, g) {
 		visit(ctx, &(struct lite_group_report){ .group = g->name,
 							.parent = g->parent,
-							.n_clients = map_count(&g->clients),
 							.n_subscriptions = g->n_subscriptions,
 							.lag = &g->lag });
 	}

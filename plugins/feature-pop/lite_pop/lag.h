@@ -26,7 +26,7 @@ struct lite_lag_sum {
 
 struct lite_group_report {
 	struct mosaic_slice group, parent;
-	uint32_t n_clients, n_subscriptions;
+	uint32_t n_subscriptions;
 	const struct lite_lag_sum *lag; /* with at most LITE_REPORT_LARGEST lite topics */
 };
 

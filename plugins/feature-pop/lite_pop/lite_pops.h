@@ -38,10 +38,8 @@ struct lite_pop_stats {
 	uint64_t clients, subscriptions;
 	uint64_t cursors; /* pairs of a group and a lite topic */
 	uint64_t unacked; /* messages */
-	/* The other members count messages since the start of the broker. */
-	uint64_t popped, popped_again, acked;
-	uint64_t stale; /* acks and changes whose receipt fitted no lease */
-	uint64_t lost;  /* expired, deleted or damaged before a group had acknowledged them */
+	/* Counts messages since the start of the broker. */
+	uint64_t lost; /* expired, deleted or damaged before a group had acknowledged them */
 };
 struct lite_pop_stats lite_pops_stats(const struct lite_pops *p);
 void lite_pops_measure_limits(const struct lite_pops *p); /* base/limit_watch.h */

@@ -27,7 +27,6 @@ struct lite_settings lite_settings_of(const struct group *group)
 	struct lite_settings s = {
 		.parent = lite_settings_parent(group),
 		.is_exclusive = model.ptr && slice_is(model, "Exclusive"),
-		.is_wildcard = lite_settings_is_wildcard(group),
 		.rewinds_on_takeover = is_true(group, "lite.sub.reset.offset.exclusive"),
 		.rewinds_on_unsubscribe = is_true(group, "lite.sub.reset.offset.unsubscribe"),
 	};

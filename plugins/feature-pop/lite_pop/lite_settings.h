@@ -9,14 +9,14 @@ struct lite_settings {
 	struct mosaic_slice parent;
 	int64_t client_quota;      /* subscriptions per client; -1: unlimited */
 	bool is_exclusive;         /* a lite topic has at most one subscriber in the group */
-	bool is_wildcard;          /* the group reads all lite topics of the parent */
 	bool rewinds_on_takeover;  /* "lite.sub.reset.offset.exclusive" */
 	bool rewinds_on_unsubscribe; /* "lite.sub.reset.offset.unsubscribe" */
 };
 
 struct lite_settings lite_settings_of(const struct group *group);
-/* These two return a single setting, which is cheaper. */
+/* Returns a single setting, which is cheaper. */
 struct mosaic_slice lite_settings_parent(const struct group *group);
+/* Returns true if the group reads all lite topics of the parent. */
 bool lite_settings_is_wildcard(const struct group *group);
 
 #endif
