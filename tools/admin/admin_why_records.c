@@ -133,11 +133,11 @@ static bool search_broker(struct why *w, struct admin_broker *b, struct key_sear
 	return is_allowed;
 }
 
-static bool search_all(struct why *w, struct key_search s, bool with_archive)
+static bool search_all(struct why *w, struct key_search s)
 {
 	bool is_allowed = s.key != NULL;
 	ADMIN_EACH_BROKER(w->admin, b)
-		if (s.key && !search_broker(w, b, s, with_archive))
+		if (s.key && !search_broker(w, b, s, true))
 			is_allowed = false;
 	return is_allowed;
 }
@@ -162,7 +162,7 @@ void why_find_retries(struct why *w, const char *group, const struct why_record 
 		const struct key_search s = { .topic = buf_cstr(&topic),
 					      .key = message->is_of_batch ? message->id : w->key,
 					      .from_ms = message->store_ms };
-		if (strcmp(s.topic, w->query->topic) != 0 && !search_all(w, s, true))
+		if (strcmp(s.topic, w->query->topic) != 0 && !search_all(w, s))
 			note_unchecked(w, "retries and dead letters");
 		buf_free(&topic);
 	}

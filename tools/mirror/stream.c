@@ -237,11 +237,9 @@ void mirror_take_fingerprint(struct exchange *x, struct mosaic_slice body)
 		x->fingerprint = mirror_fingerprint(&m);
 }
 
-struct exchange *stream_ask_fingerprint(struct mirror_stream *s, const struct mirror_broker *b,
-					int64_t offset)
+void stream_ask_fingerprint(struct mirror_stream *s, const struct mirror_broker *b, int64_t offset)
 {
 	struct exchange *x =
 		mirror_add_pull(&s->batch, s->topic->pair, b, s->topic->name, s->id, offset, 1, 0);
 	x->take = mirror_take_fingerprint;
-	return x;
 }

@@ -154,8 +154,7 @@ struct exchange *mirror_add_pull(struct exchange_batch *batch, const struct brok
 				 uint32_t queue_id, int64_t offset, uint32_t count,
 				 uint32_t hold_ms);
 /* Adds a pull that keeps only the fingerprint of one record. It stays 0 if there is none. */
-struct exchange *stream_ask_fingerprint(struct mirror_stream *s, const struct mirror_broker *b,
-					int64_t offset);
+void stream_ask_fingerprint(struct mirror_stream *s, const struct mirror_broker *b, int64_t offset);
 /* The `take` of such a pull. */
 void mirror_take_fingerprint(struct exchange *x, struct mosaic_slice body);
 /* Returns true if the broker has executed the pull, with or without messages. */

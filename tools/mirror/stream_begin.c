@@ -101,7 +101,7 @@ static void try_next_mark(struct mirror_stream *s)
 		return;
 	}
 	exchanges_clear(&s->batch);
-	(void)stream_ask_fingerprint(s, &s->topic->pair->source, s->marks[i].position - 1);
+	stream_ask_fingerprint(s, &s->topic->pair->source, s->marks[i].position - 1);
 	exchanges_run(&s->batch, on_mark_read);
 }
 

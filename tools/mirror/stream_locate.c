@@ -123,8 +123,8 @@ static void compare(struct mirror_stream *s, int64_t probe)
 {
 	exchanges_clear(&s->batch);
 	s->search.probe = probe;
-	(void)stream_ask_fingerprint(s, &s->topic->pair->source, probe - 1);
-	(void)stream_ask_fingerprint(s, &s->topic->pair->target, stream_at_target(s, probe) - 1);
+	stream_ask_fingerprint(s, &s->topic->pair->source, probe - 1);
+	stream_ask_fingerprint(s, &s->topic->pair->target, stream_at_target(s, probe) - 1);
 	exchanges_run(&s->batch, on_compared);
 }
 

@@ -298,7 +298,7 @@ static void read_round(void *stream)
 		mirror_add_pull(&s->batch, p, &p->source, s->topic->name, s->id, s->next + done,
 				s->stride, 0)->take = keep_records;
 	if (s->fingerprint != 0)
-		(void)stream_ask_fingerprint(s, &p->source, s->next - 1);
+		stream_ask_fingerprint(s, &p->source, s->next - 1);
 	exchanges_run(&s->batch, on_round);
 }
 

@@ -207,8 +207,7 @@ struct lite_cursor *lite_subscription_find(const struct lite_topic *t, const str
 	return s;
 }
 
-struct lite_cursor *lite_subscribe(struct lite_pops *p, struct lite_topic *t,
-				   struct lite_client *client)
+void lite_subscribe(struct lite_pops *p, struct lite_topic *t, struct lite_client *client)
 {
 	struct lite_cursor *c = lite_cursor_get(p, t, client->group), *s = c;
 	if (lite_client_subscribes(lite_cursor_client(p, c))) {
@@ -220,7 +219,6 @@ struct lite_cursor *lite_subscribe(struct lite_pops *p, struct lite_topic *t,
 	}
 	join(p, s, client, client->mark);
 	lite_cursor_update(p, c);
-	return s;
 }
 
 void lite_cursor_remove(struct lite_pops *p, struct lite_cursor *c)

@@ -64,9 +64,8 @@ void lite_cursors_unblock(struct mosaic_timer *timer);
 
 /* Returns the cursor or alias that is the client's subscription, or NULL. `t` may be NULL. */
 struct lite_cursor *lite_subscription_find(const struct lite_topic *t, const struct lite_client *c);
-/* Subscribes a client that has no subscription to `t`. Returns the subscription. */
-struct lite_cursor *lite_subscribe(struct lite_pops *p, struct lite_topic *t,
-				   struct lite_client *client);
+/* Subscribes a client that has no subscription to `t`. */
+void lite_subscribe(struct lite_pops *p, struct lite_topic *t, struct lite_client *client);
 /* Removes a cursor or alias from its client. The group keeps a cursor that has a position. The
  * caller then calls lite_release() for the lite topic. */
 void lite_unsubscribe(struct lite_pops *p, struct lite_cursor *subscription);

@@ -256,14 +256,13 @@ struct gw_job *settle_spawn(struct session *session, const struct mosaic_settle 
 
 /* ---- leases ---- */
 
-static struct gw_job *settle_lease(const struct gw_lease *l, uint32_t settlement,
-				   uint64_t invisible_ms)
+static struct gw_job *settle_lease(const struct gw_lease *l, uint64_t invisible_ms)
 {
 	return settle_spawn(l->session,
 			    &(struct mosaic_settle){ .topic = l->topic,
 						     .group = l->group,
 						     .receipt = l->receipt,
-						     .settlement = settlement,
+						     .settlement = MOSAIC_SETTLE_LATER,
 						     .invisible_ms = invisible_ms },
 			    NULL);
 }
@@ -271,7 +270,7 @@ static struct gw_job *settle_lease(const struct gw_lease *l, uint32_t settlement
 static void renew(struct gw_lease *lease)
 {
 	uint64_t invisible_ms = lease->session->client->is_silent ? 0 : LEASE_INVISIBLE_MS;
-	struct gw_job *job = settle_lease(lease, MOSAIC_SETTLE_LATER, invisible_ms);
+	struct gw_job *job = settle_lease(lease, invisible_ms);
 	JOB_STATE(job, settling)->renews = lease;
 	job_set_deadline(job, RENEWAL_TIMEOUT_NS);
 	lease->is_renewing = true;
@@ -284,7 +283,7 @@ static void end_lease(struct gw_lease *lease)
 	if (lease->session->client->is_silent) {
 		renew(lease);
 	} else if (lease->session->client->gives_back) {
-		struct gw_job *job = settle_lease(lease, MOSAIC_SETTLE_LATER, 0);
+		struct gw_job *job = settle_lease(lease, 0);
 		(void)prepare(job); /* takes over the newest receipt and removes the lease */
 	} else {
 		lease_remove(lease);
