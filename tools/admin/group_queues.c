@@ -1,6 +1,7 @@
 #include "admin/group_queues.h"
+#include "base/host.h"
+#include "common/progress.h"
 #include <inttypes.h>
-#include <time.h>
 
 #define SLOW_MEMBER_S 2 /* a broker waits 3 s for a silent member, for each topic */
 
@@ -45,13 +46,6 @@ static bool pops(const struct group_rows *l)
 	return slice_is(json_get_str(l->members, "consumeType"), "CONSUME_POP");
 }
 
-static time_t now_s(void)
-{
-	struct timespec now;
-	clock_gettime(CLOCK_MONOTONIC, &now);
-	return now.tv_sec;
-}
-
 /* Two members may have taken a queue while they rebalance. */
 static void add_reader(json_t *by_id, const json_t *queue)
 {
@@ -75,9 +69,9 @@ static const json_t *readers_of(struct group_rows *l, const char *topic)
 	if (!g->asks_members || !l->members || pops(l) || is_broadcasting(l))
 		return by_id;
 	struct admin quiet = *g->admin; /* a refusal only leaves the column empty */
-	time_t began = now_s();
+	uint64_t began_s = progress_now_ns() / SECOND_NS;
 	json_t *readers = group_queue_readers(&quiet, l->broker->address, g->group, topic);
-	g->asks_members = now_s() - began <= SLOW_MEMBER_S;
+	g->asks_members = progress_now_ns() / SECOND_NS - began_s <= SLOW_MEMBER_S;
 	json_array_foreach(readers, i, queue)
 		if (slice_is(json_get_str(queue, "brokerName"), l->broker->name))
 			add_reader(by_id, queue);

@@ -1,6 +1,7 @@
 /* The types of mqadmin's option values. */
 #include "base/num.h"
 #include "common/command.h"
+#include "loop/host_loop.h"
 #include "mqadmin/java_zone.h"
 #include "mqadmin/mqadmin.h"
 #include <iconv.h>
@@ -26,10 +27,8 @@ int mqadmin_take_charset(const struct option_input *in)
 static bool parse_time(const char *text, int64_t *ms)
 {
 	struct tm parts = { 0 };
-	struct timespec now;
 	if (strcasecmp(text, "now") == 0) {
-		clock_gettime(CLOCK_REALTIME, &now);
-		*ms = (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000;
+		*ms = (int64_t)host_loop_wall_ms();
 		return true;
 	}
 	if (num_parse_i64(slice_str(text), ms) == 0)

@@ -6,7 +6,6 @@
 #include "wire/stock_clients.h"
 #include <string.h>
 
-#define SECOND_NS UINT64_C(1000000000)
 /* What clients need after failover.timeout: an election, and then a route refresh or a new
  * connection. A load balancer must also notice the failure. */
 #define REFRESH_S (STOCK_ROUTE_REFRESH_S + 1)

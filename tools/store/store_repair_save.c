@@ -1,6 +1,7 @@
 /* Saves the bytes that a repair is about to overwrite, under the names that a broker uses
  * (records/kept_tail.h). They may only be in a format that this tool cannot read. */
 #include "base/mem.h"
+#include "loop/host_loop.h"
 #include "plugin/wrap.h"
 #include "store/store_repair.h"
 #include <errno.h>
@@ -8,7 +9,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #define PIECE_BYTES (8U << 20)
@@ -21,12 +21,8 @@ static bool save_piece(struct repair *p, uint64_t offset, struct mosaic_slice by
 		bytes.len--;
 	if (bytes.len == 0)
 		return true;
-	if (!p->saved_in[0]) {
-		struct timespec now;
-		clock_gettime(CLOCK_REALTIME, &now);
-		snprintf(p->saved_in, sizeof(p->saved_in), "cut/%" PRId64,
-			 (int64_t)now.tv_sec * 1000 + now.tv_nsec / 1000000);
-	}
+	if (!p->saved_in[0])
+		snprintf(p->saved_in, sizeof(p->saved_in), "cut/%" PRIu64, host_loop_wall_ms());
 	snprintf(path, sizeof(path), "%s/%020" PRIu64 "%s", p->saved_in, offset, suffix);
 	/* The surplus of an overlong segment has the offsets of the next one. */
 	if (faccessat(p->dir->fd, path, F_OK, 0) == 0)
