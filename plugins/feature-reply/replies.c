@@ -109,12 +109,11 @@ static void push_forwarded(struct reply_push *p, const struct header *answer)
 /* Names the requester with the most unconfirmed bytes, which need not be the refused one. */
 static void log_limit(struct replies *r)
 {
-	uint64_t now_ns = host_now_ns(r->tables.host), bytes = 0;
+	uint64_t bytes = 0;
 	struct mosaic_slice id = slice_str("");
 	struct map_entry *e;
-	if (r->limit_logged_ns != 0 && now_ns - r->limit_logged_ns < LOG_INTERVAL_NS)
+	if (!host_is_due(r->tables.host, &r->limit_logged_ns, LOG_INTERVAL_NS))
 		return;
-	r->limit_logged_ns = now_ns;
 	for (uint32_t pos = 0; (e = map_next(&r->requesters, &pos));) {
 		const struct requester *requester = e->value;
 		if (requester->bytes > bytes) {

@@ -7,7 +7,6 @@
 #define RETRIES 2
 #define PAGE_NAMES 1000
 #define FIRST_RETRY_NS (100 * MS_NS)
-#define LAST_RETRY_NS (15 * SECOND_NS)
 #define LOG_EVERY_NS (60 * SECOND_NS)
 #define LAG_REPORTED_NS (10 * SECOND_NS)
 #define LAG_MAX_NS (120 * SECOND_NS)

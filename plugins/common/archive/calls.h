@@ -12,6 +12,7 @@
 
 #define MS_NS UINT64_C(1000000)
 #define SECOND_NS (1000 * MS_NS)
+#define LAST_RETRY_NS (15 * SECOND_NS) /* the longest backoff during an outage of the archive */
 #define PROBLEM_BYTES 256
 #define WHOLE_OBJECT UINT32_MAX /* as the length for call_get() */
 

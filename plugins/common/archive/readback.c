@@ -5,7 +5,6 @@
 #include "readback.h"
 
 #define FIRST_RETRY_NS (250 * MS_NS)
-#define LAST_RETRY_NS (15 * SECOND_NS)
 #define MISSES_TOLERATED 8 /* the object may have expired since a slave last looked */
 
 /* Returns the newest data object that is retained, or else the newest index. */

@@ -13,7 +13,6 @@
 #include <stdio.h>
 
 #define FIRST_RETRY_NS (250 * MS_NS)
-#define OUTAGE_RETRY_NS (15 * SECOND_NS)
 #define HURRIED_NS (2 * SECOND_NS)
 #define MISSES_TOLERATED 4 /* rounds of a slave, whose log or listing may lag */
 #define EMPTY_HINT                                                                                 \
@@ -71,7 +70,7 @@ static void end_round(struct sync *s, int32_t status, bool is_settled)
 		     (is_settled ? interval_ns
 				 : backoff_ns(s->n_unsettled - 1, FIRST_RETRY_NS,
 					      status == 0 ? MAX_OF(interval_ns, SECOND_NS)
-							  : OUTAGE_RETRY_NS));
+							  : LAST_RETRY_NS));
 	s->status = status;
 	s->is_running = false;
 	for (struct task *task; (task = LIST_FIRST(&s->served));) {

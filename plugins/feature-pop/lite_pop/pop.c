@@ -17,9 +17,6 @@
 #include "wire/codes.h"
 #include "wire/gateway_fields.h"
 
-#define NO_SPACE_RETRY_NS (5 * (int64_t)MS_NS)
-#define OUTBOX_RETRY_NS (20 * (int64_t)MS_NS)
-#define FENCED_RETRY_NS (100 * (int64_t)MS_NS)
 #define UNFINISHED_MS 1000 /* a pop without a poll time waits this long for messages on disk */
 #define POP_TIME_LEAD_MS 1000 /* how far resets may push the pop time ahead of the clock */
 #define TRY_NS 4000 /* estimates for the scheduler */
@@ -81,19 +78,19 @@ static bool pop_try(struct lite_pop *pop)
 	const struct ticket *to = &pop->req->ticket;
 	/* The fence may close while a pop waits. */
 	if (identity_is_fenced(p->tables.self) || journal_is_stalled(&p->journal))
-		return postpone(pop, FENCED_RETRY_NS);
+		return postpone(pop, POP_FENCED_RETRY_NS);
 	if (pop->only_notifies)
 		return notify_if_ready(pop);
 	enum outbox_verdict verdict = outbox_check(pops_outbox(p->pops), to->peer);
 	if (verdict == OUTBOX_FULL && pop->left_ms > 0)
-		return postpone(pop, OUTBOX_RETRY_NS);
+		return postpone(pop, POP_OUTBOX_RETRY_NS);
 	if (verdict != OUTBOX_OPEN) {
 		outbox_refuse(to);
 		return true;
 	}
 	int rc = journal_write(&p->journal); /* the acks that arrived before this pop count */
 	if (rc == MOSAIC_E_AGAIN)
-		return postpone(pop, NO_SPACE_RETRY_NS);
+		return postpone(pop, POP_NO_SPACE_RETRY_NS);
 	if (rc != 0) {
 		journal_refuse(&p->journal, to, rc);
 		return true;
@@ -106,7 +103,7 @@ static bool pop_try(struct lite_pop *pop)
 	else if (rc != 0)
 		reply_read_error(to, rc, "the store cannot read the message");
 	else if (journal_write(&p->journal) != 0)
-		pop->retry_ns = FENCED_RETRY_NS; /* the log refuses to skip lost messages */
+		pop->retry_ns = POP_FENCED_RETRY_NS; /* the log refuses to skip lost messages */
 	buf_free(&pop->records);
 	return pop->n_messages > 0 || rc != 0;
 }

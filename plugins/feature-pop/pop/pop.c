@@ -19,9 +19,6 @@
 #include <stdlib.h>
 
 #define COLD_TRIES 128 /* each warms one read; data that keeps going cold ends here */
-#define NO_ROOM_NS (5 * (int64_t)MS_NS)
-#define OUTBOX_RETRY_NS (20 * (int64_t)MS_NS)
-#define FENCED_RETRY_NS (100 * (int64_t)MS_NS)
 #define CLOCK_BEHIND_MS 5000 /* longer than a network or a handover delays a request */
 #define SEARCH_MS 1000 /* a pop without a poll time waits this long while it is unfinished */
 /* Estimates for the scheduler, besides those of gather_run(). */
@@ -77,7 +74,7 @@ static int take_with_read(struct pop *p)
 static bool pop_refuse_unread(struct pop *p, enum outbox_verdict verdict)
 {
 	if (verdict == OUTBOX_FULL && p->left_ms > 0) {
-		p->again_ns = (int64_t)host_now_ns(p->pops->tables.host) + OUTBOX_RETRY_NS;
+		p->again_ns = (int64_t)host_now_ns(p->pops->tables.host) + POP_OUTBOX_RETRY_NS;
 		return false;
 	}
 	outbox_refuse(&p->req->ticket);
@@ -97,7 +94,7 @@ static bool pop_try(struct pop *p)
 	/* The fence may have closed while the pop was waiting. */
 	if (identity_is_fenced(p->pops->tables.self) ||
 	    (p->req->header.code != REQ_PEEK_MESSAGE && journal_is_stalled(&p->pops->journal))) {
-		pop_postpone(p, FENCED_RETRY_NS);
+		pop_postpone(p, POP_FENCED_RETRY_NS);
 		return false;
 	}
 	if (p->req->header.code != REQ_NOTIFICATION) {
@@ -115,7 +112,7 @@ static bool pop_try(struct pop *p)
 	if (has_found) {
 		pop_answer(p);
 	} else if (rc == MOSAIC_E_AGAIN) {
-		pop_postpone(p, NO_ROOM_NS);
+		pop_postpone(p, POP_NO_SPACE_RETRY_NS);
 		rc = 0;
 	} else if (rc < 0 && !p->is_refused) {
 		journal_refuse(journal, &p->req->ticket, rc);

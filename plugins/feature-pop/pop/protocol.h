@@ -15,6 +15,9 @@
 #define POP_COUNT_MAX 32             /* messages in one response */
 #define POP_ORDERED_REVIVE_QUEUE 999 /* in receipts: KeyBuilder.POP_ORDER_REVIVE_QUEUE */
 #define POP_LATE_MS 500              /* this long after its poll time, a client has given up */
+#define POP_NO_SPACE_RETRY_NS (5 * (int64_t)MS_NS)
+#define POP_OUTBOX_RETRY_NS (20 * (int64_t)MS_NS)
+#define POP_FENCED_RETRY_NS (100 * (int64_t)MS_NS)
 
 bool pop_read_count(const struct request *req, const char *field, int64_t *count);
 bool pop_read_invisible(const struct request *req, int64_t *ms);
