@@ -109,10 +109,7 @@ static void finish_load(struct cache_load *load, int32_t status)
 		writer_is_none(&c->damaged.id.writer) && c->damaged.id.seq == item->part.id.seq;
 	if (status == 0 && (fills_hole || parts_equal(&item->part, &c->damaged)))
 		c->damage[0] = '\0';
-	for (struct task *task; (task = LIST_FIRST(&item->waiters));) {
-		LIST_REMOVE(task, entry);
-		task->run(task);
-	}
+	task_list_run(&item->waiters);
 	unpin(c, item);
 }
 

@@ -22,6 +22,8 @@ struct part {
 	struct extent extent;
 };
 
+LIST_HEAD(task_list, task);
+
 struct cache_item {
 	struct part part;
 	struct bytes raw;
@@ -34,7 +36,7 @@ struct cache_item {
 	uint32_t n_pins;
 	size_t charge;
 	bool is_prefetched; /* and not used yet */
-	LIST_HEAD(, task) waiters;
+	struct task_list waiters;
 	LIST_ENTRY(cache_item) in_bucket;
 	TAILQ_ENTRY(cache_item) in_unpinned;
 };
@@ -45,6 +47,15 @@ struct task {
 	struct cache_item *pins[TASK_PINS];
 	LIST_ENTRY(task) entry;
 };
+
+/* Removes and runs the first task until the list is empty. */
+static inline void task_list_run(struct task_list *list)
+{
+	for (struct task *task; (task = LIST_FIRST(list));) {
+		LIST_REMOVE(task, entry);
+		task->run(task);
+	}
+}
 
 struct cache {
 	struct calls *calls;

@@ -27,7 +27,7 @@ struct replay_run {
 	struct mosaic_work work;
 	struct mosaic_slice raw;
 	struct replay_piece new_pieces[PIECES_MAX]; /* the worker's */
-	LIST_HEAD(, task) waiters;
+	struct task_list waiters;
 
 	LIST_ENTRY(replay_run) in_set;
 	TAILQ_ENTRY(replay_run) in_runs;
@@ -219,10 +219,7 @@ static void split_done(struct mosaic_req *req)
 	cache_discard(p->cache, &r->block);
 	p->splitting_bytes -= splitting_cost(r);
 	r->status = req->status;
-	for (struct task *task; (task = LIST_FIRST(&r->waiters));) {
-		LIST_REMOVE(task, entry);
-		task->run(task);
-	}
+	task_list_run(&r->waiters);
 	r->status = 0;
 	replay_unpin(r);
 	trim(p);

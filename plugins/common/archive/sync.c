@@ -38,7 +38,7 @@ struct sync {
 	struct mosaic_archive_view seen; /* at the start of the last round */
 	uint64_t group_end;              /* of the state, likewise */
 	uint32_t n_misses; /* rounds in a row that should have found the group's archive */
-	LIST_HEAD(, task) waiting, served;
+	struct task_list waiting, served;
 
 	struct chain_survey survey;
 	struct task task;
@@ -73,10 +73,7 @@ static void end_round(struct sync *s, int32_t status, bool is_settled)
 							  : LAST_RETRY_NS));
 	s->status = status;
 	s->is_running = false;
-	for (struct task *task; (task = LIST_FIRST(&s->served));) {
-		LIST_REMOVE(task, entry);
-		task->run(task);
-	}
+	task_list_run(&s->served);
 	instance_wake(a);
 }
 
@@ -632,10 +629,7 @@ bool sync_has_seen_messages(const struct sync *s)
 
 void sync_close(struct sync *s)
 {
-	for (struct task *task; (task = LIST_FIRST(&s->waiting));) {
-		LIST_REMOVE(task, entry);
-		task->run(task);
-	}
+	task_list_run(&s->waiting);
 }
 
 struct sync *sync_create(struct mosaic_archive *a)
