@@ -161,10 +161,8 @@ void admin_warn(struct admin *a, const char *text)
 		output_error("mosaic admin", text);
 		return;
 	}
-	struct buf escaped = BUF_INIT; /* a remark or a truncated text may not be UTF-8 */
-	output_escape(&escaped, slice_str(text));
-	json_array_append_new(a->warnings, json_string(buf_cstr(&escaped)));
-	buf_free(&escaped);
+	/* A remark or a truncated text may not be UTF-8. */
+	json_array_append_new(a->warnings, output_escaped_string(slice_str(text)));
 }
 
 void admin_warnf(struct admin *a, const char *format, ...)

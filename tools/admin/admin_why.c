@@ -31,14 +31,11 @@ static bool has_same_id(const struct why_record *a, const struct why_record *b)
 static json_t *add_row(json_t *rows, const char *group, struct why_verdict *v)
 {
 	json_t *row = json_object();
-	struct buf escaped = BUF_INIT;
-	output_escape(&escaped, buf_slice(&v->evidence));
 	output_member(row, "group", slice_str(group));
 	json_object_set_new(row, "state", json_string(v->state));
-	json_object_set_new(row, "evidence", json_string(buf_cstr(&escaped)));
+	json_object_set_new(row, "evidence", output_escaped_string(buf_slice(&v->evidence)));
 	output_member(row, "member", v->member ? slice_str(v->member) : slice(NULL, 0));
 	json_array_append_new(rows, row);
-	buf_free(&escaped);
 	buf_free(&v->evidence);
 	return row;
 }

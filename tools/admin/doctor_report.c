@@ -9,18 +9,9 @@
 #include <stdlib.h>
 
 /* Names and remarks come from the network, and may contain control characters or invalid UTF-8. */
-static json_t *escaped(const char *text)
-{
-	struct buf out = BUF_INIT;
-	output_escape(&out, slice_str(text));
-	json_t *result = json_string(buf_cstr(&out));
-	buf_free(&out);
-	return result;
-}
-
 static void set_text(json_t *finding, const char *member, const char *text)
 {
-	json_object_set_new(finding, member, escaped(text));
+	json_object_set_new(finding, member, output_escaped_string(slice_str(text)));
 }
 
 /* Appends the text of the conversion that ends at `type`, and consumes its arguments. */
@@ -51,7 +42,7 @@ static json_t *values_of(const char *format, va_list *args)
 		if (*at == '\0' || !strchr("sfud", *at))
 			break; /* the English text is complete even so */
 		format_value(at, args, &text);
-		json_array_append_new(values, escaped(buf_cstr(&text)));
+		json_array_append_new(values, output_escaped_string(slice_str(buf_cstr(&text))));
 		buf_free(&text);
 	}
 	return values;

@@ -54,6 +54,15 @@ void output_escape(struct buf *out, struct mosaic_slice text)
 	}
 }
 
+json_t *output_escaped_string(struct mosaic_slice text)
+{
+	struct buf escaped = BUF_INIT;
+	output_escape(&escaped, text);
+	json_t *string = json_string(buf_cstr(&escaped));
+	buf_free(&escaped);
+	return string;
+}
+
 void output_text(FILE *to, struct mosaic_slice text)
 {
 	if (!isatty(fileno(to))) {

@@ -25,6 +25,8 @@ void output_text(FILE *to, struct mosaic_slice text);
 void output_lines(FILE *to, const char *text);
 /* The same as output_text() into memory, as a terminal gets it. */
 void output_escape(struct buf *out, struct mosaic_slice text);
+/* Returns the output of output_escape() as a new JSON string. */
+json_t *output_escaped_string(struct mosaic_slice text);
 /* "mosaic admin: TEXT", a line of its own on standard error. */
 void output_error(const char *command, const char *text);
 

@@ -8,11 +8,8 @@ static json_t *lines_of(const char *text)
 {
 	json_t *lines = json_array();
 	while (*(text += strspn(text, "\n")) != '\0') {
-		struct buf line = BUF_INIT;
 		size_t len = strcspn(text, "\n");
-		output_escape(&line, slice(text, len));
-		json_array_append_new(lines, json_string(buf_cstr(&line)));
-		buf_free(&line);
+		json_array_append_new(lines, output_escaped_string(slice(text, len)));
 		text += len;
 	}
 	return lines;

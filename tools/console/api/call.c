@@ -44,13 +44,7 @@ json_t *api_fail(struct api_call *c, enum api_failure failure, const char *forma
 
 json_t *api_printable(struct mosaic_slice bytes)
 {
-	struct buf escaped = BUF_INIT;
-	if (!bytes.ptr)
-		return json_null();
-	output_escape(&escaped, bytes);
-	json_t *text = json_string(buf_cstr(&escaped));
-	buf_free(&escaped);
-	return text;
+	return bytes.ptr ? output_escaped_string(bytes) : json_null();
 }
 
 /* ---- input ---- */
