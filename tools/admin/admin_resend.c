@@ -4,6 +4,7 @@
  * what was resent, and a command that was interrupted can be given again.
  */
 #include "admin/admin_dlq.h"
+#include "admin/admin_routes.h"
 #include "admin/admin_send.h"
 #include "base/host.h"
 #include "common/progress.h"

@@ -76,10 +76,15 @@ int admin_reorder_client(struct mosaic_client *client, const char *namesrv,
 	return rc;
 }
 
-bool admin_route_omits(struct admin *a, const char *topic, const char *broker)
+json_t *admin_query_route(struct admin *a, const char *topic)
 {
 	const char *const fields[] = { "topic", topic, NULL };
-	json_t *route = admin_query_namesrv(a, REQ_GET_ROUTEINFO_BY_TOPIC, fields), *row;
+	return admin_query_namesrv(a, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
+}
+
+bool admin_route_omits(struct admin *a, const char *topic, const char *broker)
+{
+	json_t *route = admin_query_route(a, topic), *row;
 	bool omits = route != NULL;
 	size_t i;
 	json_array_foreach(json_object_get(route, "queueDatas"), i, row)
@@ -159,9 +164,8 @@ const struct admin_command admin_routes_command = {
 
 static int run_route(struct admin *a, const struct admin_input *in)
 {
-	const char *const fields[] = { "topic", in->args[0], NULL };
 	a->as_json = true;
-	a->shown = admin_query_namesrv(a, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
+	a->shown = admin_query_route(a, in->args[0]);
 	return a->shown ? 0 : connect_hint(a->err.code, &a->err);
 }
 

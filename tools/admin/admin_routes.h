@@ -16,6 +16,8 @@ NODISCARD int admin_reorder_client(struct mosaic_client *client, const char *nam
 /* Like admin_brokers(), but --broker may also be an address that no NameServer lists, such as
  * "localhost:10911". */
 NODISCARD int admin_brokers_or_direct(struct admin *a);
+/* Returns the topic's route, which the caller owns, or NULL with a->err. */
+json_t *admin_query_route(struct admin *a, const char *topic);
 /* Returns true if the topic has a route, and this broker is not in it. */
 bool admin_route_omits(struct admin *a, const char *topic, const char *broker);
 

@@ -1,5 +1,4 @@
 #include "admin/admin_send.h"
-#include "admin/admin_routes.h"
 #include "metadata/topics.h"
 #include "wire/props.h"
 #include "wire/sharding.h"
@@ -40,12 +39,6 @@ static struct admin_broker *master_with_topic(const struct admin *a, const json_
 		if (!b->is_silent && write_queues_of(route, b) > 0)
 			return b;
 	return NULL;
-}
-
-json_t *admin_query_route(struct admin *a, const char *topic)
-{
-	const char *const fields[] = { "topic", topic, NULL };
-	return admin_query_namesrv(a, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
 }
 
 int admin_select_queue(struct admin *a, const char *topic, const json_t *route,

@@ -9,8 +9,6 @@ struct admin_target {
 	int32_t queue_id;            /* -1: the broker selects the queue */
 };
 
-/* Returns the topic's route, which the caller owns, or NULL with a->err. */
-json_t *admin_query_route(struct admin *a, const char *topic);
 /* Keeps a target that names a writable queue. Otherwise, selects the queue of the lite topic or
  * sharding key in `props`. Without a key, keeps or selects only the broker. `route` is the result
  * of admin_query_route(), even if that is NULL. */

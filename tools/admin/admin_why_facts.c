@@ -111,8 +111,7 @@ bool why_add_member(json_t *facts, const struct why_record *r, const json_t *inf
 static void add_obstacle(struct why *w, json_t *facts, const struct why_record *r)
 {
 	struct admin quiet = *w->admin;
-	const char *const fields[] = { "topic", r->topic, NULL };
-	json_t *route = admin_query_namesrv(&quiet, REQ_GET_ROUTEINFO_BY_TOPIC, fields), *data;
+	json_t *route = admin_query_route(&quiet, r->topic), *data;
 	size_t i;
 	json_array_foreach(json_object_get(route, "queueDatas"), i, data) {
 		if (!slice_is(json_get_str(data, "brokerName"), r->broker->name))

@@ -27,11 +27,10 @@ void doctor_check_topics(struct doctor *d, const struct admin_broker *b)
 
 bool doctor_lacks_topic(struct doctor *d, const char *topic)
 {
-	const char *const fields[] = { "topic", topic, NULL };
 	const json_t *known = json_object_get(d->known_topics, topic);
 	if (known)
 		return json_is_false(known);
-	json_t *route = admin_query_namesrv(d->admin, REQ_GET_ROUTEINFO_BY_TOPIC, fields);
+	json_t *route = admin_query_route(d->admin, topic);
 	bool is_lacking = d->admin->code == RES_TOPIC_NOT_EXIST;
 	json_decref(route);
 	json_object_set_new(d->known_topics, topic, json_boolean(!is_lacking));

@@ -81,9 +81,8 @@ void group_starts_join(struct admin *a, struct admin_broker *target, const char 
 		       int64_t n_queues)
 {
 	struct admin quiet = *a; /* a new topic has no route */
-	const char *const fields[] = { "topic", topic, NULL };
 	quiet.warnings = json_array();
-	json_t *route = admin_query_namesrv(&quiet, REQ_GET_ROUTEINFO_BY_TOPIC, fields), *data;
+	json_t *route = admin_query_route(&quiet, topic), *data;
 	json_t *topics = json_pack("{sI}", topic, (json_int_t)n_queues);
 	size_t i;
 	json_array_foreach(json_object_get(route, "brokerDatas"), i, data) {

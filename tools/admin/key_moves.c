@@ -1,7 +1,7 @@
 /* `moves` maps each topic to {brokers, is_resized, is_fifo, is_lite}. `brokers` has the changed
  * brokers as keys. */
 #include "admin/key_moves.h"
-#include "admin/admin_send.h"
+#include "admin/admin_routes.h"
 #include "admin/admin_summary.h"
 #include "admin/lite_lag.h"
 #include "admin/name_list.h"

@@ -1,4 +1,5 @@
 /* Topics: the list, one topic's queues, changes, and a test message. */
+#include "admin/admin_routes.h"
 #include "admin/admin_send.h"
 #include "admin/admin_summary.h"
 #include "admin/settings.h"
