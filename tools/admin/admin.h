@@ -103,6 +103,11 @@ NODISCARD int admin_set(struct admin *a, char **args);
 /* Brokers that the NameServers know, those of --broker only where it was given. 0, or err says
  * that there are none. */
 NODISCARD int admin_brokers(struct admin *a);
+/* Returns a new session on the connections of `a`, which prints no warnings and has not listed the
+ * brokers yet. Release it with admin_close_quiet(). */
+struct admin admin_open_quiet(const struct admin *a);
+/* Frees the session's warnings and its list of brokers. */
+void admin_close_quiet(struct admin *quiet);
 /* Removes the brokers outside a->cluster from a->brokers. Fails if none would be left. */
 NODISCARD int admin_select_cluster(struct admin *a);
 /* Returns true if one of a->brokers has `is_tenant`. */

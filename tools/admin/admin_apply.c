@@ -54,15 +54,14 @@ static int check_broker_names(struct defined_cluster *c, const json_t *file, boo
 		check_brokers(c, a->broker ? NULL : a, file);
 		return 0;
 	}
-	struct admin all = { .client = a->client, .namesrv = a->namesrv, .cluster = a->cluster,
-			     .err = ERR_INIT, .hung = a->hung, .warnings = json_array() };
+	struct admin all = admin_open_quiet(a);
+	all.cluster = a->cluster;
 	int rc = admin_brokers(&all);
 	if (rc == 0)
 		check_brokers(c, &all, file);
 	else
 		a->err = all.err;
-	json_decref(all.warnings);
-	free(all.brokers);
+	admin_close_quiet(&all);
 	return rc;
 }
 

@@ -155,6 +155,18 @@ char *admin_setting(struct admin *a, const char *address, struct mosaic_slice na
 	return value;
 }
 
+struct admin admin_open_quiet(const struct admin *a)
+{
+	return (struct admin){ .client = a->client, .namesrv = a->namesrv, .err = ERR_INIT,
+			       .hung = a->hung, .warnings = json_array() };
+}
+
+void admin_close_quiet(struct admin *quiet)
+{
+	json_decref(quiet->warnings);
+	free(quiet->brokers);
+}
+
 void admin_warn(struct admin *a, const char *text)
 {
 	if (!a->warnings) {

@@ -113,7 +113,6 @@ bool admin_find_origin(const struct admin *a, const char *id, struct admin_broke
 	struct admin_broker *b = admin_brokers(&quiet) == 0 ? admin_origin_of(&quiet, id) : NULL;
 	if (b)
 		*out = *b;
-	json_decref(quiet.warnings);
-	free(quiet.brokers);
+	admin_close_quiet(&quiet);
 	return b != NULL;
 }

@@ -209,8 +209,7 @@ static void remove_writable(struct admin *a, const struct defined_master *m, jso
 
 void definitions_warn_of_sole_topics(struct admin *a, const char *broker)
 {
-	struct admin quiet = { .client = a->client, .namesrv = a->namesrv, .err = ERR_INIT,
-			       .hung = a->hung, .warnings = json_array() };
+	struct admin quiet = admin_open_quiet(a);
 	struct name_list list = { 0 };
 	if (admin_brokers(&quiet) == 0) {
 		struct defined_cluster c = definitions_read(&quiet, NULL, 1u << DEFINED_TOPIC);
@@ -228,6 +227,5 @@ void definitions_warn_of_sole_topics(struct admin *a, const char *broker)
 		admin_warnf(a, "warning: no other broker accepts messages for these topics, so "
 			    "their producers will fail: %s. \"mosaic admin create-topic NAME\" "
 			    "adds a topic to the other brokers", list.text);
-	json_decref(quiet.warnings);
-	free(quiet.brokers);
+	admin_close_quiet(&quiet);
 }

@@ -171,8 +171,7 @@ static bool is_starting(const struct admin *a, const char *member)
 		definitions_free(&c);
 		admin_name_absent(&quiet, true);
 	}
-	json_decref(quiet.warnings);
-	free(quiet.brokers);
+	admin_close_quiet(&quiet);
 	return (rc != 0 || quiet.n_missing > 0) && rc != MOSAIC_E_INVAL && quiet.refusal.code == 0;
 }
 

@@ -44,13 +44,12 @@ void key_moves_note(json_t *moves, const char *broker, const char *topic, const 
 }
 
 /* Returns a session whose failures stay hidden. It lists all brokers in spite of --broker, unless
- * the console has restricted them. Release it with close_quiet(). */
+ * the console has restricted them. Release it with admin_close_quiet(). */
 static struct admin open_quiet(const struct admin *a)
 {
-	struct admin quiet = { .client = a->client, .namesrv = a->namesrv, .err = ERR_INIT,
-			       .hung = a->hung, .warnings = json_array(),
-			       .dials_listed_only = a->dials_listed_only,
-			       .timeout_ms = a->timeout_ms };
+	struct admin quiet = admin_open_quiet(a);
+	quiet.dials_listed_only = a->dials_listed_only;
+	quiet.timeout_ms = a->timeout_ms;
 	if (admin_brokers(&quiet) != 0)
 		quiet.n_brokers = 0;
 	ADMIN_EACH_BROKER(&quiet, b) {
@@ -61,12 +60,6 @@ static struct admin open_quiet(const struct admin *a)
 				b->is_silent = a->brokers[i].is_silent;
 	}
 	return quiet;
-}
-
-static void close_quiet(struct admin *quiet)
-{
-	json_decref(quiet->warnings);
-	free(quiet->brokers);
 }
 
 /* Marks the broker as silent unless it responds soon. Returns true if the user may send requests
@@ -210,7 +203,7 @@ void key_moves_warn(struct admin *a, json_t *moves)
 	if (json_object_size(moves) > 0) {
 		struct admin quiet = open_quiet(a);
 		warn_of_moves(a, &quiet, moves);
-		close_quiet(&quiet);
+		admin_close_quiet(&quiet);
 	}
 	json_decref(moves);
 }
@@ -274,7 +267,7 @@ void key_moves_warn_of_setting(struct admin *a, const char *broker, struct mosai
 			note_all_topics(&quiet, b, b->name, moves);
 	warn_of_moves(a, &quiet, moves);
 	json_decref(moves);
-	close_quiet(&quiet);
+	admin_close_quiet(&quiet);
 }
 
 /* The topics of a broker that is down are unknown, so it may have had any of the others' topics. */
@@ -287,5 +280,5 @@ void key_moves_warn_of_removal(struct admin *a, const char *broker)
 			note_all_topics(&quiet, b, broker, moves);
 	warn_of_moves(a, &quiet, moves);
 	json_decref(moves);
-	close_quiet(&quiet);
+	admin_close_quiet(&quiet);
 }

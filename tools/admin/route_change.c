@@ -29,17 +29,10 @@ static void await_clients(const struct route_change *c, const char *clients, int
 /* Lists the brokers of all clusters, because a topic can span them. */
 static struct admin open_quietly(const struct admin *a)
 {
-	struct admin quiet = { .client = a->client, .namesrv = a->namesrv, .err = ERR_INIT,
-			       .hung = a->hung, .warnings = json_array() };
+	struct admin quiet = admin_open_quiet(a);
 	if (admin_brokers(&quiet) != 0)
 		quiet.n_brokers = 0;
 	return quiet;
-}
-
-static void close_quiet(struct admin *quiet)
-{
-	json_decref(quiet->warnings);
-	free(quiet->brokers);
 }
 
 bool route_change_has_other_broker(const struct route_change *c)
@@ -48,7 +41,7 @@ bool route_change_has_other_broker(const struct route_change *c)
 	bool has_other = false;
 	ADMIN_EACH_BROKER(&quiet, b)
 		has_other |= strcmp(b->name, c->broker) != 0;
-	close_quiet(&quiet);
+	admin_close_quiet(&quiet);
 	return has_other;
 }
 
@@ -63,7 +56,7 @@ int64_t route_change_largest_group(const struct admin *a)
 			largest = num_max(largest, json_get_i64(row, "members", 0));
 		json_decref(rows);
 	}
-	close_quiet(&quiet);
+	admin_close_quiet(&quiet);
 	return largest;
 }
 
@@ -80,7 +73,7 @@ void route_change_delay_rebalancing(const struct route_change *c, bool is_joinin
 			admin_warnf(c->admin, "note: %s cannot delay rebalancing, so consumers may "
 				    "pause: %s", b->name, quiet.err.text);
 	}
-	close_quiet(&quiet);
+	admin_close_quiet(&quiet);
 }
 
 void route_change_await_consumers(const struct route_change *c, bool is_joining)
