@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #define FIELD "field"
-#define CONTENT "content" /* of each request's field and body */
+#define CONTENT "content" /* of the field and the body of each frame that is relayed */
 
 struct link_scene scene;
 
@@ -18,7 +18,7 @@ static struct sim_node *node;
 static struct link_pool pool;
 static struct wire links[8];
 static uint32_t n_links;
-static uint8_t output[4096];
+static uint8_t output[8 * FRAME_BYTES];
 
 static void note(struct wire *w, const char *format, ...) PRINTF_LIKE(2, 3);
 
@@ -62,7 +62,10 @@ static void commit(struct mosaic_conn *conn, uint32_t len)
 	assert_int_equal(
 		frame_decode(output + FRAME_LENGTH_BYTES, len - FRAME_LENGTH_BYTES, h, &body), 0);
 	assert_int_equal(get_be32(output), len - FRAME_LENGTH_BYTES);
-	if (!header_is_response(h) && h->opaque != HEARTBEAT_OPAQUE)
+	if (!header_is_response(h) && w != &scene.client)
+		assert_true(h->version == scene.client_version && h->language == LANGUAGE_GO &&
+			    (h->serialize == SERIALIZE_BINARY || h->code > INT16_MAX));
+	if (!header_is_response(h) || h->code == RES_SUCCESS)
 		assert_true(slice_is(header_str(h, FIELD), CONTENT) && slice_is(body, CONTENT));
 	w->n_frames++;
 	if (header_is_response(h))
@@ -116,19 +119,24 @@ static void hang_up(struct wire *w)
 	w->events->closed(w->user, (struct mosaic_conn *)w, MOSAIC_E_CLOSED, "reset");
 }
 
-void receive(struct wire *from, const struct header *h, const char *reason, const char *remark)
+uint32_t encode(uint8_t *frame, const struct header *h, const char *reason, const char *remark)
 {
-	uint8_t frame[1024];
 	struct header_writer w;
-	header_begin(&w, frame, sizeof(frame), SERIALIZE_JSON, h->code, h->opaque, h->flag,
-		     LANGUAGE_JAVA, VERSION_V5_3_3);
+	header_begin(&w, frame, FRAME_BYTES, h->serialize, h->code, h->opaque, h->flag, h->language,
+		     VERSION_V5_3_3);
 	header_put_str(&w, FIELD, CONTENT);
 	if (reason)
 		header_put_str(&w, REASON_FIELD, reason);
 	if (remark)
 		header_put_remark(&w, slice_str(remark));
 	uint32_t len = header_end(&w, strlen(CONTENT));
-	len = (uint8_t *)mempcpy(frame + len, CONTENT, strlen(CONTENT)) - frame;
+	return (uint8_t *)mempcpy(frame + len, CONTENT, strlen(CONTENT)) - frame;
+}
+
+void receive(struct wire *from, const struct header *h, const char *reason, const char *remark)
+{
+	uint8_t frame[FRAME_BYTES];
+	uint32_t len = encode(frame, h, reason, remark);
 	from->events->frame(from->user, (struct mosaic_conn *)from, frame + FRAME_LENGTH_BYTES,
 			    len - FRAME_LENGTH_BYTES);
 }
@@ -235,13 +243,15 @@ void refuse(int32_t opaque)
 
 /* ---- the client ---- */
 
-static struct request *request_of(int32_t opaque, int32_t code)
+struct request *request_of(int32_t opaque, int32_t code)
 {
 	static struct request req;
 	bool is_oneway = code & ONEWAY;
 	req = (struct request){ .header = { .code = code & ~ONEWAY,
 					    .opaque = opaque,
 					    .version = scene.client_version,
+					    .language = LANGUAGE_GO,
+					    .serialize = SERIALIZE_BINARY,
 					    .flag = is_oneway ? HEADER_ONEWAY : 0 },
 				.ticket = { .peer = scene.client_peer,
 					    .opaque = opaque,
@@ -299,16 +309,15 @@ static void handle_locally(void *ctx, struct request *req, uint32_t place)
 
 static const struct request *heartbeat_of(void *ctx, struct peer *client)
 {
-	static const struct request heartbeat = { .header = { .code = REQ_HEART_BEAT,
-							      .opaque = HEARTBEAT_OPAQUE } };
 	(void)ctx, (void)client;
-	return scene.has_heartbeat ? &heartbeat : NULL;
+	return scene.has_heartbeat ? request_of(HEARTBEAT_OPAQUE, REQ_HEART_BEAT) : NULL;
 }
 
 static void collect(void *ctx, struct peer *client, int32_t opaque, const struct header *h,
 		    struct mosaic_slice body)
 {
-	(void)ctx, (void)client, (void)body;
+	(void)ctx, (void)client;
+	assert_true(!h || slice_is(body, CONTENT));
 	note(&scene.client, "%d:%s", opaque, h ? "collected" : "uncollected");
 }
 

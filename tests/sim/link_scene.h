@@ -23,6 +23,7 @@
 #define UNLOCK REQ_UNLOCK_BATCH_MQ
 #define ONEWAY (1 << 24) /* added to a request code */
 #define HEARTBEAT_OPAQUE 99
+#define FRAME_BYTES 4096
 #define NOT_OPEN_REMARK "the broker is not open"
 
 struct wire {
@@ -71,6 +72,8 @@ void pass_ms(uint64_t ms);
 		(wire)->transcript[0] = '\0';                                                      \
 	} while (0)
 
+/* Returns a request of the client, which is valid until the next call. */
+struct request *request_of(int32_t opaque, int32_t code);
 /* Returns the result of relay_link_send(). */
 bool try_request(int32_t opaque, int32_t code, enum relay_mode mode);
 /* Uses the mode that a broker selects for the code. */
@@ -89,7 +92,9 @@ void accept_link(void);
 void open_link(void);
 void break_link(void);
 
-/* Passes a frame to the relay. `reason` and `remark` may be NULL. */
+/* Writes up to FRAME_BYTES, and returns the length. `reason` and `remark` may be NULL. */
+uint32_t encode(uint8_t *frame, const struct header *h, const char *reason, const char *remark);
+/* Passes such a frame to the relay. */
 void receive(struct wire *from, const struct header *h, const char *reason, const char *remark);
 void respond(int32_t opaque);
 /* Refuses a request as a master does that gives up its role. */

@@ -1,5 +1,6 @@
 /* What the relay does with the last requests of a client that has closed its connection. */
 #include "sim/link_scene.h"
+#include "wire/gateway_fields.h"
 
 #define COMMIT REQ_UPDATE_CONSUMER_OFFSET
 #define ACKS REQ_ACK_MESSAGE, REQ_BATCH_ACK_MESSAGE
@@ -46,7 +47,8 @@ static void held_acknowledgements_and_commits_are_delivered(void **state)
 static void held_oneway_requests_are_delivered(void **state)
 {
 	(void)state;
-	FOR_EACH (code, SEND | ONEWAY, COMMIT | ONEWAY, REQ_END_TRANSACTION | ONEWAY)
+	FOR_EACH (code, SEND | ONEWAY, COMMIT | ONEWAY, REQ_END_TRANSACTION | ONEWAY,
+		  REQ_ACK_MESSAGE | ONEWAY)
 		deliver_held(code, "1:oneway");
 }
 
@@ -55,6 +57,30 @@ static void held_unlocks_are_delivered_as_delayed(void **state)
 	(void)state;
 	FOR_EACH (code, UNLOCK, UNLOCK | ONEWAY)
 		deliver_held(code, "1:delayed");
+}
+
+static void a_delayed_unlock_states_the_clients_age(void **state)
+{
+	(void)state;
+	scene.relay.knows_client_age = true;
+	deliver_held(UNLOCK, "1:delayed");
+	assert_int_equal(HEADER_CLIENT_AGE_MS(MASTER->last.flag), 1001);
+}
+
+static void the_last_requests_wait_for_whichever_master_accepts_them(void **state)
+{
+	(void)state;
+	request(1, REQ_ACK_MESSAGE);
+	disconnect_client();
+	end_opening(-1, false);
+	end_opening(RES_SERVICE_NOT_AVAILABLE, false);
+	await_opening();
+	scene.master_address = NULL;
+	pass_ms(1000);
+	scene.master_address = "second";
+	accept_link();
+	assert_string_equal(scene.opening_address, "second");
+	EXPECT(MASTER, "1");
 }
 
 static void other_requests_open_no_link(void **state)
@@ -81,6 +107,18 @@ static void other_requests_are_dropped_from_between_the_last_ones(void **state)
 		accept_link();
 		EXPECT(MASTER, "2 4");
 	}
+}
+
+static void only_the_last_requests_remain_behind_a_draining_link(void **state)
+{
+	(void)state;
+	open_link();
+	scene.master_address = "second";
+	request(1, REQ_LOCK_BATCH_MQ);
+	request(2, COMMIT);
+	disconnect_client();
+	accept_link();
+	EXPECT(MASTER, "2");
 }
 
 static void a_link_without_last_requests_is_flushed_and_closed_at_once(void **state)
@@ -110,6 +148,16 @@ static void an_open_link_ends_with_the_last_response(void **state)
 		respond(1);
 		expect_end_after_ms(51);
 	}
+}
+
+static void a_prompt_response_ends_the_membership_at_once(void **state)
+{
+	(void)state;
+	open_link();
+	request(1, REQ_ACK_MESSAGE);
+	disconnect_client();
+	respond(1);
+	expect_end_after_ms(1);
 }
 
 static void refused_acknowledgements_reach_the_next_master(void **state)
@@ -164,13 +212,24 @@ static void a_refused_unlock_is_repeated_as_delayed(void **state)
 	EXPECT(MASTER, "1:delayed");
 }
 
+static void a_stop_waits_for_an_unlock_between_two_links(void **state)
+{
+	(void)state;
+	open_link();
+	request(1, UNLOCK);
+	disconnect_client();
+	break_link();
+	assert_true(relay_links_expect_responses(&scene.relay));
+}
+
 static void the_wait_for_a_link_is_limited_and_nothing_is_handled_locally(void **state)
 {
 	(void)state;
 	request(1, UNLOCK);
+	pass_ms(1000);
 	disconnect_client();
 	introduce_link();
-	pass_ms(2450);
+	pass_ms(1450);
 	assert_non_null(scene.opening);
 	expect_end_after_ms(101);
 }
@@ -292,13 +351,18 @@ int main(void)
 		SCENE(held_acknowledgements_and_commits_are_delivered),
 		SCENE(held_oneway_requests_are_delivered),
 		SCENE(held_unlocks_are_delivered_as_delayed),
+		SCENE(a_delayed_unlock_states_the_clients_age),
+		SCENE(the_last_requests_wait_for_whichever_master_accepts_them),
 		SCENE(other_requests_open_no_link),
 		SCENE(other_requests_are_dropped_from_between_the_last_ones),
+		SCENE(only_the_last_requests_remain_behind_a_draining_link),
 		SCENE(a_link_without_last_requests_is_flushed_and_closed_at_once),
 		SCENE(an_open_link_ends_with_the_last_response),
+		SCENE(a_prompt_response_ends_the_membership_at_once),
 		SCENE(refused_acknowledgements_reach_the_next_master),
 		SCENE(a_broken_link_repeats_only_unlocks_and_only_once),
 		SCENE(a_refused_unlock_is_repeated_as_delayed),
+		SCENE(a_stop_waits_for_an_unlock_between_two_links),
 		SCENE(the_wait_for_a_link_is_limited_and_nothing_is_handled_locally),
 		SCENE(a_link_that_is_opening_keeps_its_turn),
 		SCENE(the_wait_for_a_response_is_limited),

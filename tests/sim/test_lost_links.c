@@ -1,6 +1,8 @@
 /* What the relay does with a client's requests when a link does not open, breaks or must move. */
+#include "rpc/observer.h"
 #include "rpc/parts.h"
 #include "sim/link_scene.h"
+#include "wire/frame.h"
 #include "wire/gateway_fields.h"
 #include "wire/reasons.h"
 
@@ -26,6 +28,67 @@ static void master_sends(int32_t code, int32_t opaque, int32_t flag)
 	receive(MASTER, &h, NULL, NULL);
 }
 
+/* ---- what is passed on ---- */
+
+static void only_the_arriving_request_is_passed_on_as_its_frame(void **state)
+{
+	uint8_t frame[FRAME_BYTES];
+	struct relay_frame arriving;
+	(void)state;
+	scene.relay.arriving = &arriving;
+	struct request req = *request_of(1, UNLOCK | ONEWAY);
+	uint32_t len = encode(frame, &req.header, NULL, NULL) - FRAME_LENGTH_BYTES;
+	relay_frame_note(&arriving, frame + FRAME_LENGTH_BYTES, len);
+	assert_int_equal(frame_decode(frame + FRAME_LENGTH_BYTES, len, &req.header, &req.body), 0);
+	open_link();
+	request(2, SEND);
+	assert_true(relay_link_send(&scene.relay, &req, 1, RELAY_LIKE_SEND));
+	EXPECT(MASTER, "2 1"); /* the frame of an unlock has the wrong flag */
+}
+
+static void ignore_ticket(struct request_observer *observer, uint32_t code)
+{
+	(void)observer, (void)code;
+}
+
+static const struct request *original_of(struct request_observer *observer, uint32_t code)
+{
+	(void)observer;
+	return request_of(1, code);
+}
+
+static void a_hooks_changes_do_not_reach_the_master(void **state)
+{
+	static struct request_observer observer = { .kept = ignore_ticket,
+						    .dropped = ignore_ticket,
+						    .original = original_of };
+	(void)state;
+	FOR_EACH (code, SEND, UNLOCK) {
+		open_link();
+		struct request changed = *request_of(1, code);
+		scene.client_peer->observer = &observer;
+		changed.ticket.observation = code;
+		changed.header.fields[0].value = changed.body = slice_str("changed");
+		assert_true(relay_link_send(&scene.relay, &changed, 1, RELAY_LIKE_SEND));
+		refuse(1);
+		accept_link();
+		EXPECT(MASTER, "1");
+		respond(1);
+	}
+}
+
+static void a_response_with_a_large_header_is_complete(void **state)
+{
+	char remark[3000] = "";
+	(void)state;
+	memset(remark, 'x', sizeof(remark) - 1);
+	open_link();
+	request(1, SEND);
+	receive(MASTER, &(struct header){ .opaque = 1, .flag = HEADER_RESPONSE }, NULL, remark);
+	EXPECT(CLIENT, "1:ok");
+	assert_true(slice_is(CLIENT->last.remark, remark));
+}
+
 /* ---- a link breaks ---- */
 
 static void an_idempotent_request_is_repeated_once(void **state)
@@ -44,6 +107,17 @@ static void an_idempotent_request_is_repeated_once(void **state)
 		EXPECT(CLIENT, "1:ok 2:broken");
 		assert_false(has_link());
 	}
+}
+
+static void a_lost_request_keeps_its_deadline(void **state)
+{
+	(void)state;
+	open_link();
+	request(1, UNLOCK);
+	pass_ms(2000);
+	break_link();
+	pass_ms(551);
+	EXPECT(CLIENT, "1:local");
 }
 
 static void any_other_request_fails(void **state)
@@ -87,10 +161,13 @@ static void a_oneway_request_gets_no_response(void **state)
 	request(1, UNLOCK | ONEWAY);
 	assert_true(is_busy());
 	respond(1);
+	request(1, UNLOCK | ONEWAY);
+	master_sends(RES_SYSTEM_ERROR, 1, HEADER_RESPONSE);
 	request(2, SEND | ONEWAY);
 	request(3, REQ_UPDATE_CONSUMER_OFFSET | ONEWAY);
 	assert_true(try_request(4, UNLOCK | ONEWAY, RELAY_ONCE)); /* without a copy to repeat */
-	EXPECT(MASTER, "1 2:oneway 3:oneway 4:oneway");
+	request(5, REQ_LOCK_BATCH_MQ | ONEWAY);
+	EXPECT(MASTER, "1 1 2:oneway 3:oneway 4:oneway 5:oneway");
 	assert_false(is_busy());
 	break_link();
 	assert_false(has_link());
@@ -135,6 +212,7 @@ static void each_request_ends_exactly_once(void **state)
 	open_link();
 	for (int32_t opaque = 1; opaque <= 2; opaque++)
 		assert_true(try_request(opaque, REQ_HEART_BEAT, RELAY_COLLECTED));
+	assert_true(is_busy());
 	request(3, REQ_PULL_MESSAGE);
 	request(4, REQ_POP_MESSAGE);
 	request(5, REQ_UPDATE_CONSUMER_OFFSET);
@@ -212,7 +290,9 @@ static void the_masters_calls_end_with_their_link(void **state)
 	master_sends(REQ_NOTIFY_CONSUMER_IDS_CHANGED, 6, HEADER_ONEWAY);
 	for (int32_t opaque = 7; opaque <= 8; opaque++) {
 		master_sends(REQ_GET_CONSUMER_RUNNING_INFO, opaque, 0);
+		assert_int_equal(CLIENT->last.code, REQ_GET_CONSUMER_RUNNING_INFO);
 		response.opaque = CLIENT->last.opaque;
+		pass_ms(29000);
 		if (opaque == 7)
 			receive(CLIENT, &response, NULL, NULL);
 	}
@@ -271,7 +351,7 @@ static void a_pause_ends_with_the_congestion_or_the_link(void **state)
 	MASTER->unsent_bytes = CONGESTED_BYTES;
 	request(1, SEND);
 	assert_true(CLIENT->is_paused);
-	MASTER->unsent_bytes = 0;
+	MASTER->unsent_bytes = CONGESTED_BYTES / 2;
 	pass_ms(3);
 	assert_false(CLIENT->is_paused);
 	CLIENT->unsent_bytes = CONGESTED_BYTES;
@@ -330,7 +410,10 @@ static void without_memory_for_copies_only_congestion_refuses_a_request(void **s
 
 static void a_refused_request_follows_the_master_until_its_deadline(void **state)
 {
+	const struct request_row batch = { .code = REQ_SEND_BATCH_MESSAGE,
+					   .kind = REQUEST_PUBLISHES };
 	(void)state;
+	assert_int_equal(relay_mode_of(&batch), RELAY_LIKE_SEND);
 	FOR_EACH (code, SEND, ACKS, QUERIES, REQ_LOCK_BATCH_MQ, UNLOCK) {
 		open_link();
 		request(1, code);
@@ -361,6 +444,18 @@ static void a_send_that_is_lost_after_a_refusal_is_not_repeated(void **state)
 	assert_false(has_link());
 }
 
+static void a_request_that_only_follows_an_open_link_is_also_repeated(void **state)
+{
+	(void)state;
+	FOR_EACH (code, ACKS, QUERIES, UNLOCK) {
+		open_link();
+		assert_true(request_if_open(1, code));
+		refuse(1);
+		accept_link();
+		EXPECT(MASTER, "1");
+	}
+}
+
 static void other_refusals_reach_the_client(void **state)
 {
 	struct header h = { .code = RES_SERVICE_NOT_AVAILABLE,
@@ -369,15 +464,17 @@ static void other_refusals_reach_the_client(void **state)
 	(void)state;
 	open_link();
 	request(1, SEND);
+	receive(MASTER, &h, REASON_FENCED, "no lease");
+	request(1, SEND);
 	receive(MASTER, &h, NULL, "no lease");
 	request(1, REQ_PULL_MESSAGE);
 	refuse(1);
 	request(1, SEND);
 	h.code = RES_SYSTEM_BUSY;
 	receive(MASTER, &h, REASON_NEXT_MASTER, NOT_OPEN_REMARK);
-	EXPECT(CLIENT, "1:error 1:error 1:busy");
+	EXPECT(CLIENT, "1:error 1:error 1:error 1:busy");
 	request(1, SEND);
-	EXPECT(MASTER, "1 1 1 1");
+	EXPECT(MASTER, "1 1 1 1 1");
 	h.code = RES_SERVICE_NOT_AVAILABLE;
 	receive(MASTER, &h, NULL, NOT_OPEN_REMARK);
 	accept_link();
@@ -423,6 +520,39 @@ static void a_hanging_master_is_left_in_time_for_the_next(void **state)
 	EXPECT(MASTER, "2");
 }
 
+static void the_oldest_request_that_is_no_query_limits_the_wait(void **state)
+{
+	(void)state;
+	FOR_EACH (code, SEND, ACKS, REQ_LOCK_BATCH_MQ, UNLOCK) {
+		open_link();
+		request(1, REQ_GET_MAX_OFFSET);
+		request(2, code);
+		pass_ms(700);
+		request(3, SEND);
+		scene.master_address = "second";
+		pass_ms(750);
+		assert_false(MASTER->is_closed);
+		pass_ms(101);
+		assert_true(MASTER->is_closed && MASTER->was_flushed);
+	}
+}
+
+static void a_link_that_is_given_up_counts_as_lost(void **state)
+{
+	(void)state;
+	open_link();
+	request(1, UNLOCK);
+	request(2, REQ_LOCK_BATCH_MQ);
+	scene.master_address = "second";
+	pass_ms(1551);
+	accept_link();
+	EXPECT(MASTER, "1:delayed 2");
+	respond(1);
+	break_link();
+	pass_ms(1);
+	EXPECT(CLIENT, "1:ok 2:broken");
+}
+
 static void a_draining_link_that_breaks_passes_its_requests_on(void **state)
 {
 	(void)state;
@@ -461,9 +591,32 @@ static void queries_get_only_a_short_time_at_a_former_master(void **state)
 	}
 }
 
+static void a_draining_link_still_serves_its_client(void **state)
+{
+	(void)state;
+	FOR_EACH (is_renewed, false, true) {
+		open_link();
+		request(1, REQ_GET_MAX_OFFSET);
+		request(2, REQ_PULL_MESSAGE);
+		pass_ms(450);
+		if (is_renewed)
+			relay_link_renew(&scene.relay, scene.client_peer);
+		else
+			scene.master_address = "second";
+		pass_ms(150);
+		request(3, SEND | ONEWAY);
+		respond(1);
+		master_sends(REQ_NOTIFY_CONSUMER_IDS_CHANGED, 7, HEADER_ONEWAY);
+		relay_link_withdraw(&scene.relay, scene.client_peer, RELAY_PULL, RES_GO_AWAY, "");
+		EXPECT(CLIENT, "1:ok 7:oneway 2:error");
+		accept_link();
+		EXPECT(MASTER, "3:oneway");
+	}
+}
+
 static void a_quiet_link_ends_when_its_master_is_replaced_or_gone(void **state)
 {
-	const char *const next[] = { "second", NULL };
+	const char *const next[] = { "second", "second2", NULL };
 	(void)state;
 	for (size_t i = 0; i < ARRAY_LEN(next); i++) {
 		open_link();
@@ -485,6 +638,8 @@ static void a_closing_master_ends_the_link_with_a_request(void **state)
 	request(2, SEND);
 	EXPECT(MASTER, "1");
 	respond(1);
+	pass_ms(1);
+	assert_true(MASTER->is_closed);
 	accept_link();
 	EXPECT(MASTER, "2");
 	EXPECT(CLIENT, "1:ok");
@@ -498,7 +653,10 @@ static void a_renewal_replaces_an_open_or_opening_link(void **state)
 	relay_link_renew(&scene.relay, scene.client_peer);
 	request(1, SEND);
 	pass_ms(1);
-	assert_true(MASTER->is_closed && scene.opening);
+	assert_true(MASTER->is_closed && MASTER->was_flushed && scene.opening);
+	relay_link_renew(&scene.relay, scene.client_peer);
+	assert_null(scene.opening);
+	introduce_link();
 	relay_link_renew(&scene.relay, scene.client_peer);
 	assert_null(scene.opening);
 	accept_link();
@@ -555,6 +713,23 @@ static void an_unlock_states_the_clients_age_when_its_link_opened(void **state)
 	assert_int_equal(age_on_new_link(), 0);
 }
 
+static void held_repeated_and_uncopied_unlocks_also_state_the_age(void **state)
+{
+	(void)state;
+	scene.relay.knows_client_age = true;
+	request(1, UNLOCK);
+	pass_ms(100);
+	accept_link();
+	assert_int_equal(HEADER_CLIENT_AGE_MS(MASTER->last.flag), 101);
+	assert_true(try_request(2, UNLOCK, RELAY_ONCE));
+	assert_int_equal(HEADER_CLIENT_AGE_MS(MASTER->last.flag), 101);
+	break_link();
+	pass_ms(100);
+	accept_link();
+	EXPECT(MASTER, "1:delayed");
+	assert_int_equal(HEADER_CLIENT_AGE_MS(MASTER->last.flag), 201);
+}
+
 static void held_requests_expire_one_by_one(void **state)
 {
 	(void)state;
@@ -585,14 +760,20 @@ static void a_failed_opening_is_repeated(void **state)
 	end_opening(RES_SERVICE_NOT_AVAILABLE, false);
 	assert_int_equal(scene.n_refusals, 1);
 	scene.relay.is_waiting = NULL;
-	end_opening(RES_SERVICE_NOT_AVAILABLE, false);
-	await_opening();
+	end_opening(RES_NO_PERMISSION, false);
+	assert_true(try_request(3, REQ_HEART_BEAT, RELAY_COLLECTED));
+	introduce_link();
 	scene.master_address = "second";
 	pass_ms(51);
 	assert_string_equal(scene.opening_address, "second");
+	scene.master_address = NULL;
+	pass_ms(51);
+	assert_null(scene.opening);
+	scene.master_address = "third";
 	accept_link();
-	EXPECT(MASTER, "1 2");
-	EXPECT(CLIENT, "");
+	EXPECT(MASTER, "1 2 3");
+	respond(3);
+	EXPECT(CLIENT, "3:collected");
 }
 
 static void nothing_waits_for_a_master_that_is_not_expected(void **state)
@@ -634,13 +815,14 @@ static void only_an_introduced_link_outlasts_its_requests(void **state)
 	introduce_link();
 	pass_ms(2551);
 	EXPECT(CLIENT, "1:local 2:local");
+	scene.has_heartbeat = true;
 	scene.n_waits = 0;
 	pass_ms(100);
 	assert_int_equal(scene.n_waits, 0);
 	assert_true(has_link());
 	accept_link();
 	request(3, SEND);
-	EXPECT(MASTER, "3");
+	EXPECT(MASTER, "99:oneway 3");
 }
 
 static void held_requests_are_limited(void **state)
@@ -654,6 +836,18 @@ static void held_requests_are_limited(void **state)
 	for (; n <= RELAY_IN_FLIGHT_MAX; n++)
 		request(n, REQ_PULL_MESSAGE);
 	EXPECT(CLIENT, "65536:busy");
+}
+
+static void the_size_of_held_requests_is_limited(void **state)
+{
+	static uint8_t body[RELAY_HELD_BYTES_MAX / 16];
+	struct request *req = request_of(1, SEND);
+	uint32_t n = 0;
+	(void)state;
+	req->body = slice(body, sizeof(body));
+	while (n < 20 && relay_link_send(&scene.relay, req, 1, RELAY_LIKE_SEND))
+		n++;
+	assert_int_equal(n, 16);
 }
 
 /* ---- a link is no longer needed ---- */
@@ -676,6 +870,21 @@ static void an_idle_link_ends_after_its_last_response(void **state)
 	assert_true(has_link());
 }
 
+static void the_idle_time_begins_with_the_last_request_for_the_master(void **state)
+{
+	(void)state;
+	open_link();
+	pass_ms(30000);
+	request(1, SEND | ONEWAY);
+	pass_ms(59000);
+	assert_true(request_if_open(2, REQ_GET_MAX_OFFSET));
+	break_link();
+	accept_link();
+	respond(2);
+	pass_ms(1501);
+	assert_false(has_link());
+}
+
 static void a_replacement_link_is_not_idle(void **state)
 {
 	(void)state;
@@ -692,6 +901,7 @@ static void a_stop_responds_to_every_request(void **state)
 	(void)state;
 	open_link();
 	request(1, SEND);
+	assert_true(relay_links_expect_responses(&scene.relay));
 	request(2, SEND);
 	refuse(2);
 	request(3, REQ_PULL_MESSAGE);
@@ -704,7 +914,11 @@ static void a_stop_responds_to_every_request(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+		SCENE(only_the_arriving_request_is_passed_on_as_its_frame),
+		SCENE(a_hooks_changes_do_not_reach_the_master),
+		SCENE(a_response_with_a_large_header_is_complete),
 		SCENE(an_idempotent_request_is_repeated_once),
+		SCENE(a_lost_request_keeps_its_deadline),
 		SCENE(any_other_request_fails),
 		SCENE(a_repeated_unlock_is_marked_as_delayed),
 		SCENE(a_oneway_request_gets_no_response),
@@ -723,23 +937,30 @@ int main(void)
 		SCENE(without_memory_for_copies_only_congestion_refuses_a_request),
 		SCENE(a_refused_request_follows_the_master_until_its_deadline),
 		SCENE(a_send_that_is_lost_after_a_refusal_is_not_repeated),
+		SCENE(a_request_that_only_follows_an_open_link_is_also_repeated),
 		SCENE(other_refusals_reach_the_client),
 		SCENE(the_old_link_awaits_its_sends_and_the_order_is_kept),
 		SCENE(a_hanging_master_is_left_in_time_for_the_next),
+		SCENE(the_oldest_request_that_is_no_query_limits_the_wait),
+		SCENE(a_link_that_is_given_up_counts_as_lost),
 		SCENE(a_draining_link_that_breaks_passes_its_requests_on),
 		SCENE(queries_get_only_a_short_time_at_a_former_master),
+		SCENE(a_draining_link_still_serves_its_client),
 		SCENE(a_quiet_link_ends_when_its_master_is_replaced_or_gone),
 		SCENE(a_closing_master_ends_the_link_with_a_request),
 		SCENE(a_renewal_replaces_an_open_or_opening_link),
 		SCENE(a_new_link_begins_with_the_last_heartbeat),
 		SCENE(an_unlock_states_the_clients_age_when_its_link_opened),
+		SCENE(held_repeated_and_uncopied_unlocks_also_state_the_age),
 		SCENE(held_requests_expire_one_by_one),
 		SCENE(a_failed_opening_is_repeated),
 		SCENE(nothing_waits_for_a_master_that_is_not_expected),
 		SCENE(a_master_without_links_is_asked_again_after_ten_seconds),
 		SCENE(only_an_introduced_link_outlasts_its_requests),
 		SCENE(held_requests_are_limited),
+		SCENE(the_size_of_held_requests_is_limited),
 		SCENE(an_idle_link_ends_after_its_last_response),
+		SCENE(the_idle_time_begins_with_the_last_request_for_the_master),
 		SCENE(a_replacement_link_is_not_idle),
 		SCENE(a_stop_responds_to_every_request),
 	};
