@@ -186,8 +186,12 @@ target_compile_options(sim_link_scene PRIVATE -Wno-conversion)
 target_link_libraries(sim_link_scene PUBLIC sim_world lib::cmocka module_relay)
 target_link_options(sim_link_scene INTERFACE
 	-Wl,--wrap=link_open,--wrap=link_cancel,--wrap=guard_conn_set_receiver)
-foreach(name lost_links departed_clients)
+foreach(name lost_links departed_clients link_pool)
 	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_link_scene)
+endforeach()
+foreach(name mux_create mux_open mux_retire mux_is_retired mux_n_links mux_last_input_ns
+		mux_link_set_receiver guard_link_open guard_conn_precedes_reload)
+	target_link_options(sim_link_pool PRIVATE -Wl,--wrap=${name})
 endforeach()
 
 # Hundreds of clients whose links share connections.
