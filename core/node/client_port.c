@@ -30,6 +30,7 @@ struct port_request {
 
 struct port_client {
 	struct peer *peer;
+	uint64_t connected_ns;          /* each new peer has a new accepted_ns */
 	struct kept_request *heartbeat; /* may be NULL */
 	struct list held;               /* struct port_request */
 };
@@ -77,6 +78,7 @@ static struct port_client *client_of(struct client_port *p, struct peer *peer)
 		return c;
 	c = mem_alloc(sizeof(*c));
 	c->peer = peer;
+	c->connected_ns = peer->accepted_ns;
 	list_init(&c->held);
 	map_put(&p->clients, peer_key(&peer), c);
 	return c;
@@ -164,6 +166,12 @@ const struct request *client_port_heartbeat(const struct client_port *p, struct 
 {
 	const struct port_client *c = p ? map_get(&p->clients, peer_key(&peer)) : NULL;
 	return c && c->heartbeat ? &c->heartbeat->req : NULL;
+}
+
+uint64_t client_port_connected_ns(const struct client_port *p, struct peer *peer)
+{
+	const struct port_client *c = p ? map_get(&p->clients, peer_key(&peer)) : NULL;
+	return c ? c->connected_ns : peer->accepted_ns;
 }
 
 uint32_t client_port_n_clients(const struct client_port *p)

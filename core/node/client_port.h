@@ -62,6 +62,8 @@ void client_port_note(struct client_port *p, const struct request *req,
 		      const struct request_row *row);
 /* Returns the last heartbeat of the connection, without its peer, or NULL. `p` may be NULL. */
 const struct request *client_port_heartbeat(const struct client_port *p, struct peer *peer);
+/* Returns when the client connected, which may have been in an earlier opening. `p` may be NULL. */
+uint64_t client_port_connected_ns(const struct client_port *p, struct peer *peer);
 /* Returns the number of counted connections. */
 uint32_t client_port_n_clients(const struct client_port *p);
 /* Closes the counted connections. */

@@ -4,6 +4,7 @@
 #include "rpc/call.h"
 #include "sim/consumer_scene.h"
 #include "sim/failover_scene.h"
+#include "wire/stock_clients.h"
 
 #define RESTARTS_MAX 3
 #define WAKE_ROUNDS 5
@@ -496,6 +497,99 @@ static void a_group_that_starts_after_the_loss_is_not_restarted(void **state)
 	assert_int_equal(count_omissions(12), 0);
 }
 
+/* ---- connections that outlast an election ---- */
+
+/* Leaves C running outside the in-sync set, so that only B can succeed A. */
+static void exclude_c(void)
+{
+	stop(w, C);
+	break_port(w, C, A, REPLICATION_PORT, PORT_REFUSES);
+	start(w, C);
+	pass_ms(w, 10000);
+	assert_false(is_member(w, C));
+}
+
+static void await_b_as_master(void)
+{
+	await_set(w, 2);
+	assert_int_equal(serving_master(w), B);
+	pass_ms(w, 1000);
+}
+
+static void a_heartbeat_during_the_election_prevents_no_restart(void **state)
+{
+	(void)state;
+	commit_in(A, TOPIC, "0");
+	exclude_c();
+	kill_a();
+	pass_ms(w, 100);
+	join_as_push_consumer(w, B);
+	assert_false(is_master(w, B));
+	await_b_as_master();
+	assert_int_equal(count_lists_of_restart(), 3);
+}
+
+static void a_connection_from_before_the_loss_is_not_restarted(void **state)
+{
+	(void)state;
+	commit_in(A, TOPIC, "0");
+	join_as_push_consumer(w, B);
+	exclude_c();
+	kill_a();
+	await_b_as_master();
+	assert_int_equal(count_lists_of_restart(), 0);
+}
+
+static bool lists_both_members(enum who at)
+{
+	return ask(w, at, REQ_GET_CONSUMER_LIST_BY_GROUP, FIELDS("consumerGroup", "G"), "") ==
+		       RES_SUCCESS && answer_has(w, "\"me\"") && answer_has(w, "\"" GO_ID "\"");
+}
+
+/* With a shorter list, the first member would take the other's queues, and repeat messages. */
+static void a_list_requested_during_the_reopening_has_all_members(void **state)
+{
+	(void)state;
+	join_as_push_consumer(w, B);
+	join_go_consumer();
+	exclude_c();
+	kill_a();
+	for (int ms = 0; !w->members[B]->broker->is_between; ms++, pass_ms(w, 1))
+		assert_true(ms < 10000);
+	assert_true(lists_both_members(B));
+}
+
+static void a_slave_that_lacks_a_member_waits_for_the_next_masters_list(void **state)
+{
+	(void)state;
+	join_as_push_consumer(w, B);
+	join_go_consumer();
+	exclude_c();
+	join_as_push_consumer(w, C);
+	kill_a();
+	assert_true(lists_both_members(C));
+}
+
+/* Its consumers still need the list to take their queues. */
+static void a_slave_gives_its_own_list_if_no_master_comes(void **state)
+{
+	(void)state;
+	join_as_push_consumer(w, B);
+	join_go_consumer();
+	pass_ms(w, 10000);
+	crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
+	for (int i = 0; i < 10; i++) {
+		pass_ms(w, 1000);
+		uint64_t began_ns = w->cluster.sim.now_ns;
+		assert_true(lists_both_members(B));
+		assert_true(w->cluster.sim.now_ns - began_ns < STOCK_REQUEST_TIMEOUT_S * SECOND_NS);
+	}
+	assert_false(is_master(w, B) || is_master(w, C));
+}
+
+/* ---- recent clients ---- */
+
 /* Pulls at A, where the connection has had no heartbeat. */
 static int count_notifications_of_pull(void)
 {
@@ -575,6 +669,11 @@ int main(void)
 		SCENE(a_connection_as_new_as_the_loss_is_restarted_once),
 		SCENE(an_older_connection_has_lost_no_pull),
 		SCENE(a_group_that_starts_after_the_loss_is_not_restarted),
+		SCENE(a_heartbeat_during_the_election_prevents_no_restart),
+		SCENE(a_connection_from_before_the_loss_is_not_restarted),
+		SCENE(a_list_requested_during_the_reopening_has_all_members),
+		SCENE(a_slave_that_lacks_a_member_waits_for_the_next_masters_list),
+		SCENE(a_slave_gives_its_own_list_if_no_master_comes),
 		SCENE(an_unlisted_consumer_gets_each_round_even_if_the_next_is_pending),
 		SCENE(one_notification_covers_the_earlier_rounds_of_all_groups),
 	};

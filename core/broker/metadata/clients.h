@@ -144,7 +144,7 @@ struct clients {
 	struct list notify_list;    /* consumer_group.notify_link */
 	struct mosaic_timer notify; /* fires when a group in notify_list may be due */
 	uint64_t started_ns;
-	uint64_t returning_until_ns; /* relays are still restoring members of the previous master */
+	uint64_t returning_until_ns; /* members of the previous master are still returning */
 	uint32_t n_members, max_members;
 	struct client_watch *watch; /* may be NULL */
 	struct offsets *offsets;    /* learns that a group's last member has left; may be NULL */
@@ -224,7 +224,7 @@ static inline void clients_report_refusal(const struct clients *c, const struct 
 
 /* ---- subscriptions across a role change (inherited_groups.c) ---- */
 
-/* Writes the subscriptions of all groups for a slave, up to about 1 MiB. */
+/* Writes the topics of the groups that filter only by tag, for a slave; up to about 1 MiB. */
 void clients_write_copy(const struct clients *c, struct buf *out);
 /* Keeps that text for clients_save_groups(). An empty one confirms the previous text. */
 void clients_take_copy(struct clients *c, struct mosaic_slice text);

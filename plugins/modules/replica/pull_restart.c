@@ -152,6 +152,13 @@ static struct consumer_connection *connection_of(struct broker_service *n, struc
 	return c;
 }
 
+/* Returns true if the client may have connected because of a loss that was known at `known_ns`. */
+static bool follows_loss(const struct broker_service *n, struct peer *peer, uint64_t known_ns)
+{
+	uint64_t connected_ns = client_port_connected_ns(n->config.endpoint.client_port, peer);
+	return connected_ns + n->replication->options->timeout_ns + ELECTION_NS > known_ns;
+}
+
 /* A consumer queries a queue's offset before it pulls. If it begins with a commit instead, it has
  * taken the queue on an earlier connection. Commits come every 5 s. */
 static void note_queue(const struct replication *r, struct consumer_connection *c,
@@ -180,9 +187,9 @@ static void note_list(const struct broker_service *n, struct consumer_connection
 	    !replication_has_master(r))
 		return;
 	c->ignores_lists = true;
-	bool is_new = c->peer->accepted_ns + r->options->timeout_ns + ELECTION_NS > lost_ns;
 	if (!client_port_heartbeat(n->config.endpoint.client_port, c->peer) ||
-	    (is_new && group_positions_find(r, header_str(h, "consumerGroup")).are_known))
+	    (follows_loss(n, c->peer, lost_ns) &&
+	     group_positions_find(r, header_str(h, "consumerGroup")).are_known))
 		begin_restart(r, c);
 }
 
@@ -191,8 +198,9 @@ static void inspect_new_connection(struct broker_service *n, const struct reques
 	struct peer *peer = req->ticket.peer;
 	switch (req->header.code) {
 	case REQ_HEART_BEAT:
-		/* The client port replays it for a connection that has outlasted a role change. */
-		if (req->ticket.oneway)
+		/* The client port replays it for a connection that has outlasted a role change. Such
+		 * a connection has lost no pull, unless it replaced one during the election. */
+		if (req->ticket.oneway && !follows_loss(n, peer, host_now_ns(peer->host)))
 			connection_of(n, peer)->n_restarts = RESTARTS_MAX;
 		break;
 	case REQ_QUERY_CONSUMER_OFFSET:

@@ -98,7 +98,6 @@ static bool prefers_master(const struct broker_service *n, const struct header *
 {
 	int32_t flags = 0;
 	switch (h->code) {
-	case REQ_GET_CONSUMER_LIST_BY_GROUP:
 	case REQ_HEART_BEAT:
 		/* Routes then lack the master's own address, so the master may know the client only
 		 * through this slave. The heartbeats also keep the link open for check-backs. */
@@ -120,8 +119,15 @@ static bool prefers_master(const struct broker_service *n, const struct header *
 	}
 }
 
-/* In a rolling restart, the successor may have had no heartbeat yet, and would refuse pulls for up
- * to 30 s. A stopping master therefore passes on the heartbeats that its client port replays. */
+/* A slave may not know all members. Those in its list would take the queues of the others. */
+static bool is_list_for_master(const struct broker_service *n, const struct header *h)
+{
+	return h->code == REQ_GET_CONSUMER_LIST_BY_GROUP &&
+	       failover_facts(n->replication).has_group_address;
+}
+
+/* In a rolling restart, the successor may have had no heartbeat yet, and so lack members and SQL
+ * filters. A stopping master therefore passes on the heartbeats that its client port replays. */
 static bool introduces_client(const struct broker_service *n, const struct header *h)
 {
 	return h->code == REQ_HEART_BEAT && header_is_oneway(h) &&
@@ -142,7 +148,7 @@ static bool is_meant_for_master(struct broker_service *n, const struct request_r
 		return false;
 	/* Waiting for a master that is gone would only keep the producer from other groups. */
 	if ((row->never_at & AT_SLAVE) || introduces_client(n, h) ||
-	    relay_is_lock_for_master(n, h))
+	    relay_is_lock_for_master(n, h) || is_list_for_master(n, h))
 		return !n->broker->config.self.is_master_gone || master_address(n);
 	return prefers_master(n, h) && master_address(n);
 }
