@@ -26,7 +26,7 @@ clone_run() {
 	mkdir build/run
 	(cd build/run && eval "$(grep -F '|| mosaic init' "$root/dev")")
 	env -C build/run mosaic run mosaic.json > build/run/log 2>&1 &
-	until grep -qs event=nameserver_registered build/run/log; do
+	until grep -qs '^listening: ' build/run/log; do
 		kill -0 $!
 		[ $SECONDS -lt $deadline ] || { echo "the broker did not start"; exit 1; }
 		sleep 0.1

@@ -112,7 +112,8 @@ class Server(launcher.Server):
         # The console must not use the credentials of its environment.
         self.environment = {**os.environ, 'MOSAIC_ACCESS_KEY': 'admin', 'MOSAIC_SECRET_KEY': 'admin-secret'}
         self.start()
-        until('a registered broker', lambda: not has_broker or self.call('session')[0] != 503)
+        if namesrv and has_broker:  # the ready line waits only for the process's own NameServer
+            until('a registered broker', lambda: self.call('session')[0] != 503)
 
     def connect(self):
         return Connection(self.port)
