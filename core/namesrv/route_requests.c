@@ -11,6 +11,7 @@
 #include "rpc/listener.h"
 #include "wire/gateway_fields.h"
 #include "wire/route.h"
+#include "wire/stock_clients.h"
 #include <stdlib.h>
 
 #define NO_ROUTE "No topic route info in name server for the topic"
@@ -329,8 +330,7 @@ static bool respond_with_route(void *service, struct request *req, bool may_wait
 		q.zone = header_str(h, "__ZONE_NAME");
 	buf_clear(&n->out);
 	jw_init(&w, &n->out);
-	w.quote_int_keys =
-		h->version >= VERSION_V4_9_4 || header_bool(h, "acceptStandardJsonOnly", false);
+	w.quote_int_keys = stock_reads_standard_json(h);
 	struct topic_route filtered = { 0 };
 	if (q.topic->n > 1)
 		filtered = client_route(q.topic, q.name);

@@ -10,7 +10,6 @@
 #include "wire/stock_clients.h"
 #include <stdio.h>
 
-#define LOCK_STALE_NS ((2 * STOCK_LOCK_RENEWAL_S + 5) * SECOND_NS)
 #define PATIENCE_SECONDS 300           /* for long jobs and rare commits */
 #define TIMELINE_COST 256              /* of one search in its rings */
 #define LEASES_EXAMINED 64             /* for each queue and inspection */
@@ -50,7 +49,7 @@ static bool find_dead_locker(struct inspector *in, const struct topic_use *r, in
 	const struct lock_queue queue = { r->topic_name, slice_str(in->tables->self->name), id };
 	uint64_t age_ns = 0;
 	const char *holder = locks_holder(in->tables->locks, r->group, &queue, &age_ns);
-	if (!holder || (age_ns < LOCK_STALE_NS && find_member(in, r, holder)))
+	if (!holder || (age_ns < STOCK_LOCK_STALE_S * SECOND_NS && find_member(in, r, holder)))
 		return false;
 	snprintf(name->text, sizeof(name->text), "%.250s", holder);
 	return true;

@@ -4,7 +4,7 @@
 #include <rocketmq.pb-c.h>
 
 #define DEADLINE_MARGIN_MS 100 /* an empty response must arrive before the client's deadline */
-#define REQUEST_TIMEOUT_MS 3000 /* the default of the SDKs */
+#define REQUEST_TIMEOUT_MS (DISMISSAL_REQUEST_NS / 1000000) /* the default of the SDKs */
 
 static void write_message(struct grpc_stream *s, const struct mosaic_gateway_message *message,
 			  enum grpc_digest_format format)

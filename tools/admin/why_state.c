@@ -1,11 +1,13 @@
 #include "admin/why_state.h"
 #include "base/num.h"
+#include "metadata/locks.h"
+#include "wire/stock_clients.h"
 #include <inttypes.h>
 
 #define NUMBER(object, key) json_get_i64(object, key, -1)
 #define IS(object, key) json_get_bool(object, key, false)
 #define HANG_MS 60000
-#define LOCK_ENDING_MS 15000 /* the holder has missed two renewals */
+#define LOCK_ENDING_MS (LOCK_EXPIRY_MS - STOCK_LOCK_STALE_S * 1000)
 
 struct why_case {
 	const json_t *facts, *ranges;

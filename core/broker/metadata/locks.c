@@ -19,10 +19,10 @@
 #define PURGE_NS (10 * SECOND_NS) /* between two looks at all of them */
 #define WRITTEN_MOST (2u << 20) /* bytes, each second: some 15,000 locks */
 /* Clients trust a confirmed lock for 30 s, which must end before the lock expires. */
-#define CONFIRM_NS (25 * SECOND_NS)
 #define TRUSTED_NS (STOCK_LOCK_TRUST_S * SECOND_NS)
+#define CONFIRM_NS (LOCK_EXPIRY_MS * MS_NS - TRUSTED_NS - 5 * SECOND_NS)
 /* A slave may hold a request for this long before it connects to relay the request. */
-#define RELAY_DELAY_NS (3 * SECOND_NS)
+#define RELAY_DELAY_NS (STOCK_REQUEST_TIMEOUT_S * SECOND_NS)
 #define LOG_INTERVAL_NS (60 * SECOND_NS) /* for one group */
 #define KEY_MAX (2 * LOCK_NAME_MAX + 16)
 

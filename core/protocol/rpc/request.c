@@ -19,6 +19,7 @@
 #include "rpc/reply_reason.h"
 #include "wire/codes.h"
 #include "wire/reasons.h"
+#include "wire/stock_clients.h"
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -276,12 +277,10 @@ static size_t whole_characters(const char *text, size_t len)
 	return n > 0 && (uint8_t)text[n - 1] >= 0xC0 ? n - 1 : len;
 }
 
-#define GO_CLIENT_VERSION 317
-
 bool ticket_misreads_errors(const struct ticket *to)
 {
 	if (to->code == REQ_GET_CONSUMER_LIST_BY_GROUP)
-		return to->version == GO_CLIENT_VERSION;
+		return to->version == STOCK_GO_CLIENT_VERSION;
 	return to->code == REQ_QUERY_CONSUMER_OFFSET && to->version > 0 &&
 	       to->version < VERSION_V5_0_0;
 }

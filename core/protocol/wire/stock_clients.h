@@ -21,6 +21,12 @@
 #define STOCK_PULL_TIMEOUT_S 30
 /* ProcessQueue.REBALANCE_LOCK_INTERVAL; consumerOptions.RebalanceLockInterval */
 #define STOCK_LOCK_RENEWAL_S 20
+/* A holder whose lock is this old has missed two renewals. */
+#define STOCK_LOCK_STALE_S (2 * STOCK_LOCK_RENEWAL_S + 5)
+/* RebalanceImpl.lock(); defaultConsumer.doLock() */
+#define STOCK_LOCK_TIMEOUT_MS 1000
+/* RebalancePushImpl.removeUnnecessaryMessageQueue() waits this long for an orderly listener. */
+#define STOCK_LISTENER_WAIT_MS 1000
 /* ProcessQueue.REBALANCE_LOCK_MAX_LIVE_TIME; _RebalanceLockMaxTime */
 #define STOCK_LOCK_TRUST_S 30
 /* LiteSubscriptionManager.syncAllLiteSubscription() of the gRPC SDK for Java */
@@ -28,6 +34,14 @@
 
 /* 5.3.2. NettyRemotingAbstract.processRequestCommand() sends GO_AWAY to no earlier client. */
 #define STOCK_GO_AWAY_VERSION (VERSION_V5_3_3 - 2)
+/* Every release of the Go client announces this version (_Version in codec.go). */
+#define STOCK_GO_CLIENT_VERSION 317
+
+/* Returns true if a route may have quoted integer keys, as in ClientRequestProcessor of 5.3.3. */
+static inline bool stock_reads_standard_json(const struct header *h)
+{
+	return h->version >= VERSION_V4_9_4 || header_bool(h, "acceptStandardJsonOnly", false);
+}
 
 /* What a client does with the pulls of a connection that the broker has closed. */
 enum lost_pulls { LOST_PULLS_UNKNOWN, LOST_PULLS_TIME_OUT, LOST_PULLS_REPEATED };

@@ -23,6 +23,7 @@
 /* The time for all turns of a server that closes its connections `close_ns` after the last one. */
 #define DISMISSAL_TURNS_NS(close_ns) (DISMISSAL_DEADLINE_NS - 2 * DISMISSAL_MARGIN_NS - (close_ns))
 #define DISMISSAL_LONGEST_TURNS_NS DISMISSAL_TURNS_NS(DISMISSAL_REQUEST_NS)
+_Static_assert(DISMISSAL_LONGEST_TURNS_NS >= 30 * DISMISSAL_SECOND_NS, "see mosaic/gateway.h");
 
 #define DISMISSAL_FIRST_TURNS 20 /* begin at once */
 

@@ -16,9 +16,9 @@
 #define REMINDER_NS SECOND_NS /* for a client that has failed to lock a queue or get its offset */
 /* A restart can begin within a rebalance, and Go orders the topics differently each time. */
 #define REBALANCES 3
-/* Java waits 1 s for an orderly listener before it gives up a queue. If the listener takes longer
+/* Java waits for an orderly listener before it gives up a queue. If the listener takes too long
  * and the next list has the client again, the queue stalls for two minutes. */
-#define LISTENER_WAIT_NS (900 * MS_NS)
+#define LISTENER_WAIT_NS ((STOCK_LISTENER_WAIT_MS - 100) * MS_NS)
 #define MARK_BITS 2048
 /* Java ignores an empty list. Java and Go only log the group that a notification names. */
 #define PLACEHOLDER "mosaic-restarts-pulls"

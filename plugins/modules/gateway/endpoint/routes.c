@@ -10,6 +10,7 @@
 #include "endpoint/state.h"
 #include "wire/codes.h"
 #include "wire/gateway_fields.h"
+#include "wire/stock_clients.h"
 #include <stdio.h>
 #include <stdlib.h>
 
@@ -135,8 +136,7 @@ static void respond(void *route, struct request *req)
 	struct buf out = BUF_INIT;
 	struct json_writer w;
 	jw_init(&w, &out);
-	w.quote_int_keys = req->header.version >= VERSION_V4_9_4 ||
-			   header_bool(&req->header, "acceptStandardJsonOnly", false);
+	w.quote_int_keys = stock_reads_standard_json(&req->header);
 	jw_object(&w);
 	uint32_t n_groups = write_groups(&w, r, &req->header, true);
 	jw_key(&w, "filterServerTable");

@@ -10,6 +10,7 @@
  * them is valid in any state.
  */
 #include "automatic/failover_priv.h"
+#include "wire/stock_clients.h"
 #include <inttypes.h>
 
 #define HANDOVER_NS (6 * SECOND_NS)   /* for all attempts to resign */
@@ -19,7 +20,7 @@
 #define BALANCER_NS (4 * SECOND_NS)   /* for a load balancer to notice that the replica stops */
 #define GO_AWAY_NS (500 * MS_NS)      /* for busy clients to move to another replica */
 #define REDIRECT_NS (200 * MS_NS)     /* for consumers to be redirected to the master */
-#define RESPONSES_NS (3 * SECOND_NS)  /* for the relayed sends that are in progress */
+#define RESPONSES_NS (STOCK_REQUEST_TIMEOUT_S * SECOND_NS) /* for relayed sends in progress */
 #define SUBSTITUTE_NS (6 * SECOND_NS) /* for another slave to join the in-sync set */
 #define REMOVAL_NS SECOND_NS
 #define COORDINATOR_NS (20 * SECOND_NS) /* the longest wait for it; `relayOnStop` may be lower */

@@ -7,7 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define COPY_TIMEOUT_NS (500 * MS_NS) /* the Java client waits 1 s for a lock */
+#define COPY_TIMEOUT_NS (STOCK_LOCK_TIMEOUT_MS / 2 * MS_NS)
 #define GRACE_MS ((STOCK_LOCK_TRUST_S + 3) * 1000) /* peers notice a replica in 3 s */
 #define WAITING_BYTES_MAX (16u << 20)
 #define STOPPING "service not available now: the broker is stopping"
