@@ -274,19 +274,15 @@ static void deliver(struct request *req)
 }
 
 /* The client has noticed nothing, and would send its next heartbeat only after up to 30 s. */
-static void replay(struct client_port *p, struct port_client *c)
+static void replay_heartbeat(struct client_port *p, struct port_client *c)
 {
 	struct kept_request *heartbeat = c->heartbeat;
 	c->heartbeat = NULL;
-	if (heartbeat) {
-		heartbeat->req.ticket.peer = c->peer;
-		heartbeat->req.ticket.oneway = true;
-		heartbeat->req.header.flag |= HEADER_ONEWAY;
-		deliver(&heartbeat->req);
-		free_copy(heartbeat, &p->heartbeat_bytes);
-	}
-	release_held(p, c, UINT64_MAX, deliver);
-	peer_conn_events.burst_end(c->peer, c->peer->conn);
+	heartbeat->req.ticket.peer = c->peer;
+	heartbeat->req.ticket.oneway = true;
+	heartbeat->req.header.flag |= HEADER_ONEWAY;
+	deliver(&heartbeat->req);
+	free_copy(heartbeat, &p->heartbeat_bytes);
 }
 
 /* ---- holding ---- */
@@ -385,8 +381,20 @@ static void pass_to_owner(struct client_port *p, struct port_socket *s)
 		if (!peer_is_open(peer))
 			continue;
 		move_peer(p, peer, s->owner);
-		if (c)
-			replay(p, c);
+		if (c && c->heartbeat)
+			replay_heartbeat(p, c);
+	}
+}
+
+static void deliver_held(struct client_port *p, struct peer_listener *owner)
+{
+	LIST_FOR_SAFE (it, &owner->peers) {
+		struct peer *peer = LIST_ENTRY(it, struct peer, link);
+		struct port_client *c = map_get(&p->clients, peer_key(&peer));
+		if (!c || !peer_is_open(peer))
+			continue;
+		release_held(p, c, UINT64_MAX, deliver);
+		peer_conn_events.burst_end(peer, peer->conn);
 	}
 }
 
@@ -403,6 +411,10 @@ void client_port_resume(struct client_port *p)
 		else
 			client_port_unlisten(p, i == 1);
 	}
+	/* All heartbeats come first, so that a held request for a member list finds all members. */
+	for (size_t i = 0; i < ARRAY_LEN(p->sockets); i++)
+		if (p->sockets[i].owner)
+			deliver_held(p, p->sockets[i].owner);
 	refuse_held(p, UINT64_MAX);
 	for (size_t i = 0; i < ARRAY_LEN(p->sockets); i++)
 		LIST_FOR (it, &p->sockets[i].own.peers)

@@ -4,7 +4,6 @@
 #include "rpc/call.h"
 #include "sim/consumer_scene.h"
 #include "sim/failover_scene.h"
-#include "wire/stock_clients.h"
 
 #define RESTARTS_MAX 3
 #define WAKE_ROUNDS 5
@@ -516,76 +515,146 @@ static void await_b_as_master(void)
 	pass_ms(w, 1000);
 }
 
-static void a_heartbeat_during_the_election_prevents_no_restart(void **state)
+static void connect_during_election(uint64_t election_ms)
 {
-	(void)state;
 	commit_in(A, TOPIC, "0");
 	exclude_c();
-	kill_a();
+	sim_node_pause(w->members[NAMESRV]->node, election_ms * MS_NS);
+	crash(w, A, MOSAIC_CRASH_PROCESS);
 	pass_ms(w, 100);
 	join_as_push_consumer(w, B);
 	assert_false(is_master(w, B));
 	await_b_as_master();
+}
+
+static void a_heartbeat_during_the_election_prevents_no_restart(void **state)
+{
+	(void)state;
+	connect_during_election(300);
 	assert_int_equal(count_lists_of_restart(), 3);
+}
+
+static void a_heartbeat_during_a_slow_election_prevents_no_restart(void **state)
+{
+	(void)state;
+	connect_during_election(10000);
+	assert_int_equal(count_omissions(12), 3);
 }
 
 static void a_connection_from_before_the_loss_is_not_restarted(void **state)
 {
 	(void)state;
 	commit_in(A, TOPIC, "0");
-	join_as_push_consumer(w, B);
 	exclude_c();
+	join_as_push_consumer(w, B);
+	pass_ms(w, 1500);
 	kill_a();
 	await_b_as_master();
 	assert_int_equal(count_lists_of_restart(), 0);
 }
 
-static bool lists_both_members(enum who at)
+static void hand_over(enum who from, enum who to)
 {
-	return ask(w, at, REQ_GET_CONSUMER_LIST_BY_GROUP, FIELDS("consumerGroup", "G"), "") ==
-		       RES_SUCCESS && answer_has(w, "\"me\"") && answer_has(w, "\"" GO_ID "\"");
+	assert_int_equal(ask(w, from, REQ_MOSAIC_HAND_OVER,
+			     FIELDS("successor", w->members[to]->address), ""), RES_SUCCESS);
+	pass_ms(w, 3000);
+	assert_int_equal(serving_master(w), to);
 }
 
-/* With a shorter list, the first member would take the other's queues, and repeat messages. */
+/* In a rolling restart, a stopping slave moves its clients just before the master hands over. */
+static void a_handover_restarts_no_pull_at_the_successor(void **state)
+{
+	(void)state;
+	commit_in(A, TOPIC, "0");
+	join_as_push_consumer(w, B);
+	pass_ms(w, 1500);
+	hand_over(A, B);
+	assert_int_equal(count_lists_of_restart(), 0);
+}
+
+static void a_handover_restarts_no_pull_at_the_former_master(void **state)
+{
+	(void)state;
+	commit_in(A, TOPIC, "0");
+	hand_over(A, B);
+	join_as_push_consumer(w, B);
+	(void)query_offset(w, B);
+	hand_over(B, A);
+	assert_int_equal(count_lists_of_restart(), 0);
+}
+
+static void begin_asking_for_list(enum who at)
+{
+	static const char *const fields[] = { "consumerGroup", "G", NULL };
+	begin_asking(w, at, REQ_GET_CONSUMER_LIST_BY_GROUP, fields, "");
+}
+
+static bool gets_list_with(const char *quoted_id)
+{
+	return await_answer(w) == RES_SUCCESS && answer_has(w, quoted_id);
+}
+
+/* With a shorter list, a member would take the others' queues, and repeat messages. The connection
+ * of the request is the older one, and has had no heartbeat. */
 static void a_list_requested_during_the_reopening_has_all_members(void **state)
 {
 	(void)state;
-	join_as_push_consumer(w, B);
-	join_go_consumer();
 	exclude_c();
+	(void)query_offset(w, B);
+	join_go_consumer();
 	kill_a();
-	for (int ms = 0; !w->members[B]->broker->is_between; ms++, pass_ms(w, 1))
-		assert_true(ms < 10000);
-	assert_true(lists_both_members(B));
+	pass_ms(w, 50);
+	begin_asking_for_list(B);
+	assert_true(gets_list_with("\"" GO_ID "\""));
 }
 
+/* Other members return through relays, a moment after those whose heartbeats are replayed. */
+static void a_list_waits_for_members_after_a_replayed_heartbeat(void **state)
+{
+	(void)state;
+	exclude_c();
+	join_as_push_consumer(w, B);
+	kill_a();
+	pass_ms(w, 50);
+	begin_asking_for_list(B);
+	for (int ms = 0; serving_master(w) != B; ms++, pass_ms(w, 1))
+		assert_true(ms < 2000);
+	join_go_consumer();
+	assert_true(gets_list_with("\"" GO_ID "\""));
+}
+
+/* Only the other slave knows the Go consumer. If the asked one wins, it has no better list. */
 static void a_slave_that_lacks_a_member_waits_for_the_next_masters_list(void **state)
 {
 	(void)state;
-	join_as_push_consumer(w, B);
 	join_go_consumer();
-	exclude_c();
 	join_as_push_consumer(w, C);
 	kill_a();
-	assert_true(lists_both_members(C));
+	pass_ms(w, 50);
+	begin_asking_for_list(C);
+	pass_ms(w, 200);
+	assert_true(w->is_asking);
+	assert_true(gets_list_with("\"me\""));
+	bool has_go = answer_has(w, "\"" GO_ID "\"");
+	await_set(w, 2);
+	assert_int_equal(has_go, serving_master(w) == B);
 }
 
-/* Its consumers still need the list to take their queues. */
-static void a_slave_gives_its_own_list_if_no_master_comes(void **state)
+/* A rebalance requests one list for each topic, so the waits would add up. */
+static void lists_stop_waiting_if_no_master_comes(void **state)
 {
 	(void)state;
 	join_as_push_consumer(w, B);
-	join_go_consumer();
-	pass_ms(w, 10000);
 	crash(w, NAMESRV, MOSAIC_CRASH_PROCESS);
 	crash(w, A, MOSAIC_CRASH_PROCESS);
-	for (int i = 0; i < 10; i++) {
-		pass_ms(w, 1000);
-		uint64_t began_ns = w->cluster.sim.now_ns;
-		assert_true(lists_both_members(B));
-		assert_true(w->cluster.sim.now_ns - began_ns < STOCK_REQUEST_TIMEOUT_S * SECOND_NS);
-	}
-	assert_false(is_master(w, B) || is_master(w, C));
+	pass_ms(w, 50);
+	begin_asking_for_list(B);
+	assert_true(gets_list_with("\"me\""));
+	pass_ms(w, 3000);
+	begin_asking_for_list(B);
+	pass_ms(w, 50);
+	assert_false(w->is_asking);
+	assert_true(gets_list_with("\"me\""));
 }
 
 /* ---- recent clients ---- */
@@ -670,10 +739,14 @@ int main(void)
 		SCENE(an_older_connection_has_lost_no_pull),
 		SCENE(a_group_that_starts_after_the_loss_is_not_restarted),
 		SCENE(a_heartbeat_during_the_election_prevents_no_restart),
+		SCENE(a_heartbeat_during_a_slow_election_prevents_no_restart),
 		SCENE(a_connection_from_before_the_loss_is_not_restarted),
+		SCENE(a_handover_restarts_no_pull_at_the_successor),
+		SCENE(a_handover_restarts_no_pull_at_the_former_master),
 		SCENE(a_list_requested_during_the_reopening_has_all_members),
+		SCENE(a_list_waits_for_members_after_a_replayed_heartbeat),
 		SCENE(a_slave_that_lacks_a_member_waits_for_the_next_masters_list),
-		SCENE(a_slave_gives_its_own_list_if_no_master_comes),
+		SCENE(lists_stop_waiting_if_no_master_comes),
 		SCENE(an_unlisted_consumer_gets_each_round_even_if_the_next_is_pending),
 		SCENE(one_notification_covers_the_earlier_rounds_of_all_groups),
 	};

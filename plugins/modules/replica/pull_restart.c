@@ -11,7 +11,6 @@
 #define LOST_PULL_NS ((STOCK_PULL_TIMEOUT_S + 5) * SECOND_NS) /* then the client has given up */
 #define RESTARTS_MAX 3                /* on one connection */
 #define RESTART_NS (30 * SECOND_NS)   /* the limit for one restart */
-#define ELECTION_NS (3 * SECOND_NS)   /* from the detection of a loss until the record shows it */
 #define NOTIFY_PERIOD_NS (100 * MS_NS)
 #define REMINDER_NS SECOND_NS /* for a client that has failed to lock a queue or get its offset */
 /* A restart can begin within a rebalance, and Go orders the topics differently each time. */
@@ -152,13 +151,6 @@ static struct consumer_connection *connection_of(struct broker_service *n, struc
 	return c;
 }
 
-/* Returns true if the client may have connected because of a loss that was known at `known_ns`. */
-static bool follows_loss(const struct broker_service *n, struct peer *peer, uint64_t known_ns)
-{
-	uint64_t connected_ns = client_port_connected_ns(n->config.endpoint.client_port, peer);
-	return connected_ns + n->replication->options->timeout_ns + ELECTION_NS > known_ns;
-}
-
 /* A consumer queries a queue's offset before it pulls. If it begins with a commit instead, it has
  * taken the queue on an earlier connection. Commits come every 5 s. */
 static void note_queue(const struct replication *r, struct consumer_connection *c,
@@ -187,9 +179,9 @@ static void note_list(const struct broker_service *n, struct consumer_connection
 	    !replication_has_master(r))
 		return;
 	c->ignores_lists = true;
+	bool is_new = c->peer->accepted_ns + r->options->timeout_ns + ELECTION_NS > lost_ns;
 	if (!client_port_heartbeat(n->config.endpoint.client_port, c->peer) ||
-	    (follows_loss(n, c->peer, lost_ns) &&
-	     group_positions_find(r, header_str(h, "consumerGroup")).are_known))
+	    (is_new && group_positions_find(r, header_str(h, "consumerGroup")).are_known))
 		begin_restart(r, c);
 }
 
@@ -198,9 +190,11 @@ static void inspect_new_connection(struct broker_service *n, const struct reques
 	struct peer *peer = req->ticket.peer;
 	switch (req->header.code) {
 	case REQ_HEART_BEAT:
-		/* The client port replays it for a connection that has outlasted a role change. Such
-		 * a connection has lost no pull, unless it replaced one during the election. */
-		if (req->ticket.oneway && !follows_loss(n, peer, host_now_ns(peer->host)))
+		/* The client port replays it for a connection that has outlasted a role change. It
+		 * has lost no pull, unless the client connected after the master's failure. */
+		if (req->ticket.oneway &&
+		    client_port_connected_ns(n->config.endpoint.client_port, peer) <=
+			    n->replication->session->wake.heard_ns)
 			connection_of(n, peer)->n_restarts = RESTARTS_MAX;
 		break;
 	case REQ_QUERY_CONSUMER_OFFSET:
@@ -280,8 +274,10 @@ void pull_restart_peer_closed(struct broker_service *n, struct peer *peer)
 
 void pull_restart_stop(struct broker_service *n)
 {
-	struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(connections_of(n), &pos));)
-		connection_free(e->value);
+	const struct replication *r = n->replication;
+	if (r->part == PART_LEADS)
+		r->session->wake.heard_ns = host_now_ns(r->host);
+	EACH_VALUE(connections_of(n), struct consumer_connection, c)
+		connection_free(c);
 	map_free(connections_of(n));
 }

@@ -98,6 +98,7 @@ static bool prefers_master(const struct broker_service *n, const struct header *
 {
 	int32_t flags = 0;
 	switch (h->code) {
+	case REQ_GET_CONSUMER_LIST_BY_GROUP:
 	case REQ_HEART_BEAT:
 		/* Routes then lack the master's own address, so the master may know the client only
 		 * through this slave. The heartbeats also keep the link open for check-backs. */
@@ -119,11 +120,13 @@ static bool prefers_master(const struct broker_service *n, const struct header *
 	}
 }
 
-/* A slave may not know all members. Those in its list would take the queues of the others. */
-static bool is_list_for_master(const struct broker_service *n, const struct header *h)
+/* A slave may not know all members, and those in its list would take the others' queues. The
+ * request waits only during an election, because a rebalance makes one for each topic. */
+static bool is_list_for_next_master(const struct replication *r, const struct header *h)
 {
-	return h->code == REQ_GET_CONSUMER_LIST_BY_GROUP &&
-	       failover_facts(n->replication).has_group_address;
+	uint64_t elected_ns = r->session->wake.heard_ns + r->options->timeout_ns + ELECTION_NS;
+	return h->code == REQ_GET_CONSUMER_LIST_BY_GROUP && failover_facts(r).has_group_address &&
+	       host_now_ns(r->host) < elected_ns;
 }
 
 /* In a rolling restart, the successor may have had no heartbeat yet, and so lack members and SQL
@@ -148,7 +151,7 @@ static bool is_meant_for_master(struct broker_service *n, const struct request_r
 		return false;
 	/* Waiting for a master that is gone would only keep the producer from other groups. */
 	if ((row->never_at & AT_SLAVE) || introduces_client(n, h) ||
-	    relay_is_lock_for_master(n, h) || is_list_for_master(n, h))
+	    relay_is_lock_for_master(n, h) || is_list_for_next_master(n->replication, h))
 		return !n->broker->config.self.is_master_gone || master_address(n);
 	return prefers_master(n, h) && master_address(n);
 }

@@ -134,6 +134,7 @@ static enum master_state observe_master(struct replication *r, uint64_t period_n
 		return MASTER_NONE;
 	bool copies = is_linked(r, &link);
 	if (copies) {
+		r->session->wake.heard_ns = link.level_ns;
 		w->heard_ns = link.level_ns > w->heard_ns ? link.level_ns : w->heard_ns;
 		roster_follow(&r->roster, record->term);
 		roster_set_epoch_before(&r->roster, record->epoch - 1);

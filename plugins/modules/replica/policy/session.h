@@ -21,11 +21,14 @@ struct adopted_epochs {
 	uint32_t n;
 };
 
+#define ELECTION_NS (3 * SECOND_NS) /* from the detection of a loss until the record shows it */
+
 /* The notifications after the loss of a replica (automatic/failover_consumers.c). */
 struct consumer_wake {
 	int64_t term; /* of the last record, like n_in_sync */
 	uint32_t n_in_sync;
 	uint64_t lost_ns; /* when the term last rose or the in-sync set shrank, or 0 */
+	uint64_t heard_ns; /* when this replica last heard from a master, or last was one */
 	uint64_t due_ns;
 	uint64_t gap_ns; /* 0: no notification is left */
 	int64_t down_term;    /* the term whose master was found down; 0 once a master is alive */
