@@ -1,3 +1,4 @@
+/* Implements struct gateway_module, through which the core calls this module. */
 #include "gateway/gateway_set.h"
 #include "base/err.h"
 #include "base/mem.h"
@@ -70,10 +71,28 @@ static const struct plugin_instance *transport_for_clients(struct gateway_set_co
 	return !is_secure && adds_tls ? first : own;
 }
 
-int gateway_set_init(struct gateway_set *set, const struct node_hosts *hosts,
-		     struct gateway_set_config config, const struct plugin_instance *transport,
-		     uint32_t max_body, struct mosaic_error *err)
+static void gateway_set_destroy(struct gateway_set *set)
 {
+	EACH_SLOT (slot, set) {
+		if (slot->port)
+			slot->plugin->ops.gateway.destroy(slot->instance);
+		gateway_port_destroy(slot->port);
+		if (slot->transport)
+			slot->transport_ops->destroy(slot->transport);
+		set->hosts->mute(set->hosts->ctx, slot->host);
+		set->hosts->mute(set->hosts->ctx, slot->transport_host);
+	}
+	if (set->endpoint)
+		client_endpoint_destroy(set->endpoint);
+	free(set->slots);
+	free(set);
+}
+
+static int gateway_set_create(const struct node_hosts *hosts, struct gateway_set_config config,
+			      const struct plugin_instance *transport, uint32_t max_body,
+			      struct gateway_set **out, struct mosaic_error *err)
+{
+	struct gateway_set *set = mem_alloc(sizeof(*set));
 	int rc = 0;
 	set->hosts = hosts;
 	set->slots = mem_alloc((config.count + 1) * sizeof(set->slots[0]));
@@ -91,6 +110,10 @@ int gateway_set_init(struct gateway_set *set, const struct node_hosts *hosts,
 		rc = client_endpoint_create(hosts, config.endpoint, transport,
 					    transport_for_clients(config, transport),
 					    &set->endpoint, err);
+	if (rc == 0)
+		*out = set;
+	else
+		gateway_set_destroy(set);
 	return rc;
 }
 
@@ -103,7 +126,7 @@ static void add_address(struct gateway_set *set, const struct gateway_slot *slot
 			 len > 0 ? "," : "", slot->key, advertised);
 }
 
-int gateway_set_open(struct gateway_set *set, struct mosaic_error *err)
+static int gateway_set_open(struct gateway_set *set, struct mosaic_error *err)
 {
 	const struct transport_guard *grpc = NULL;
 	EACH_SLOT (slot, set) {
@@ -120,7 +143,7 @@ int gateway_set_open(struct gateway_set *set, struct mosaic_error *err)
 	return set->endpoint ? client_endpoint_open(set->endpoint, grpc, err) : 0;
 }
 
-void gateway_set_reload(struct gateway_set *set)
+static void gateway_set_reload(struct gateway_set *set)
 {
 	EACH_SLOT (slot, set)
 		if (slot->transport_ops->reload)
@@ -129,13 +152,13 @@ void gateway_set_reload(struct gateway_set *set)
 		client_endpoint_reload(set->endpoint);
 }
 
-void gateway_set_apply_rules(struct gateway_set *set)
+static void gateway_set_apply_rules(struct gateway_set *set)
 {
 	EACH_SLOT (slot, set)
 		gateway_port_apply_rules(slot->port);
 }
 
-void gateway_set_attach(struct gateway_set *set, const struct gateway_target *broker)
+static void gateway_set_attach(struct gateway_set *set, const struct gateway_target *broker)
 {
 	EACH_SLOT (slot, set)
 		gateway_port_attach(slot->port, broker);
@@ -143,7 +166,7 @@ void gateway_set_attach(struct gateway_set *set, const struct gateway_target *br
 		client_endpoint_attach(set->endpoint, broker);
 }
 
-void gateway_set_detach(struct gateway_set *set)
+static void gateway_set_detach(struct gateway_set *set)
 {
 	EACH_SLOT (slot, set)
 		gateway_port_detach(slot->port);
@@ -151,7 +174,7 @@ void gateway_set_detach(struct gateway_set *set)
 		client_endpoint_detach(set->endpoint);
 }
 
-void gateway_set_release(struct gateway_set *set)
+static void gateway_set_release(struct gateway_set *set)
 {
 	EACH_SLOT (slot, set)
 		gateway_port_release(slot->port);
@@ -266,7 +289,7 @@ static void check_other_host(struct mosaic_timer *timer)
 		client_endpoint_skip_turns(set->endpoint);
 }
 
-void gateway_set_close(struct gateway_set *set, struct mosaic_req *req)
+static void gateway_set_close(struct gateway_set *set, struct mosaic_req *req)
 {
 	set->closing = req;
 	set->n_closing = set->count + (set->endpoint != NULL);
@@ -296,20 +319,79 @@ void gateway_set_close(struct gateway_set *set, struct mosaic_req *req)
 	}
 }
 
-void gateway_set_fini(struct gateway_set *set)
+/* ---- what the core reads ---- */
+
+static const char *advertised(const struct gateway_set *set)
 {
-	EACH_SLOT (slot, set) {
-		if (slot->port)
-			slot->plugin->ops.gateway.destroy(slot->instance);
-		gateway_port_destroy(slot->port);
-		if (slot->transport)
-			slot->transport_ops->destroy(slot->transport);
-		set->hosts->mute(set->hosts->ctx, slot->host);
-		set->hosts->mute(set->hosts->ctx, slot->transport_host);
+	return set->addresses;
+}
+
+static const char *bound(const struct gateway_set *set, uint32_t index)
+{
+	return gateway_port_status(set->slots[index].port)->bound;
+}
+
+static uint32_t endpoint_port(const struct gateway_set *set)
+{
+	return set->endpoint ? client_endpoint_port(set->endpoint) : 0;
+}
+
+static const char *why_endpoint_fails(const struct gateway_set *set, bool *awaits_users)
+{
+	*awaits_users = client_endpoint_awaits_users(set->endpoint);
+	return client_endpoint_why_not_serving(set->endpoint);
+}
+
+static void describe(const struct gateway_set *set,
+		     void (*put)(void *to, const char *name, int64_t value), void *to)
+{
+	if (set->endpoint)
+		client_endpoint_describe(set->endpoint, put, to);
+}
+
+static bool has_routed_clients(const struct gateway_set *set)
+{
+	for (uint32_t i = 0; i < set->count; i++) {
+		const struct gateway_status *status = gateway_port_status(set->slots[i].port);
+		if (status->advertised[0] != '\0' && status->n_clients > 0)
+			return true;
+	}
+	return false;
+}
+
+static void add_gateways(const struct gateway_set *set, struct samples *out)
+{
+	for (uint32_t i = 0; i < set->count; i++) {
+		const struct gateway_status *status = gateway_port_status(set->slots[i].port);
+		const char position[] = { (char)('0' + i), '\0' };
+		const char *labels[] = { set->slots[i].plugin->desc.name, position, NULL, NULL };
+		samples_add(out, METRIC_GATEWAY_CLIENTS, status->n_clients, labels);
+		for (uint32_t outcome = 0; outcome < GATEWAY_OUTCOMES; outcome++) {
+			labels[2] = gateway_outcome_name(outcome);
+			if (outcome == MOSAIC_OUTCOME_OK || status->n_calls[outcome] > 0)
+				samples_add(out, METRIC_GATEWAY_CALLS,
+					    (double)status->n_calls[outcome], labels);
+		}
 	}
 	if (set->endpoint)
-		client_endpoint_destroy(set->endpoint);
-	free(set->slots);
-	set->slots = NULL;
-	set->count = 0;
+		client_endpoint_measure(set->endpoint, out);
 }
+
+const struct gateway_module mosaic_module_gateway = {
+	.create = gateway_set_create,
+	.open = gateway_set_open,
+	.reload = gateway_set_reload,
+	.apply_rules = gateway_set_apply_rules,
+	.close = gateway_set_close,
+	.destroy = gateway_set_destroy,
+	.attach = gateway_set_attach,
+	.detach = gateway_set_detach,
+	.release = gateway_set_release,
+	.advertised = advertised,
+	.bound = bound,
+	.endpoint_port = endpoint_port,
+	.why_endpoint_fails = why_endpoint_fails,
+	.has_routed_clients = has_routed_clients,
+	.describe = describe,
+	.measure = add_gateways,
+};

@@ -1,6 +1,6 @@
 /*
  * The gateway plugin instances of one broker. Each has a transport instance of its own, so its
- * clients stay connected while the broker reopens in another role. [core] unless it says [main].
+ * clients stay connected while the broker reopens in another role.
  */
 #ifndef GATEWAY_GATEWAY_SET_H
 #define GATEWAY_GATEWAY_SET_H
@@ -27,7 +27,7 @@ struct gateway_slot {
 	struct mosaic_req close, step;
 };
 
-/* Zero the struct before use. A set has at least one gateway, or an endpoint. */
+/* A set has at least one gateway, or an endpoint. */
 struct gateway_set {
 	const struct node_hosts *hosts;
 	struct gateway_slot *slots;
@@ -45,27 +45,5 @@ struct gateway_set {
 	struct mosaic_timer slow_close;
 	uint32_t slow_close_s; /* duration of the close when the timer fires */
 };
-
-/* Creates the instances. `transport` is the broker's. Returns 0 or a plugin's error. Call
- * gateway_set_fini() in either case. [main] */
-NODISCARD int gateway_set_init(struct gateway_set *set, const struct node_hosts *hosts,
-			       struct gateway_set_config config,
-			       const struct plugin_instance *transport, uint32_t max_body,
-			       struct mosaic_error *err);
-/* Makes the plugins listen. Returns 0 or a plugin's error. */
-NODISCARD int gateway_set_open(struct gateway_set *set, struct mosaic_error *err);
-/* Makes the transports read their certificates again. */
-void gateway_set_reload(struct gateway_set *set);
-/* Calls gateway_port_apply_rules() for every port. */
-void gateway_set_apply_rules(struct gateway_set *set);
-/* Closes plugins and transports. Calls req->done, possibly before returning. */
-void gateway_set_close(struct gateway_set *set, struct mosaic_req *req);
-/* Call it after the broker has been destroyed. [main] */
-void gateway_set_fini(struct gateway_set *set);
-
-/* These call the function of gateway/port.h for every port, and that of the endpoint. */
-void gateway_set_attach(struct gateway_set *set, const struct gateway_target *broker);
-void gateway_set_detach(struct gateway_set *set);
-void gateway_set_release(struct gateway_set *set);
 
 #endif
