@@ -117,15 +117,7 @@ static void put_filter(struct delivery_query *q, struct mosaic_slice topic)
 static bool has_member(const struct tables *t, struct mosaic_slice group, const char *client_id)
 {
 	const struct consumer_group *g = clients_consumers(t->clients, group);
-	if (!g)
-		return false;
-	LIST_FOR(it, &g->members)
-	{
-		const struct client_member *m = LIST_ENTRY(it, struct client_member, in_group);
-		if (strcmp(m->client_id, client_id) == 0)
-			return true;
-	}
-	return false;
+	return consumer_group_next_with_id(g, slice_str(client_id), NULL) != NULL;
 }
 
 static void put_reader(struct delivery_query *q, const struct range *range)

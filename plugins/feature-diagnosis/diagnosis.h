@@ -20,5 +20,7 @@ struct diagnosis {
 
 /* Handles MOSAIC_GET_DELIVERY. */
 void delivery_on_request(void *diagnosis, struct request *req);
+/* Handles MOSAIC_SKIP_OFFSET, which skips the message that blocks a pull consumer. */
+void skip_on_request(void *diagnosis, struct request *req);
 
 #endif

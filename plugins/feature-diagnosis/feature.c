@@ -2,9 +2,9 @@
 #include "broker/feature.h"
 #include "base/mem.h"
 #include "diagnosis/diagnosis.h"
-#include "diagnosis/skip.h"
 #include "handlers/runtime_info.h"
 #include "wire/codes.h"
+#include "wire/remedy_requests.h"
 #include <stdlib.h>
 
 #define SELF(feature) OBJECT_OF(feature, diagnosis, DIAGNOSIS_MAGIC)

@@ -6,7 +6,6 @@
  * the skip waits until that has happened. A push consumer with a full cache stops pulling. Only
  * then is it sent a reset request, which pauses all its queues for ten seconds.
  */
-#include "diagnosis/skip.h"
 #include "base/num.h"
 #include "diagnosis/diagnosis.h"
 #include "handlers/answer_when_saved.h"
@@ -14,6 +13,7 @@
 #include "rpc/call.h"
 #include "wire/codes.h"
 #include "wire/language.h"
+#include "wire/remedy_requests.h"
 #include <inttypes.h>
 
 #define CHECK_INTERVAL_MS 200
