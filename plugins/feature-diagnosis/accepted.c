@@ -212,9 +212,8 @@ static bool examine(struct accepted *a, struct queue_count *c, const struct queu
 static void free_filter(struct accepted *a, struct mosaic_slice key)
 {
 	struct group_filter *f = map_remove(&a->filters, key);
-	const struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(&f->counts, &pos));)
-		free_count(a, e->value);
+	EACH_VALUE(&f->counts, struct queue_count, c)
+		free_count(a, c);
 	map_free(&f->counts);
 	list_remove(&f->link);
 	subscription_fini(&f->sub);

@@ -134,8 +134,7 @@ void findings_init(struct findings *f, const struct mosaic_host *host)
 
 void findings_fini(struct findings *f)
 {
-	const struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(&f->table, &pos));)
-		findings_remove(f, e->value);
+	EACH_VALUE(&f->table, struct finding_entry, finding)
+		findings_remove(f, finding);
 	map_free(&f->table);
 }

@@ -442,10 +442,9 @@ void ranges_start(struct ranges *r)
 
 void ranges_fini(struct ranges *r)
 {
-	const struct map_entry *e;
 	r->tables.offsets->read_watch = NULL;
-	for (uint32_t pos = 0; (e = map_next(&r->queues, &pos));)
-		queue_drop(r, e->value);
+	EACH_VALUE(&r->queues, struct queue_ranges, q)
+		queue_drop(r, q);
 	map_free(&r->queues);
 	map_free(&r->broadcasts);
 	map_free(&r->groups);

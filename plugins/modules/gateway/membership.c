@@ -267,9 +267,8 @@ bool memberships_apply_rules(struct session *session)
 
 void memberships_free(struct session *session)
 {
-	struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(&session->memberships, &pos));)
-		membership_free(e->value);
+	EACH_VALUE(&session->memberships, struct membership, m)
+		membership_free(m);
 	map_free(&session->memberships);
 }
 

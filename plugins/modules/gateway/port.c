@@ -160,10 +160,9 @@ static void client_close(struct mosaic_gateway_client *c, int32_t give_back)
 
 static void session_free(struct session *s)
 {
-	struct map_entry *e;
 	ASSERT(list_empty(&s->leases));
-	for (uint32_t pos = 0; (e = map_next(&s->links, &pos));)
-		link_end(e->value, "the gateway's client has disconnected");
+	EACH_VALUE(&s->links, struct gw_link, link)
+		link_end(link, "the gateway's client has disconnected");
 	map_free(&s->links);
 	memberships_free(s);
 	resubscribe_free(s);
@@ -297,13 +296,12 @@ static bool consumes_without_right(const struct session *s)
  * those without the right fail. The broker itself applies the rules to local links. */
 static void apply_rules_to(struct session *s)
 {
-	struct map_entry *e;
 	if (!memberships_apply_rules(s) && session_may_connect(s) && !consumes_without_right(s))
 		return;
 	s->has_lost_right = true;
-	for (uint32_t pos = 0; (e = map_next(&s->links, &pos));)
-		if (((const struct gw_link *)e->value)->address)
-			link_end(e->value, "the client's user has lost a permission");
+	EACH_VALUE(&s->links, struct gw_link, link)
+		if (link->address)
+			link_end(link, "the client's user has lost a permission");
 }
 
 void gateway_port_apply_rules(struct mosaic_gateway_port *port)

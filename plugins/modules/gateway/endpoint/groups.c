@@ -159,12 +159,11 @@ const char *ep_group_address(void *group)
 
 uint32_t ep_groups_count(const struct client_endpoint *e)
 {
-	struct map_entry *entry;
 	uint32_t n = 0;
 	if (e->config->brokers.count > 0)
 		return e->config->brokers.count;
-	for (uint32_t pos = 0; (entry = map_next(&e->groups, &pos));)
-		n += ep_group_is_counted(entry->value);
+	EACH_VALUE(&e->groups, const struct ep_group, g)
+		n += ep_group_is_counted(g);
 	return n;
 }
 
@@ -222,8 +221,7 @@ void ep_groups_probe(struct client_endpoint *e)
 void ep_groups_abort_probes(struct client_endpoint *e)
 {
 	EACH_VALUE(&e->groups, struct ep_group, g) {
-		if (g->is_probing)
-			question_cancel(&g->probe);
+		question_cancel(&g->probe);
 		g->is_probing = false;
 	}
 }

@@ -122,8 +122,7 @@ static void note_name_servers(struct client_endpoint *e)
 
 static void cancel(struct ep_server *s)
 {
-	if (s->is_asking)
-		question_cancel(&s->question);
+	question_cancel(&s->question);
 	s->is_asking = false;
 }
 
@@ -244,9 +243,8 @@ bool ep_survey_is_alone(const struct client_endpoint *e)
 
 void ep_survey_abort(struct client_endpoint *e)
 {
-	struct map_entry *entry;
-	for (uint32_t pos = 0; (entry = map_next(&e->serving.servers, &pos));)
-		cancel(entry->value);
+	EACH_VALUE(&e->serving.servers, struct ep_server, s)
+		cancel(s);
 }
 
 void ep_survey_free(struct client_endpoint *e)
