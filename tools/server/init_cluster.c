@@ -331,7 +331,7 @@ static void print_pauses(const struct init_cluster *cluster)
 	buf_free(&text);
 }
 
-void init_cluster_print(const struct init *init, const struct init_cluster *cluster)
+void init_cluster_print(struct init *init, const struct init_cluster *cluster)
 {
 	puts("Created these directories:");
 	INIT_EACH_MACHINE(cluster)
@@ -348,12 +348,7 @@ void init_cluster_print(const struct init *init, const struct init_cluster *clus
 	     "back it up");
 	if (init->notes.len > 0)
 		puts("\nYour settings from the earlier directory:");
-	for (struct mosaic_slice rest = buf_slice(&init->notes); rest.len > 0;) {
-		size_t len = (size_t)((const uint8_t *)memchr(rest.ptr, '\n', rest.len) - rest.ptr);
-		output_text(stdout, slice(rest.ptr, len));
-		putchar('\n');
-		rest = slice(rest.ptr + len + 1, rest.len - len - 1);
-	}
+	output_lines(stdout, buf_cstr(&init->notes));
 	if (cluster->migration.record && cluster->migration.stage->has_old_clients) {
 		printf("\nThis is the stage \"%s\" of a migration. Clients need no TLS%s.\n"
 		       "Deploy it as docs/migration-cluster.md describes.\n",

@@ -119,6 +119,6 @@ json_t *init_cluster_configuration(const struct init *init, const struct init_cl
 /* ---- init_cluster.c ---- */
 
 NODISCARD int init_cluster_write(struct init *init, const struct init_cluster *cluster);
-void init_cluster_print(const struct init *init, const struct init_cluster *cluster);
+void init_cluster_print(struct init *init, const struct init_cluster *cluster);
 
 #endif

@@ -80,18 +80,6 @@ void report_add(struct report *r, const struct finding *f)
 	jw_object_end(&r->w);
 }
 
-/* The ends of lines are ours, what stands in them may be a name. */
-static void print_lines(struct mosaic_slice text)
-{
-	for (size_t at = 0, len; at < text.len; at += len + 1) {
-		const uint8_t *end = memchr(text.ptr + at, '\n', text.len - at);
-		len = end ? (size_t)(end - text.ptr) - at : text.len - at;
-		output_text(stdout, slice(text.ptr + at, len));
-		if (end)
-			putchar('\n');
-	}
-}
-
 uint32_t report_end(struct report *r, const char *all_is_well)
 {
 	uint32_t n_errors = r->n_errors;
@@ -111,7 +99,7 @@ uint32_t report_end(struct report *r, const char *all_is_well)
 		buf_printf(&r->out, "%s\n", all_is_well);
 	else if (!r->is_json)
 		buf_printf(&r->out, "%u error%s.\n", n_errors, n_errors == 1 ? "" : "s");
-	print_lines(buf_slice(&r->out));
+	output_lines(stdout, buf_cstr(&r->out));
 	buf_free(&r->out);
 	buf_free(&r->text);
 	return n_errors;
