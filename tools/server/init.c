@@ -127,13 +127,6 @@ static int take_store(const struct option_input *in)
 	return *in->text ? option_text(in) : usage_error(in->command, "--store must not be empty");
 }
 
-static int take_backend(const struct option_input *in)
-{
-	option_text(in);
-	return option_require(in, strcmp(in->text, "store-mmap") == 0 ||
-					  strcmp(in->text, "store-uring") == 0);
-}
-
 static int take_address(const struct option_input *in)
 {
 	option_text(in);
@@ -246,7 +239,7 @@ static const struct option_row options[] = {
 	{ .help = "For both:" },
 	{ "store DIR", NULL, AT(init.store), take_store,
 	  "directory for the data (default: mosaic-data in the server's working directory)" },
-	{ "backend STORE", NULL, AT(init.backend), take_backend,
+	{ "backend STORE", NULL, AT(init.backend), option_choice,
 	  "store-mmap (default), or store-uring, which falls back to store-mmap where io_uring is "
 	  "unavailable", "store-mmap or store-uring", .choices = "store-mmap|store-uring" },
 	{ "io-threads N", NULL, AT(init.io_threads), option_number,

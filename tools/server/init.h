@@ -95,10 +95,8 @@ json_t *init_configuration(const struct init *init);
 /* Returns a broker's array of gateways, which takes over `listen`. */
 json_t *init_gateways(json_t *listen);
 
-/* Selects the store plugin in a broker's section if --backend was given. */
-void init_add_backend(const struct init *init, json_t *broker);
-/* Sets "ioThreads" in a broker's section if --io-threads is above 0. */
-void init_add_io_threads(const struct init *init, json_t *broker);
+/* Applies --backend and --io-threads to a broker's section. */
+void init_add_io_options(const struct init *init, json_t *broker);
 /* Adds an endpoint to a broker's section if --endpoint was given. Takes over `listen`. */
 void init_add_endpoint(const struct init *init, json_t *broker, json_t *listen);
 /* Adds a name for the certificates, unless they already have it. Returns 0 or an error. */

@@ -17,11 +17,6 @@ struct machine_plan {
 	const struct init_machine *machine;
 };
 
-static void put_address(struct buf *out, const char *host, unsigned port)
-{
-	buf_printf(out, strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
-}
-
 void init_cluster_addresses(const struct init_cluster *cluster, bool only_namesrvs, unsigned port,
 			    const char *separator, struct buf *out)
 {
@@ -29,18 +24,14 @@ void init_cluster_addresses(const struct init_cluster *cluster, bool only_namesr
 	INIT_EACH_MACHINE(cluster)
 		if (m->has_namesrv || !only_namesrvs) {
 			buf_append_str(out, before);
-			put_address(out, m->host, port);
+			buf_printf(out, strchr(m->host, ':') ? "[%s]:%u" : "%s:%u", m->host, port);
 			before = separator;
 		}
 }
 
 static json_t *address_of(const char *host, unsigned port)
 {
-	struct buf text = BUF_INIT;
-	put_address(&text, host, port);
-	json_t *address = json_string(buf_cstr(&text));
-	buf_free(&text);
-	return address;
+	return json_sprintf(strchr(host, ':') ? "[%s]:%u" : "%s:%u", host, port);
 }
 
 /* A machine's own name often resolves to a loopback address there, or to a NAT gateway. */
@@ -172,8 +163,7 @@ static json_t *broker_section(const struct machine_plan *p, uint32_t slot)
 		namesrv_list(c), "transport", transport, "store", "dir", store,
 		"flush", "plugin", c->has_async_flush ? "flush-async" : "flush-sync", "replication",
 		replication(c), "failover", failover(p));
-	init_add_backend(p->init, section);
-	init_add_io_threads(p->init, section);
+	init_add_io_options(p->init, section);
 	if (slot == 0) { /* one gateway or endpoint reaches all groups */
 		json_object_set_new(section, "gateways",
 				    init_gateways(listen_at(p, INIT_GRPC_PORT)));

@@ -1,4 +1,4 @@
-/* The configuration that `mosaic init` writes. To add a section, add a row to `sections`. */
+/* The configuration that `mosaic init` writes. */
 #include "server/init.h"
 #include <string.h>
 
@@ -59,9 +59,11 @@ void init_add_endpoint(const struct init *init, json_t *broker, json_t *listen)
 	json_decref(listen);
 }
 
-void init_add_backend(const struct init *init, json_t *broker)
+void init_add_io_options(const struct init *init, json_t *broker)
 {
 	json_t *store = json_object_get(broker, "store");
+	if (init->io_threads > 0)
+		json_object_set_new(broker, "ioThreads", json_integer(init->io_threads));
 	if (!init->backend)
 		return;
 	json_object_set_new(store, "plugin", json_string(init->backend));
@@ -69,20 +71,18 @@ void init_add_backend(const struct init *init, json_t *broker)
 		json_object_set_new(store, "fallback", json_string("store-mmap"));
 }
 
-void init_add_io_threads(const struct init *init, json_t *broker)
-{
-	if (init->io_threads > 0)
-		json_object_set_new(broker, "ioThreads", json_integer(init->io_threads));
-}
-
 static json_t *broker_section(const struct init *init)
 {
 	json_t *listener = transport(init);
 	json_object_set_new(listener, "listen", listen_at(init, 10911));
-	return json_pack("{s:s, s:o, s:{s:s, s:s*}, s:{s:s}, s:o}", "address",
-			 init->address ? init->address : "127.0.0.1", "transport", listener,
-			 "store", "dir", init->store, "segment", init->segment, "flush", "plugin",
-			 "flush-sync", "gateways", init_gateways(listen_at(init, INIT_GRPC_PORT)));
+	json_t *section = json_pack(
+		"{s:s, s:o, s:{s:s, s:s*}, s:{s:s}, s:o}", "address",
+		init->address ? init->address : "127.0.0.1", "transport", listener, "store", "dir",
+		init->store, "segment", init->segment, "flush", "plugin", "flush-sync", "gateways",
+		init_gateways(listen_at(init, INIT_GRPC_PORT)));
+	init_add_io_options(init, section);
+	init_add_endpoint(init, section, listen_at(init, INIT_ENDPOINT_PORT));
+	return section;
 }
 
 /* A tunnel or a load balancer on this machine would make each of its clients a local one. */
@@ -94,32 +94,12 @@ static json_t *access_section(const struct init *init)
 			 "anonymous", init->has_remote_endpoint ? "none" : "local");
 }
 
-static json_t *http_section(const struct init *init)
-{
-	(void)init;
-	return json_pack("{s:s}", "listen", "127.0.0.1:5557");
-}
-
-static const struct {
-	const char *name;
-	json_t *(*create)(const struct init *init);
-} sections[] = {
-	{ "namesrv", namesrv_section },
-	{ "broker", broker_section },
-	{ "access", access_section },
-	{ "http", http_section },
-};
-
 json_t *init_configuration(const struct init *init)
 {
-	json_t *root = json_object();
-	for (size_t i = 0; i < ARRAY_LEN(sections); i++)
-		json_object_set_new(root, sections[i].name, sections[i].create(init));
-	init_add_backend(init, json_object_get(root, "broker"));
-	init_add_io_threads(init, json_object_get(root, "broker"));
-	init_add_endpoint(init, json_object_get(root, "broker"),
-			  listen_at(init, INIT_ENDPOINT_PORT));
-	if (init->missing.auth) /* init_require_plugins() allows this only on loopback */
-		json_object_del(root, "access");
+	/* init_require_plugins() allows a missing auth plugin only on loopback. */
+	json_t *root = json_pack("{s:o, s:o, s:o*, s:{s:s}}", "namesrv", namesrv_section(init),
+				 "broker", broker_section(init), "access",
+				 init->missing.auth ? NULL : access_section(init), "http", "listen",
+				 "127.0.0.1:5557");
 	return init_omit_missing(init, root);
 }
