@@ -50,14 +50,6 @@ static void ask_for_repeats(struct broker_pair *p, const char *group)
 	exchange_put(x, "mosaicAllQueues", "true");
 }
 
-static void ask_for_target_offsets(struct broker_pair *p, const char *group)
-{
-	struct exchange *x = exchange_add(&p->mirror->batch, &p->target, REQ_MOSAIC_GET_SETTINGS);
-	x->subject = p;
-	exchange_put(x, "group", group);
-	exchange_put(x, "action", "Create");
-}
-
 void audit_ask_for_groups(struct broker_pair *p)
 {
 	struct mirroring *m = p->mirror;
@@ -81,7 +73,7 @@ void audit_ask_for_groups(struct broker_pair *p)
 		if (reader && (!is_promoted || m->account.follows_promotion))
 			ask_for_repeats(p, name);
 		if (is_promoted && json_is_true(reader) && json_object_get(p->target_groups, name))
-			ask_for_target_offsets(p, name);
+			mirror_ask_about_creation(p, "group", name);
 	}
 }
 

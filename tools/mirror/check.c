@@ -130,13 +130,6 @@ static void on_probed(void *mirroring)
 	end_inspection(m);
 }
 
-static void probe_creation(struct broker_pair *p, const char *kind, const char *name)
-{
-	struct exchange *x = exchange_add(&p->mirror->batch, &p->target, REQ_MOSAIC_GET_SETTINGS);
-	exchange_put(x, kind, name);
-	exchange_put(x, "action", "Create");
-}
-
 static void probe_topic(struct broker_pair *p, const char *name)
 {
 	struct exchange_batch *b = &p->mirror->batch;
@@ -145,7 +138,7 @@ static void probe_topic(struct broker_pair *p, const char *name)
 	if (!p->target.is_listed)
 		return;
 	(void)mirror_add_pull(b, p, &p->target, name, 0, 0, 1, 0);
-	probe_creation(p, "topic", name);
+	mirror_ask_about_creation(p, "topic", name);
 }
 
 /* After the promotion, the mirror also moves the group's retry and dead-letter topics. */
@@ -160,20 +153,18 @@ static void probe_group(struct broker_pair *p, const char *name)
 			(void)mirror_add_pull(&p->mirror->batch, p, &p->source, buf_cstr(&topic), 0,
 					      0, 1, 0);
 		if (p->target.is_listed)
-			probe_creation(p, "topic", buf_cstr(&topic));
+			mirror_ask_about_creation(p, "topic", buf_cstr(&topic));
 		/* A copy is compared with its source, unlike a topic that is only forwarded. */
 		if (p->target.is_listed && p->mirror->config->copies_pending)
 			(void)mirror_add_pull(&p->mirror->batch, p, &p->target, buf_cstr(&topic), 0,
 					      0, 1, 0);
 	}
 	buf_free(&topic);
-	if (p->source.is_listed) {
-		struct exchange *x = exchange_add(&p->mirror->batch, &p->source,
-						  REQ_GET_CONSUMER_CONNECTION_LIST);
-		exchange_put(x, "consumerGroup", name);
-	}
+	if (p->source.is_listed)
+		exchange_put(mirror_ask_source(p, REQ_GET_CONSUMER_CONNECTION_LIST),
+			     "consumerGroup", name);
 	if (p->target.is_listed)
-		probe_creation(p, "group", name);
+		mirror_ask_about_creation(p, "group", name);
 }
 
 /* If the source's tables cannot be read, the names in the file are tried. */

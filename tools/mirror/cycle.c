@@ -84,7 +84,7 @@ static void on_surveyed(struct mirroring *m)
 static void forget_findings(struct mirroring *m)
 {
 	for (int kind = 0; kind < FINDING_KINDS; kind++)
-		mirror_forget_findings(m, (enum finding_kind)kind);
+		map_free(&m->findings[kind]);
 }
 
 static void begin(void *owner)

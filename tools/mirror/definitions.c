@@ -242,13 +242,8 @@ void mirror_release_groups(struct mirroring *m)
 void mirror_ask_about_groups(struct mirroring *m)
 {
 	EACH_PAIR(m, p)
-		EACH_KEY(&p->new_groups, name) {
-			struct exchange *x =
-				exchange_add(&m->batch, &p->target, REQ_MOSAIC_GET_SETTINGS);
-			x->subject = p;
-			exchange_put(x, "group", name);
-			exchange_put(x, "action", "Create");
-		}
+		EACH_KEY(&p->new_groups, name)
+			mirror_ask_about_creation(p, "group", name);
 }
 
 void mirror_read_about_groups(struct mirroring *m)

@@ -229,7 +229,7 @@ static void on_audited_after(struct mirror_task *task)
 	mirror_find_unmoved_groups(m);
 	for (int kind = FINDING_MISTAKE; kind <= FINDING_FAILURE; kind++)
 		if (kind != FINDING_ADDITION || task->has_promoted)
-			mirror_forget_findings(m, (enum finding_kind)kind);
+			map_free(&m->findings[kind]);
 	end_promotion(task);
 }
 

@@ -52,7 +52,6 @@ void mirror_forget_tables(struct broker_pair *p)
 		*tables[i] = NULL;
 	}
 	map_free(&p->new_groups);
-	p->new_groups = (struct map)MAP_INIT;
 	p->has_fresh_offsets = false;
 }
 
@@ -68,6 +67,14 @@ void mirror_ask_source_queue(struct broker_pair *p, int32_t code, const char *to
 	struct exchange *x = mirror_ask_source(p, code);
 	exchange_put(x, "topic", topic);
 	exchange_put_i64(x, "queueId", id);
+}
+
+void mirror_ask_about_creation(struct broker_pair *p, const char *kind, const char *name)
+{
+	struct exchange *x = exchange_add(&p->mirror->batch, &p->target, REQ_MOSAIC_GET_SETTINGS);
+	x->subject = p;
+	exchange_put(x, kind, name);
+	exchange_put(x, "action", "Create");
 }
 
 void mirror_find(struct mirroring *m, enum finding_kind kind, const char *format, ...)
@@ -96,12 +103,6 @@ void mirror_find_failed(struct mirroring *m, const struct exchange *x, const cha
 			    "(default port: 9876)", x->address, x->side->name);
 	else
 		mirror_find(m, FINDING_FAILURE, "%s", x->why);
-}
-
-void mirror_forget_findings(struct mirroring *m, enum finding_kind kind)
-{
-	map_free(&m->findings[kind]);
-	m->findings[kind] = (struct map)MAP_INIT;
 }
 
 uint32_t mirror_count_problems(const struct mirroring *m)

@@ -118,13 +118,15 @@ void mirror_forget_tables(struct broker_pair *p);
 /* These two add a request to the mirror's batch. Its subject is the pair. */
 struct exchange *mirror_ask_source(struct broker_pair *p, int32_t code);
 void mirror_ask_source_queue(struct broker_pair *p, int32_t code, const char *topic, uint32_t id);
+/* Adds a query for the settings of a "topic" or "group" at the target. It needs the permission
+ * Create, but changes nothing. Its subject is the pair too. */
+void mirror_ask_about_creation(struct broker_pair *p, const char *kind, const char *name);
 
 void mirror_find(struct mirroring *m, enum finding_kind kind, const char *format, ...)
 	PRINTF_LIKE(3, 4);
 /* Records why an exchange has failed. The format describes the permission that it needs. */
 void mirror_find_failed(struct mirroring *m, const struct exchange *x, const char *format, ...)
 	PRINTF_LIKE(3, 4);
-void mirror_forget_findings(struct mirroring *m, enum finding_kind kind);
 /* Returns the number of findings other than omissions. */
 uint32_t mirror_count_problems(const struct mirroring *m);
 /* Returns the number of the target's topics in the phases `first` to `last`. */

@@ -128,9 +128,7 @@ static void query_offsets(struct broker_pair *p, const char *topic, const char *
 {
 	int64_t n = json_get_i64(json_object_get(p->source_topics, topic), "readQueueNums", 0);
 	for (int64_t id = 0; id < num_min(n, MIRROR_QUEUES_MAX); id++) {
-		struct exchange *x =
-			exchange_add(&p->mirror->batch, &p->source, REQ_QUERY_CONSUMER_OFFSET);
-		x->subject = p;
+		struct exchange *x = mirror_ask_source(p, REQ_QUERY_CONSUMER_OFFSET);
 		exchange_put(x, "consumerGroup", group);
 		exchange_put(x, "topic", topic);
 		exchange_put_i64(x, "queueId", id);
