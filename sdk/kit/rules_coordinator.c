@@ -114,6 +114,8 @@ static void choose_key(struct coordinator_trial *c)
 static bool try_open(struct coordinator_trial *c, const struct trial *t, struct mosaic_kit *kit,
 		     struct mosaic_error *error)
 {
+	if (!c->key[0])
+		choose_key(c);
 	c->kit = kit;
 	c->ops = &t->plugin->ops.coordinator;
 	if (c->ops->create(mosaic_kit_host(kit), t->options, &c->instance, error) != 0)
@@ -181,8 +183,7 @@ static void stop(struct coordinator_trial *c)
 void life_of_coordinator(const struct trial *t, struct mosaic_kit *kit)
 {
 	struct mosaic_error error = { .struct_size = sizeof(error) };
-	struct coordinator_trial c;
-	choose_key(&c);
+	struct coordinator_trial c = { 0 };
 	if (!try_open(&c, t, kit, &error))
 		return;
 	if (becomes_leader(&c)) {
@@ -199,11 +200,10 @@ static void a_swap_compares_all_bytes(const struct trial *t)
 {
 	uint8_t bytes[MOSAIC_COORDINATOR_MAX_VALUE_BYTES], other[sizeof(bytes)];
 	struct mosaic_slice large = { bytes, sizeof(bytes) };
-	struct coordinator_trial c;
+	struct coordinator_trial c = { 0 };
 	for (size_t i = 0; i < sizeof(bytes); i++)
 		bytes[i] = other[i] = (uint8_t)i;
 	other[sizeof(other) - 1]++;
-	choose_key(&c);
 	start(&c, t);
 	must_swap(&c, NOTHING, large);
 	if (swap(&c, NOTHING, large) || swap(&c, slice(bytes, 100), large) ||
@@ -224,8 +224,7 @@ static void a_swap_compares_all_bytes(const struct trial *t)
 
 static void a_conflict_returns_the_value(const struct trial *t)
 {
-	struct coordinator_trial c;
-	choose_key(&c);
+	struct coordinator_trial c = { 0 };
 	start(&c, t);
 	must_swap(&c, NOTHING, slice_str("first"));
 	for (int i = 0; i < 2; i++)
@@ -258,10 +257,9 @@ static struct coordinator_call *submit_concurrent(struct coordinator_trial *c, i
 
 static void one_concurrent_swap_wins(const struct trial *t)
 {
-	struct coordinator_trial c;
+	struct coordinator_trial c = { 0 };
 	int32_t rc[N_CONCURRENT];
 	uint32_t n_winners = 0;
-	choose_key(&c);
 	start(&c, t);
 	struct coordinator_call *calls = submit_concurrent(&c, rc);
 	for (size_t i = 0; i < N_CONCURRENT; i++) {
@@ -279,9 +277,9 @@ static void one_concurrent_swap_wins(const struct trial *t)
 
 static void a_done_swap_survives_a_kill(const struct trial *t)
 {
-	struct coordinator_trial c;
+	struct coordinator_trial c = { 0 };
 	int status = 0;
-	choose_key(&c);
+	choose_key(&c); /* for both processes */
 	pid_t pid = fork();
 	if (pid == 0) {
 		start(&c, t);
@@ -303,8 +301,7 @@ static void a_done_swap_survives_a_kill(const struct trial *t)
 
 static void reads_return_committed_values(const struct trial *t)
 {
-	struct coordinator_trial c;
-	choose_key(&c);
+	struct coordinator_trial c = { 0 };
 	start(&c, t);
 	must_swap(&c, NOTHING, slice_str("first"));
 	must_swap(&c, slice_str("first"), slice_str("second"));
@@ -327,8 +324,7 @@ static void reads_return_committed_values(const struct trial *t)
 
 static void requests_complete_in_time(const struct trial *t)
 {
-	struct coordinator_trial c;
-	choose_key(&c);
+	struct coordinator_trial c = { 0 };
 	open_instance(&c, t); /* the store may not be ready yet */
 	run(&c, false, NOTHING, NOTHING);
 	run(&c, true, NOTHING, NOTHING);
@@ -338,8 +334,7 @@ static void requests_complete_in_time(const struct trial *t)
 static void limits_are_enforced(const struct trial *t)
 {
 	static const uint8_t bytes[MOSAIC_COORDINATOR_MAX_VALUE_BYTES + 1];
-	struct coordinator_trial c;
-	choose_key(&c);
+	struct coordinator_trial c = { 0 };
 	start(&c, t);
 	if (run(&c, true, NOTHING, slice(bytes, sizeof(bytes))) != MOSAIC_E_LIMIT ||
 	    run(&c, true, slice(bytes, sizeof(bytes)), NOTHING) != MOSAIC_E_LIMIT)
@@ -378,8 +373,7 @@ static void on_closed(struct mosaic_req *req)
 static void close_waits_for_requests(const struct trial *t)
 {
 	struct coordinator_closing closing = { .req = { .done = on_closed, .data = &closing } };
-	struct coordinator_trial c;
-	choose_key(&c);
+	struct coordinator_trial c = { 0 };
 	start(&c, t);
 	struct coordinator_call *calls = submit_concurrent(&c, closing.rc);
 	closing.calls = calls;
@@ -394,11 +388,10 @@ static void close_waits_for_requests(const struct trial *t)
 
 static void no_cluster_forms_by_itself(const struct trial *t)
 {
-	struct coordinator_trial c;
+	struct coordinator_trial c = { 0 };
 	if (!(t->plugin->desc.caps & MOSAIC_COORDINATOR_CAP_MEMBERS))
 		trial_skip("not tested because the plugin does not declare the capability MEMBERS "
 			   "(a changeable list of cluster members)");
-	choose_key(&c);
 	open_instance(&c, t);
 	mosaic_kit_advance(c.kit, 120 * STEP_NS);
 	if (status_of(&c).state != MOSAIC_COORDINATOR_UNFORMED)
@@ -428,8 +421,7 @@ static void require_value(struct coordinator_trial *c, struct mosaic_slice value
 static void keys_are_any_text(const struct trial *t)
 {
 	static const char *const endings[] = { "/a", "/A", "_a", "/a/b", "/../a", " %s\"\xc3\xa9" };
-	struct coordinator_trial c;
-	choose_key(&c);
+	struct coordinator_trial c = { 0 };
 	start(&c, t);
 	char *ending = strchr(c.key, '\0');
 	require_value(&c, NOTHING);
@@ -450,8 +442,7 @@ static void keys_are_any_text(const struct trial *t)
 static void a_swap_is_synced(const struct trial *t)
 {
 	static const char first[] = "the key's first value", second[] = "a second, later value";
-	struct coordinator_trial c;
-	choose_key(&c);
+	struct coordinator_trial c = { 0 };
 	start(&c, t);
 	if (durable_is_unseen())
 		trial_skip("not applicable because the plugin uses io_uring or a socket");

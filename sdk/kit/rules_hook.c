@@ -585,20 +585,6 @@ static void close_ends_background_work(const struct trial *t)
 	trial_end_under(p.kit, "HOOK-04");
 }
 
-static void deferrals_may_end_early(const struct trial *t)
-{
-	struct hook_trial p = { .cuts_deferrals = true };
-	start(&p, t);
-	run_requests(&p, REQUESTS);
-	for (uint32_t i = 0; i < t->plugin->desc.n_options; i++) {
-		p.topic = trial_string_option(t, i);
-		run_requests(&p, p.topic ? REQUESTS : 0);
-	}
-	finish(&p);
-	if (p.deferrals.count == 0)
-		trial_skip("not applicable because the hook deferred no decision");
-}
-
 /* Runs ordinary requests, also for each topic that an option may name. */
 static void run_on_each_topic(struct hook_trial *p, const struct trial *t)
 {
@@ -608,6 +594,16 @@ static void run_on_each_topic(struct hook_trial *p, const struct trial *t)
 		run_requests(p, p->topic ? REQUESTS : 0);
 	}
 	p->topic = NULL;
+}
+
+static void deferrals_may_end_early(const struct trial *t)
+{
+	struct hook_trial p = { .cuts_deferrals = true };
+	start(&p, t);
+	run_on_each_topic(&p, t);
+	finish(&p);
+	if (p.deferrals.count == 0)
+		trial_skip("not applicable because the hook deferred no decision");
 }
 
 static void changes_are_valid(const struct trial *t)
