@@ -16,6 +16,7 @@
 #include <unistd.h>
 
 #define HOST_NAME_BYTES_MAX 253
+#define OUTPUT_BYTES_MAX ((size_t)2 * INIT_HOSTS_MAX * HOST_NAME_BYTES_MAX)
 #define NODE_DAYS "825"
 #define NODE_SECONDS "71280000" /* the same time */
 #define NEW_CERTIFICATE                                                                            \
@@ -44,12 +45,15 @@ static const char *prefer_bundled(const char *name, char path[PATH_MAX])
 	return installed_path("lib/mosaic", name, path) && access(path, X_OK) == 0 ? path : name;
 }
 
-/* Returns 0 or an errno value. The program's messages go to the file `output`. */
-static int run_program(const char *const *argv, int output, int *status)
+/* Returns 0 or an errno value. Appends the program's output to `text`, which may be NULL. */
+static int run_program(const char *const *argv, struct buf *text, int *status)
 {
 	posix_spawn_file_actions_t actions;
 	char path[PATH_MAX];
 	pid_t pid;
+	int output = memfd_create("openssl", MFD_CLOEXEC);
+	if (output < 0)
+		return errno;
 	posix_spawn_file_actions_init(&actions);
 	posix_spawn_file_actions_addopen(&actions, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
 	posix_spawn_file_actions_adddup2(&actions, output, STDOUT_FILENO);
@@ -57,29 +61,30 @@ static int run_program(const char *const *argv, int output, int *status)
 	int os = posix_spawnp(&pid, prefer_bundled(argv[0], path), &actions, NULL,
 			      (char *const *)(uintptr_t)argv, environ);
 	posix_spawn_file_actions_destroy(&actions);
-	if (os != 0)
-		return os;
-	return waitpid(pid, status, 0) == pid ? 0 : errno;
+	if (os == 0 && waitpid(pid, status, 0) != pid)
+		os = errno;
+	ssize_t n = text ? pread(output, buf_room(text, OUTPUT_BYTES_MAX), OUTPUT_BYTES_MAX, 0) : 0;
+	if (n > 0)
+		text->len += (size_t)n;
+	(void)close(output);
+	return os;
 }
 
 static int run_openssl(struct init *init, const char *const *argv)
 {
-	char message[300] = "";
-	int status = 0, output = memfd_create("openssl", MFD_CLOEXEC);
-	int os = output < 0 ? errno : run_program(argv, output, &status);
-	if (output >= 0) {
-		(void)!pread(output, message, sizeof(message) - 1, 0);
-		(void)close(output);
-	}
+	struct buf message = BUF_INIT;
+	int status = 0, rc = 0;
+	int os = run_program(argv, &message, &status);
 	if (os != 0)
-		return err_set_os(&init->err, MOSAIC_E_IO, os,
-				  "creating certificates needs the openssl program, version 3 or "
-				  "later");
-	if (status != 0)
-		return err_set(&init->err, MOSAIC_E_IO,
-			       "openssl could not create a certificate (version 3 or later is "
-			       "required): %s", message);
-	return 0;
+		rc = err_set_os(&init->err, MOSAIC_E_IO, os,
+				"creating certificates needs the openssl program, version 3 or "
+				"later");
+	else if (status != 0)
+		rc = err_set(&init->err, MOSAIC_E_IO,
+			     "openssl could not create a certificate (version 3 or later is "
+			     "required): %.299s", buf_cstr(&message));
+	buf_free(&message);
+	return rc;
 }
 
 static void add_name(struct buf *names, const char *host)
@@ -147,12 +152,8 @@ static bool expires_within(const char *path, const char *seconds)
 {
 	const char *const argv[] = { "openssl", "x509", "-noout", "-checkend", seconds,
 				     "-in", path, NULL };
-	int status = 0, output = memfd_create("openssl", MFD_CLOEXEC);
-	if (output < 0)
-		return false;
-	bool expires = run_program(argv, output, &status) == 0 && status != 0;
-	(void)close(output);
-	return expires;
+	int status = 0;
+	return run_program(argv, NULL, &status) == 0 && status != 0;
 }
 
 void init_warn_of_expiry(const struct init *init, const char *from)
@@ -176,13 +177,8 @@ void init_certificate_names(const char *path, struct buf *out)
 {
 	const char *const argv[] = { "openssl", "x509", "-noout", "-ext", "subjectAltName",
 				     "-in", path, NULL };
-	const size_t limit = (size_t)2 * INIT_HOSTS_MAX * HOST_NAME_BYTES_MAX;
-	int status = 0, output = memfd_create("openssl", MFD_CLOEXEC);
-	if (output < 0)
-		return;
-	if (run_program(argv, output, &status) == 0 && status == 0) {
-		ssize_t n = pread(output, buf_room(out, limit), limit, 0);
-		out->len += n > 0 ? (size_t)n : 0;
-	}
-	(void)close(output);
+	size_t len_before = out->len;
+	int status = 0;
+	if (run_program(argv, out, &status) != 0 || status != 0)
+		out->len = len_before;
 }
