@@ -50,6 +50,13 @@ bool failover_is_log_due(const struct replication *r, uint64_t *logged_ns)
 	return host_is_due(r->host, logged_ns, FAILOVER_LOG_AGAIN_NS);
 }
 
+struct peer_view failover_poll(struct replication *r, const struct group_replica *entry,
+			       uint64_t period_ns)
+{
+	uint32_t slot = (uint32_t)(entry - failover_record(r)->replicas);
+	return peer_poll_ask(&r->failover->poll, slot, entry->address, period_ns);
+}
+
 void failover_poll_all(struct replication *r, uint64_t period_ns, struct peer_view *views)
 {
 	const struct group_record *record = failover_record(r);
@@ -57,8 +64,7 @@ void failover_poll_all(struct replication *r, uint64_t period_ns, struct peer_vi
 		const struct group_replica *entry = &record->replicas[i];
 		views[i] = (struct peer_view){ .state = PEER_DOWN };
 		if (entry->store != r->replica.config.replica)
-			views[i] = peer_poll_ask(&r->failover->poll, i, entry->address,
-						 period_ns);
+			views[i] = failover_poll(r, entry, period_ns);
 	}
 }
 

@@ -21,11 +21,8 @@
 static bool poll_ailments(struct replication *r, const struct group_member *member,
 			  uint32_t *ailments, uint64_t *log_begin)
 {
-	const struct group_record *record = failover_record(r);
-	const struct group_replica *entry = group_record_replica(record, member->id);
-	struct peer_view view =
-		peer_poll_ask(&r->failover->poll, (uint32_t)(entry - record->replicas),
-			      entry->address, FAILOVER_RELAXED_NS);
+	const struct group_replica *entry = group_record_replica(failover_record(r), member->id);
+	struct peer_view view = failover_poll(r, entry, FAILOVER_RELAXED_NS);
 	/* A replica of an earlier release reports only `is_broken`. */
 	*ailments = view.report.ailments | (view.report.is_broken ? AILMENT_BROKEN : 0);
 	*log_begin = (uint64_t)view.report.log_begin; /* an unknown one ranks last */
@@ -150,8 +147,7 @@ static bool is_cut_off_successor(struct replication *r, bool is_linked)
 	const struct group_replica *self = membership_entry(record, replication_store_number(r));
 	struct peer_view view = { .state = PEER_PENDING };
 	if (self && !is_linked)
-		view = peer_poll_ask(&r->failover->poll, (uint32_t)(master - record->replicas),
-				     master->address, FAILOVER_RELAXED_NS);
+		view = failover_poll(r, master, FAILOVER_RELAXED_NS);
 	if (view.state == PEER_ANSWERED && view.report.leads_term == record->term &&
 	    view.report.lacks_slaves)
 		return choose_cut_off(r, record, 1U << (self - record->replicas)) != NULL;

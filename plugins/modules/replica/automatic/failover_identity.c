@@ -145,8 +145,7 @@ static enum admission judge_entry(struct replication *r, const struct group_repl
 		num_max(failover_record(r)->timeout_ms, (int64_t)(r->options->timeout_ns / MS_NS));
 	struct admission_view view = {
 		.self = &self,
-		.holder = peer_poll_ask(&f->poll, (uint32_t)(entry - failover_record(r)->replicas),
-					entry->address, FAILOVER_RELAXED_NS),
+		.holder = failover_poll(r, entry, FAILOVER_RELAXED_NS),
 		.timeout_ns = (uint64_t)timeout_ms * MS_NS,
 		.has_entered = r->session->has_entered,
 	};

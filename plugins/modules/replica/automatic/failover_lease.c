@@ -8,8 +8,7 @@ static void poll_outsiders(struct replication *r, struct peer_view *views)
 	for (uint32_t i = 0; i < record->n_replicas; i++) {
 		views[i] = (struct peer_view){ .state = PEER_SILENT };
 		if (!group_record_member(record, record->replicas[i].id))
-			views[i] = peer_poll_ask(&r->failover->poll, i,
-						 record->replicas[i].address, FAILOVER_RELAXED_NS);
+			views[i] = failover_poll(r, &record->replicas[i], FAILOVER_RELAXED_NS);
 	}
 }
 

@@ -38,6 +38,9 @@ uint32_t failover_minimum(const struct replication *r);
 bool failover_has_coordinator(const struct replication *r);
 /* Returns true, and restarts the interval, if a repeated log line is due. */
 bool failover_is_log_due(const struct replication *r, uint64_t *logged_ns);
+/* Polls the replica of an entry, which must point into failover_record(). */
+struct peer_view failover_poll(struct replication *r, const struct group_replica *entry,
+			       uint64_t period_ns);
 /* Polls every other replica of the record. Fills one view for each entry. */
 void failover_poll_all(struct replication *r, uint64_t period_ns, struct peer_view *views);
 /* Returns true if the record makes this process the master of a term that it has not opened. */

@@ -46,9 +46,7 @@ static void pause_master(struct replication *r, const struct group_replica *succ
 static const char *successor_lacks(struct replication *r, const struct group_replica *successor)
 {
 	const struct changes *changes = r->tables->changes;
-	struct peer_view view = peer_poll_ask(&r->failover->poll,
-					      (uint32_t)(successor - failover_record(r)->replicas),
-					      successor->address, FAILOVER_URGENT_NS);
+	struct peer_view view = failover_poll(r, successor, FAILOVER_URGENT_NS);
 	if (view.state != PEER_ANSWERED || view.report.is_broken)
 		return "the slave chosen as the new master does not respond, or cannot write its "
 		       "commit log";

@@ -126,8 +126,7 @@ static enum master_state observe_master(struct replication *r, uint64_t period_n
 	const struct group_record *record = failover_record(r);
 	const struct group_replica *master = group_record_replica(record, record->master);
 	const struct group_member *member = group_record_member(record, record->master);
-	struct failover *f = r->failover;
-	struct master_watch *w = &f->watch;
+	struct master_watch *w = &r->failover->watch;
 	uint64_t timeout_ns = r->options->timeout_ns;
 	struct mosaic_replica link;
 	if (!member || master->store == replication_store_number(r))
@@ -142,8 +141,7 @@ static enum master_state observe_master(struct replication *r, uint64_t period_n
 	}
 	if (copies && failover_now(r) - w->heard_ns < timeout_ns * 3 / 4)
 		return MASTER_ALIVE;
-	struct peer_view view = peer_poll_ask(&f->poll, (uint32_t)(master - record->replicas),
-					      master->address, period_ns);
+	struct peer_view view = failover_poll(r, master, period_ns);
 	bool has_answered = view.state == PEER_ANSWERED && view.report.store == master->store;
 	if (view.state == PEER_DOWN)
 		r->session->wake.down_term = record->term;
