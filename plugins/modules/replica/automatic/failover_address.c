@@ -30,10 +30,8 @@ static uint64_t since(const struct replication *r, uint64_t then_ns)
 static bool keeps_address(struct replication *r)
 {
 	struct held_address *a = &r->session->address;
-	struct mosaic_replica master;
 	if (r->part == PART_FOLLOWS && r->replica.is_open && r->state != STATE_CLOSING &&
-	    log_replica_at(r->log, 0, &master) && replica_copies(&master) &&
-	    r->client_load(r).has_clients)
+	    replication_is_linked(r) && r->client_load(r).has_clients)
 		a->relayed_ns = failover_now(r);
 	if (since(r, a->relayed_ns) >= GRACE_NS)
 		return false;

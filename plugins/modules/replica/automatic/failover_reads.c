@@ -21,10 +21,9 @@ bool failover_is_member(const struct replication *r)
  * slave without a record has lost it, or follows a master that does not use failover yet. */
 static bool is_up_to_date(const struct replication *r)
 {
-	struct mosaic_replica link;
 	bool is_confirmed = failover_is_member(r) && failover_has_coordinator(r);
-	return (is_confirmed || !failover_governs(r)) && log_replica_at(r->log, 0, &link) &&
-	       replica_copies(&link) && r->tables->changes->lost_tables == 0;
+	return (is_confirmed || !failover_governs(r)) && replication_is_linked(r) &&
+	       r->tables->changes->lost_tables == 0;
 }
 
 /* An error would not do: a client changes its broker only for a response with a suggestion. */

@@ -30,11 +30,6 @@ static void enter_record(struct replication *r)
 
 /* ---- following ---- */
 
-static bool is_linked(const struct replication *r, struct mosaic_replica *link)
-{
-	return log_replica_at(r->log, 0, link) && replica_copies(link);
-}
-
 static void begin_watch(struct replication *r)
 {
 	const struct group_record *record = failover_record(r);
@@ -131,7 +126,7 @@ static enum master_state observe_master(struct replication *r, uint64_t period_n
 	struct mosaic_replica link;
 	if (!member || master->store == replication_store_number(r))
 		return MASTER_NONE;
-	bool copies = is_linked(r, &link);
+	bool copies = log_replica_at(r->log, 0, &link) && replica_copies(&link);
 	if (copies) {
 		r->session->wake.heard_ns = link.level_ns;
 		w->heard_ns = link.level_ns > w->heard_ns ? link.level_ns : w->heard_ns;
@@ -166,11 +161,10 @@ static void watch_master(struct replication *r, uint64_t period_ns)
 	const struct group_record *record = failover_record(r);
 	struct failover *f = r->failover;
 	struct master_watch *w = &f->watch;
-	struct mosaic_replica link;
 	w->state = observe_master(r, period_ns);
 	if (w->state != MASTER_ALIVE)
 		f->health.healthier_since_ns = f->health.give_way.since_ns = 0;
-	else if (failover_should_replace_master(r, is_linked(r, &link)))
+	else if (failover_should_replace_master(r, replication_is_linked(r)))
 		w->state = MASTER_LOST;
 	if (w->state == MASTER_ALIVE) {
 		w->lost_ns = w->logged_ns = 0;
@@ -278,8 +272,7 @@ static bool is_urgent(const struct replication *r)
 {
 	const struct master_watch *w = &r->failover->watch;
 	uint64_t since_ns = w->lost_ns != 0 ? w->lost_ns : w->changed_ns;
-	struct mosaic_replica link;
-	if (w->state == MASTER_ALIVE && is_linked(r, &link))
+	if (w->state == MASTER_ALIVE && replication_is_linked(r))
 		return false;
 	return failover_now(r) - since_ns < URGENT_TIMEOUTS * r->options->timeout_ns;
 }
@@ -308,7 +301,6 @@ bool failover_slave_step(struct replication *r)
 	struct replica_session *session = r->session;
 	const struct group_record *record = failover_record(r);
 	const struct group_replica *entry = membership_entry(record, replication_store_number(r));
-	struct mosaic_replica link;
 	/* After a restart, an older record would make this slave follow a replaced master. */
 	if (!f->memory.is_saved)
 		return false;
@@ -318,7 +310,7 @@ bool failover_slave_step(struct replication *r)
 	}
 	if (f->watch.term != record->term || f->watch.master != record->master)
 		begin_watch(r);
-	if (f->watch.changed_ns == 0 || is_linked(r, &link))
+	if (f->watch.changed_ns == 0 || replication_is_linked(r))
 		f->watch.changed_ns = failover_now(r);
 	uint64_t period_ns = is_urgent(r) ? FAILOVER_URGENT_NS : FAILOVER_RELAXED_NS;
 	watch_master(r, period_ns);

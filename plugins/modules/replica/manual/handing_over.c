@@ -191,12 +191,6 @@ static void pause_master(struct replication *r, const char *successor)
 
 /* ---- the former master ---- */
 
-static bool copies_from_master(const struct replication *r)
-{
-	struct mosaic_replica master;
-	return log_replica_at(r->log, 0, &master) && replica_copies(&master);
-}
-
 static void offer_sent(struct question *q, enum question_outcome outcome)
 {
 	(void)outcome; /* only the successor's claim counts */
@@ -208,7 +202,7 @@ static void continue_offer(struct replication *r)
 	const struct handover *handover = &r->roster.handover;
 	bool is_overdue =
 		handover->is_unclaimed && host_now_ns(r->host) >= r->handing_over.deadline_ns;
-	if (r->roster.term > handover->term || copies_from_master(r)) {
+	if (r->roster.term > handover->term || replication_is_linked(r)) {
 		set_state(r, HANDOVER_NONE);
 	} else if (handover->state == HANDOVER_WITHDRAWN || is_overdue) {
 		if (handover->state == HANDOVER_OFFERED)
@@ -228,7 +222,7 @@ static int accept_offer(struct replication *r, struct mosaic_error *err)
 	if (r->roster.handover.state != HANDOVER_NONE)
 		return err_set(err, MOSAIC_E_AGAIN,
 			       "a handover of the master role is already in progress");
-	if (copies_from_master(r))
+	if (replication_is_linked(r))
 		return err_set(err, MOSAIC_E_AGAIN,
 			       "cannot take over as master yet: this slave is still connected to "
 			       "its master");

@@ -89,13 +89,17 @@ static inline bool failover_governs(const struct replication *r)
 	return failover_facts(r).has_record;
 }
 
+/* Returns true if this slave's replication plugin is connected to a master and copies from it. */
+static inline bool replication_is_linked(const struct replication *r)
+{
+	struct mosaic_replica master;
+	return log_replica_at(r->log, 0, &master) && replica_copies(&master);
+}
+
 /* Returns true if this broker serves as the master, or copies from one. */
 static inline bool replication_has_master(const struct replication *r)
 {
-	struct mosaic_replica master;
-	return r->state == STATE_MASTER ||
-	       (r->state == STATE_SLAVE && log_replica_at(r->log, 0, &master) &&
-		replica_copies(&master));
+	return r->state == STATE_MASTER || (r->state == STATE_SLAVE && replication_is_linked(r));
 }
 
 /* Returns the store id. It is saved together with the first group record, and no configuration
