@@ -96,8 +96,8 @@ static bool gives_way_to(const struct replication *r, const struct group_record 
 {
 	const struct group_record *own = failover_record(r);
 	uint64_t store = replication_store_number(r);
-	return election_is_provisional(own) && membership_entry(own, store) &&
-	       election_is_provisional(other) && !membership_entry(other, store) &&
+	return election_is_provisional(own) && group_record_store(own, store) &&
+	       election_is_provisional(other) && !group_record_store(other, store) &&
 	       failover_has_no_messages(r);
 }
 
@@ -195,7 +195,7 @@ int64_t failover_choose_id(void *replication)
 	if (failover_governs(r))
 		come_under_record(r);
 	const struct group_replica *entry =
-		membership_entry(failover_record(r), replication_store_number(r));
+		group_record_store(failover_record(r), replication_store_number(r));
 	if (session->copy_back.address[0] != '\0')
 		return BROKER_MASTER_ID;
 	if (failover_has_won(r) || entry) {

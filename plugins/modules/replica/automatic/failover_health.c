@@ -144,7 +144,7 @@ static bool is_cut_off_successor(struct replication *r, bool is_linked)
 {
 	const struct group_record *record = failover_record(r);
 	const struct group_replica *master = group_record_replica(record, record->master);
-	const struct group_replica *self = membership_entry(record, replication_store_number(r));
+	const struct group_replica *self = group_record_store(record, replication_store_number(r));
 	struct peer_view view = { .state = PEER_PENDING };
 	if (self && !is_linked)
 		view = failover_poll(r, master, FAILOVER_RELAXED_NS);

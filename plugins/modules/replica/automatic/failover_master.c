@@ -12,7 +12,7 @@ static uint32_t read_links(const struct replication *r, struct slave_link *links
 	uint32_t n_links = 0;
 	for (uint32_t i = 0; n_links < GROUP_RECORD_MAX_REPLICAS && log_replica_at(r->log, i, &row);
 	     i++) {
-		if (!membership_entry(failover_record(r), row.replica))
+		if (!group_record_store(failover_record(r), row.replica))
 			continue;
 		bool lacks = row.position < log_end(r->log);
 		links[n_links++] = (struct slave_link){

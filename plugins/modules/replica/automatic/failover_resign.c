@@ -196,11 +196,9 @@ int failover_hand_over(struct replication *r, const char *successor, bool is_for
 	if (res->requested != GROUP_RECORD_NOBODY || record->wanted != GROUP_RECORD_NOBODY)
 		return err_set(err, MOSAIC_E_AGAIN,
 			       "a handover of the master role is already in progress");
-	for (uint32_t i = 0; i < record->n_replicas; i++) {
-		if (strcmp(record->replicas[i].address, successor) != 0)
-			continue;
-		*res = (struct resignation){ .requested = record->replicas[i].id,
-					     .began_ns = failover_now(r) };
+	const struct group_replica *entry = membership_entry_at(record, successor);
+	if (entry) {
+		*res = (struct resignation){ .requested = entry->id, .began_ns = failover_now(r) };
 		failover_wake(r);
 		return 0;
 	}

@@ -300,7 +300,7 @@ bool failover_slave_step(struct replication *r)
 	struct failover *f = r->failover;
 	struct replica_session *session = r->session;
 	const struct group_record *record = failover_record(r);
-	const struct group_replica *entry = membership_entry(record, replication_store_number(r));
+	const struct group_replica *entry = group_record_store(record, replication_store_number(r));
 	/* After a restart, an older record would make this slave follow a replaced master. */
 	if (!f->memory.is_saved)
 		return false;

@@ -75,7 +75,7 @@ static void add_sample(const struct replication *r, const struct in_sync_view *v
 			 "slave confirms messages much later than the other replicas. It leaves "
 			 "the in-sync set until it recovers, if enough replicas remain. Check its "
 			 "disk, CPU and network\"",
-			 membership_entry(v->record, link->store)->address, sample.own_ns / MS_NS,
+			 group_record_store(v->record, link->store)->address, sample.own_ns / MS_NS,
 			 sample.others_ns / MS_NS);
 }
 
@@ -103,7 +103,7 @@ static bool will_lack_members(struct replication *r, const struct in_sync_view *
 	failover_poll_all(r, FAILOVER_RELAXED_NS, peers);
 	for (const struct slave_link *link = v->links; link < v->links + v->n_links; link++) {
 		const struct peer_view *peer =
-			&peers[membership_entry(v->record, link->store) - v->record->replicas];
+			&peers[group_record_store(v->record, link->store) - v->record->replicas];
 		if (link->is_slow || !membership_member(v->record, link->store))
 			continue;
 		if (peer->state == PEER_DOWN || (peer->report.ailments & AILMENT_STALLED))
@@ -125,7 +125,7 @@ void failover_mark_slow_slaves(struct replication *r, const struct in_sync_view 
 		failover_ailments(r) & (AILMENT_SLOW | AILMENT_FULL | AILMENT_BROKEN);
 	bool has_slow = false;
 	for (struct slave_link *link = links; link < links + v->n_links; link++) {
-		const struct group_replica *entry = membership_entry(v->record, link->store);
+		const struct group_replica *entry = group_record_store(v->record, link->store);
 		struct watched_slave *slave =
 			&r->failover->speed.slaves[entry - v->record->replicas];
 		link->is_slow = judge_slave(r, v, link, slave) && entry->id != v->record->wanted &&
@@ -140,6 +140,6 @@ void failover_mark_slow_slaves(struct replication *r, const struct in_sync_view 
 bool failover_is_slave_slow(const struct replication *r, const struct mosaic_replica *slave)
 {
 	const struct group_record *record = failover_record(r);
-	const struct group_replica *entry = membership_entry(record, slave->replica);
+	const struct group_replica *entry = group_record_store(record, slave->replica);
 	return entry && r->failover->speed.slaves[entry - record->replicas].speed.is_slow;
 }

@@ -71,7 +71,7 @@ static bool may_replace_master(const struct election *e)
 static struct election_result judge_proven(const struct election *e)
 {
 	const struct group_record *record = e->record;
-	bool is_wanted = record->wanted == membership_entry(record, e->self->store)->id;
+	bool is_wanted = record->wanted == group_record_store(record, e->self->store)->id;
 	if (record->master == GROUP_RECORD_NOBODY && record->wanted != GROUP_RECORD_NOBODY &&
 	    !is_wanted && e->masterless_ns < e->timeout_ns)
 		return wait_for(group_record_replica(record, record->wanted),
@@ -314,7 +314,7 @@ struct election_result election_judge(const struct election *e)
 void election_propose(const struct election *e, enum election_step step, struct candidacy c,
 		      struct group_record *record)
 {
-	int64_t id = membership_entry(record, e->self->store)->id;
+	int64_t id = group_record_store(record, e->self->store)->id;
 	if (step == ELECTION_STAND_FORCED) {
 		record->forced_term = c.term;
 		record->n_in_sync = 0;

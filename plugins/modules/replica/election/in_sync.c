@@ -19,7 +19,7 @@ static bool is_recorded(const struct group_record *record, const struct group_me
 
 static bool has_entry(const struct group_record *record, const struct group_member *member)
 {
-	const struct group_replica *entry = membership_entry(record, member->store);
+	const struct group_replica *entry = group_record_store(record, member->store);
 	return entry && entry->id == member->id;
 }
 
@@ -80,7 +80,7 @@ void in_sync_update(struct in_sync *s, const struct in_sync_view *v)
 	end_joiners(s, v);
 	for (uint32_t i = 0; i < v->n_links && v->can_swap; i++) {
 		const struct slave_link *link = &v->links[i];
-		const struct group_replica *entry = membership_entry(v->record, link->store);
+		const struct group_replica *entry = group_record_store(v->record, link->store);
 		if (!entry || entry->id == v->record->master ||
 		    link->state != MOSAIC_REPLICA_LEVEL ||
 		    (link->is_slow && in_sync_count_healthy(v, v->record) >= v->minimum) ||

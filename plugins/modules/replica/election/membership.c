@@ -1,11 +1,6 @@
 #include "election/membership.h"
 #include <string.h>
 
-const struct group_replica *membership_entry(const struct group_record *record, uint64_t store)
-{
-	return group_record_store(record, store);
-}
-
 const struct group_member *membership_member(const struct group_record *record, uint64_t store)
 {
 	for (uint32_t i = 0; i < record->n_in_sync; i++)
@@ -57,7 +52,7 @@ static int64_t free_id(const struct group_record *record, int64_t preferred)
 bool membership_enter(struct group_record *record, const struct group_replica *self,
 		      const struct peer_view *peers)
 {
-	const struct group_replica *entry = membership_entry(record, self->store);
+	const struct group_replica *entry = group_record_store(record, self->store);
 	const struct group_replica *same_id = group_record_replica(record, self->id);
 	if (!entry)
 		entry = membership_entry_at(record, self->address);

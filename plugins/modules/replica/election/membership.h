@@ -4,8 +4,6 @@
 
 #include "election/report.h"
 
-/* Returns the entry of the replica with this store number, or NULL. */
-const struct group_replica *membership_entry(const struct group_record *record, uint64_t store);
 /* Returns an entry with this address, or NULL. */
 const struct group_replica *membership_entry_at(const struct group_record *record,
 						const char *address);
