@@ -13,14 +13,6 @@
 #define STALL_TIMEOUTS 3
 #define STALL_DOUBLINGS 5
 
-static void ignore_record(struct record_client *c, const struct group_record *record,
-			  struct mosaic_slice text)
-{
-	(void)c;
-	(void)record;
-	(void)text;
-}
-
 static void beat(struct mosaic_timer *timer)
 {
 	struct replication *r = OBJECT_OF(timer->data, replication, REPLICATION_MAGIC);
@@ -66,7 +58,6 @@ void failover_opening_create(struct replication *r)
 	struct record_client *client = &r->failover->opening.client;
 	*client = (struct record_client){ .tables = r->tables,
 					  .config = r->registrar_config,
-					  .received = ignore_record,
 					  .is_opening = true };
 	record_client_init(client);
 }

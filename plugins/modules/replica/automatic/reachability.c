@@ -122,8 +122,7 @@ static void step_as_slave(struct reachability *c)
 	bool can_test = master && r->failover->watch.state == MASTER_ALIVE &&
 			holder_state(c) == ADDRESS_IDLE;
 	if (!can_test || t->term != record->term) {
-		if (t->phase != TEST_IDLE)
-			question_cancel(&t->question);
+		question_cancel(&t->question);
 		t->phase = TEST_IDLE;
 		t->reach = REACH_UNKNOWN;
 		t->has_reached &= t->term == record->term;
@@ -213,11 +212,6 @@ static void step_as_master(struct reachability *c)
 
 /* ---- the interface ---- */
 
-static void slave_responded(struct peer_poll *p)
-{
-	(void)p; /* the next step is soon enough */
-}
-
 struct reachability *reachability_create(struct replication *r)
 {
 	const struct registrar_config *config = r->registrar_config;
@@ -229,7 +223,6 @@ struct reachability *reachability_create(struct replication *r)
 	dialer_init(&c->test.dialer, r->host, config->transport_ops, config->transport, NULL);
 	c->poll.tables = r->tables;
 	c->poll.replica = &r->replica;
-	c->poll.responded = slave_responded;
 	peer_poll_init(&c->poll, config);
 	return c;
 }
@@ -266,8 +259,7 @@ void reachability_stop(struct reachability *c)
 {
 	if (!c)
 		return;
-	if (c->test.phase != TEST_IDLE)
-		question_cancel(&c->test.question);
+	question_cancel(&c->test.question);
 	c->test.phase = TEST_IDLE;
 	dialer_close(&c->test.dialer);
 	peer_poll_stop(&c->poll);

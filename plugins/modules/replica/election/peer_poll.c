@@ -35,7 +35,8 @@ static void request_ended(struct question *q, enum question_outcome outcome)
 		peer->view.report.is_in_ours = replica_has(p->replica, tip.epoch, tip.end);
 	}
 	json_decref(root);
-	p->responded(p);
+	if (p->responded)
+		p->responded(p);
 }
 
 static void send_request(struct peer_poll *p, struct polled_peer *peer, uint64_t now_ns)
@@ -58,8 +59,7 @@ struct peer_view peer_poll_ask(struct peer_poll *p, uint32_t slot, const char *a
 	struct polled_peer *peer = &p->peers[slot];
 	uint64_t now_ns = host_now_ns(p->tables->host);
 	if (strcmp(peer->address, address) != 0 || now_ns - peer->needed_ns > SERIES_GAP_NS) {
-		if (peer->is_asking)
-			question_cancel(&peer->question);
+		question_cancel(&peer->question);
 		*peer = (struct polled_peer){ .began_ns = now_ns };
 		snprintf(peer->address, sizeof(peer->address), "%s", address);
 	}
@@ -81,8 +81,7 @@ void peer_poll_init(struct peer_poll *p, const struct registrar_config *config)
 void peer_poll_stop(struct peer_poll *p)
 {
 	for (size_t i = 0; i < ARRAY_LEN(p->peers); i++)
-		if (p->peers[i].is_asking)
-			question_cancel(&p->peers[i].question);
+		question_cancel(&p->peers[i].question);
 	dialer_close(&p->dialer);
 }
 

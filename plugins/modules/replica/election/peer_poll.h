@@ -31,7 +31,7 @@ struct polled_peer {
 struct peer_poll {
 	const struct tables *tables;
 	const struct replica *replica;
-	/* Called when a request has ended. May run inside peer_poll_ask(). */
+	/* Called when a request has ended. May run inside peer_poll_ask(). May be NULL. */
 	void (*responded)(struct peer_poll *p);
 	bool wants_checksum;
 	struct dialer dialer; /* private from here */

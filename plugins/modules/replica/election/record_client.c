@@ -85,7 +85,7 @@ static bool take_text(struct record_server *s, struct mosaic_slice text)
 	 * coordinator has lost its data, and would bring back an outdated record. */
 	if (record_stamp_is_later(s->stamp, c->swap_base))
 		cancel_swap(c);
-	if (text.len > 0)
+	if (text.len > 0 && c->received)
 		c->received(c, &record, buf_slice(&s->text));
 	return true;
 }

@@ -17,7 +17,7 @@ struct record_client {
 	const struct tables *tables;
 	const struct registrar_config *config;
 	/* Called for each record that a NameServer returns, unless that NameServer returned the
-	 * same bytes before. The record may be outdated. */
+	 * same bytes before. The record may be outdated. May be NULL. */
 	void (*received)(struct record_client *c, const struct group_record *record,
 			 struct mosaic_slice text);
 	/* Returns true, and fills *out, for a record of another group. The client then treats the

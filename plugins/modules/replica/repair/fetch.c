@@ -118,6 +118,5 @@ void range_fetch_begin(struct range_fetch *f, uint64_t from, uint64_t upto,
 
 void range_fetch_cancel(struct range_fetch *f)
 {
-	if (f->question.dialer)
-		question_cancel(&f->question);
+	question_cancel(&f->question);
 }

@@ -276,8 +276,7 @@ void legacy_poll_queue_ends(struct legacy_poll *p)
 
 void legacy_poll_cancel(struct legacy_poll *p)
 {
-	if (p->question.dialer)
-		question_cancel(&p->question);
+	question_cancel(&p->question);
 	json_decref(p->quiet_topics);
 	json_decref(p->ends);
 	p->quiet_topics = p->ends = NULL;

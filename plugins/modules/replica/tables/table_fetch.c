@@ -88,8 +88,7 @@ void table_fetch_begin(struct table_fetch *f, const char *address)
 
 void table_fetch_end(struct table_fetch *f)
 {
-	if (f->question.dialer)
-		question_cancel(&f->question);
+	question_cancel(&f->question);
 	json_decref(f->copy.head);
 	f->copy = (struct table_copy){ 0 };
 	buf_free(&f->bytes);
