@@ -107,7 +107,7 @@ static void route_received(struct namesrv_query *q, const struct namesrv_result 
 	s->asked_ms = (int64_t)host_wall_ms(s->dialer->host);
 	s->n_open = 1; /* a question can end inside the loop */
 	json_array_foreach(brokers, i, data) {
-		const char *name = json_string_value(json_object_get(data, "brokerName"));
+		const char *name = json_cstr(data, "brokerName");
 		if (name && strcmp(name, s->self->name) != 0)
 			query_broker(s, name);
 	}

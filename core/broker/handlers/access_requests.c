@@ -94,8 +94,7 @@ static void remove_members_without_right(struct clients *clients, struct consume
 void auth_enforce_rules(struct control *c)
 {
 	struct clients *clients = c->tables.clients;
-	struct map_entry *e;
 	holds_refuse_disallowed(c->holds);
-	for (uint32_t pos = 0; (e = map_next(&clients->consumers, &pos));)
-		remove_members_without_right(clients, e->value);
+	EACH_VALUE(&clients->consumers, struct consumer_group, g)
+		remove_members_without_right(clients, g);
 }

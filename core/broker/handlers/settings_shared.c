@@ -110,7 +110,7 @@ static void merge_shared(struct settings *s, const json_t *object, bool is_new_s
 	const char *name;
 	json_t *entry;
 	json_object_foreach(json_object_get(object, MEMBER), name, entry) {
-		const char *value = json_string_value(json_object_get(entry, "value"));
+		const char *value = json_cstr(entry, "value");
 		uint32_t row = setting_find(slice_str(name));
 		if (value && settings_is_shared(slice_str(name)) &&
 		    is_newer(s, row, entry, is_new_store))

@@ -387,9 +387,8 @@ void start_searches_stop(struct start_searches *all)
 
 void start_searches_destroy(struct start_searches *all)
 {
-	struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(&all->table, &pos));)
-		search_free(e->value);
+	EACH_VALUE(&all->table, struct start_search, s)
+		search_free(s);
 	map_free(&all->table);
 	free(all);
 }

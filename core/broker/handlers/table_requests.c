@@ -194,9 +194,8 @@ static void free_topic_list(struct buf *list)
 
 static void free_topic_lists(void *lists)
 {
-	struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(lists, &pos));)
-		free_topic_list(e->value);
+	EACH_VALUE(lists, struct buf, list)
+		free_topic_list(list);
 	map_free(lists);
 }
 

@@ -71,10 +71,9 @@ const char *feature_find_records(const struct tables *t, enum feature_id id)
 
 const char *feature_find_topic(const struct tables *t, enum feature_id id)
 {
-	const struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(&t->topics->table, &pos));)
-		if (used_by(e->value) & FEATURE_BIT(id))
-			return ((const struct topic *)e->value)->name;
+	EACH_VALUE(&t->topics->table, const struct topic, topic)
+		if (used_by(topic) & FEATURE_BIT(id))
+			return topic->name;
 	return NULL;
 }
 
@@ -84,11 +83,10 @@ uint32_t features_in_use(const struct tables *t)
 	uint64_t version = 1 + document_version(t->topics->document) +
 			   document_version(t->topics->mappings_document);
 	if (use->topics_version != version) {
-		const struct map_entry *e;
 		use->topics_version = version;
 		use->by_topics = 0;
-		for (uint32_t pos = 0; (e = map_next(&t->topics->table, &pos));)
-			use->by_topics |= used_by(e->value);
+		EACH_VALUE(&t->topics->table, const struct topic, topic)
+			use->by_topics |= used_by(topic);
 	}
 	uint32_t used = use->by_topics;
 	for (enum feature_id id = 0; id < N_KNOWN_FEATURES; id++)

@@ -32,9 +32,8 @@ void offset_table_free(struct offset_table *t)
 
 void offset_tables_free(struct map *tables)
 {
-	struct map_entry *e;
-	for (uint32_t pos = 0; (e = map_next(tables, &pos));)
-		offset_table_free(e->value);
+	EACH_VALUE(tables, struct offset_table, t)
+		offset_table_free(t);
 	map_free(tables);
 }
 

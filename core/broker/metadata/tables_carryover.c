@@ -63,10 +63,9 @@ static void renew_topic(struct topics *t, struct topic *topic, bool keeps_mappin
 static void carry_topics(void *table, void *previous)
 {
 	struct topics *t = table, *old = previous;
-	struct map_entry *e;
 	move_map(&t->table, &old->table);
-	for (uint32_t pos = 0; (e = map_next(&t->table, &pos));)
-		renew_topic(t, e->value, carries_mappings(old));
+	EACH_VALUE(&t->table, struct topic, topic)
+		renew_topic(t, topic, carries_mappings(old));
 	t->version = old->version;
 	t->foreign = json_incref(old->foreign);
 	t->told_upto = old->told_upto;

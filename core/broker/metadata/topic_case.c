@@ -31,10 +31,9 @@ void topic_case_remove(struct topics *t, struct topic *topic)
 /* The index is built at its first use, so that it costs no memory on other volumes. */
 static void build_index(struct topics *t)
 {
-	const struct map_entry *e;
 	t->has_spellings = true;
-	for (uint32_t pos = 0; (e = map_next(&t->table, &pos));)
-		topic_case_add(t, e->value);
+	EACH_VALUE(&t->table, struct topic, topic)
+		topic_case_add(t, topic);
 }
 
 const char *topic_case_conflict(struct topics *t, struct mosaic_slice name)

@@ -21,9 +21,8 @@ void handover_write(const struct handover *h, struct json_writer *w)
 struct handover handover_read(const json_t *roster)
 {
 	const json_t *saved = json_object_get(roster, "handover");
-	const char *successor = json_string_value(json_object_get(saved, "successor"));
 	struct handover h = { .term = json_get_i64(saved, "term", 0) };
-	snprintf(h.successor, sizeof(h.successor), "%s", successor ? successor : "");
+	snprintf(h.successor, sizeof(h.successor), "%s", json_text(saved, "successor"));
 	for (size_t i = 0; i < ARRAY_LEN(saved_names); i++)
 		if (saved_names[i] && slice_is(json_get_str(saved, "state"), saved_names[i]))
 			h.state = (enum handover_state)i;
