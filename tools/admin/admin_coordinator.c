@@ -47,15 +47,6 @@ static const json_t *find_member(const json_t *members, const json_t *like)
 	return NULL;
 }
 
-static bool add_node(struct admin *a, const char *address, void *ctx)
-{
-	struct coordinator_nodes *nodes = ctx;
-	(void)a;
-	if (nodes->n < ARRAY_LEN(nodes->all))
-		snprintf(nodes->all[nodes->n++].address, ADMIN_ADDRESS_BYTES, "%s", address);
-	return true;
-}
-
 static bool refresh(struct admin *a, struct coordinator_node *node)
 {
 	json_decref(node->status);
@@ -463,11 +454,15 @@ static int run_coordinator(struct admin *a, const struct admin_input *in)
 	const struct form_options *o = in->values;
 	bool forms = strcmp(in->args[0], "form") == 0;
 	struct coordinator_nodes nodes = { .is_complete = forms && o->all };
+	char address[ADMIN_ADDRESS_BYTES];
 	int rc;
-	if (admin_each_namesrv(a, add_node, &nodes) > (int)nodes.n)
-		rc = err_set(&a->err, MOSAIC_E_LIMIT, "--namesrv may list at most %u NameServers",
-			     nodes.n);
-	else if (strcmp(in->args[0], "status") == 0)
+	for (const char *list = a->namesrv; admin_next_namesrv(&list, address);) {
+		if (nodes.n == ARRAY_LEN(nodes.all))
+			return err_set(&a->err, MOSAIC_E_LIMIT,
+				       "--namesrv may list at most %u NameServers", nodes.n);
+		memcpy(nodes.all[nodes.n++].address, address, sizeof(address));
+	}
+	if (strcmp(in->args[0], "status") == 0)
 		rc = show_status(a, &nodes);
 	else if (forms)
 		rc = form(a, &nodes);

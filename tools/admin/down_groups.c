@@ -2,33 +2,23 @@
 #include "admin/key_moves.h"
 #include "common/shell.h"
 
-struct group_lists {
-	json_t *down, *registered;
-};
-
-static bool read_lists(struct admin *a, const char *address, void *ctx)
-{
-	const char *const fields[] = { "mosaicDown", "true", NULL };
-	struct group_lists *lists = ctx;
-	json_t *root = admin_ask_json(a, address, REQ_GET_BROKER_CLUSTER_INFO, fields);
-	json_object_update(lists->down, json_object_get(root, "mosaicDown"));
-	json_object_update(lists->registered, json_object_get(root, "brokerAddrTable"));
-	json_decref(root);
-	return root != NULL;
-}
-
 json_t *admin_down_groups(struct admin *a)
 {
-	struct group_lists lists = { json_object(), json_object() };
-	json_t *result = json_object(), *group;
+	const char *const fields[] = { "mosaicDown", "true", NULL };
+	json_t *down = json_object(), *registered = json_object(), *result = json_object(), *group;
+	char address[ADMIN_ADDRESS_BYTES];
 	const char *name;
-	admin_each_namesrv(a, read_lists, &lists);
-	json_object_foreach(lists.down, name, group)
-		if (!json_object_get(lists.registered, name) &&
-		    json_is_string(json_object_get(group, "address")))
+	for (const char *list = a->namesrv; admin_next_namesrv(&list, address);) {
+		json_t *root = admin_ask_json(a, address, REQ_GET_BROKER_CLUSTER_INFO, fields);
+		json_object_update(down, json_object_get(root, "mosaicDown"));
+		json_object_update(registered, json_object_get(root, "brokerAddrTable"));
+		json_decref(root);
+	}
+	json_object_foreach(down, name, group)
+		if (!json_object_get(registered, name) && json_cstr(group, "address"))
 			json_object_set(result, name, group);
-	json_decref(lists.down);
-	json_decref(lists.registered);
+	json_decref(down);
+	json_decref(registered);
 	return result;
 }
 
