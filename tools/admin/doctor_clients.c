@@ -22,11 +22,6 @@ static bool is(const struct doctor_row *f, const char *variant)
 	return strcmp(f->variant, variant) == 0;
 }
 
-static void show_group(struct doctor *d, const struct doctor_row *f)
-{
-	doctor_fix(d, WORDS("mosaic", "admin", "group", f->group));
-}
-
 /* ---- queues ---- */
 
 static void report_unreadable(struct doctor *d, const struct doctor_row *f)
@@ -192,7 +187,6 @@ static void report_stuck(struct doctor *d, const struct doctor_row *f)
 	else
 		report_held(d, f, severity);
 	link_message(d, f);
-	show_group(d, f);
 }
 
 static void report_shared_queue(struct doctor *d, const struct doctor_row *f)
@@ -208,7 +202,6 @@ static void report_shared_queue(struct doctor *d, const struct doctor_row *f)
 			      "messages are processed twice. Give all members the same allocation "
 			      "strategy and NameServers.",
 			      f->client, f->other, f->queue_id, f->topic);
-	show_group(d, f);
 }
 
 static void report_shared_id(struct doctor *d, const struct doctor_row *f)
@@ -217,7 +210,6 @@ static void report_shared_id(struct doctor *d, const struct doctor_row *f)
 		      "The members %s and %s have the same client ID, so both process the same "
 		      "messages of %s. Give each process its own instance name.",
 		      f->client, f->other, f->topic);
-	show_group(d, f);
 }
 
 /* Appends the spans as "QUEUE:FIRST-LAST". Returns the earliest store time, or INT64_MAX. */
@@ -265,9 +257,7 @@ static void report_passed_over(struct doctor *d, const struct doctor_row *f)
 			      "they have skipped a message. Give all members the same filter.",
 			      f->client, f->other, f->topic, f->broker->name, buf_cstr(&spans));
 	}
-	if (earliest_ms == INT64_MAX || f->count <= 0)
-		show_group(d, f);
-	else
+	if (earliest_ms != INT64_MAX && f->count > 0)
 		doctor_fix(d, WORDS("mosaic", "admin", "reset-offsets", f->group, f->topic, "--to",
 				    since, "--broker", f->broker->name));
 	buf_free(&spans);
@@ -282,7 +272,6 @@ static void report_subscriptions(struct doctor *d, const struct doctor_row *f)
 		      "group can skip messages. Give all members the same topics and filters. %s "
 		      "subscribes to \"%s\", and %s to \"%s\".",
 		      f->client, f->detail, f->other, f->other_detail);
-	show_group(d, f);
 }
 
 static void report_members(struct doctor *d, const struct doctor_row *f)
@@ -309,7 +298,6 @@ static void report_members(struct doctor *d, const struct doctor_row *f)
 			      "The member %s reads %s without the queue locks that other members "
 			      "use, so its messages are not processed in order. Give all members "
 			      "an orderly listener.", f->client, f->topic);
-	show_group(d, f);
 }
 
 static void report_pull_and_pop(struct doctor *d, const struct doctor_row *f)
@@ -318,7 +306,6 @@ static void report_pull_and_pop(struct doctor *d, const struct doctor_row *f)
 		      "The member %s pulls its share of the queues, while %s pops from all of "
 		      "them, as gRPC consumers do. Messages are processed twice. Stop the members "
 		      "of one kind before you start those of the other.", f->client, f->other);
-	show_group(d, f);
 }
 
 /* ---- consumers that receive nothing ---- */
@@ -362,7 +349,6 @@ static void report_refused(struct doctor *d, const struct doctor_row *f)
 			      "The member %s receives nothing from %s, because the broker cannot "
 			      "use its filter (%s). Correct the expression, or load the filter "
 			      "plugin for its type.", f->client, f->topic, f->detail);
-		show_group(d, f);
 	} else if (is(f, "group")) {
 		doctor_report(d, severity, "consumer_refused/group", f->group,
 			      "The consumer %s receives nothing, because %s lacks its group (%s). "
@@ -396,7 +382,6 @@ static void report_tags(struct doctor *d, const struct doctor_row *f)
 		      "The tag filter \"%s\" of the member %s has skipped every message of %s. "
 		      "Tags are compared exactly, and only \"||\" separates them. Correct the "
 		      "filter, or declare it as SQL92.", f->detail, f->client, f->topic);
-	show_group(d, f);
 }
 
 static void report_late_acks(struct doctor *d, const struct doctor_row *f)
@@ -405,7 +390,6 @@ static void report_late_acks(struct doctor *d, const struct doctor_row *f)
 		      "The consumer %s acknowledges messages of %s after their invisible time, so "
 		      "they are delivered again. Request a longer invisible time, or fewer "
 		      "messages at once.", f->client, f->topic);
-	show_group(d, f);
 }
 
 static void report_stranded(struct doctor *d, const struct doctor_row *f)
@@ -429,7 +413,6 @@ static void report_order(struct doctor *d, const struct doctor_row *f)
 			      "The member %s reads the FIFO topic %s with a concurrent listener, "
 			      "so messages with the same key are not processed in order. Use an "
 			      "orderly listener.", f->client, f->topic);
-		show_group(d, f);
 		return;
 	}
 	doctor_report(d, SEVERITY_NOTICE, "order_ignored", f->group,
@@ -444,7 +427,6 @@ static void report_priority(struct doctor *d, const struct doctor_row *f)
 	doctor_report(d, SEVERITY_NOTICE, "priority_ignored", f->group,
 		      "The member %s pulls the priority topic %s, so urgent messages do not come "
 		      "first. Use a gRPC or pop consumer.", f->client, f->topic);
-	show_group(d, f);
 }
 
 static void report_namespace(struct doctor *d, const struct doctor_row *f)
@@ -506,6 +488,7 @@ static void report_wrong_port(struct doctor *d, const struct doctor_row *f)
 
 /* ---- the table ---- */
 
+/* If a function sets no fix, the fix is the command that shows the group. */
 static const struct {
 	const char *check;
 	void (*report)(struct doctor *d, const struct doctor_row *f);
@@ -560,6 +543,8 @@ static void report_row(struct doctor *d, struct admin_broker *b, const json_t *r
 			reporters[i].report(d, &f);
 	if (d->last == previous)
 		return;
+	if (!json_object_get(d->last, "fix"))
+		doctor_fix(d, WORDS("mosaic", "admin", "group", f.group));
 	doctor_link(d, "group", f.group);
 	doctor_link(d, "topic", f.topic);
 	doctor_link(d, "client", f.client);
