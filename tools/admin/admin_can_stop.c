@@ -173,12 +173,9 @@ static int check_groups(struct admin *a, struct stop_check *c)
 {
 	const struct survey_io io = admin_survey_io(a);
 	ADMIN_EACH_BROKER (a, b) {
-		struct mosaic_error err = ERR_INIT;
-		struct survey *s = survey_create(&io, a->namesrv, b->name, &err);
-		if (!s) {
-			a->err = err;
-			return err.code;
-		}
+		struct survey *s = survey_create(&io, a->namesrv, b->name, &a->err);
+		if (!s)
+			return a->err.code;
 		survey_disregard_replaced(s);
 		check_replicas(a, c, s);
 		survey_destroy(s);

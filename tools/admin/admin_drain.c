@@ -34,12 +34,9 @@ static int count(struct admin *a, const char *name, struct drain_backlog *out)
 {
 	const struct survey_io io = admin_survey_io(a);
 	const struct surveyed_replica *master = NULL;
-	struct mosaic_error err = ERR_INIT;
-	struct survey *s = survey_create(&io, a->namesrv, name, &err);
-	if (!s) {
-		a->err = err;
-		return err.code;
-	}
+	struct survey *s = survey_create(&io, a->namesrv, name, &a->err);
+	if (!s)
+		return a->err.code;
 	survey_disregard_replaced(s);
 	SURVEY_EACH(s, r)
 		if (r->responds && r->is_master)

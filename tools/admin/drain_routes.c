@@ -22,13 +22,10 @@ struct drain_state {
 static int read_state(const struct route_change *c, struct drain_state *out)
 {
 	const struct survey_io io = admin_survey_io(c->admin);
-	struct mosaic_error err = ERR_INIT;
-	struct survey *s = survey_create(&io, c->admin->namesrv, c->broker, &err);
+	struct survey *s = survey_create(&io, c->admin->namesrv, c->broker, &c->admin->err);
 	*out = (struct drain_state){ .can_hide = true };
-	if (!s) {
-		c->admin->err = err;
-		return connect_hint(err.code, &c->admin->err);
-	}
+	if (!s)
+		return connect_hint(c->admin->err.code, &c->admin->err);
 	survey_disregard_replaced(s);
 	SURVEY_EACH(s, r) {
 		out->can_hide &= !r->responds || json_object_get(r->settings, HIDDEN);
