@@ -13,7 +13,6 @@
 #include <strings.h>
 
 #define RECORDS_PER_SEARCH 1024 /* the newest ones */
-#define CONSOLE_ARCHIVE_PAGES 4
 
 struct search {
 	struct why *why;
@@ -99,11 +98,7 @@ void why_free_records(struct why *w)
 static void search_archive(struct why *w, struct key_search *s)
 {
 	s->admin = w->admin;
-	if (!w->admin->warnings)
-		key_search_finish(s);
-	for (int n = 0; n < CONSOLE_ARCHIVE_PAGES && key_search_next(s);)
-		n++;
-	if (json_object_size(s->pending) > 0)
+	if (!key_search_archives(s))
 		why_note(w, "only the newest part of the archive was searched; \"mosaic admin "
 			    "why\" searches all of it");
 }

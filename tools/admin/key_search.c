@@ -17,7 +17,7 @@
 
 #define PAGE_MESSAGES "64"
 #define INDEX_ROUNDING_MS 1000 /* the key index stores whole seconds */
-#define LIMITED_PAGES 4        /* of admin_search() in the console */
+#define LIMITED_PAGES 4        /* of an archive, in the console */
 #define NEAR_MS (INT64_C(7) * 60 * 1000) /* less than half of the distance between two zones */
 #define ANY_ZONE_MS (INT64_C(14) * 3600 * 1000 + NEAR_MS)
 
@@ -284,6 +284,15 @@ void key_search_finish(struct key_search *s)
 			progress_hide(&s->progress);
 }
 
+bool key_search_archives(struct key_search *s)
+{
+	if (!s->admin->warnings)
+		key_search_finish(s);
+	for (int n = 0; n < LIMITED_PAGES && key_search_next(s); n++)
+		;
+	return json_object_size(s->pending) == 0;
+}
+
 json_t *key_search_cursor(const struct key_search *s)
 {
 	return json_pack("{sO sO* sI sb}", "archives", s->archives, "pending", s->pending, "pass",
@@ -316,11 +325,7 @@ bool admin_search(struct admin *a, struct admin_broker *b, const char *topic, co
 				.ctx = ctx };
 	bool has_index = key_search_log(&s, b);
 	const struct mosaic_error why = a->err;
-	if (!a->warnings)
-		key_search_finish(&s);
-	for (int n = 0; n < LIMITED_PAGES && key_search_next(&s); n++)
-		;
-	if (json_object_size(s.pending) > 0) {
+	if (!key_search_archives(&s)) {
 		(void)err_set(&a->err, MOSAIC_E_LIMIT, "mosaic admin searches the whole archive");
 		admin_miss(a, b->name, "the result is partial: older messages were not searched");
 	}

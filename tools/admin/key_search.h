@@ -32,6 +32,8 @@ void key_search_logs(struct key_search *s);
 bool key_search_next(struct key_search *s);
 /* Searches all remaining pages, and shows the progress on a terminal. */
 void key_search_finish(struct key_search *s);
+/* The same, but the console searches only a few pages. Returns false if pages are left. */
+bool key_search_archives(struct key_search *s);
 /* Returns the position of the search, which the caller owns. */
 json_t *key_search_cursor(const struct key_search *s);
 /* Continues at a cursor, in place of key_search_logs(). Returns false if it is not valid. */
