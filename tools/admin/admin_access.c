@@ -133,13 +133,9 @@ static void add_policy(json_t *rows, const json_t *policy, const struct admin_br
 /* Adds one broker's rules for a user. Returns true if the broker has the user. */
 static bool add_rules(struct admin *a, const struct admin_broker *b, const char *name, json_t *rows)
 {
-	struct buf subject = BUF_INIT;
-	buf_printf(&subject, "User:%s", name);
 	json_t *user = admin_query_users(a, b, REQ_AUTH_GET_USER, "username", name);
 	bool exists = json_is_object(user);
-	json_t *acl = exists ? admin_query_users(a, b, REQ_AUTH_GET_ACL, "subject",
-						 buf_cstr(&subject))
-			     : NULL;
+	json_t *acl = exists ? admin_query_rules(a, b, name) : NULL;
 	const json_t *policies = json_object_get(acl, "policies");
 	if (!user || (exists && !acl))
 		admin_miss(a, b->name, MISSING);
@@ -151,7 +147,6 @@ static bool add_rules(struct admin *a, const struct admin_broker *b, const char 
 		add_policy(rows, json_array_get(policies, i), b);
 	json_decref(acl);
 	json_decref(user);
-	buf_free(&subject);
 	return exists;
 }
 

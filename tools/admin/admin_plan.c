@@ -42,11 +42,6 @@ void admin_plan_absent(struct admin *a, const struct admin_broker *b, const char
 			    "--broker %s", b->name, b->cluster, name, shell_word(b->name).text);
 }
 
-static void add_cell(struct table *t, const json_t *object, const char *member)
-{
-	table_str(t, json_string_value(json_object_get(object, member)));
-}
-
 void admin_show_plan(struct admin *a)
 {
 	static const char *const columns[] = { "broker", "cluster", "action", "setting",
@@ -59,9 +54,9 @@ void admin_show_plan(struct admin *a)
 		const json_t *changes = json_object_get(entry, "changes");
 		for (size_t k = 0; k == 0 || k < json_array_size(changes); k++) {
 			table_row(&t);
-			for (size_t column = 0; columns[column]; column++)
-				add_cell(&t, column < 3 ? entry : json_array_get(changes, k),
-					 columns[column]);
+			for (size_t c = 0; columns[c]; c++)
+				table_str(&t, json_cstr(c < 3 ? entry : json_array_get(changes, k),
+							columns[c]));
 		}
 	}
 	admin_show(a, &t);

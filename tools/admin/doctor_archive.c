@@ -8,17 +8,11 @@
 #define URGENT_MINUTES 60
 #define SHOWN_MINUTES (7 * 24 * 60)
 
-static const char *metric_text(const struct surveyed_replica *r, const char *name)
-{
-	const char *text = json_string_value(json_object_get(r->metrics, name));
-	return text ? text : "";
-}
-
 /* The broker reports it as "Total : 1.5 TiB, Free : ...". Returns 0 if it is unknown. */
 static double disk_bytes(const struct surveyed_replica *r)
 {
 	static const char units[] = "BKMGTPE";
-	const char *colon = strchr(metric_text(r, "commitLogDirCapacity"), ':');
+	const char *colon = strchr(json_text(r->metrics, "commitLogDirCapacity"), ':');
 	char *end = NULL;
 	double size = colon ? strtod(colon + 1, &end) : 0;
 	const char *unit = end && end[0] == ' ' && end[1] ? strchr(units, end[1]) : NULL;
@@ -31,7 +25,7 @@ static int64_t minutes_until_full(const struct surveyed_replica *r)
 	double bytes = (double)survey_metric(r, "mosaicArchiveLagBytes");
 	double ms = (double)survey_metric(r, "mosaicArchiveLagMs");
 	double limit = (double)json_get_i64(r->settings, "diskSpaceWarningLevelRatio", 0) / 100;
-	double used = strtod(metric_text(r, "commitLogDiskRatio"), NULL);
+	double used = strtod(json_text(r->metrics, "commitLogDiskRatio"), NULL);
 	double left = ((limit > 0 ? limit : 1) - used) * disk_bytes(r);
 	if (bytes <= 0 || ms < 1000 || used < 0 || disk_bytes(r) == 0)
 		return -1;
@@ -60,7 +54,7 @@ static void report_disk(struct doctor *d, const struct survey *s, const struct s
 
 static bool has_archive(const struct surveyed_replica *r)
 {
-	return metric_text(r, "mosaicArchiveState")[0] != '\0';
+	return json_text(r->metrics, "mosaicArchiveState")[0] != '\0';
 }
 
 static void check_section(struct doctor *d, const struct survey *s,
@@ -80,7 +74,7 @@ static void check_section(struct doctor *d, const struct survey *s,
 
 static void check_kept(struct doctor *d, const struct survey *s, const struct surveyed_replica *r)
 {
-	const char *point = metric_text(r, "mosaicArchiveKeptPoint");
+	const char *point = json_text(r->metrics, "mosaicArchiveKeptPoint");
 	if (!point[0])
 		return;
 	doctor_report(d, SEVERITY_WARNING, "archive_kept", s->name,
@@ -109,7 +103,7 @@ void doctor_check_archive(struct doctor *d, const struct survey *s,
 {
 	bool awaits_restore = survey_metric(r, "mosaicArchiveAwaitsRestore") == 1;
 	const char *detail =
-		metric_text(r, awaits_restore ? "mosaicReadOnly" : "mosaicArchiveDetail");
+		json_text(r->metrics, awaits_restore ? "mosaicReadOnly" : "mosaicArchiveDetail");
 	bool is_failing = survey_metric(r, "mosaicArchiveFailing") == 1;
 	int64_t lag_mib = survey_metric(r, "mosaicArchiveLagBytes") / (1 << 20);
 	int64_t lag_s = survey_metric(r, "mosaicArchiveLagMs") / 1000;
@@ -119,7 +113,7 @@ void doctor_check_archive(struct doctor *d, const struct survey *s,
 	check_engine(d, s, r);
 	if (!is_failing && (!detail[0] || !r->is_master))
 		return;
-	if (awaits_restore || strcmp(metric_text(r, "mosaicArchiveState"), "foreign") == 0)
+	if (awaits_restore || strcmp(json_text(r->metrics, "mosaicArchiveState"), "foreign") == 0)
 		doctor_report(d, SEVERITY_CRITICAL, "archive_foreign", s->name,
 			      "The broker %s does not use its archive: %s.", r->address, detail);
 	else if (is_failing)

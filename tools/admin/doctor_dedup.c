@@ -6,8 +6,7 @@
 
 static void check_shortened(struct doctor *d, const char *name, const struct surveyed_replica *r)
 {
-	const char *topic =
-		json_string_value(json_object_get(r->metrics, "mosaicDedupShortestTopic"));
+	const char *topic = json_cstr(r->metrics, "mosaicDedupShortestTopic");
 	struct mosaic_slice cause = json_get_str(r->metrics, "mosaicDedupShortenedBy");
 	int64_t n_topics = survey_metric(r, "mosaicDedupShortenedTopics");
 	int64_t seconds = survey_metric(r, "mosaicDedupShortestSeconds");
@@ -36,8 +35,7 @@ static void check_shortened(struct doctor *d, const char *name, const struct sur
 
 void doctor_check_dedup(struct doctor *d, const struct survey *s, const struct surveyed_replica *r)
 {
-	const char *topic =
-		json_string_value(json_object_get(r->metrics, "mosaicDedupUncheckedTopic"));
+	const char *topic = json_cstr(r->metrics, "mosaicDedupUncheckedTopic");
 	check_shortened(d, s->name, r);
 	if (!topic)
 		return;

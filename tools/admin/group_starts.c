@@ -86,8 +86,7 @@ void group_starts_join(struct admin *a, struct admin_broker *target, const char 
 	json_t *topics = json_pack("{sI}", topic, (json_int_t)n_queues);
 	size_t i;
 	json_array_foreach(json_object_get(route, "brokerDatas"), i, data) {
-		const char *master = json_string_value(
-			json_object_get(json_object_get(data, "brokerAddrs"), "0"));
+		const char *master = json_cstr(json_object_get(data, "brokerAddrs"), "0");
 		if (master && !slice_is(json_get_str(data, "brokerName"), target->name))
 			group_starts_copy(a, target, master, topics);
 	}

@@ -2,6 +2,7 @@
 #include "admin/admin_routes.h"
 #include "admin/prefetch.h"
 #include "base/num.h"
+#include "metadata/names.h"
 #include "mqadmin/java_text.h"
 #include "mqadmin/mqadmin.h"
 #include <inttypes.h>
@@ -25,12 +26,6 @@ static int each_topic(struct mqadmin *m, prefetch_print_fn *print)
 	return 0;
 }
 
-static bool belongs_to_group(const char *topic)
-{
-	return slice_has_prefix(slice_str(topic), "%RETRY%") ||
-	       slice_has_prefix(slice_str(topic), "%DLQ%");
-}
-
 /* ---- topicList ---- */
 
 static void print_name(void *data, const char *topic)
@@ -43,7 +38,7 @@ static void print_name(void *data, const char *topic)
 static void print_with_groups(void *data, const char *topic)
 {
 	struct mqadmin *m = data;
-	if (belongs_to_group(topic))
+	if (topic_name_is_of_group(slice_str(topic)))
 		return;
 	json_t *route = prefetch_route(&m->admin, topic);
 	json_t *groups = mqadmin_groups_of(&m->admin, topic);
@@ -191,7 +186,7 @@ static void print_traffic(void *data, const char *topic)
 {
 	struct mqadmin *m = data;
 	struct admin *a = &m->admin;
-	if (belongs_to_group(topic) || (m->topic && strcmp(topic, m->topic) != 0))
+	if (topic_name_is_of_group(slice_str(topic)) || (m->topic && strcmp(topic, m->topic) != 0))
 		return;
 	struct traffic in = traffic_of(a, topic, NULL);
 	bool is_listed = in.today > 0 || !m->omits_idle;

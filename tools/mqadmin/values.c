@@ -1,4 +1,5 @@
 /* The types of mqadmin's option values. */
+#include "admin/setting_types.h"
 #include "base/num.h"
 #include "common/command.h"
 #include "loop/host_loop.h"
@@ -80,13 +81,9 @@ int mqadmin_set_number(const struct option_input *in)
 
 int mqadmin_set_choice(const struct option_input *in)
 {
-	for (const char *word = option_placeholder(in->row); *word != '\0';) {
-		size_t len = strcspn(word, "|");
-		if (slice_is_nocase(slice(word, len), in->text))
-			return mqadmin_set(in, json_stringn(word, len));
-		word += len + (word[len] == '|');
-	}
-	return option_require(in, false);
+	size_t len = strlen(in->text);
+	const char *word = setting_find_word(option_placeholder(in->row), in->text, len);
+	return mqadmin_set(in, word ? json_stringn(word, len) : NULL);
 }
 
 int mqadmin_set_bool(const struct option_input *in)
