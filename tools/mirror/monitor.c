@@ -85,8 +85,10 @@ static void write_metrics(struct buf *out, const struct mirror_task *task)
 
 static void write_problem(struct buf *out, const struct mirroring *m)
 {
-	if (m->account.problem)
-		buf_append_str(out, m->account.problem);
+	for (int kind = FINDING_MISTAKE; kind <= FINDING_FAILURE; kind++)
+		EACH_KEY(&m->findings[kind], text)
+			if (out->len == 0)
+				buf_append_str(out, text);
 	EACH_STREAM(m, s)
 		if (out->len == 0 && s->state >= STREAM_FAILING)
 			buf_printf(out, "queue %u of the topic %s: %s", s->id, s->topic->name,
