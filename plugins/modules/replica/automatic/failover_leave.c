@@ -173,9 +173,7 @@ static bool has_staying_master(struct replication *r)
 	const struct group_replica *master = group_record_replica(record, record->master);
 	if (!master || r->failover->watch.state != MASTER_ALIVE)
 		return false;
-	uint32_t slot = (uint32_t)(master - record->replicas);
-	struct peer_view view =
-		peer_poll_ask(&r->failover->poll, slot, master->address, FAILOVER_RELAXED_NS);
+	struct peer_view view = failover_poll(r, master, FAILOVER_RELAXED_NS);
 	return view.state == PEER_PENDING ||
 	       (view.state == PEER_ANSWERED && !view.report.is_leaving);
 }
