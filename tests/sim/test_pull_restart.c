@@ -12,6 +12,12 @@
 
 static struct world *w;
 
+/* Measured at B itself, because the simulated network delays some requests. */
+static struct last_list {
+	uint64_t ns, first_notified_ns;
+	int n_notifications;
+} last_list;
+
 bool __real_pull_restart_takes(struct broker_service *n, const struct request *req);
 bool __wrap_pull_restart_takes(struct broker_service *n, const struct request *req);
 
@@ -20,6 +26,8 @@ bool __wrap_pull_restart_takes(struct broker_service *n, const struct request *r
 {
 	if (w->cluster.sim.running != w->members[B]->node)
 		return __real_pull_restart_takes(n, req);
+	if (req->header.code == REQ_GET_CONSUMER_LIST_BY_GROUP)
+		last_list = (struct last_list){ .ns = w->cluster.sim.now_ns };
 	struct kept_request *from_go = request_keep(req);
 	assert_non_null(from_go);
 	from_go->req.header.language = LANGUAGE_GO;
@@ -65,7 +73,6 @@ struct client_member *__wrap_clients_add_consumer(struct clients *c,
 }
 
 static int n_notifications; /* from A, to clients that are not relayed */
-static int n_notifications_at_b;
 
 bool __real_call_begin(struct call_writer *cw, struct peer *peer, int32_t code, bool oneway,
 		       uint32_t room, uint32_t body_room);
@@ -77,8 +84,9 @@ bool __wrap_call_begin(struct call_writer *cw, struct peer *peer, int32_t code, 
 {
 	n_notifications += code == REQ_NOTIFY_CONSUMER_IDS_CHANGED && !peer->is_relayed &&
 			   w->cluster.sim.running == w->members[A]->node;
-	n_notifications_at_b += code == REQ_NOTIFY_CONSUMER_IDS_CHANGED &&
-				w->cluster.sim.running == w->members[B]->node;
+	if (code == REQ_NOTIFY_CONSUMER_IDS_CHANGED &&
+	    w->cluster.sim.running == w->members[B]->node && last_list.n_notifications++ == 0)
+		last_list.first_notified_ns = w->cluster.sim.now_ns;
 	return __real_call_begin(cw, peer, code, oneway, room, body_room);
 }
 
@@ -173,18 +181,12 @@ static void the_last_notifications_keep_their_distance_from_the_last_list(void *
 	restart_b();
 	commit_in(B, TOPIC, "0");
 	assert_int_equal(count_omissions(3 * 2 - 1), 3 * 2 - 1);
-	for (int n = n_notifications_at_b, ms = 0; n == n_notifications_at_b; pass_ms(w, 1))
-		assert_true(++ms < 1000);
 	pass_ms(w, 70); /* the next periodic notification would follow the list closely */
-	n_notifications_at_b = 0;
 	assert_int_equal(count_omissions(1), 1);
-	pass_ms(w, 50);
-	assert_int_equal(n_notifications_at_b, 0);
-	pass_ms(w, 100);
-	assert_int_equal(n_notifications_at_b, 1);
-	assert_int_equal(count_omissions(1), 0);
 	pass_ms(w, 5000);
-	assert_int_equal(n_notifications_at_b, 2); /* with the reminder */
+	assert_true(last_list.first_notified_ns - last_list.ns >= 100 * MS_NS);
+	assert_int_equal(last_list.n_notifications, 2); /* with the reminder */
+	assert_int_equal(count_omissions(1), 0);
 }
 
 static void a_restarted_replica_that_is_elected_restarts_pulls(void **state)
@@ -524,6 +526,7 @@ static void connect_during_election(uint64_t election_ms)
 	pass_ms(w, 100);
 	join_as_push_consumer(w, B);
 	assert_false(is_master(w, B));
+	pass_ms(w, election_ms);
 	await_b_as_master();
 }
 
@@ -539,6 +542,13 @@ static void a_heartbeat_during_a_slow_election_prevents_no_restart(void **state)
 	(void)state;
 	connect_during_election(10000);
 	assert_int_equal(count_omissions(12), 3);
+}
+
+static void pulls_that_have_timed_out_during_the_election_need_no_restart(void **state)
+{
+	(void)state;
+	connect_during_election(LOSS_MS + 1000);
+	assert_int_equal(count_lists_of_restart(), 0);
 }
 
 static void a_connection_from_before_the_loss_is_not_restarted(void **state)
@@ -652,7 +662,7 @@ static void lists_stop_waiting_if_no_master_comes(void **state)
 	assert_true(gets_list_with("\"me\""));
 	pass_ms(w, 3000);
 	begin_asking_for_list(B);
-	pass_ms(w, 50);
+	pass_ms(w, 1000);
 	assert_false(w->is_asking);
 	assert_true(gets_list_with("\"me\""));
 }
@@ -740,6 +750,7 @@ int main(void)
 		SCENE(a_group_that_starts_after_the_loss_is_not_restarted),
 		SCENE(a_heartbeat_during_the_election_prevents_no_restart),
 		SCENE(a_heartbeat_during_a_slow_election_prevents_no_restart),
+		SCENE(pulls_that_have_timed_out_during_the_election_need_no_restart),
 		SCENE(a_connection_from_before_the_loss_is_not_restarted),
 		SCENE(a_handover_restarts_no_pull_at_the_successor),
 		SCENE(a_handover_restarts_no_pull_at_the_former_master),

@@ -6,7 +6,7 @@
  * that gets no member list keeps its queues. The broker therefore withholds the list until all
  * copies are new, and then notifies all members at once.
  *
- * A new master also holds a request for the list briefly while the members return to it. The
+ * After a role change, it also holds a request for the list briefly while the members return. The
  * first member to return would otherwise take the others' queues, and repeat messages. All [core].
  */
 #ifndef HANDLERS_REBALANCE_DELAY_H

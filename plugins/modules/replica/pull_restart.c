@@ -185,16 +185,21 @@ static void note_list(const struct broker_service *n, struct consumer_connection
 		begin_restart(r, c);
 }
 
+/* Returns true if the client came after the master's failure, and may still wait for its pulls. */
+static bool has_connected_in_election(const struct broker_service *n, struct peer *peer)
+{
+	uint64_t connected_ns = client_port_connected_ns(n->config.endpoint.client_port, peer);
+	return connected_ns > n->replication->session->wake.heard_ns &&
+	       host_now_ns(peer->host) - connected_ns < LOST_PULL_NS;
+}
+
 static void inspect_new_connection(struct broker_service *n, const struct request *req)
 {
 	struct peer *peer = req->ticket.peer;
 	switch (req->header.code) {
 	case REQ_HEART_BEAT:
-		/* The client port replays it for a connection that has outlasted a role change. It
-		 * has lost no pull, unless the client connected after the master's failure. */
-		if (req->ticket.oneway &&
-		    client_port_connected_ns(n->config.endpoint.client_port, peer) <=
-			    n->replication->session->wake.heard_ns)
+		/* The client port replays it for a connection that has outlasted a role change. */
+		if (req->ticket.oneway && !has_connected_in_election(n, peer))
 			connection_of(n, peer)->n_restarts = RESTARTS_MAX;
 		break;
 	case REQ_QUERY_CONSUMER_OFFSET:
