@@ -346,6 +346,7 @@ static bool read_client(struct heartbeat *h, const struct request *req, const js
 		.ticket = &req->ticket,
 		.version = req->header.version,
 		.language = req->header.language,
+		.is_repeated = header_is_oneway(&req->header),
 	};
 	/* Only a consumer needs an id, to find its queues. */
 	if (!h->client.client_id.ptr && json_is_object(body) &&

@@ -18,9 +18,9 @@
 
 /*
  * After a change of master, the client port and the relays repeat their clients' heartbeats, one
- * connection at a time and as one-way requests. Members that rebalanced in that time would get
- * incomplete lists, exchange their queues for nothing, and repeat messages. Notifications
- * therefore wait for a gap between those heartbeats.
+ * connection at a time. Members that rebalanced in that time would get incomplete lists, exchange
+ * their queues for nothing, and repeat messages. Notifications therefore wait for a gap between
+ * those heartbeats.
  */
 #define RETURN_GAP_NS (200 * MS_NS)
 #define RETURN_MAX_NS (5 * SECOND_NS) /* from the broker's opening */
@@ -84,7 +84,7 @@ void clients_wake_group(struct clients *c, struct consumer_group *g)
 void clients_note_joining(struct clients *c, const struct client_info *client)
 {
 	uint64_t now_ns = host_now_ns(c->host);
-	if (client->ticket->oneway && now_ns - c->started_ns < RETURN_MAX_NS)
+	if (client->is_repeated && now_ns - c->started_ns < RETURN_MAX_NS)
 		c->returning_until_ns = now_ns + RETURN_GAP_NS;
 }
 

@@ -158,6 +158,7 @@ struct client_info {
 	const struct ticket *ticket; /* of the heartbeat */
 	int32_t version;
 	uint8_t language;
+	bool is_repeated; /* by the client port or a relay, as a one-way request */
 };
 
 struct clients *clients_create(const struct mosaic_host *host);
