@@ -332,6 +332,8 @@ static void silence_retires_only_the_silent_connections(void **state)
 			close_shared(&t.dials[0]);
 		pass_ms(TIMEOUT_MS);
 		EXPECT(&t.outcomes, "1:open 2:open 0:failed");
+		if (fate != CLOSES)
+			assert_int_equal(t.dials[0].is_retired, fate == TIMES_OUT);
 		assert_false(t.dials[1].is_retired);
 		assert_int_equal(t.dials[2].is_retired, fate != IS_NOT_SILENT);
 	}

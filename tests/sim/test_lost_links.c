@@ -30,7 +30,7 @@ static void master_sends(int32_t code, int32_t opaque, int32_t flag)
 
 /* ---- what is passed on ---- */
 
-static void only_the_arriving_request_is_passed_on_as_its_frame(void **state)
+static void an_arriving_frame_replaces_no_other_request_and_no_unlock(void **state)
 {
 	uint8_t frame[FRAME_BYTES];
 	struct relay_frame arriving;
@@ -914,7 +914,7 @@ static void a_stop_responds_to_every_request(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-		SCENE(only_the_arriving_request_is_passed_on_as_its_frame),
+		SCENE(an_arriving_frame_replaces_no_other_request_and_no_unlock),
 		SCENE(a_hooks_changes_do_not_reach_the_master),
 		SCENE(a_response_with_a_large_header_is_complete),
 		SCENE(an_idempotent_request_is_repeated_once),
