@@ -21,10 +21,8 @@ static struct relay_links *relay_of(const struct broker_service *n)
 static const char *master_address(void *ctx)
 {
 	const struct broker_service *n = OBJECT_OF(ctx, broker_service, BROKER_SERVICE_MAGIC);
-	struct mosaic_replica master;
-	bool is_linked = log_replica_at(n->log, 0, &master) && replica_copies(&master);
-	return is_linked && !n->replication->replica.is_classic ? n->replication->look.address
-								: NULL;
+	const struct replication *r = n->replication;
+	return replication_is_linked(r) && !r->replica.is_classic ? r->look.address : NULL;
 }
 
 static void handle_locally(void *ctx, struct request *req, uint32_t place)

@@ -112,10 +112,8 @@ static void write_slave(void *writer, const struct slave_summary *slave)
 /* The plugin loses and regains its connection without any decision. */
 void replication_write_state(const struct replication *r, struct json_writer *w)
 {
-	struct mosaic_replica master;
 	enum machine_reason reason = r->reason;
-	if (reason == REASON_REPLICATING &&
-	    !(log_replica_at(r->log, 0, &master) && replica_copies(&master)))
+	if (reason == REASON_REPLICATING && !replication_is_linked(r))
 		reason = REASON_DISCONNECTED;
 	jw_put_cstr(w, "mosaicReplicaState", states_name(r->state));
 	jw_put_cstr(w, "mosaicReplicaReason", states_reason(reason)->name);
