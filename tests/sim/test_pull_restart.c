@@ -184,7 +184,7 @@ static void the_last_notifications_keep_their_distance_from_the_last_list(void *
 	pass_ms(w, 70); /* the next periodic notification would follow the list closely */
 	assert_int_equal(count_omissions(1), 1);
 	pass_ms(w, 5000);
-	assert_true(last_list.first_notified_ns - last_list.ns >= 100 * MS_NS);
+	assert_in_range(last_list.first_notified_ns - last_list.ns, 100 * MS_NS, 150 * MS_NS);
 	assert_int_equal(last_list.n_notifications, 2); /* with the reminder */
 	assert_int_equal(count_omissions(1), 0);
 }
