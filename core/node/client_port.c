@@ -411,7 +411,7 @@ void client_port_resume(struct client_port *p)
 		else
 			client_port_unlisten(p, i == 1);
 	}
-	/* All heartbeats come first, so that a held request for a member list finds all members. */
+	/* Held requests follow all replayed heartbeats, so a member list has those members. */
 	for (size_t i = 0; i < ARRAY_LEN(p->sockets); i++)
 		if (p->sockets[i].owner)
 			deliver_held(p, p->sockets[i].owner);

@@ -34,7 +34,7 @@
 
 /* 5.3.2. NettyRemotingAbstract.processRequestCommand() sends GO_AWAY to no earlier client. */
 #define STOCK_GO_AWAY_VERSION (VERSION_V5_3_3 - 2)
-/* Every release of the Go client announces this version (_Version in codec.go). */
+/* The Go client announces this version (_Version in codec.go). */
 #define STOCK_GO_CLIENT_VERSION 317
 
 /* Returns true if a route may have quoted integer keys, as in ClientRequestProcessor of 5.3.3. */
