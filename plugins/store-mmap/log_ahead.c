@@ -14,10 +14,6 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#ifndef MADV_POPULATE_WRITE
-#define MADV_POPULATE_WRITE 23
-#endif
-
 #define WINDOW_MIN (UINT64_C(1) << 20)
 /* The window grows fourfold when half of it lasts shorter than FAST, halves when longer than SLOW.
  */
@@ -25,8 +21,6 @@
 #define SLOW_NS UINT64_C(1000000000)
 #define POPULATE_STEP ((size_t)256 << 10)
 #define REST_NS 20000 /* between pieces of 64 to 256 KiB */
-/* What consumers read at the end stays mapped; dropping smaller parts would cost more calls. */
-#define KEEP_BEHIND (UINT64_C(4) << 20)
 #define FORGET_STEP (UINT64_C(1) << 20)
 
 /* ---- [worker] ---- */
@@ -157,6 +151,7 @@ static void plan_pages(struct mmap_log *log)
 	uint64_t upto = log->base.end + log->window;
 	uint64_t most = (from / log->base.segment_bytes + 2) * log->base.segment_bytes;
 	most = most < log->base.allocated_upto ? most : log->base.allocated_upto;
+	most = log->buffers.is_on && log->buffers.from < most ? log->buffers.from : most;
 	upto = upto < most ? upto : most;
 	ahead->upto = 0;
 	ahead->writes_zeros = ahead->is_stale = false;
@@ -175,6 +170,8 @@ static void plan_behind(struct mmap_log *log)
 {
 	struct mmap_ahead *ahead = &log->ahead;
 	ahead->n_behind = 0;
+	if (log->buffers.is_on && log->buffers.from <= log->forgotten)
+		log->forgotten = log->base.end; /* buffers leave no pages behind */
 	if (log->base.end < log->forgotten + KEEP_BEHIND + FORGET_STEP)
 		return;
 	uint64_t from = log->forgotten;

@@ -103,6 +103,11 @@ static bool is_warm(struct mmap_log *log, const struct log_segment *segment, uin
 		    uint32_t len)
 {
 	const struct mosaic_host *host = log->base.stream.store->host;
+	const struct mmap_buffers *b = &log->buffers;
+	if (b->is_on && offset >= (b->is_running ? b->next_from : b->from))
+		return true;
+	if (b->is_running && offset + len > b->from) /* the file is replacing that buffer */
+		return false;
 	uint64_t now = host->now_ns(host);
 	if (is_known_warm(log, now, offset, len))
 		return true;
@@ -443,6 +448,8 @@ int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool i
 	if (!is_warm(log, segment, offset, read->len))
 		return mlog_read_cold(log, segment, limit, is_scattered, read);
 	segment->refs++;
+	if (log->buffers.is_on)
+		read->pin[1] |= (uint64_t)mlog_pin_buffers(&log->buffers, offset, read->len) << 32;
 	if (log->is_sequential && !is_scattered)
 		prefetch_next(log, offset);
 	return 0;
@@ -450,5 +457,9 @@ int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool i
 
 void mlog_unpin(struct mosaic_read *read)
 {
-	clog_segment_unref((struct log_segment *)(uintptr_t)read->pin[0]);
+	struct log_segment *segment = (struct log_segment *)(uintptr_t)read->pin[0];
+	uint32_t slots = (uint32_t)(read->pin[1] >> 32);
+	if (slots != 0)
+		mlog_unpin_buffers(&mlog_of(segment->job.store)->buffers, slots);
+	clog_segment_unref(segment);
 }

@@ -42,6 +42,27 @@ static void gather(struct mmap_log *log, const struct mosaic_host *host)
 	}
 }
 
+/*
+ * msync() write-protects the written pages with one TLB flush each, and every flush interrupts the
+ * core thread. Unmapping them takes one flush in all. They stay dirty in the page cache, and are
+ * mapped again read-only, so that no reader waits for a page that the write-back has locked.
+ */
+static void protect_at_once(struct mmap_log *log, const struct log_segment *segment, uint64_t from,
+			    uint64_t upto)
+{
+	uint64_t end = committed_now(log), size = log->base.segment_bytes;
+	if (end > segment->start + from + KEEP_BEHIND) /* older pages are unmapped already */
+		from = end - KEEP_BEHIND - segment->start;
+	if (upto < from + TINY_SYNC)
+		return;
+	uint64_t folio = mlog_folio_bytes(log); /* msync() protects whole folios */
+	from = mlog_page_floor(log, from - from % folio);
+	upto = (upto + folio - 1) / folio * folio;
+	upto = upto < size ? upto : size;
+	if (madvise(map_of(segment) + from, upto - from, MADV_DONTNEED) == 0)
+		madvise(map_of(segment) + from, upto - from, MADV_POPULATE_READ);
+}
+
 static void sync_segment(struct mmap_sync *sync, const struct log_segment *segment)
 {
 	const struct mosaic_store *store = sync->job.store;
@@ -49,9 +70,19 @@ static void sync_segment(struct mmap_sync *sync, const struct log_segment *segme
 	uint64_t end = sync->upto - segment->start;
 	uint64_t size = store->options.segment_bytes;
 	end = end < size ? end : size;
+	const struct mmap_buffers *b = &mlog_of(store)->buffers;
+	uint64_t mapped = end; /* the range continues in buffers from there */
+	if (b->is_on && b->from < segment->start + end)
+		mapped = b->from > segment->start + start ? b->from - segment->start : start;
 	uint64_t page = mlog_page_floor(mlog_of(store), start);
-	if (end > start && msync(map_of(segment) + page, end - page, MS_SYNC) != 0)
-		job_fail(&sync->job, io_passes(errno) ? EIO : errno, "cannot sync the commit log");
+	int rc = 0;
+	protect_at_once(mlog_of(store), segment, start, mapped);
+	if (mapped > start && msync(map_of(segment) + page, mapped - page, MS_SYNC) != 0)
+		rc = errno;
+	if (rc == 0 && end > mapped)
+		rc = mlog_write_buffers(segment, mapped, end);
+	if (rc != 0)
+		job_fail(&sync->job, io_passes(rc) ? EIO : rc, "cannot sync the commit log");
 }
 
 static void sync_run(struct job *job)
@@ -89,6 +120,8 @@ static void sync_done(struct job *job)
 	sync->is_running = false;
 	if (job->status != 0) { /* final: the kernel may have dropped what it could not write */
 		store_fail(store, MOSAIC_E_IO, job->os_errno, job->what, LOG_FOLDER);
+		clog_cut_step(&log->base);
+		mlog_start_sync(&log->base); /* a trim may be waiting for buffers */
 		return;
 	}
 	log->flight = log->base.end > sync->from ? log->base.end - sync->from : 0;
@@ -136,7 +169,10 @@ void mlog_start_sync(struct log_stream *base)
 {
 	struct mmap_log *log = (struct mmap_log *)base;
 	struct mmap_sync *sync = &log->sync;
-	if (sync->is_running || base->is_writing_again || !is_sync_due(base))
+	if (sync->is_running || log->buffers.is_running || base->is_writing_again ||
+	    (log->buffers.is_on && base->is_repairing_tail))
+		return;
+	if (mlog_move_buffers(log) || !(is_sync_due(base) || mlog_buffers_need_sync(log)))
 		return;
 	sync->from = base->synced;
 	take_segments(log, sync);

@@ -39,8 +39,6 @@
  * The gap between the two limits prevents flapping. */
 #define SMALL_SYNC (UINT64_C(80) << 10)
 #define LARGE_SYNC (UINT64_C(128) << 10)
-/* Below this size, writing the pages twice costs less than a journal commit for each sync. */
-#define TINY_SYNC (UINT64_C(32) << 10)
 
 /* Of the range that a job writes: whoever changes ZERO_FREE has it. */
 enum zero_state {
@@ -70,7 +68,7 @@ void mlog_zero_learn(struct mmap_log *log, uint64_t n_bytes)
 	mlog_look_ahead(&log->base);
 }
 
-static uint64_t folio_bytes(const struct mmap_log *log)
+uint64_t mlog_folio_bytes(const struct mmap_log *log)
 {
 	if (!log->are_syncs_small)
 		return FOLIO_BYTES;
@@ -101,7 +99,7 @@ bool mlog_zero_plan(struct mmap_log *log, uint64_t *from, uint64_t *upto)
 	*upto = *upto < most ? *upto : most;
 	log->ahead.zero_map = map_of(segment) + at % log->base.segment_bytes;
 	log->ahead.zeros_are_synced = log->are_syncs_small && log->sync_bytes < TINY_SYNC;
-	log->ahead.folio_bytes = folio_bytes(log);
+	log->ahead.folio_bytes = mlog_folio_bytes(log);
 	atomic_store_explicit(&log->ahead.zero_state, ZERO_FREE, memory_order_relaxed);
 	*from = log->ahead.zero_from = log->lend_upto = at;
 	return true;

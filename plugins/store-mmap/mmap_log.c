@@ -14,6 +14,7 @@
 
 #include <stdlib.h>
 #include <sys/mman.h>
+#include <unistd.h>
 
 struct log_segment *mlog_map(struct mosaic_store *store, int fd, uint64_t start)
 {
@@ -26,12 +27,16 @@ struct log_segment *mlog_map(struct mosaic_store *store, int fd, uint64_t start)
 		return NULL;
 	}
 	clog_segment_init(&segment->base, store, start);
+	segment->direct_fd = -1;
 	return &segment->base;
 }
 
 void mlog_unmap(struct log_segment *segment)
 {
+	int direct_fd = ((struct mmap_segment *)segment)->direct_fd;
 	munmap(map_of(segment), segment->job.store->options.segment_bytes);
+	if (direct_fd >= 0)
+		close(direct_fd);
 }
 
 void mlog_find_tail(struct mmap_log *log)
@@ -53,13 +58,14 @@ void mlog_end_moved(struct log_stream *base)
 	log->forgotten = log->forgotten < base->end ? log->forgotten : base->end;
 	log->present_upto = base->end;
 	mlog_find_tail(log);
+	mlog_end_buffers(base, base->end);
 }
 
 bool mlog_has_room(const struct log_stream *base)
 {
 	const struct mmap_log *log = (const struct mmap_log *)base;
 	return log->tail && log->lend_upto == UINT64_MAX && !log->guard.is_looking &&
-	       !clog_awaits_allocation(base) &&
+	       !log->buffers.is_awaited && !clog_awaits_allocation(base) &&
 	       !mlog_has_unsynced(base, base->stream.store->max_unsynced);
 }
 
@@ -90,6 +96,11 @@ int32_t mlog_reserve(struct log_stream *base, uint32_t max_len, struct mosaic_sp
 		return clog_no_room(base);
 	if (log->guard.is_on && !mlog_guard_lets(log))
 		return clog_no_room(base);
+	if (log->buffers.is_on &&
+	    (log->buffers.is_ending || base->end + max_len > log->buffers.upto)) {
+		mlog_await_buffers(log, max_len);
+		return clog_no_room(base);
+	}
 	room->ptr = log->tail + (base->segment_bytes - left);
 	room->len = max_len;
 	base->reserved = max_len;

@@ -8,6 +8,12 @@
 #include "log_stream.h"
 
 #include <stdatomic.h>
+#include <sys/mman.h>
+
+#ifndef MADV_POPULATE_WRITE
+#define MADV_POPULATE_READ 22
+#define MADV_POPULATE_WRITE 23
+#endif
 
 /* Bytes of the log that a probe has found in memory, and when. */
 struct warm {
@@ -15,10 +21,45 @@ struct warm {
 };
 #define WARM_STRETCHES 4
 
+/* What consumers read at the end stays mapped; dropping smaller parts would cost more calls. */
+#define KEEP_BEHIND (UINT64_C(4) << 20)
+/* Below this size, writing the pages twice costs less than a journal commit for each sync. */
+#define TINY_SYNC (UINT64_C(32) << 10)
+
 struct mmap_segment {
 	struct log_segment base; /* first */
 	uint8_t *map;
-	bool is_touched; /* `map` may have page tables */
+	bool is_touched;    /* `map` may have page tables */
+	int direct_fd;      /* [syncer] for O_DIRECT; -1 unless it has buffers */
+	uint32_t n_buffers; /* [syncer] in `map` */
+};
+
+#define BUFFERS_MOST 8
+
+struct buffer_slot {
+	struct mmap_segment *segment;      /* referenced while the buffer lies in it */
+	struct mmap_segment *next_segment; /* in: referenced; the job moves the buffer there */
+	uint32_t n_pins;                   /* includes the pins of the buffer's earlier places */
+	bool was_pinned;                   /* in */
+};
+
+/* See log_buffer.c. The job and the syncs take turns, so both may read `from` and `upto`. */
+struct mmap_buffers {
+	struct job job; /* first */
+	bool is_running;
+	bool is_allowed;
+	bool is_on;      /* bytes from `from` on may only be appended to buffers */
+	bool is_ending;  /* nothing is appended until the buffers are removed */
+	bool is_awaited; /* by the writer */
+	uint64_t from, upto;
+	uint64_t off_until; /* they stay off until the log ends here */
+	uint64_t next_from, next_upto; /* in: the range that the buffers should cover */
+	uint64_t resume_at;   /* in: the writer's page if the job turns them off; else UINT64_MAX */
+	uint64_t mapped_upto; /* out: less than next_upto after an error */
+	int os_errno;         /* out: that error, which does not fail the store */
+	uint8_t *memory;      /* all slots; the first job creates it */
+	uint32_t n_slots;
+	struct buffer_slot slots[BUFFERS_MOST];
 };
 
 /* Replaces the mapping of one segment at a time. */
@@ -101,6 +142,7 @@ struct mmap_log {
 	uint64_t woken_ns, woken_at;
 	struct log_guard guard;
 	struct mmap_remap remap;
+	struct mmap_buffers buffers;
 
 	struct warm warm[WARM_STRETCHES]; /* one for each reader, when there are few */
 	uint32_t next_warm;
@@ -160,7 +202,28 @@ void mlog_unpin(struct mosaic_read *read);
 void mlog_schedule_remap(struct mmap_log *log);
 
 /* log_sync.c */
+/* Gives an idle syncer its next job: moving the buffers, or else a sync, if either is due. */
 void mlog_start_sync(struct log_stream *log);
+
+/* log_buffer.c */
+/* Implements the store's allow_buffering(). */
+void mlog_allow_buffering(struct mosaic_stream *stream);
+/* Returns true if it has given the idle syncer a job. */
+bool mlog_move_buffers(struct mmap_log *log);
+/* Returns true if the buffers cannot be reused or removed without a sync. */
+bool mlog_buffers_need_sync(const struct mmap_log *log);
+/* Call it if the buffers lack `len` bytes. room() completes when they have changed. */
+void mlog_await_buffers(struct mmap_log *log, uint32_t len);
+/* [syncer] Writes and syncs a buffered range of a segment's file. Returns 0 or an errno. */
+int mlog_write_buffers(const struct log_segment *segment, uint64_t from, uint64_t upto);
+/* Returns a bit for each slot that holds a part of the range. */
+uint32_t mlog_pin_buffers(struct mmap_buffers *buffers, uint64_t offset, uint32_t len);
+void mlog_unpin_buffers(struct mmap_buffers *buffers, uint32_t slots);
+void mlog_repaired(struct log_stream *log, const struct mosaic_write *write);
+/* Begins to remove the buffers, because the end of the log moves to `to`. Returns true. */
+bool mlog_end_buffers(struct log_stream *log, uint64_t to);
+/* [main] After close. */
+void mlog_free_buffers(struct mmap_buffers *buffers);
 
 /* log_ahead.c */
 void mlog_look_ahead(struct log_stream *log);
@@ -176,6 +239,8 @@ bool mlog_zero_plan(struct mmap_log *log, uint64_t *from, uint64_t *upto);
 bool mlog_zero_take(struct mmap_log *log);
 /* A sync has covered so many bytes. */
 void mlog_zero_learn(struct mmap_log *log, uint64_t n_bytes);
+/* [core, or a sync] Returns the size of the folios that suits the recent syncs. */
+uint64_t mlog_folio_bytes(const struct mmap_log *log);
 /* [helper] */
 void mlog_zero_run(struct mmap_ahead *ahead);
 

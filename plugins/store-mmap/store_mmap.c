@@ -42,6 +42,7 @@ static void mmap_destroy(struct log_stream *log)
 {
 	worker_stop(&((struct mmap_log *)log)->reader);
 	worker_stop(&((struct mmap_log *)log)->guard.worker);
+	mlog_free_buffers(&((struct mmap_log *)log)->buffers);
 	clog_fini(log);
 	free(log);
 }
@@ -82,11 +83,13 @@ static void mmap_hurry(struct log_stream *log)
 	host->timer_stop(host, &((struct mmap_log *)log)->remap.timer);
 }
 
-/* The writer and the syncer work on the same mapped pages: a cut waits for neither. */
-static bool mmap_is_still(const struct log_stream *log)
+/* The writer and the syncer work on the same mapped pages: a cut waits for neither. It waits until
+ * buffers are removed, unless the store is broken and cannot sync them. */
+static bool mmap_is_still(const struct log_stream *base)
 {
-	(void)log;
-	return true;
+	const struct mmap_log *log = (const struct mmap_log *)base;
+	return !log->buffers.is_on || (!log->sync.is_running && !log->buffers.is_running &&
+				       (!base->cut || base->stream.store->is_broken));
 }
 
 static const struct log_engine engine = {
@@ -105,8 +108,11 @@ static const struct log_engine engine = {
 	.start_sync = mlog_start_sync,
 	.look_ahead = mlog_look_ahead,
 	.segment_close = mlog_unmap,
+	.trimmed = mlog_start_sync,
 	.is_still = mmap_is_still,
 	.end_moved = mlog_end_moved,
+	.cut_memory = mlog_end_buffers,
+	.repaired = mlog_repaired,
 };
 
 static int32_t mmap_create(const struct mosaic_host *host, const void *options,
@@ -115,7 +121,8 @@ static int32_t mmap_create(const struct mosaic_host *host, const void *options,
 	return store_create(host, &engine, options, out, error);
 }
 
-static const struct mosaic_store_ops ops = STORE_OPS(mmap_create);
+static const struct mosaic_store_ops ops =
+	STORE_OPS(mmap_create, .allow_buffering = mlog_allow_buffering);
 
 static const struct mosaic_option options[] = {
 	STORE_OPTIONS,
@@ -123,6 +130,10 @@ static const struct mosaic_option options[] = {
 	  offsetof(struct store_options, prefault_bytes), "64MiB", "256KiB", "1GiB", "2MiB",
 	  "Maximum amount of the commit log that is prefaulted (mapped into memory in advance) "
 	  "ahead of the write position. The actual amount follows the write rate" },
+	{ "direct", MOSAIC_T_BOOL, 0, offsetof(struct store_options, uses_direct), "true", NULL,
+	  NULL, NULL,
+	  "Lets a busy slave write its commit log with direct I/O if its master waits for that "
+	  "disk. This saves CPU time, but after a failover, a backlog is not in the page cache" },
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_STORE, MOSAIC_OPTIONS(struct store_options, options),

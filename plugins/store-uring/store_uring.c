@@ -84,15 +84,8 @@ static void uring_stop(struct log_stream *log)
  * can be asked (6.1), else what open() says has to do. */
 static bool refuses_pages(const char *folder, int fd)
 {
-#ifdef STATX_DIOALIGN
-	struct statx st;
-	if (statx(fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &st) == 0 &&
-	    (st.stx_mask & STATX_DIOALIGN))
-		return st.stx_dio_offset_align == 0 || st.stx_dio_offset_align > PAGE_BYTES ||
-		       st.stx_dio_mem_align > PAGE_BYTES;
-#else
-	(void)fd;
-#endif
+	if (io_refuses_direct_pages(fd))
+		return true;
 	int direct = open(folder, O_TMPFILE | O_RDWR | O_CLOEXEC | O_DIRECT, 0600);
 	if (direct >= 0)
 		close(direct);

@@ -30,6 +30,11 @@ target_sources(kit_store_uring PRIVATE faults.c)
 foreach(call openat posix_fallocate msync pwritev fdatasync fsync renameat io_uring_submit)
 	target_link_options(kit_store_uring PRIVATE -Wl,--wrap=${call})
 endforeach()
+mosaic_test(kit_store_buffers kit_store_buffers.c contract LIBS kit_support plugin_store_mmap plugin_store_uring)
+target_sources(kit_store_buffers PRIVATE faults.c)
+foreach(call openat posix_fallocate msync pwritev fdatasync fsync renameat io_uring_submit)
+	target_link_options(kit_store_buffers PRIVATE -Wl,--wrap=${call})
+endforeach()
 mosaic_test(kit_store_presence kit_store_presence.c contract
 	LIBS kit_support plugin_store_mmap plugin_store_uring)
 mosaic_test(kit_store_no_holes kit_store_no_holes.c contract

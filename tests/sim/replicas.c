@@ -394,6 +394,14 @@ static void open_instance(struct replica *r)
 		sim_fail(&r->world->sim, "%s does not open: %s", r->node->name, error.text);
 }
 
+static void port_allow_buffering(void *ctx)
+{
+	struct replica *r = ctx;
+	ASSERT(r->role == MOSAIC_ROLE_SLAVE);
+	r->is_buffering = true;
+	r->port.store_caps &= ~MOSAIC_STORE_CAP_CRASH;
+}
+
 static void make_port(struct replica *r)
 {
 	const struct mosaic_transport_ops *net = net_ops();
@@ -409,6 +417,7 @@ static void make_port(struct replica *r)
 		.pending = net->pending, .conn_close = net->conn_close, .pause = net->pause,
 		.changed = port_changed,
 		.write_out = r->world->has_write_out ? port_write_out : NULL,
+		.allow_buffering = port_allow_buffering,
 	};
 }
 
@@ -423,7 +432,7 @@ void replica_start(struct replica *r)
 		sim_fail(&r->world->sim, "no transport: %s", error.text);
 	r->host = NULL;
 	r->room = NULL;
-	r->is_cutting = r->is_reopening = r->is_adding = false;
+	r->is_cutting = r->is_reopening = r->is_adding = r->is_buffering = false;
 	r->n_pinned = 0;
 	r->is_up = true;
 	make_port(r);
@@ -472,7 +481,8 @@ void replica_kill(struct replica *r, uint32_t how)
 	sim_node_kill(r->node, how);
 	r->is_up = false;
 	r->repl = NULL;
-	if (how != MOSAIC_CRASH_POWER && !r->world->has_write_out)
+	bool loses_buffers = r->is_buffering && r->role == MOSAIC_ROLE_SLAVE;
+	if (how != MOSAIC_CRASH_POWER && !r->world->has_write_out && !loses_buffers)
 		return;
 	uint64_t promised = d->promised;
 	bool keeps_written = how != MOSAIC_CRASH_POWER && d->written > d->durable;

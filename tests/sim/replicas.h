@@ -45,6 +45,7 @@ struct replica {
 	struct sim_event has_room, look;
 	uint64_t cut_to;
 	bool is_cutting, is_reopening, is_adding;
+	bool is_buffering; /* the plugin has called allow_buffering() */
 	uint32_t n_pinned;
 	uint64_t damaged_at; /* nobody may have the byte there; 0: all are well */
 	uint64_t upto[HOST_WATERMARKS];

@@ -399,6 +399,31 @@ static void level_durable_syncs_although_the_store_has_write_out(void **state)
 	end(w);
 }
 
+static void a_slave_buffers_only_if_its_master_waits_for_the_sync(void **state)
+{
+	static const char *const durable[] = { "level=durable", NULL };
+	(void)state;
+	for (int waits = 0; waits <= 1; waits++) {
+		struct world *w = begin(&mosaic_plugin_repl_sync, 2, waits ? durable : NULL);
+		struct replica *master = &w->replicas[0], *slave = &w->replicas[1];
+		start_all(w);
+		for (uint32_t ms = 0; ms < 20; ms++) {
+			append(w, 10, 100);
+			world_run(w, ms);
+			assert_int_equal(slave->is_buffering, waits);
+			replica_kill(slave, MOSAIC_CRASH_PROCESS);
+			world_run(w, 100);
+			assert_true(master->upto[MOSAIC_ACKABLE] <= slave->disk.end);
+			replica_start(slave);
+			world_run(w, 2000);
+		}
+		assert_false(master->is_buffering);
+		assert_int_equal(master->upto[MOSAIC_ACKABLE], master->disk.end);
+		world_check_equal(w);
+		end(w);
+	}
+}
+
 /* What was appended by a master that nobody could reach is of no history any more. */
 static void the_tail_of_a_deposed_master_is_cut(void **state)
 {
@@ -905,6 +930,7 @@ int main(void)
 		cmocka_unit_test(a_slave_with_write_out_confirms_written_bytes_without_a_sync),
 		cmocka_unit_test(a_slow_disk_means_few_acknowledgements_but_no_disconnection),
 		cmocka_unit_test(level_durable_syncs_although_the_store_has_write_out),
+		cmocka_unit_test(a_slave_buffers_only_if_its_master_waits_for_the_sync),
 		cmocka_unit_test(the_tail_of_a_deposed_master_is_cut),
 		cmocka_unit_test(an_old_master_with_newer_epochs_follows_the_new_one),
 		cmocka_unit_test(a_master_with_an_older_copy_of_its_log_is_followed),

@@ -37,6 +37,7 @@ static const struct wrap_rule rules[] = {
 	{ MOSAIC_STORE, CARRIES_BYTES, OPERATION(store, repair), NO_BASE },
 	{ MOSAIC_STORE, CARRIES_BYTES, OPERATION(store, read_scattered), OPERATION(store, read) },
 	{ MOSAIC_STORE, 0, OPERATION(store, write_out), OPERATION(store, sync) },
+	{ MOSAIC_STORE, 0, OPERATION(store, allow_buffering), OPERATION(store, sync) },
 	{ MOSAIC_STORE, 0, OPERATION(store, sync_queues_gradually), OPERATION(store, sync_queues) },
 	{ MOSAIC_TRANSPORT, CARRIES_BYTES | IS_REQUIRED, OPERATION(transport, commit), NO_BASE },
 	{ MOSAIC_TRANSPORT, CARRIES_BYTES | IS_REQUIRED, OPERATION(transport, send_span), NO_BASE },

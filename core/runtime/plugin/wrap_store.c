@@ -169,6 +169,12 @@ GUARDED(repair, (write), struct mosaic_write *write)
 GUARDED(write_out, (req), struct mosaic_sync *req)
 DIRECT_VOID(limit_unwritten, (is_on), int32_t is_on)
 
+static void stream_allow_buffering(struct mosaic_stream *handle)
+{
+	const struct wrap_stream *s = of_stream(handle);
+	s->ops->allow_buffering(s->inner);
+}
+
 void wrap_store_forwarders(struct mosaic_store_ops *out)
 {
 	*out = (struct mosaic_store_ops){
@@ -178,7 +184,7 @@ void wrap_store_forwarders(struct mosaic_store_ops *out)
 		store_sync_queues, stream_truncate, stream_trim, store_doc_load, store_doc_release,
 		store_doc_save, store_space, stream_write, NULL, stream_distrust,
 		stream_read_scattered, stream_repair, stream_write_out, stream_limit_unwritten,
-		store_sync_queues_gradually,
+		store_sync_queues_gradually, stream_allow_buffering,
 	};
 }
 

@@ -137,6 +137,17 @@ static int32_t port_write_out(void *ctx, struct mosaic_sync *req)
 	return rc < 0 ? rc : MOSAIC_PENDING;
 }
 
+/* A master's consumers and slaves see bytes before they are synced, so a kill must keep them. */
+static void port_allow_buffering(void *ctx)
+{
+	struct replica *r = ctx;
+	const struct commit_log *bytes = &r->config.log->bytes;
+	if (r->role != MOSAIC_ROLE_SLAVE || !bytes->is_copy || !bytes->ops->allow_buffering)
+		return;
+	r->port.store_caps &= ~MOSAIC_STORE_CAP_CRASH;
+	bytes->ops->allow_buffering(bytes->stream);
+}
+
 /* ---- epochs ---- */
 
 static void change_role(struct replica *r);
@@ -250,6 +261,7 @@ void replica_init(struct replica *r, const struct replica_config *config)
 		.pause = net->pause,
 		.changed = port_changed,
 		.write_out = log_config(config->log)->store_ops->write_out ? port_write_out : NULL,
+		.allow_buffering = port_allow_buffering,
 	};
 	epoch_file_init(&r->file, config->log);
 	lend_init(&r->lend, &config->log->bytes);

@@ -142,6 +142,8 @@ static void on_welcome(struct repl_link *l, uint32_t len)
 		snprintf(r->follower.followed_at, sizeof(r->follower.followed_at), "%s",
 			 r->address);
 		l->wants_durable = w.flags & REPL_WANTS_DURABLE;
+		if (l->wants_durable && r->port->allow_buffering)
+			r->port->allow_buffering(r->port->ctx);
 		l->state = REPL_LINK_COPYING;
 		l->owes_have = 1;
 		l->head.end = w.end;

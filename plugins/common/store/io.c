@@ -66,6 +66,18 @@ bool io_keeps_promises(int fd)
 	return fstatfs(fd, &fs) == 0 && (fs.f_type == EXT4_MAGIC || fs.f_type == XFS_MAGIC);
 }
 
+bool io_refuses_direct_pages([[maybe_unused]] int fd)
+{
+#ifdef STATX_DIOALIGN
+	struct statx st;
+	if (statx(fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &st) == 0 &&
+	    (st.stx_mask & STATX_DIOALIGN))
+		return st.stx_dio_offset_align == 0 || st.stx_dio_offset_align > DIRECT_ALIGN ||
+		       st.stx_dio_mem_align > DIRECT_ALIGN;
+#endif
+	return false;
+}
+
 /* Returns true if `fd` is in the last `parts` sixteenths of the descriptors. */
 static bool is_among_last(int fd, rlim_t parts)
 {

@@ -26,6 +26,9 @@ int io_written(int fd);
  * bytes of one write, RWF_DSYNC. Others leave it to a server or a program that may know only fsync.
  */
 bool io_keeps_promises(int fd);
+/* Returns true if the kernel reports that O_DIRECT cannot write single 4 KiB pages of this file.
+ * Kernels before 6.1 report nothing. */
+bool io_refuses_direct_pages(int fd);
 /* Whether few descriptors are left, when this is the one that was opened last. What could be closed
  * is not kept open then. [any] */
 bool io_is_scarce(int fd);

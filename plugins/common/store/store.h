@@ -45,6 +45,7 @@ struct store_options {
 	uint64_t tail_bytes;     /* store-uring, this and what follows */
 	uint64_t cache_bytes;
 	uint8_t uses_sqpoll;
+	uint8_t uses_direct; /* store-mmap */
 };
 
 struct mosaic_stream {
@@ -93,7 +94,7 @@ struct log_engine {
 	bool (*has_room)(const struct log_stream *log);
 	int32_t (*read)(struct log_stream *log, uint64_t offset, uint32_t len, bool is_scattered,
 			struct mosaic_read *read);
-	void (*unpin)(struct mosaic_read *read); /* pin[1] is MOSAIC_COMMIT_LOG */
+	void (*unpin)(struct mosaic_read *read); /* pin[1] has MOSAIC_COMMIT_LOG in its low half */
 	/* Somebody waits in log->syncs, unless that was a false alarm. */
 	void (*start_sync)(struct log_stream *log);
 	/* Returns true if the files have all of the log that lies below `offset`. NULL if they have

@@ -139,7 +139,7 @@ int32_t store_read_scattered(struct mosaic_stream *stream, uint64_t offset, uint
 /* The stream may have been dropped meanwhile: the pin says what it is. */
 void store_unpin(struct mosaic_stream *stream, struct mosaic_read *read)
 {
-	if (read->pin[1] == MOSAIC_COMMIT_LOG)
+	if ((uint32_t)read->pin[1] == MOSAIC_COMMIT_LOG)
 		stream->store->engine->unpin(read);
 	else if (read->pin[1] == MOSAIC_INDEX)
 		ifile_unpin(read);

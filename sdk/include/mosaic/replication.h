@@ -44,6 +44,7 @@
  *           in `level_ns`. Both sides call port->changed() as soon as their connection closes.
  *
  * Kind change log, newest first:
+ *   1.5  adds allow_buffering() to the port
  *   1.4  adds `confirm_ns` and `measured_ns` to struct mosaic_replica
  *   1.3  adds `max_epoch` to the role
  *   1.2  adds `group_id` to the port, and flushed()
@@ -57,7 +58,7 @@
 #include <mosaic/transport.h>
 
 #define MOSAIC_REPLICATION_MAJOR 1
-#define MOSAIC_REPLICATION_MINOR 4
+#define MOSAIC_REPLICATION_MINOR 5
 #define MOSAIC_KIND_REPLICATION                                                                   \
 	.kind = MOSAIC_REPLICATION, .kind_major = MOSAIC_REPLICATION_MAJOR,                       \
 	.kind_minor = MOSAIC_REPLICATION_MINOR,                                                   \
@@ -210,6 +211,12 @@ struct mosaic_replication_port {
 	 * is 0 until the replica has one, so read it at each handshake. If master and slave have
 	 * different ids, the slave should neither copy nor truncate. */
 	const uint64_t *group_id;
+
+	/* ---- since 1.5 ---- */
+
+	/* Slave: removes CRASH from store_caps for the rest of this instance, so that the store may
+	 * write more cheaply. Call it if the master waits for sync() anyway. May be NULL. */
+	void (*allow_buffering)(void *ctx);
 };
 
 /* The replicas that must all have what is acknowledged, when somebody outside decides it. Valid

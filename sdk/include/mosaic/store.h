@@ -17,7 +17,7 @@
  *            would report success the next time.
  *   STORE-05 after a crash, what is readable is a prefix of what was committed, followed by zeros
  *            or a torn record; with MOSAIC_STORE_CAP_CRASH a process crash (kill -9) loses nothing
- *            committed to the commit log.
+ *            committed to the commit log before allow_buffering().
  *   STORE-06 a reservation never spans two segments.
  *   STORE-07 after truncate(to) completed, bytes at and above `to` never come back: a recovery
  *            would take them for records behind the new end.
@@ -32,6 +32,7 @@
  * that name, and describe a store without it as "memory only".
  *
  * Kind change log, newest first:
+ *   1.6  allow_buffering()
  *   1.5  sync_queues_gradually()
  *   1.4  limit_unwritten()
  *   1.3  write_out()
@@ -46,7 +47,7 @@
 #include <mosaic/plugin.h>
 
 #define MOSAIC_STORE_MAJOR 1
-#define MOSAIC_STORE_MINOR 5
+#define MOSAIC_STORE_MINOR 6
 #define MOSAIC_KIND_STORE                                                                          \
 	.kind = MOSAIC_STORE, .kind_major = MOSAIC_STORE_MAJOR, .kind_minor = MOSAIC_STORE_MINOR,  \
 	.kind_minor_needed = MOSAIC_KIND_NEEDED(MOSAIC_STORE_MINOR)
@@ -315,6 +316,14 @@ struct mosaic_store_ops {
 	 * The host has at most one such request pending.
 	 */
 	int32_t (*sync_queues_gradually)(struct mosaic_store *store, struct mosaic_req *req);
+
+	/*
+	 * [core] since 1.6, may be NULL: tells the store that, until close(), the host relies on no
+	 * new byte of the commit log before sync() has covered it. A store with
+	 * MOSAIC_STORE_CAP_CRASH may then keep such bytes in the process's memory alone. The host
+	 * calls it only for a slave, whose log is seldom read again.
+	 */
+	void (*allow_buffering)(struct mosaic_stream *commit_log);
 };
 
 #ifdef __cplusplus

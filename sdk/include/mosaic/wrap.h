@@ -32,6 +32,7 @@
  *   The wrapper has   but not                   The host then
  *   read()            read_scattered()          calls read()
  *   sync()            write_out()               calls sync()
+ *   sync()            allow_buffering()         calls nothing
  *   sync_queues()     sync_queues_gradually()   calls sync_queues()
  *   listen()          listen_with()             calls listen(), and adds the options below it
  *   connect()         connect_with()            refuses to load the wrapper

@@ -1,0 +1,329 @@
+/*
+ * Buffers for direct I/O. After allow_buffering(), a log with large syncs bypasses the page cache:
+ * filling and cleaning its pages takes half of a slave's CPU time, and a slave seldom reads them.
+ *
+ * A few buffers replace the file in the segments' mappings, around the end of the log:
+ *
+ *            from       synced      end      upto
+ *     file    | buffer | buffer | buffer | buffer |    file
+ *
+ * Every byte keeps its address, so appends, reads and pins work as without buffers. A sync writes
+ * the buffers with O_DIRECT. Between two syncs, a job on the same thread moves the oldest buffers
+ * to the front, and maps the file in their place. The writer waits at `upto`, so a kill loses only
+ * the end of the log and leaves no gap.
+ *
+ * The buffers are removed if syncs become small, before a truncation, or for an append that is
+ * larger than one buffer. The writer then waits until they are synced and the file is back.
+ */
+#include "mmap_log.h"
+
+#include "io.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+/* The largest folio, so that no folio has both mapped and direct writes. */
+#define BUFFER_BYTES (UINT64_C(2) << 20)
+#define BUFFERS_LEAST 4
+/* Twice the size at which the buffers are removed, which prevents flapping. */
+#define START_SYNC (2 * TINY_SYNC)
+
+static uint32_t slot_of(const struct mmap_buffers *b, uint64_t offset)
+{
+	return (uint32_t)(offset / BUFFER_BYTES % b->n_slots);
+}
+
+static uint8_t *address_of(const struct mmap_segment *segment, uint64_t offset)
+{
+	return segment->map + (offset - segment->base.start);
+}
+
+/* ---- [syncer] ---- */
+
+int mlog_write_buffers(const struct log_segment *base, uint64_t from, uint64_t upto)
+{
+	const struct mmap_segment *segment = (const struct mmap_segment *)base;
+	uint64_t first = from - from % PAGE_BYTES, last = upto - upto % PAGE_BYTES;
+	/* The rest of the last page has stale bytes, and the writer is changing them. */
+	alignas(PAGE_BYTES) uint8_t page[PAGE_BYTES] = {};
+	memcpy(page, segment->map + last, upto - last);
+	struct iovec iov[] = { { segment->map + first, last - first },
+			       { page, upto > last ? PAGE_BYTES : 0 } };
+	int rc = io_pwritev(segment->direct_fd, iov, 2, first);
+	return rc == 0 ? io_sync(segment->direct_fd, false) : rc;
+}
+
+/* Other file systems may need new blocks for a write, or keep stale pages in their cache. */
+static int open_direct(struct mmap_segment *segment)
+{
+	char path[LOG_PATH_BYTES];
+	clog_path(path, segment->base.start);
+	int fd = io_open(segment->base.job.store->dir_fd, path, O_RDWR | O_DIRECT);
+	if (fd < 0)
+		return -fd;
+	segment->direct_fd = fd;
+	return io_keeps_promises(fd) && !io_refuses_direct_pages(fd) ? 0 : EOPNOTSUPP;
+}
+
+static void close_unless_buffered(struct mmap_segment *segment)
+{
+	if (segment->n_buffers > 0 || segment->direct_fd < 0)
+		return;
+	close(segment->direct_fd);
+	segment->direct_fd = -1;
+}
+
+/* Pinned bytes are read from the disk here, or else their user would fault on the core thread. */
+static void map_file(struct mmap_buffers *b, struct mmap_segment *segment, uint64_t offset,
+		     bool is_pinned)
+{
+	uint8_t *at = address_of(segment, offset);
+	int flags = MAP_SHARED | MAP_FIXED | (is_pinned ? MAP_POPULATE : 0);
+	if (mmap(at, BUFFER_BYTES, PROT_READ | PROT_WRITE, flags, segment->direct_fd,
+		 (off_t)(offset - segment->base.start)) == MAP_FAILED)
+		job_fail(&b->job, errno, "cannot map a segment of the commit log");
+	madvise(at, BUFFER_BYTES, MADV_RANDOM);
+	if (b->resume_at >= offset && b->resume_at < offset + BUFFER_BYTES)
+		madvise(address_of(segment, b->resume_at), PAGE_BYTES, MADV_POPULATE_READ);
+}
+
+static int create_memory(struct mmap_buffers *b)
+{
+	void *memory = mmap(NULL, b->n_slots * BUFFER_BYTES, PROT_READ | PROT_WRITE,
+			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	if (memory == MAP_FAILED)
+		return errno;
+	b->memory = memory;
+	return 0;
+}
+
+static int map_buffer(struct mmap_buffers *b, struct mmap_segment *segment, uint64_t offset)
+{
+	int rc = b->memory ? 0 : create_memory(b);
+	if (rc == 0 && segment->direct_fd < 0)
+		rc = open_direct(segment);
+	if (rc != 0)
+		return rc;
+	uint8_t *at = address_of(segment, offset);
+	/* With an old size of 0, mremap() maps the same shared pages a second time. */
+	if (mremap(b->memory + slot_of(b, offset) * BUFFER_BYTES, 0, BUFFER_BYTES,
+		   MREMAP_MAYMOVE | MREMAP_FIXED, at) == MAP_FAILED) {
+		rc = errno;
+		map_file(b, segment, offset, false); /* the failed call may have unmapped it */
+		return rc;
+	}
+	madvise(at, BUFFER_BYTES, MADV_POPULATE_READ); /* such pages are writable at once */
+	segment->n_buffers++;
+	return 0;
+}
+
+static void move_run(struct job *job)
+{
+	struct mmap_buffers *b = (struct mmap_buffers *)job;
+	for (uint64_t at = b->from; at < b->next_from; at += BUFFER_BYTES) {
+		const struct buffer_slot *slot = &b->slots[slot_of(b, at)];
+		map_file(b, slot->segment, at, slot->was_pinned);
+		slot->segment->n_buffers--;
+		close_unless_buffered(slot->segment);
+	}
+	b->mapped_upto = b->upto;
+	while (b->mapped_upto < b->next_upto && b->os_errno == 0 && job->status == 0) {
+		struct mmap_segment *segment = b->slots[slot_of(b, b->mapped_upto)].next_segment;
+		b->os_errno = map_buffer(b, segment, b->mapped_upto);
+		b->mapped_upto += b->os_errno == 0 ? BUFFER_BYTES : 0;
+		close_unless_buffered(segment);
+	}
+}
+
+/* ---- [core] Moving the buffers ---- */
+
+static void release_segments(struct mmap_buffers *b, uint64_t from, uint64_t upto)
+{
+	for (uint64_t at = from; at < upto; at += BUFFER_BYTES)
+		clog_segment_unref(&b->slots[slot_of(b, at)].segment->base);
+}
+
+static void move_done(struct job *job)
+{
+	struct mmap_log *log = mlog_of(job->store);
+	struct mmap_buffers *b = &log->buffers;
+	release_segments(b, b->from, b->next_from);
+	for (uint64_t at = b->upto; at < b->next_upto; at += BUFFER_BYTES)
+		b->slots[slot_of(b, at)].segment = b->slots[slot_of(b, at)].next_segment;
+	release_segments(b, b->mapped_upto, b->next_upto);
+	b->from = b->next_from;
+	b->upto = b->mapped_upto;
+	b->is_running = b->is_awaited = false;
+	memset(log->warm, 0, sizeof(log->warm)); /* they may describe buffers that have moved */
+	if (b->os_errno != 0) {
+		b->is_ending = true;
+		b->is_allowed = io_passes(b->os_errno);
+	} else if (b->resume_at != UINT64_MAX) {
+		b->is_on = b->is_ending = false;
+		b->off_until = log->base.end + BUFFER_BYTES; /* so that the writer gets its turn */
+	}
+	if (job->status != 0)
+		store_fail(job->store, MOSAIC_E_IO, job->os_errno, job->what, LOG_FOLDER);
+	clog_cut_step(&log->base);
+	mlog_look_ahead(&log->base);
+	clog_tell_room(&log->base, 0);
+	mlog_start_sync(&log->base);
+}
+
+static void start_move(struct mmap_log *log)
+{
+	struct mmap_buffers *b = &log->buffers;
+	struct mosaic_store *store = log->base.stream.store;
+	for (uint32_t i = 0; i < b->n_slots; i++)
+		b->slots[i].was_pinned = b->slots[i].n_pins > 0;
+	for (uint64_t at = b->upto; at < b->next_upto; at += BUFFER_BYTES) {
+		struct log_segment *segment = clog_segment_at(&log->base, at);
+		segment->refs++;
+		b->slots[slot_of(b, at)].next_segment = (struct mmap_segment *)segment;
+	}
+	b->os_errno = 0;
+	b->is_running = true;
+	b->job = (struct job){ .store = store, .run = move_run, .done = move_done };
+	worker_submit(&store->syncer, &b->job);
+}
+
+/* Half of the buffers lie ahead of the writer. The others serve reads near the end. */
+static void plan_ahead(struct mmap_log *log)
+{
+	struct mmap_buffers *b = &log->buffers;
+	uint64_t all_bytes = b->n_slots * BUFFER_BYTES;
+	while (b->next_upto < log->base.end + all_bytes / 2 &&
+	       clog_segment_at(&log->base, b->next_upto)) {
+		if (b->next_upto - b->next_from == all_bytes) {
+			if (b->next_from + BUFFER_BYTES > log->base.synced)
+				return;
+			b->next_from += BUFFER_BYTES;
+		}
+		b->next_upto += BUFFER_BYTES;
+	}
+}
+
+/* The buffers begin after the pages that are already prepared or reserved. */
+static void turn_on(struct mmap_log *log)
+{
+	uint64_t used = log->base.end + log->base.reserved;
+	used = used > log->present_upto ? used : log->present_upto;
+	log->buffers.from = (used + BUFFER_BYTES - 1) / BUFFER_BYTES * BUFFER_BYTES;
+	log->buffers.upto = log->buffers.from;
+	log->buffers.is_on = true;
+}
+
+bool mlog_move_buffers(struct mmap_log *log)
+{
+	struct mmap_buffers *b = &log->buffers;
+	const struct log_stream *base = &log->base;
+	const struct mosaic_store *store = base->stream.store;
+	bool is_active = !store->is_broken && !store->is_closing && !base->cut;
+	if (!b->is_on && b->is_allowed && is_active && log->sync_bytes >= START_SYNC &&
+	    base->end >= b->off_until && !log->ahead.is_running)
+		turn_on(log);
+	if (!b->is_on)
+		return false;
+	b->is_ending |= log->sync_bytes < TINY_SYNC;
+	b->next_from = b->from;
+	b->next_upto = b->upto;
+	b->resume_at = UINT64_MAX;
+	while (b->next_from < b->upto && b->next_from < base->begin) /* a trim waits for them */
+		b->next_from += BUFFER_BYTES;
+	if (b->is_ending && (base->synced >= base->end || base->end <= b->from)) {
+		b->next_from = b->upto;
+		b->resume_at = base->end - base->end % PAGE_BYTES;
+	} else if (!b->is_ending && is_active) {
+		plan_ahead(log);
+	}
+	if (b->next_from == b->from && b->next_upto == b->upto && b->resume_at == UINT64_MAX)
+		return false;
+	start_move(log);
+	return true;
+}
+
+bool mlog_buffers_need_sync(const struct mmap_log *log)
+{
+	const struct mmap_buffers *b = &log->buffers;
+	return b->is_on && !log->base.stream.store->is_broken &&
+	       mlog_has_unsynced(&log->base, b->is_ending ? 1 : BUFFER_BYTES);
+}
+
+void mlog_await_buffers(struct mmap_log *log, uint32_t len)
+{
+	log->buffers.is_ending |= len > BUFFER_BYTES;
+	log->buffers.is_awaited = true;
+	mlog_start_sync(&log->base);
+}
+
+/* ---- [core] Reading and repairing ---- */
+
+uint32_t mlog_pin_buffers(struct mmap_buffers *b, uint64_t offset, uint32_t len)
+{
+	uint32_t slots = 0;
+	uint64_t at = offset > b->from ? offset - offset % BUFFER_BYTES : b->from;
+	for (; at < offset + len && at < b->upto; at += BUFFER_BYTES) {
+		b->slots[slot_of(b, at)].n_pins++;
+		slots |= UINT32_C(1) << slot_of(b, at);
+	}
+	return slots;
+}
+
+void mlog_unpin_buffers(struct mmap_buffers *b, uint32_t slots)
+{
+	for (; slots != 0; slots &= slots - 1)
+		b->slots[__builtin_ctz(slots)].n_pins--;
+}
+
+/* The repair has written the file. The buffers are written through their own mapping, because the
+ * syncer may be replacing them in the segment's. */
+void mlog_repaired(struct log_stream *base, const struct mosaic_write *write)
+{
+	const struct mmap_buffers *b = &((struct mmap_log *)base)->buffers;
+	for (uint64_t at = b->from; write && at < b->upto; at += BUFFER_BYTES) {
+		uint64_t end = write->offset + write->len;
+		uint64_t from = at > write->offset ? at : write->offset;
+		uint64_t upto = at + BUFFER_BYTES < end ? at + BUFFER_BYTES : end;
+		if (from < upto)
+			memcpy(b->memory + slot_of(b, at) * BUFFER_BYTES + (from - at),
+			       write->ptr + (from - write->offset), upto - from);
+	}
+	mlog_start_sync(base);
+}
+
+/* ---- [core] Beginning and end ---- */
+
+void mlog_allow_buffering(struct mosaic_stream *stream)
+{
+	const struct mosaic_store *store = stream->store;
+	struct mmap_log *log = mlog_of(store);
+	uint64_t n_slots = store->max_unsynced / BUFFER_BYTES;
+	if (log->buffers.n_slots > 0)
+		return;
+	log->buffers.n_slots = n_slots < BUFFERS_MOST ? (uint32_t)n_slots : BUFFERS_MOST;
+	/* With larger pages, folios can be larger than a buffer. */
+	log->buffers.is_allowed = store->options.uses_direct && n_slots >= BUFFERS_LEAST &&
+				  log->page_bytes == PAGE_BYTES &&
+				  log->base.segment_bytes % BUFFER_BYTES == 0;
+}
+
+bool mlog_end_buffers(struct log_stream *base, uint64_t to)
+{
+	struct mmap_log *log = (struct mmap_log *)base;
+	if (!log->buffers.is_on)
+		return true;
+	log->buffers.is_ending = true;
+	mlog_start_sync(base);
+	log->sync_claim = log->sync_claim < to ? log->sync_claim : to;
+	return true;
+}
+
+void mlog_free_buffers(struct mmap_buffers *b)
+{
+	release_segments(b, b->from, b->upto);
+	if (b->memory)
+		munmap(b->memory, b->n_slots * BUFFER_BYTES);
+}
