@@ -62,23 +62,35 @@ static size_t resident_pages(const struct mmap_log *log, uint8_t *from, size_t n
 	return n;
 }
 
-/* The stretch that this one continues or repeats, or the next in turn. */
-static struct warm *warm_slot(struct mmap_log *log, uint64_t from)
+static const struct warm *warm_at(const struct mmap_log *log, uint64_t offset)
 {
-	for (uint32_t i = 0; i < WARM_STRETCHES; i++)
-		if (from >= log->warm[i].from && from <= log->warm[i].upto)
-			return &log->warm[i];
-	return &log->warm[log->next_warm++ % WARM_STRETCHES];
+	return &log->warm[offset / WARM_BLOCK % WARM_BLOCKS];
+}
+
+/* `upto` may be UINT64_MAX, for the rest of the log and whatever this thread appends. */
+static void remember_warm(struct mmap_log *log, uint64_t now, uint64_t from, uint64_t upto)
+{
+	uint64_t first = from / WARM_BLOCK;
+	for (uint64_t i = first; i < first + WARM_BLOCKS && i * WARM_BLOCK < upto; i++) {
+		struct warm *w = &log->warm[i % WARM_BLOCKS];
+		if (from >= w->from && from <= w->upto && now - w->ns < WARM_NS / 2)
+			w->upto = upto; /* a pull comes back for the records that it has selected */
+		else
+			*w = (struct warm){ from, upto, now };
+		if (i * WARM_BLOCK >= log->base.end)
+			break;
+	}
 }
 
 static bool is_known_warm(const struct mmap_log *log, uint64_t now, uint64_t offset, uint32_t len)
 {
-	for (uint32_t i = 0; i < WARM_STRETCHES; i++) {
-		const struct warm *w = &log->warm[i];
-		if (offset >= w->from && offset + len <= w->upto && now - w->ns < WARM_NS)
-			return true;
-	}
-	return false;
+	const struct warm *w = warm_at(log, offset);
+	return offset >= w->from && offset + len <= w->upto && now - w->ns < WARM_NS;
+}
+
+static bool continues(const struct warm *w, uint64_t offset)
+{
+	return offset >= w->from && w->upto != UINT64_MAX && offset <= w->upto + PROBE_GAP;
 }
 
 /* Returns how many pages to probe. Looking ahead is wasted on a reader that skips far. */
@@ -86,12 +98,9 @@ static uint64_t pages_to_probe(const struct mmap_log *log, uint64_t offset)
 {
 	if (log->base.end - offset <= NEAR_BYTES)
 		return NEAR_PAGES;
-	for (uint32_t i = 0; i < WARM_STRETCHES; i++) {
-		const struct warm *w = &log->warm[i];
-		if (offset >= w->from && offset <= w->upto + PROBE_GAP && w->upto != UINT64_MAX)
-			return PROBE_PAGES;
-	}
-	return 0;
+	bool goes_on = continues(warm_at(log, offset), offset) ||
+		       continues(warm_at(log, offset - WARM_BLOCK), offset);
+	return goes_on ? PROBE_PAGES : 0;
 }
 
 /*
@@ -132,11 +141,7 @@ static bool is_warm(struct mmap_log *log, const struct log_segment *segment, uin
 	upto = upto < end ? upto : end; /* a segment may end inside a page */
 	if (upto >= log->base.end) /* and what this thread writes meanwhile */
 		upto = UINT64_MAX;
-	struct warm *w = warm_slot(log, from);
-	if (from >= w->from && from <= w->upto && now - w->ns < WARM_NS / 2)
-		w->upto = upto; /* a pull comes back for the records that its filter selected */
-	else
-		*w = (struct warm){ from, upto, now };
+	remember_warm(log, now, from, upto);
 	return true;
 }
 
@@ -250,7 +255,7 @@ static void cold_is_warm(const struct mmap_cold *cold)
 	uint64_t upto = from + cold->n_need + (cold->has_ahead ? cold->n_ahead : 0);
 	if (cold->has_ahead && cold->reaches_end) /* and what was written since */
 		upto = UINT64_MAX;
-	*warm_slot(log, from) = (struct warm){ from, upto, host->now_ns(host) };
+	remember_warm(log, host->now_ns(host), from, upto);
 }
 
 static int32_t cold_status(const struct mmap_cold *cold)

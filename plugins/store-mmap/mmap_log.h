@@ -19,7 +19,9 @@
 struct warm {
 	uint64_t from, upto, ns;
 };
-#define WARM_STRETCHES 4
+/* Each block of the log has one place for such a stretch, which it shares with distant blocks. */
+#define WARM_BLOCK (UINT64_C(256) << 10)
+#define WARM_BLOCKS 128
 
 /* What consumers read at the end stays mapped; dropping smaller parts would cost more calls. */
 #define KEEP_BEHIND (UINT64_C(4) << 20)
@@ -144,8 +146,7 @@ struct mmap_log {
 	struct mmap_remap remap;
 	struct mmap_buffers buffers;
 
-	struct warm warm[WARM_STRETCHES]; /* one for each reader, when there are few */
-	uint32_t next_warm;
+	struct warm warm[WARM_BLOCKS];
 	bool cannot_probe; /* the kernel may not be asked: what was not just brought in is cold */
 
 	struct mmap_sync sync;

@@ -467,6 +467,22 @@ static void a_reader_at_the_end_seldom_asks_the_kernel(void **state)
 	stop(&k);
 }
 
+static void many_readers_near_the_end_share_their_probes(void **state)
+{
+	enum { READERS = 8, APART = 300000, ROUNDS = 50 };
+	struct store_kit k;
+	start_cold(&k, state);
+	disk.nothing_is_resident = 0;
+	kit_append(&k, k.log, READERS * APART);
+	uint64_t from_ns = k.h.host.now_ns(&k.h.host);
+	disk.n_probes = 0;
+	for (uint64_t i = 0; i < ROUNDS * READERS; i++)
+		kit_check(&k, k.log, BYTES + i % READERS * APART, BYTES + i % READERS * APART + 100);
+	uint64_t n_beliefs = 1 + (k.h.host.now_ns(&k.h.host) - from_ns) / BELIEF_NS;
+	assert_in_range(disk.n_probes, 1, 2 * READERS * n_beliefs);
+	stop(&k);
+}
+
 /* A probe of many pages holds the core thread up as a slow send would. */
 static void what_a_read_has_fetched_ahead_is_not_asked_for(void **state)
 {
@@ -648,7 +664,9 @@ static void read_ahead_continues_before_it_is_used_up(void **state)
 static uint64_t read_beside_a_writer(struct store_kit *k)
 {
 	enum { STEP = 131072 };
-	uint64_t from_ns = k->h.host.now_ns(&k->h.host);
+	uint64_t from_ns = k->h.host.now_ns(&k->h.host) + BELIEF_NS;
+	while (k->h.host.now_ns(&k->h.host) < from_ns) /* until the last pass counts as cold */
+		loop_host_turn(&k->h, 1);
 	for (uint64_t at = 0; at + STEP < BYTES; at += STEP) {
 		struct mosaic_read read = { 0 };
 		assert_int_equal(kit_read(k, k->log, at, STEP, &read), 0);
@@ -695,6 +713,7 @@ static const struct CMUnitTest mmap_rules[] = {
 	KIT_RULE(read_ahead_is_complete_on_a_disk_with_small_requests),
 	KIT_RULE(an_existing_log_does_not_count_as_new_writes),
 	KIT_RULE(a_finished_segment_is_mapped_again_unless_it_is_pinned),
+	KIT_RULE(many_readers_near_the_end_share_their_probes),
 	KIT_RULE(a_reader_that_skips_far_probes_only_its_own_pages),
 };
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 
 #define WALK_BYTES (512u * 1024) /* of the log in view of who walks through it */
+#define CACHE_LINE UINT64_C(64)
 #define WALKS_MAX 16 /* each one takes a slice of every event-loop iteration */
 
 static int record_step(struct record_read *r);
@@ -179,6 +180,17 @@ void record_unpin(struct record_read *r)
 	r->copy = NULL;
 }
 
+/* A walk skips the bodies, so it misses the processor's cache at each record. If the next record
+ * is as long as this one, this fetches its properties and the header after it. */
+static inline void prefetch_next(const uint8_t *record, uint32_t have, uint32_t len)
+{
+	if (2 * (uint64_t)len + 2 * CACHE_LINE > have)
+		return;
+	const uint8_t *next_end = record + 2 * (size_t)len;
+	for (uint64_t at = 0; at < 4 * CACHE_LINE; at += CACHE_LINE)
+		__builtin_prefetch(next_end - 2 * CACHE_LINE + at);
+}
+
 int record_walk(const struct commit_log *log, struct cursor *c, uint64_t offset, struct message *m,
 		uint32_t *len)
 {
@@ -199,8 +211,10 @@ int record_walk(const struct commit_log *log, struct cursor *c, uint64_t offset,
 			m->phys_offset = -1;
 			return 0;
 		}
-		if (kind == RECORD_MESSAGE && m->phys_offset == (int64_t)offset)
+		if (kind == RECORD_MESSAGE && m->phys_offset == (int64_t)offset) {
+			prefetch_next(bytes, have, *len);
 			return 0;
+		}
 		if (kind != MOSAIC_E_AGAIN || *len <= have || *len > left || have < need)
 			return MOSAIC_E_CORRUPT;
 		need = *len;
