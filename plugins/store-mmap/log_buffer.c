@@ -1,6 +1,6 @@
 /*
  * Buffers for direct I/O. After allow_buffering(), a log with large syncs bypasses the page cache:
- * filling and cleaning its pages takes half of a slave's CPU time, and a slave seldom reads them.
+ * filling and cleaning its pages takes a third of a slave's CPU time, and a slave seldom reads them.
  *
  * A few buffers replace the file in the segments' mappings, around the end of the log:
  *

@@ -2,7 +2,7 @@
  * Syncs of the commit log, one at a time:
  *   mlog_start_sync  references the segments up to the end
  *   sync_run         [syncer] msync up to the end as it is by then: what is committed while the
- *                    thread wakes is covered too
+ *                    thread wakes is covered too. Buffers (log_buffer.c) are written instead
  *   sync_done        answers whom it covers; whoever still waits is covered by the next
  *
  * Gathering. Senders that wait for their answers send again when they have them. Without a pause

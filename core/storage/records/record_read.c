@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #define WALK_BYTES (512u * 1024) /* of the log in view of who walks through it */
-#define CACHE_LINE UINT64_C(64)
+#define PREFETCH_BYTES 128U      /* less than two of the smallest records */
 #define WALKS_MAX 16 /* each one takes a slice of every event-loop iteration */
 
 static int record_step(struct record_read *r);
@@ -184,11 +184,9 @@ void record_unpin(struct record_read *r)
  * is as long as this one, this fetches its properties and the header after it. */
 static inline void prefetch_next(const uint8_t *record, uint32_t have, uint32_t len)
 {
-	if (2 * (uint64_t)len + 2 * CACHE_LINE > have)
-		return;
-	const uint8_t *next_end = record + 2 * (size_t)len;
-	for (uint64_t at = 0; at < 4 * CACHE_LINE; at += CACHE_LINE)
-		__builtin_prefetch(next_end - 2 * CACHE_LINE + at);
+	uint64_t next_end = 2 * (uint64_t)len;
+	if (next_end + PREFETCH_BYTES <= have)
+		prefetch(record + next_end - PREFETCH_BYTES, 2 * PREFETCH_BYTES);
 }
 
 int record_walk(const struct commit_log *log, struct cursor *c, uint64_t offset, struct message *m,
