@@ -156,6 +156,32 @@ static void count(struct repeat_windows *w, const struct topic *topic, uint32_t 
 		t->unchecked_ms = now_ms(d);
 }
 
+static void look_for_windows(struct mosaic_timer *timer)
+{
+	const struct dedup *d = timer->data;
+	bool has_window = false;
+	EACH_VALUE(&d->tables.topics->table, const struct topic, topic) {
+		has_window |= topic->dedup_window_s > 0;
+	}
+	log_keep_cached(d->tables.log, has_window);
+}
+
+/* The timer limits the searches while many topics are created. */
+static void topics_changed(struct topics_watch *w)
+{
+	struct dedup *d = CONTAINER_OF(w, struct dedup, watch);
+	if (d->standby.due_ns == 0)
+		d->tables.host->timer_start(d->tables.host, &d->standby, SWEEP_NS);
+}
+
+void dedup_stand_by(struct dedup *d)
+{
+	d->standby = (struct mosaic_timer){ .fire = look_for_windows, .data = d };
+	d->watch = (struct topics_watch){ .changed = topics_changed };
+	topics_watch(d->tables.topics, &d->watch);
+	look_for_windows(&d->standby);
+}
+
 struct dedup *dedup_create(const struct tables *tables, struct sends *sends,
 			   const struct dedup_options *options)
 {
@@ -171,7 +197,10 @@ struct dedup *dedup_create(const struct tables *tables, struct sends *sends,
 
 void dedup_stop(struct dedup *d)
 {
+	if (d->watch.changed && !d->is_stopped)
+		topics_unwatch(&d->watch);
 	d->is_stopped = true;
+	d->tables.host->timer_stop(d->tables.host, &d->standby);
 	d->tables.host->timer_stop(d->tables.host, &d->sweep);
 }
 

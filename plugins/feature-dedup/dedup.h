@@ -29,6 +29,8 @@ struct dedup {
 	struct dedup_topic *largest; /* approximately; may be NULL */
 	uint64_t n_chunks, n_repeats;
 	struct mosaic_timer sweep;
+	struct topics_watch watch;
+	struct mosaic_timer standby; /* looks for windows on a slave */
 	struct dedup_load *load; /* NULL unless the tables are being loaded */
 	bool is_stopped;
 };
@@ -45,6 +47,8 @@ struct dedup_status {
 
 struct dedup *dedup_create(const struct tables *tables, struct sends *sends,
 			   const struct dedup_options *options);
+/* Keeps a slave's log in the page cache while a topic has a window, for a quick promotion. */
+void dedup_stand_by(struct dedup *d);
 void dedup_stop(struct dedup *d);
 void dedup_destroy(struct dedup *d);
 /* Returns the topic's table, and creates it if necessary. */

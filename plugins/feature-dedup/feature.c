@@ -22,6 +22,8 @@ static void start(void *dedup)
 	struct dedup *d = dedup;
 	if (d->tables.self->broker_id == BROKER_MASTER_ID)
 		dedup_load_start(d);
+	else
+		dedup_stand_by(d);
 }
 
 static void stop(void *dedup)

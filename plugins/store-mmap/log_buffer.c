@@ -31,9 +31,15 @@
 /* Twice the size at which the buffers are removed, which prevents flapping. */
 #define START_SYNC (2 * TINY_SYNC)
 
+static uint32_t slot_count(const struct mmap_buffers *b)
+{
+	uint64_t n = b->job.store->max_unsynced / BUFFER_BYTES;
+	return n < BUFFERS_MOST ? (uint32_t)n : BUFFERS_MOST;
+}
+
 static uint32_t slot_of(const struct mmap_buffers *b, uint64_t offset)
 {
-	return (uint32_t)(offset / BUFFER_BYTES % b->n_slots);
+	return (uint32_t)(offset / BUFFER_BYTES % slot_count(b));
 }
 
 static uint8_t *address_of(const struct mmap_segment *segment, uint64_t offset)
@@ -76,23 +82,36 @@ static void close_unless_buffered(struct mmap_segment *segment)
 	segment->direct_fd = -1;
 }
 
-/* Pinned bytes are read from the disk here, or else their user would fault on the core thread. */
+/* The pages that the core thread is about to touch are read before they replace the buffer. */
 static void map_file(struct mmap_buffers *b, struct mmap_segment *segment, uint64_t offset,
 		     bool is_pinned)
 {
-	uint8_t *at = address_of(segment, offset);
-	int flags = MAP_SHARED | MAP_FIXED | (is_pinned ? MAP_POPULATE : 0);
-	if (mmap(at, BUFFER_BYTES, PROT_READ | PROT_WRITE, flags, segment->direct_fd,
-		 (off_t)(offset - segment->base.start)) == MAP_FAILED)
+	int fd = segment->direct_fd;
+	off_t at = (off_t)(offset - segment->base.start);
+	uint8_t *map = mmap(NULL, BUFFER_BYTES, PROT_READ | PROT_WRITE, MAP_SHARED, fd, at);
+	if (map == MAP_FAILED) {
 		job_fail(&b->job, errno, "cannot map a segment of the commit log");
-	madvise(at, BUFFER_BYTES, MADV_RANDOM);
-	if (b->resume_at >= offset && b->resume_at < offset + BUFFER_BYTES)
-		madvise(address_of(segment, b->resume_at), PAGE_BYTES, MADV_POPULATE_READ);
+		return;
+	}
+	/* On old kernels, another program's read can race with a direct write, and cache zeros. */
+	posix_fadvise(fd, at, BUFFER_BYTES, POSIX_FADV_DONTNEED);
+	madvise(map, BUFFER_BYTES, MADV_RANDOM);
+	if (is_pinned) {
+		mlog_request_pages(fd, (uint64_t)at, BUFFER_BYTES);
+		madvise(map, BUFFER_BYTES, MADV_POPULATE_READ);
+	} else if (b->resume_at >= offset && b->resume_at < offset + BUFFER_BYTES) {
+		madvise(map + (b->resume_at - offset), PAGE_BYTES, MADV_POPULATE_READ);
+	}
+	if (mremap(map, BUFFER_BYTES, BUFFER_BYTES, MREMAP_MAYMOVE | MREMAP_FIXED,
+		   address_of(segment, offset)) == MAP_FAILED) {
+		job_fail(&b->job, errno, "cannot map a segment of the commit log");
+		munmap(map, BUFFER_BYTES);
+	}
 }
 
 static int create_memory(struct mmap_buffers *b)
 {
-	void *memory = mmap(NULL, b->n_slots * BUFFER_BYTES, PROT_READ | PROT_WRITE,
+	void *memory = mmap(NULL, slot_count(b) * BUFFER_BYTES, PROT_READ | PROT_WRITE,
 			    MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (memory == MAP_FAILED)
 		return errno;
@@ -151,8 +170,12 @@ static void move_done(struct job *job)
 	struct mmap_log *log = mlog_of(job->store);
 	struct mmap_buffers *b = &log->buffers;
 	release_segments(b, b->from, b->next_from);
-	for (uint64_t at = b->upto; at < b->next_upto; at += BUFFER_BYTES)
-		b->slots[slot_of(b, at)].segment = b->slots[slot_of(b, at)].next_segment;
+	b->clock += UINT32_C(1) << BUFFERS_MOST;
+	for (uint64_t at = b->upto; at < b->next_upto; at += BUFFER_BYTES) {
+		struct buffer_slot *slot = &b->slots[slot_of(b, at)];
+		*slot = (struct buffer_slot){ .segment = slot->next_segment,
+					      .placed_at = b->clock };
+	}
 	release_segments(b, b->mapped_upto, b->next_upto);
 	b->from = b->next_from;
 	b->upto = b->mapped_upto;
@@ -160,7 +183,7 @@ static void move_done(struct job *job)
 	memset(log->warm, 0, sizeof(log->warm)); /* they may describe buffers that have moved */
 	if (b->os_errno != 0) {
 		b->is_ending = true;
-		b->is_allowed = io_passes(b->os_errno);
+		b->is_allowed &= io_passes(b->os_errno);
 	} else if (b->resume_at != UINT64_MAX) {
 		b->is_on = b->is_ending = false;
 		b->off_until = log->base.end + BUFFER_BYTES; /* so that the writer gets its turn */
@@ -176,8 +199,7 @@ static void move_done(struct job *job)
 static void start_move(struct mmap_log *log)
 {
 	struct mmap_buffers *b = &log->buffers;
-	struct mosaic_store *store = log->base.stream.store;
-	for (uint32_t i = 0; i < b->n_slots; i++)
+	for (uint32_t i = 0; i < slot_count(b); i++)
 		b->slots[i].was_pinned = b->slots[i].n_pins > 0;
 	for (uint64_t at = b->upto; at < b->next_upto; at += BUFFER_BYTES) {
 		struct log_segment *segment = clog_segment_at(&log->base, at);
@@ -186,15 +208,16 @@ static void start_move(struct mmap_log *log)
 	}
 	b->os_errno = 0;
 	b->is_running = true;
-	b->job = (struct job){ .store = store, .run = move_run, .done = move_done };
-	worker_submit(&store->syncer, &b->job);
+	b->job.run = move_run;
+	b->job.done = move_done;
+	worker_submit(&b->job.store->syncer, &b->job);
 }
 
 /* Half of the buffers lie ahead of the writer. The others serve reads near the end. */
 static void plan_ahead(struct mmap_log *log)
 {
 	struct mmap_buffers *b = &log->buffers;
-	uint64_t all_bytes = b->n_slots * BUFFER_BYTES;
+	uint64_t all_bytes = slot_count(b) * BUFFER_BYTES;
 	while (b->next_upto < log->base.end + all_bytes / 2 &&
 	       clog_segment_at(&log->base, b->next_upto)) {
 		if (b->next_upto - b->next_from == all_bytes) {
@@ -227,13 +250,14 @@ bool mlog_move_buffers(struct mmap_log *log)
 		turn_on(log);
 	if (!b->is_on)
 		return false;
-	b->is_ending |= log->sync_bytes < TINY_SYNC;
+	b->is_ending |= !b->is_allowed || log->sync_bytes < TINY_SYNC;
 	b->next_from = b->from;
 	b->next_upto = b->upto;
 	b->resume_at = UINT64_MAX;
 	while (b->next_from < b->upto && b->next_from < base->begin) /* a trim waits for them */
 		b->next_from += BUFFER_BYTES;
-	if (b->is_ending && (base->synced >= base->end || base->end <= b->from)) {
+	bool is_written = base->synced >= base->end || base->end <= b->from;
+	if (b->is_ending && is_written && base->reserved == 0) {
 		b->next_from = b->upto;
 		b->resume_at = base->end - base->end % PAGE_BYTES;
 	} else if (!b->is_ending && is_active) {
@@ -269,13 +293,14 @@ uint32_t mlog_pin_buffers(struct mmap_buffers *b, uint64_t offset, uint32_t len)
 		b->slots[slot_of(b, at)].n_pins++;
 		slots |= UINT32_C(1) << slot_of(b, at);
 	}
-	return slots;
+	return slots == 0 ? 0 : b->clock | slots;
 }
 
-void mlog_unpin_buffers(struct mmap_buffers *b, uint32_t slots)
+void mlog_unpin_buffers(struct mmap_buffers *b, uint32_t pin)
 {
-	for (; slots != 0; slots &= slots - 1)
-		b->slots[__builtin_ctz(slots)].n_pins--;
+	for (uint32_t i = 0; i < BUFFERS_MOST; i++)
+		if ((pin >> i & 1) && (int32_t)(pin - b->slots[i].placed_at) >= 0)
+			b->slots[i].n_pins--;
 }
 
 /* The repair has written the file. The buffers are written through their own mapping, because the
@@ -296,16 +321,13 @@ void mlog_repaired(struct log_stream *base, const struct mosaic_write *write)
 
 /* ---- [core] Beginning and end ---- */
 
-void mlog_allow_buffering(struct mosaic_stream *stream)
+void mlog_allow_buffering(struct mosaic_stream *stream, int32_t is_on)
 {
 	const struct mosaic_store *store = stream->store;
 	struct mmap_log *log = mlog_of(store);
-	uint64_t n_slots = store->max_unsynced / BUFFER_BYTES;
-	if (log->buffers.n_slots > 0)
-		return;
-	log->buffers.n_slots = n_slots < BUFFERS_MOST ? (uint32_t)n_slots : BUFFERS_MOST;
 	/* With larger pages, folios can be larger than a buffer. */
-	log->buffers.is_allowed = store->options.uses_direct && n_slots >= BUFFERS_LEAST &&
+	log->buffers.is_allowed = is_on && store->options.uses_direct &&
+				  slot_count(&log->buffers) >= BUFFERS_LEAST &&
 				  log->page_bytes == PAGE_BYTES &&
 				  log->base.segment_bytes % BUFFER_BYTES == 0;
 }
@@ -316,6 +338,7 @@ bool mlog_end_buffers(struct log_stream *base, uint64_t to)
 	if (!log->buffers.is_on)
 		return true;
 	log->buffers.is_ending = true;
+	base->reserved = 0;
 	mlog_start_sync(base);
 	log->sync_claim = log->sync_claim < to ? log->sync_claim : to;
 	return true;
@@ -325,5 +348,5 @@ void mlog_free_buffers(struct mmap_buffers *b)
 {
 	release_segments(b, b->from, b->upto);
 	if (b->memory)
-		munmap(b->memory, b->n_slots * BUFFER_BYTES);
+		munmap(b->memory, slot_count(b) * BUFFER_BYTES);
 }

@@ -50,6 +50,23 @@ struct mmap_cold {
 
 /* ---- what is in memory ---- */
 
+/* Returns the offset from which the log lies in buffers, and stays there for now. */
+static uint64_t file_end(const struct mmap_log *log)
+{
+	const struct mmap_buffers *b = &log->buffers;
+	if (!b->is_on)
+		return UINT64_MAX;
+	return b->is_running ? b->next_from : b->from;
+}
+
+static void pin(struct mmap_log *log, struct log_segment *segment, struct mosaic_read *read)
+{
+	segment->refs++;
+	if (log->buffers.is_on)
+		read->pin[1] |= (uint64_t)mlog_pin_buffers(&log->buffers, read->offset, read->len)
+				<< 32;
+}
+
 /* How many of n_pages from `from` on are in memory without a gap. */
 static size_t resident_pages(const struct mmap_log *log, uint8_t *from, size_t n_pages)
 {
@@ -112,11 +129,12 @@ static bool is_warm(struct mmap_log *log, const struct log_segment *segment, uin
 		    uint32_t len)
 {
 	const struct mosaic_host *host = log->base.stream.store->host;
-	const struct mmap_buffers *b = &log->buffers;
-	if (b->is_on && offset >= (b->is_running ? b->next_from : b->from))
+	if (offset >= file_end(log))
 		return true;
-	if (b->is_running && offset + len > b->from) /* the file is replacing that buffer */
-		return false;
+	if (offset + len > file_end(log))
+		len = (uint32_t)(file_end(log) - offset);
+	if (log->buffers.is_running && offset + len > log->buffers.from)
+		return false; /* the file is replacing that buffer */
 	uint64_t now = host->now_ns(host);
 	if (is_known_warm(log, now, offset, len))
 		return true;
@@ -213,11 +231,11 @@ static void advise_pieces(int fd, uint64_t from, size_t n_bytes, size_t piece, s
 }
 
 /*
- * [reader] Starts to read a range into the page cache. Linux silently shortens each advice to the
- * larger of the disk's read_ahead_kb and max_sectors_kb, so ever smaller pieces fill the gaps. The
- * kernel skips pages that are already requested, so the disk gets requests as large as it allows.
+ * Linux silently shortens each advice to the larger of the disk's read_ahead_kb and max_sectors_kb,
+ * so ever smaller pieces fill the gaps. The kernel skips pages that are already requested, so the
+ * disk gets requests as large as it allows.
  */
-static void request_pages(int fd, uint64_t from, size_t n_bytes)
+void mlog_request_pages(int fd, uint64_t from, size_t n_bytes)
 {
 	(void)posix_fadvise(fd, (off_t)from, (off_t)n_bytes, POSIX_FADV_WILLNEED);
 	advise_pieces(fd, from, n_bytes, ADVICE_MAX, ADVICE_MAX);
@@ -239,7 +257,7 @@ static void cold_run(struct job *job)
 	}
 	/* No more than that: the kernel's own read-ahead, of 8 MiB on some disks, has no pace. */
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
-	request_pages(fd, cold->from, cold_bytes(cold));
+	mlog_request_pages(fd, cold->from, cold_bytes(cold));
 	if (!cold->only_asks)
 		cold_await(cold, fd);
 	close(fd);
@@ -288,7 +306,7 @@ static void cold_done(struct job *job)
 		if (!cold->is_there)
 			cold_is_warm(cold);
 	} else {
-		clog_segment_unref(cold->segment);
+		mlog_unpin(read);
 		read->ptr = NULL;
 	}
 	pace_done(&mlog_of(store)->base.pace, &cold->turn, status == 0 ? cold->n_fetched : 0);
@@ -382,14 +400,15 @@ static int32_t mlog_read_cold(struct mmap_log *log, struct log_segment *segment,
 	}
 	uint64_t in_segment = read->offset - segment->start;
 	cold->from = mlog_page_floor(log, in_segment);
-	cold->n_need = in_segment + read->len - cold->from;
+	cold->limit = limit < file_end(log) ? limit : file_end(log);
+	uint64_t end = read->offset + read->len;
+	cold->n_need = (end < cold->limit ? end : cold->limit) - segment->start - cold->from;
 	cold->lost.begin = log->base.begin;
 	cold->lost.written = log->base.synced;
 	cold->read = read;
 	cold->segment = segment;
 	cold->only_asks = cold->job.is_patient = is_scattered;
-	cold->limit = limit;
-	segment->refs++;
+	pin(log, segment, read);
 	cold->job.store = store;
 	cold->job.run = cold_run;
 	cold->job.done = cold_done;
@@ -452,9 +471,7 @@ int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool i
 	}
 	if (!is_warm(log, segment, offset, read->len))
 		return mlog_read_cold(log, segment, limit, is_scattered, read);
-	segment->refs++;
-	if (log->buffers.is_on)
-		read->pin[1] |= (uint64_t)mlog_pin_buffers(&log->buffers, offset, read->len) << 32;
+	pin(log, segment, read);
 	if (log->is_sequential && !is_scattered)
 		prefetch_next(log, offset);
 	return 0;
@@ -463,8 +480,8 @@ int32_t mlog_read(struct log_stream *base, uint64_t offset, uint32_t len, bool i
 void mlog_unpin(struct mosaic_read *read)
 {
 	struct log_segment *segment = (struct log_segment *)(uintptr_t)read->pin[0];
-	uint32_t slots = (uint32_t)(read->pin[1] >> 32);
-	if (slots != 0)
-		mlog_unpin_buffers(&mlog_of(segment->job.store)->buffers, slots);
+	uint32_t of_buffers = (uint32_t)(read->pin[1] >> 32);
+	if (of_buffers != 0)
+		mlog_unpin_buffers(&mlog_of(segment->job.store)->buffers, of_buffers);
 	clog_segment_unref(segment);
 }

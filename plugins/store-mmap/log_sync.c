@@ -53,14 +53,16 @@ static void protect_at_once(struct mmap_log *log, const struct log_segment *segm
 	uint64_t end = committed_now(log), size = log->base.segment_bytes;
 	if (end > segment->start + from + KEEP_BEHIND) /* older pages are unmapped already */
 		from = end - KEEP_BEHIND - segment->start;
-	if (upto < from + TINY_SYNC)
+	if (upto < from + TINY_SYNC || log->sync.cannot_populate)
 		return;
 	uint64_t folio = mlog_folio_bytes(log); /* msync() protects whole folios */
 	from = mlog_page_floor(log, from - from % folio);
 	upto = (upto + folio - 1) / folio * folio;
 	upto = upto < size ? upto : size;
-	if (madvise(map_of(segment) + from, upto - from, MADV_DONTNEED) == 0)
-		madvise(map_of(segment) + from, upto - from, MADV_POPULATE_READ);
+	log->sync.cannot_populate =
+		(madvise(map_of(segment) + from, upto - from, MADV_DONTNEED) != 0 ||
+		 madvise(map_of(segment) + from, upto - from, MADV_POPULATE_READ) != 0) &&
+		errno == EINVAL;
 }
 
 static void sync_segment(struct mmap_sync *sync, const struct log_segment *segment)

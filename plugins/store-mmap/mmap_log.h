@@ -41,7 +41,8 @@ struct mmap_segment {
 struct buffer_slot {
 	struct mmap_segment *segment;      /* referenced while the buffer lies in it */
 	struct mmap_segment *next_segment; /* in: referenced; the job moves the buffer there */
-	uint32_t n_pins;                   /* includes the pins of the buffer's earlier places */
+	uint32_t placed_at;                /* by `clock`; older pins are for an earlier place */
+	uint32_t n_pins;
 	bool was_pinned;                   /* in */
 };
 
@@ -60,7 +61,7 @@ struct mmap_buffers {
 	uint64_t mapped_upto; /* out: less than next_upto after an error */
 	int os_errno;         /* out: that error, which does not fail the store */
 	uint8_t *memory;      /* all slots; the first job creates it */
-	uint32_t n_slots;
+	uint32_t clock;       /* counts the jobs, above one bit for each slot */
 	struct buffer_slot slots[BUFFERS_MOST];
 };
 
@@ -121,6 +122,7 @@ struct mmap_sync {
 	uint64_t gather; /* the job waits a moment for the end to come here */
 	uint64_t ns;     /* how long one takes, smoothed */
 	bool syncs_folder;
+	bool cannot_populate; /* the kernel lacks MADV_POPULATE_READ, or the pages are locked */
 };
 
 struct mmap_log {
@@ -197,6 +199,8 @@ void mlog_commit(struct log_stream *log, uint32_t len);
 int32_t mlog_read(struct log_stream *log, uint64_t offset, uint32_t len, bool is_scattered,
 		  struct mosaic_read *read);
 void mlog_unpin(struct mosaic_read *read);
+/* [worker] Starts to read a range of a file into the page cache. */
+void mlog_request_pages(int fd, uint64_t from, size_t n_bytes);
 
 /* log_remap.c */
 /* Starts the periodic passes, unless they are running. */
@@ -208,7 +212,7 @@ void mlog_start_sync(struct log_stream *log);
 
 /* log_buffer.c */
 /* Implements the store's allow_buffering(). */
-void mlog_allow_buffering(struct mosaic_stream *stream);
+void mlog_allow_buffering(struct mosaic_stream *stream, int32_t is_on);
 /* Returns true if it has given the idle syncer a job. */
 bool mlog_move_buffers(struct mmap_log *log);
 /* Returns true if the buffers cannot be reused or removed without a sync. */
@@ -217,9 +221,9 @@ bool mlog_buffers_need_sync(const struct mmap_log *log);
 void mlog_await_buffers(struct mmap_log *log, uint32_t len);
 /* [syncer] Writes and syncs a buffered range of a segment's file. Returns 0 or an errno. */
 int mlog_write_buffers(const struct log_segment *segment, uint64_t from, uint64_t upto);
-/* Returns a bit for each slot that holds a part of the range. */
+/* Returns the argument for mlog_unpin_buffers(), or 0 if no buffer holds a part of the range. */
 uint32_t mlog_pin_buffers(struct mmap_buffers *buffers, uint64_t offset, uint32_t len);
-void mlog_unpin_buffers(struct mmap_buffers *buffers, uint32_t slots);
+void mlog_unpin_buffers(struct mmap_buffers *buffers, uint32_t pin);
 void mlog_repaired(struct log_stream *log, const struct mosaic_write *write);
 /* Begins to remove the buffers, because the end of the log moves to `to`. Returns true. */
 bool mlog_end_buffers(struct log_stream *log, uint64_t to);

@@ -28,7 +28,7 @@ static int32_t mmap_log_create(struct mosaic_store *store, struct log_stream **o
 	log->lend_upto = UINT64_MAX;
 	log->page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
 	log->tail_end = log->base.segment_bytes;
-	log->ahead.job.store = store;
+	log->ahead.job.store = log->buffers.job.store = store;
 	log->guard.timer = (struct mosaic_timer){ .fire = mlog_guard_again, .data = log };
 	log->reader.nice = READER_NICE;
 	if (worker_start(&store->helper, store->host, "store-helper") != 0 ||

@@ -91,7 +91,7 @@ static void start_buffered(struct store_kit *k)
 {
 	init_on_disk(k);
 	kit_open_at(k, 0);
-	k->ops->allow_buffering(k->log);
+	k->ops->allow_buffering(k->log, 1);
 	assert_true(becomes_buffered(k));
 }
 
@@ -100,7 +100,7 @@ static void start_with_one_segment(struct store_kit *k)
 	init_on_disk(k);
 	kit_option(k, "segment", "64MiB");
 	kit_open_at(k, 0);
-	k->ops->allow_buffering(k->log);
+	k->ops->allow_buffering(k->log, 1);
 }
 
 /* Checks the log as it is, and again as the next start finds it in the files. */
@@ -122,6 +122,10 @@ static void nothing_is_buffered_unless_the_host_allows_it(void **)
 {
 	struct store_kit k;
 	start_buffered(&k);
+	k.ops->allow_buffering(k.log, 0);
+	assert_false(becomes_buffered(&k));
+	k.ops->allow_buffering(k.log, 1);
+	assert_true(becomes_buffered(&k));
 	uint64_t end = end_of(&k);
 	assert_int_equal(kit_close(&k), 0);
 	kit_open_at(&k, end);
@@ -135,7 +139,7 @@ static void the_option_turns_buffers_off(void **)
 	init_on_disk(&k);
 	kit_option(&k, "direct", "false");
 	kit_open_at(&k, 0);
-	k.ops->allow_buffering(k.log);
+	k.ops->allow_buffering(k.log, 1);
 	assert_false(becomes_buffered(&k));
 	check_and_stop(&k);
 }
@@ -148,7 +152,7 @@ static void another_file_system_keeps_the_mapping(void **)
 	snprintf(k.dir, sizeof(k.dir), "/dev/shm/mosaic-buffers-%d", (int)getpid());
 	configure(&k);
 	kit_open_at(&k, 0);
-	k.ops->allow_buffering(k.log);
+	k.ops->allow_buffering(k.log, 1);
 	assert_false(becomes_buffered(&k));
 	check_and_stop(&k);
 }
@@ -228,18 +232,25 @@ static void an_append_may_be_larger_than_all_buffers(void **)
 	check_and_stop(&k);
 }
 
+static bool is_in_memory(const uint8_t *byte)
+{
+	unsigned char state = 0;
+	assert_int_equal(mincore((void *)((uintptr_t)byte & ~(uintptr_t)4095), 1, &state), 0);
+	return state & 1;
+}
+
 static void pinned_bytes_stay_in_memory_when_their_buffer_moves(void **)
 {
 	struct store_kit k;
 	struct mosaic_read read = {};
-	unsigned char is_present = 0;
-	start_buffered(&k);
+	start_with_one_segment(&k);
+	assert_true(becomes_buffered(&k));
 	uint64_t offset = end_of(&k) - 1;
 	assert_int_equal(k.ops->read(k.log, offset, 1, &read), 0);
-	for (int i = 0; i < 40; i++)
+	for (int i = 0; i < 70; i++)
 		append_and_sync(&k, LARGE_SYNC);
-	assert_int_equal(mincore((void *)((uintptr_t)read.ptr & ~(uintptr_t)4095), 1, &is_present), 0);
-	assert_true(is_present & 1);
+	assert_true(is_in_memory(read.ptr));
+	assert_false(is_in_memory(read.ptr + 16 * MIB)); /* the same buffer's next place */
 	assert_int_equal(read.ptr[0], kit_byte(offset));
 	k.ops->unpin(k.log, &read);
 	check_and_stop(&k);
@@ -392,7 +403,7 @@ static void live_until_killed(void **state)
 	uint64_t end = find_end(&k, kit_info(&k, k.log).begin);
 	assert_true(end >= life->synced);
 	assert_int_equal(kit_truncate(&k, k.log, end), 0);
-	k.ops->allow_buffering(k.log);
+	k.ops->allow_buffering(k.log, 1);
 	for (uint64_t n = 40 + draw(life, 60); n > 0; n--)
 		take_step(&k, life);
 	kit_append(&k, k.log, draw(life, 4 * MIB));

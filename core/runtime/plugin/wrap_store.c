@@ -168,12 +168,7 @@ DIRECT_VOID(distrust, (from), uint64_t from)
 GUARDED(repair, (write), struct mosaic_write *write)
 GUARDED(write_out, (req), struct mosaic_sync *req)
 DIRECT_VOID(limit_unwritten, (is_on), int32_t is_on)
-
-static void stream_allow_buffering(struct mosaic_stream *handle)
-{
-	const struct wrap_stream *s = of_stream(handle);
-	s->ops->allow_buffering(s->inner);
-}
+DIRECT_VOID(allow_buffering, (is_on), int32_t is_on)
 
 void wrap_store_forwarders(struct mosaic_store_ops *out)
 {

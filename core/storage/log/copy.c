@@ -103,3 +103,21 @@ void copy_start(struct log *log)
 	log->copy.scan = (struct copy_scan){ .record = log->bytes.end };
 	reveal_whole(&log->reveal, log->bytes.end);
 }
+
+static void update_buffering(const struct log *log)
+{
+	if (log->copy.may_buffer && log->bytes.is_open)
+		log->bytes.ops->allow_buffering(log->bytes.stream, !log->copy.needs_cache);
+}
+
+void copy_allow_buffering(struct log *log)
+{
+	log->copy.may_buffer = true;
+	update_buffering(log);
+}
+
+void log_keep_cached(struct log *log, bool is_needed)
+{
+	log->copy.needs_cache = is_needed;
+	update_buffering(log);
+}

@@ -23,11 +23,14 @@ struct copy_scan {
 
 struct copy {
 	struct copy_scan scan; /* records below scan.record are whole */
+	bool may_buffer, needs_cache;
 };
 
 /* An open log, that appends nothing by itself from now on. What there is of a record that did not
  * come whole, a restart cuts. */
 void copy_start(struct log *log);
+/* Lets the store keep unsynced bytes in its own memory, and bypass the page cache. */
+void copy_allow_buffering(struct log *log);
 /*
  * Bytes of the master's log from `at` on, all of one segment. Returns how many are in the log now:
  * all or, without room (commit_log_wait_room), none. MOSAIC_E_INVAL: `at` is not the log's end, or

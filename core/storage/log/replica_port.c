@@ -142,10 +142,10 @@ static void port_allow_buffering(void *ctx)
 {
 	struct replica *r = ctx;
 	const struct commit_log *bytes = &r->config.log->bytes;
-	if (r->role != MOSAIC_ROLE_SLAVE || !bytes->is_copy || !bytes->ops->allow_buffering)
+	if (!bytes->is_copy || !bytes->ops->allow_buffering)
 		return;
 	r->port.store_caps &= ~MOSAIC_STORE_CAP_CRASH;
-	bytes->ops->allow_buffering(bytes->stream);
+	copy_allow_buffering(r->config.log);
 }
 
 /* ---- epochs ---- */

@@ -318,12 +318,12 @@ struct mosaic_store_ops {
 	int32_t (*sync_queues_gradually)(struct mosaic_store *store, struct mosaic_req *req);
 
 	/*
-	 * [core] since 1.6, may be NULL: tells the store that, until close(), the host relies on no
-	 * new byte of the commit log before sync() has covered it. A store with
-	 * MOSAIC_STORE_CAP_CRASH may then keep such bytes in the process's memory alone. The host
-	 * calls it only for a slave, whose log is seldom read again.
+	 * [core] since 1.6, may be NULL: tells a slave's store whether it may bypass the page
+	 * cache, because the commit log is seldom read again. Initially it may not. From the first
+	 * call until close(), the host relies on no new byte before sync() has covered it, so even
+	 * a store with MOSAIC_STORE_CAP_CRASH may keep such bytes in the process's memory alone.
 	 */
-	void (*allow_buffering)(struct mosaic_stream *commit_log);
+	void (*allow_buffering)(struct mosaic_stream *commit_log, int32_t is_on);
 };
 
 #ifdef __cplusplus
