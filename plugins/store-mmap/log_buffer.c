@@ -1,6 +1,6 @@
 /*
  * Buffers for direct I/O. After allow_buffering(), a log with large syncs bypasses the page cache:
- * filling and cleaning its pages takes a third of a slave's CPU time, and a slave seldom reads them.
+ * its pages cost a slave a third of its CPU time, and are seldom read.
  *
  * A few buffers replace the file in the segments' mappings, around the end of the log:
  *
@@ -49,17 +49,15 @@ static uint8_t *address_of(const struct mmap_segment *segment, uint64_t offset)
 
 /* ---- [syncer] ---- */
 
-int mlog_write_buffers(const struct log_segment *base, uint64_t from, uint64_t upto)
+int mlog_write_buffers(const struct mmap_segment *segment, uint64_t from, uint64_t upto)
 {
-	const struct mmap_segment *segment = (const struct mmap_segment *)base;
 	uint64_t first = from - from % PAGE_BYTES, last = upto - upto % PAGE_BYTES;
 	/* The rest of the last page has stale bytes, and the writer is changing them. */
 	alignas(PAGE_BYTES) uint8_t page[PAGE_BYTES] = {};
 	memcpy(page, segment->map + last, upto - last);
 	struct iovec iov[] = { { segment->map + first, last - first },
 			       { page, upto > last ? PAGE_BYTES : 0 } };
-	int rc = io_pwritev(segment->direct_fd, iov, 2, first);
-	return rc == 0 ? io_sync(segment->direct_fd, false) : rc;
+	return io_pwritev(segment->direct_fd, iov, 2, first);
 }
 
 /* Other file systems may need new blocks for a write, or keep stale pages in their cache. */
@@ -97,7 +95,7 @@ static void map_file(struct mmap_buffers *b, struct mmap_segment *segment, uint6
 	posix_fadvise(fd, at, BUFFER_BYTES, POSIX_FADV_DONTNEED);
 	madvise(map, BUFFER_BYTES, MADV_RANDOM);
 	if (is_pinned) {
-		mlog_request_pages(fd, (uint64_t)at, BUFFER_BYTES);
+		io_request_pages(fd, (uint64_t)at, BUFFER_BYTES);
 		madvise(map, BUFFER_BYTES, MADV_POPULATE_READ);
 	} else if (b->resume_at >= offset && b->resume_at < offset + BUFFER_BYTES) {
 		madvise(map + (b->resume_at - offset), PAGE_BYTES, MADV_POPULATE_READ);
@@ -159,6 +157,11 @@ static void move_run(struct job *job)
 
 /* ---- [core] Moving the buffers ---- */
 
+static void resume_syncer(struct log_stream *log)
+{
+	log->stream.store->engine->start_sync(log);
+}
+
 static void release_segments(struct mmap_buffers *b, uint64_t from, uint64_t upto)
 {
 	for (uint64_t at = from; at < upto; at += BUFFER_BYTES)
@@ -191,9 +194,9 @@ static void move_done(struct job *job)
 	if (job->status != 0)
 		store_fail(job->store, MOSAIC_E_IO, job->os_errno, job->what, LOG_FOLDER);
 	clog_cut_step(&log->base);
-	mlog_look_ahead(&log->base);
+	job->store->engine->look_ahead(&log->base);
 	clog_tell_room(&log->base, 0);
-	mlog_start_sync(&log->base);
+	resume_syncer(&log->base);
 }
 
 static void start_move(struct mmap_log *log)
@@ -280,7 +283,7 @@ void mlog_await_buffers(struct mmap_log *log, uint32_t len)
 {
 	log->buffers.is_ending |= len > BUFFER_BYTES;
 	log->buffers.is_awaited = true;
-	mlog_start_sync(&log->base);
+	resume_syncer(&log->base);
 }
 
 /* ---- [core] Reading and repairing ---- */
@@ -316,7 +319,7 @@ void mlog_repaired(struct log_stream *base, const struct mosaic_write *write)
 			memcpy(b->memory + slot_of(b, at) * BUFFER_BYTES + (from - at),
 			       write->ptr + (from - write->offset), upto - from);
 	}
-	mlog_start_sync(base);
+	resume_syncer(base);
 }
 
 /* ---- [core] Beginning and end ---- */
@@ -339,7 +342,7 @@ bool mlog_end_buffers(struct log_stream *base, uint64_t to)
 		return true;
 	log->buffers.is_ending = true;
 	base->reserved = 0;
-	mlog_start_sync(base);
+	resume_syncer(base);
 	log->sync_claim = log->sync_claim < to ? log->sync_claim : to;
 	return true;
 }

@@ -27,8 +27,6 @@
 #define WARM_NS UINT64_C(50000000)     /* how long a probe is believed: 50 ms */
 #define READ_AHEAD ((size_t)512 << 10) /* most that a read waits for beyond its own bytes */
 #define READ_STEP ((size_t)64 << 10)
-#define ADVICE_MAX ((size_t)256 << 10) /* the range of small disks' limits for one request */
-#define ADVICE_MIN ((size_t)32 << 10)
 #define READ_ON_GAP (UINT64_C(256) << 10) /* so near to the end of the last one is reading on */
 
 struct mmap_cold {
@@ -221,28 +219,6 @@ static void cold_await(struct mmap_cold *cold, int fd)
 		cold_failed(cold, fd);
 }
 
-/* [reader] Advises the `piece` bytes at from + piece, and again after every `stride` bytes. */
-static void advise_pieces(int fd, uint64_t from, size_t n_bytes, size_t piece, size_t stride)
-{
-	for (size_t at = piece; at < n_bytes; at += stride)
-		(void)posix_fadvise(fd, (off_t)(from + at),
-				    (off_t)(n_bytes - at < piece ? n_bytes - at : piece),
-				    POSIX_FADV_WILLNEED);
-}
-
-/*
- * Linux silently shortens each advice to the larger of the disk's read_ahead_kb and max_sectors_kb,
- * so ever smaller pieces fill the gaps. The kernel skips pages that are already requested, so the
- * disk gets requests as large as it allows.
- */
-void mlog_request_pages(int fd, uint64_t from, size_t n_bytes)
-{
-	(void)posix_fadvise(fd, (off_t)from, (off_t)n_bytes, POSIX_FADV_WILLNEED);
-	advise_pieces(fd, from, n_bytes, ADVICE_MAX, ADVICE_MAX);
-	for (size_t piece = ADVICE_MAX / 2; piece >= ADVICE_MIN; piece /= 2)
-		advise_pieces(fd, from, n_bytes, piece, 2 * piece);
-}
-
 static void cold_run(struct job *job)
 {
 	struct mmap_cold *cold = (struct mmap_cold *)job;
@@ -257,7 +233,7 @@ static void cold_run(struct job *job)
 	}
 	/* No more than that: the kernel's own read-ahead, of 8 MiB on some disks, has no pace. */
 	(void)posix_fadvise(fd, 0, 0, POSIX_FADV_RANDOM);
-	mlog_request_pages(fd, cold->from, cold_bytes(cold));
+	io_request_pages(fd, cold->from, cold_bytes(cold));
 	if (!cold->only_asks)
 		cold_await(cold, fd);
 	close(fd);

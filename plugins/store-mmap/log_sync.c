@@ -12,7 +12,8 @@
  * to send than to sync, so two of them in turn keep both the disk and the processor busy.
  *
  * Failure modes: any error is final (store_fail): the kernel may have dropped what it could not
- * write, and tells of it once.
+ * write, and tells of it once. Only a write of buffers to a full disk is repeated, because its
+ * bytes are still in memory. That happens if a copy shares the file's blocks (log_guard.c).
  */
 #include "mmap_log.h"
 
@@ -24,6 +25,7 @@
 
 #define GATHER_MOST_NS UINT64_C(50000)
 #define GATHER_STEP_NS 8000
+#define RETRY_NS UINT64_C(500000000)
 
 /* ---- [syncer] ---- */
 
@@ -65,6 +67,14 @@ static void protect_at_once(struct mmap_log *log, const struct log_segment *segm
 		errno == EINVAL;
 }
 
+static int sync_buffers(struct mmap_sync *sync, const struct mmap_segment *segment, uint64_t from,
+			uint64_t upto)
+{
+	int rc = mlog_write_buffers(segment, from, upto);
+	sync->lacks_space = rc == ENOSPC || rc == EDQUOT;
+	return rc == 0 ? io_sync(segment->direct_fd, false) : rc;
+}
+
 static void sync_segment(struct mmap_sync *sync, const struct log_segment *segment)
 {
 	const struct mosaic_store *store = sync->job.store;
@@ -82,7 +92,7 @@ static void sync_segment(struct mmap_sync *sync, const struct log_segment *segme
 	if (mapped > start && msync(map_of(segment) + page, mapped - page, MS_SYNC) != 0)
 		rc = errno;
 	if (rc == 0 && end > mapped)
-		rc = mlog_write_buffers(segment, mapped, end);
+		rc = sync_buffers(sync, (const struct mmap_segment *)segment, mapped, end);
 	if (rc != 0)
 		job_fail(&sync->job, io_passes(rc) ? EIO : rc, "cannot sync the commit log");
 }
@@ -98,10 +108,10 @@ static void sync_run(struct job *job)
 	if (upto < sync->upto)
 		sync->upto = upto;
 	uint64_t began = host->now_ns(host);
-	for (uint32_t i = 0; i < sync->n_segments; i++)
+	for (uint32_t i = 0; i < sync->n_segments && job->status == 0; i++)
 		if (sync->upto > sync->segments[i]->start)
 			sync_segment(sync, sync->segments[i]);
-	if (sync->syncs_folder) {
+	if (sync->syncs_folder && job->status == 0) {
 		int rc = io_sync_folder(job->store->dir_fd, LOG_FOLDER);
 		if (rc != 0)
 			job_fail(job, rc, "cannot sync the commit log directory");
@@ -112,6 +122,11 @@ static void sync_run(struct job *job)
 
 /* ---- [core] ---- */
 
+void mlog_retry_sync(struct mosaic_timer *timer)
+{
+	mlog_start_sync(timer->data);
+}
+
 static void sync_done(struct job *job)
 {
 	struct mosaic_store *store = job->store;
@@ -120,6 +135,11 @@ static void sync_done(struct job *job)
 	for (uint32_t i = 0; i < sync->n_segments; i++)
 		clog_segment_unref(sync->segments[i]);
 	sync->is_running = false;
+	if (sync->lacks_space && !store->is_closing) {
+		log->is_folder_dirty |= sync->syncs_folder;
+		store->host->timer_start(store->host, &sync->retry, RETRY_NS);
+		return;
+	}
 	if (job->status != 0) { /* final: the kernel may have dropped what it could not write */
 		store_fail(store, MOSAIC_E_IO, job->os_errno, job->what, LOG_FOLDER);
 		clog_cut_step(&log->base);
@@ -172,7 +192,7 @@ void mlog_start_sync(struct log_stream *base)
 	struct mmap_log *log = (struct mmap_log *)base;
 	struct mmap_sync *sync = &log->sync;
 	if (sync->is_running || log->buffers.is_running || base->is_writing_again ||
-	    (log->buffers.is_on && base->is_repairing_tail))
+	    sync->retry.due_ns != 0 || (log->buffers.is_on && base->is_repairing_tail))
 		return;
 	if (mlog_move_buffers(log) || !(is_sync_due(base) || mlog_buffers_need_sync(log)))
 		return;
@@ -184,6 +204,7 @@ void mlog_start_sync(struct log_stream *base)
 	atomic_store_explicit(&log->committed, base->end, memory_order_release);
 	sync->syncs_folder = log->is_folder_dirty;
 	log->is_folder_dirty = false;
+	sync->lacks_space = false;
 	sync->is_running = true;
 	sync->job = (struct job){
 		.store = base->stream.store, .run = sync_run, .done = sync_done, .waits_out = true

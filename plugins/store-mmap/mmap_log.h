@@ -122,6 +122,8 @@ struct mmap_sync {
 	uint64_t gather; /* the job waits a moment for the end to come here */
 	uint64_t ns;     /* how long one takes, smoothed */
 	bool syncs_folder;
+	bool lacks_space;          /* out: buffers could not be written */
+	struct mosaic_timer retry; /* after that */
 	bool cannot_populate; /* the kernel lacks MADV_POPULATE_READ, or the pages are locked */
 };
 
@@ -199,8 +201,6 @@ void mlog_commit(struct log_stream *log, uint32_t len);
 int32_t mlog_read(struct log_stream *log, uint64_t offset, uint32_t len, bool is_scattered,
 		  struct mosaic_read *read);
 void mlog_unpin(struct mosaic_read *read);
-/* [worker] Starts to read a range of a file into the page cache. */
-void mlog_request_pages(int fd, uint64_t from, size_t n_bytes);
 
 /* log_remap.c */
 /* Starts the periodic passes, unless they are running. */
@@ -209,6 +209,7 @@ void mlog_schedule_remap(struct mmap_log *log);
 /* log_sync.c */
 /* Gives an idle syncer its next job: moving the buffers, or else a sync, if either is due. */
 void mlog_start_sync(struct log_stream *log);
+void mlog_retry_sync(struct mosaic_timer *timer);
 
 /* log_buffer.c */
 /* Implements the store's allow_buffering(). */
@@ -219,8 +220,8 @@ bool mlog_move_buffers(struct mmap_log *log);
 bool mlog_buffers_need_sync(const struct mmap_log *log);
 /* Call it if the buffers lack `len` bytes. room() completes when they have changed. */
 void mlog_await_buffers(struct mmap_log *log, uint32_t len);
-/* [syncer] Writes and syncs a buffered range of a segment's file. Returns 0 or an errno. */
-int mlog_write_buffers(const struct log_segment *segment, uint64_t from, uint64_t upto);
+/* [syncer] Writes a buffered range of a segment's file. Returns 0 or an errno. */
+int mlog_write_buffers(const struct mmap_segment *segment, uint64_t from, uint64_t upto);
 /* Returns the argument for mlog_unpin_buffers(), or 0 if no buffer holds a part of the range. */
 uint32_t mlog_pin_buffers(struct mmap_buffers *buffers, uint64_t offset, uint32_t len);
 void mlog_unpin_buffers(struct mmap_buffers *buffers, uint32_t pin);

@@ -30,6 +30,7 @@ static int32_t mmap_log_create(struct mosaic_store *store, struct log_stream **o
 	log->tail_end = log->base.segment_bytes;
 	log->ahead.job.store = log->buffers.job.store = store;
 	log->guard.timer = (struct mosaic_timer){ .fire = mlog_guard_again, .data = log };
+	log->sync.retry = (struct mosaic_timer){ .fire = mlog_retry_sync, .data = log };
 	log->reader.nice = READER_NICE;
 	if (worker_start(&store->helper, store->host, "store-helper") != 0 ||
 	    worker_start(&store->syncer, store->host, "store-sync") != 0 ||
@@ -81,6 +82,8 @@ static void mmap_hurry(struct log_stream *log)
 	const struct mosaic_host *host = log->stream.store->host;
 	host->timer_stop(host, &((struct mmap_log *)log)->guard.timer);
 	host->timer_stop(host, &((struct mmap_log *)log)->remap.timer);
+	host->timer_stop(host, &((struct mmap_log *)log)->sync.retry);
+	mlog_start_sync(log); /* a last attempt */
 }
 
 /* The writer and the syncer work on the same mapped pages: a cut waits for neither. It waits until

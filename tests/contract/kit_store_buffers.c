@@ -10,6 +10,7 @@
 #include <linux/magic.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/vfs.h>
@@ -336,6 +337,40 @@ static void store_04_a_failed_write_or_sync_of_buffers_is_final(void **)
 	assert_failure_is_final(&faults.fdatasync, EIO);
 }
 
+static void sync_on_a_full_disk(struct store_kit *k, struct mosaic_sync *sync, uint32_t *n_done)
+{
+	start_buffered(k);
+	__atomic_store_n(&faults.only_thread, "store-sync", __ATOMIC_SEQ_CST);
+	fault_set(&faults.pwritev, ENOSPC);
+	*sync = (struct mosaic_sync){ .upto = end_of(k) };
+	kit_expect(&sync->req, n_done);
+	assert_int_equal(k->ops->sync(k->log, sync), MOSAIC_PENDING);
+	assert_false(loop_host_until(&k->h, n_done, 100));
+}
+
+static void a_write_to_a_full_disk_waits_for_space(void **)
+{
+	struct store_kit k;
+	struct mosaic_sync sync;
+	uint32_t n_done;
+	sync_on_a_full_disk(&k, &sync, &n_done);
+	fault_set(&faults.pwritev, 0);
+	kit_wait(&k, &n_done);
+	assert_int_equal(sync.req.status, 0);
+	check_and_stop(&k);
+}
+
+static void closing_does_not_wait_for_space(void **)
+{
+	struct store_kit k;
+	struct mosaic_sync sync;
+	uint32_t n_done;
+	sync_on_a_full_disk(&k, &sync, &n_done);
+	assert_int_equal(kit_close(&k), MOSAIC_E_FATAL);
+	assert_true(n_done == 1 && sync.req.status < 0);
+	kit_fini(&k);
+}
+
 /* ---- all of it in random order, and a kill ---- */
 
 struct life {
@@ -356,15 +391,16 @@ static void take_step(struct store_kit *k, struct life *life)
 	struct mosaic_stream_info info = kit_info(k, k->log);
 	uint64_t back = draw(life, 3 * MIB), choice = draw(life, 100);
 	uint64_t recent = info.end - info.begin > back ? info.end - back : info.end;
+	uint64_t durable = life->synced < recent ? life->synced : recent;
 	if (choice < 2) {
-		life->synced = life->synced < recent ? life->synced : recent;
+		life->synced = durable;
 		assert_int_equal(kit_truncate(k, k->log, recent), 0);
 	} else if (choice < 8) {
-		assert_int_equal(kit_trim(k, k->log, life->synced < recent ? life->synced : recent), 0);
+		assert_int_equal(kit_trim(k, k->log, durable), 0);
 	} else if (choice < 20) {
 		kit_check(k, k->log, recent, info.end);
-	} else if (choice < 24 && recent < info.end) {
-		assert_int_equal(repair(k, life->synced > info.begin ? life->synced - 1 : recent), 0);
+	} else if (choice < 24 && life->synced > info.begin) {
+		assert_int_equal(repair(k, life->synced - 1), 0);
 	} else if (choice < 60) {
 		kit_append(k, k->log, draw(life, 600 * KIB));
 	} else {
@@ -415,7 +451,8 @@ static void store_05_a_kill_keeps_the_synced_bytes_and_leaves_no_gap(void **)
 	struct store_kit k;
 	struct life *life = mmap(NULL, sizeof(*life), PROT_READ | PROT_WRITE,
 				 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-	assert_true(life != MAP_FAILED);
+	if (life == MAP_FAILED)
+		abort();
 	init_on_disk(&k);
 	memcpy(life->dir, k.dir, sizeof(life->dir));
 	life->seed = case_number("CRASH_SEED", 1);
@@ -447,6 +484,8 @@ int main(void)
 		cmocka_unit_test(a_trim_takes_the_buffers_out_of_its_segments),
 		cmocka_unit_test(the_next_sync_does_not_undo_a_repair),
 		cmocka_unit_test(store_04_a_failed_write_or_sync_of_buffers_is_final),
+		cmocka_unit_test(a_write_to_a_full_disk_waits_for_space),
+		cmocka_unit_test(closing_does_not_wait_for_space),
 		cmocka_unit_test(store_05_a_kill_keeps_the_synced_bytes_and_leaves_no_gap),
 	};
 	return cases_run_alone("buffers", tests, sizeof(tests) / sizeof(tests[0]), NULL);

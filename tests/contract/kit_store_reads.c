@@ -467,22 +467,6 @@ static void a_reader_at_the_end_seldom_asks_the_kernel(void **state)
 	stop(&k);
 }
 
-static void many_readers_near_the_end_share_their_probes(void **state)
-{
-	enum { READERS = 8, APART = 300000, ROUNDS = 50 };
-	struct store_kit k;
-	start_cold(&k, state);
-	disk.nothing_is_resident = 0;
-	kit_append(&k, k.log, READERS * APART);
-	uint64_t from_ns = k.h.host.now_ns(&k.h.host);
-	disk.n_probes = 0;
-	for (uint64_t i = 0; i < ROUNDS * READERS; i++)
-		kit_check(&k, k.log, BYTES + i % READERS * APART, BYTES + i % READERS * APART + 100);
-	uint64_t n_beliefs = 1 + (k.h.host.now_ns(&k.h.host) - from_ns) / BELIEF_NS;
-	assert_in_range(disk.n_probes, 1, 2 * READERS * n_beliefs);
-	stop(&k);
-}
-
 /* A probe of many pages holds the core thread up as a slow send would. */
 static void what_a_read_has_fetched_ahead_is_not_asked_for(void **state)
 {
@@ -631,6 +615,22 @@ static void a_finished_segment_is_mapped_again_unless_it_is_pinned(void **state)
 	k.ops->unpin(k.log, &pinned);
 	await_new_mapping(&k, 0);
 	kit_check(&k, k.log, 0, BYTES + SEGMENT);
+	stop(&k);
+}
+
+static void many_readers_near_the_end_share_their_probes(void **state)
+{
+	enum { READERS = 8, APART = 300000, ROUNDS = 50 };
+	struct store_kit k;
+	start_cold(&k, state);
+	disk.nothing_is_resident = 0;
+	kit_append(&k, k.log, READERS * APART);
+	uint64_t from_ns = k.h.host.now_ns(&k.h.host);
+	disk.n_probes = 0;
+	for (uint64_t i = 0; i < ROUNDS * READERS; i++)
+		read_and_unpin(&k, BYTES + i % READERS * APART);
+	uint64_t n_beliefs = 1 + (k.h.host.now_ns(&k.h.host) - from_ns) / BELIEF_NS;
+	assert_in_range(disk.n_probes, 1, 2 * READERS * n_beliefs);
 	stop(&k);
 }
 

@@ -22,6 +22,8 @@
 #define SMALL_FILE_MAX (256u << 20)
 #define AGAIN_BYTES ((size_t)256 << 10)
 #define DIRECT_ALIGN 4096
+#define ADVICE_MAX ((size_t)256 << 10) /* the range of small disks' limits for one request */
+#define ADVICE_MIN ((size_t)32 << 10)
 #define EXTENTS_PER_CALL 64
 /* Descriptors for what is opened and closed again: a sixteenth of all, within these. */
 #define KEPT_LEAST 8
@@ -123,6 +125,28 @@ int64_t io_pread(int fd, void *buf, size_t len, uint64_t offset)
 		done += (size_t)n;
 	}
 	return (int64_t)done;
+}
+
+/* Advises the `piece` bytes at from + piece, and again after every `stride` bytes. */
+static void advise_pieces(int fd, uint64_t from, size_t n_bytes, size_t piece, size_t stride)
+{
+	for (size_t at = piece; at < n_bytes; at += stride)
+		(void)posix_fadvise(fd, (off_t)(from + at),
+				    (off_t)(n_bytes - at < piece ? n_bytes - at : piece),
+				    POSIX_FADV_WILLNEED);
+}
+
+/*
+ * Linux silently shortens each advice to the larger of the disk's read_ahead_kb and max_sectors_kb,
+ * so ever smaller pieces fill the gaps. The kernel skips pages that are already requested, so the
+ * disk gets requests as large as it allows.
+ */
+void io_request_pages(int fd, uint64_t from, size_t n_bytes)
+{
+	(void)posix_fadvise(fd, (off_t)from, (off_t)n_bytes, POSIX_FADV_WILLNEED);
+	advise_pieces(fd, from, n_bytes, ADVICE_MAX, ADVICE_MAX);
+	for (size_t piece = ADVICE_MAX / 2; piece >= ADVICE_MIN; piece /= 2)
+		advise_pieces(fd, from, n_bytes, piece, 2 * piece);
 }
 
 int io_pwritev(int fd, struct iovec *iov, int n, uint64_t offset)

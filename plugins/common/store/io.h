@@ -44,6 +44,8 @@ struct file_id io_file_id(int dir_fd, const char *path);
 
 /* Bytes read (less at the end of the file), or -errno. */
 int64_t io_pread(int fd, void *buf, size_t len, uint64_t offset);
+/* Starts to read a range into the page cache. */
+void io_request_pages(int fd, uint64_t from, size_t n_bytes);
 int io_pwrite(int fd, const void *buf, size_t len, uint64_t offset);
 /* Changes the vector. */
 int io_pwritev(int fd, struct iovec *iov, int n, uint64_t offset);
