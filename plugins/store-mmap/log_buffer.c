@@ -12,8 +12,9 @@
  * to the front, and maps the file in their place. The writer waits at `upto`, so a kill loses only
  * the end of the log and leaves no gap.
  *
- * The buffers are removed if syncs become small, before a truncation, or for an append that is
- * larger than one buffer. The writer then waits until they are synced and the file is back.
+ * The buffers are removed if the host forbids them, if syncs become small, if one cannot be mapped,
+ * before a truncation, and for an append that is larger than one buffer. The writer then waits
+ * until they are synced and the file is back.
  */
 #include "mmap_log.h"
 
@@ -184,9 +185,10 @@ static void move_done(struct job *job)
 	b->upto = b->mapped_upto;
 	b->is_running = b->is_awaited = false;
 	memset(log->warm, 0, sizeof(log->warm)); /* they may describe buffers that have moved */
+	log->warm_end = (struct warm){};
 	if (b->os_errno != 0) {
 		b->is_ending = true;
-		b->is_allowed &= io_passes(b->os_errno);
+		b->is_refused = !io_passes(b->os_errno);
 	} else if (b->resume_at != UINT64_MAX) {
 		b->is_on = b->is_ending = false;
 		b->off_until = log->base.end + BUFFER_BYTES; /* so that the writer gets its turn */
@@ -248,8 +250,8 @@ bool mlog_move_buffers(struct mmap_log *log)
 	const struct log_stream *base = &log->base;
 	const struct mosaic_store *store = base->stream.store;
 	bool is_active = !store->is_broken && !store->is_closing && !base->cut;
-	if (!b->is_on && b->is_allowed && is_active && log->sync_bytes >= START_SYNC &&
-	    base->end >= b->off_until && !log->ahead.is_running)
+	if (!b->is_on && b->is_allowed && !b->is_refused && is_active &&
+	    log->sync_bytes >= START_SYNC && base->end >= b->off_until && !log->ahead.is_running)
 		turn_on(log);
 	if (!b->is_on)
 		return false;

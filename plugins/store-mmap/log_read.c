@@ -82,30 +82,33 @@ static const struct warm *warm_at(const struct mmap_log *log, uint64_t offset)
 	return &log->warm[offset / WARM_BLOCK % WARM_BLOCKS];
 }
 
+static void note_warm(struct warm *w, uint64_t now, uint64_t from, uint64_t upto)
+{
+	if (from >= w->from && from <= w->upto && now - w->ns < WARM_NS / 2)
+		w->upto = upto; /* a pull comes back for the records that its filter selected */
+	else
+		*w = (struct warm){ from, upto, now };
+}
+
 /* `upto` may be UINT64_MAX, for the rest of the log and whatever this thread appends. */
 static void remember_warm(struct mmap_log *log, uint64_t now, uint64_t from, uint64_t upto)
 {
-	uint64_t first = from / WARM_BLOCK;
-	for (uint64_t i = first; i < first + WARM_BLOCKS && i * WARM_BLOCK < upto; i++) {
-		struct warm *w = &log->warm[i % WARM_BLOCKS];
-		if (from >= w->from && from <= w->upto && now - w->ns < WARM_NS / 2)
-			w->upto = upto; /* a pull comes back for the records that it has selected */
-		else
-			*w = (struct warm){ from, upto, now };
-		if (i * WARM_BLOCK >= log->base.end)
-			break;
+	if (upto == UINT64_MAX) {
+		note_warm(&log->warm_end, now, from, upto);
+		upto = log->base.end;
 	}
+	for (uint64_t block = from / WARM_BLOCK; block * WARM_BLOCK < upto; block++)
+		note_warm(&log->warm[block % WARM_BLOCKS], now, from, upto);
 }
 
-static bool is_known_warm(const struct mmap_log *log, uint64_t now, uint64_t offset, uint32_t len)
+static bool covers(const struct warm *w, uint64_t now, uint64_t offset, uint32_t len)
 {
-	const struct warm *w = warm_at(log, offset);
 	return offset >= w->from && offset + len <= w->upto && now - w->ns < WARM_NS;
 }
 
 static bool continues(const struct warm *w, uint64_t offset)
 {
-	return offset >= w->from && w->upto != UINT64_MAX && offset <= w->upto + PROBE_GAP;
+	return offset >= w->from && offset <= w->upto + PROBE_GAP;
 }
 
 /* Returns how many pages to probe. Looking ahead is wasted on a reader that skips far. */
@@ -134,7 +137,8 @@ static bool is_warm(struct mmap_log *log, const struct log_segment *segment, uin
 	if (log->buffers.is_running && offset + len > log->buffers.from)
 		return false; /* the file is replacing that buffer */
 	uint64_t now = host->now_ns(host);
-	if (is_known_warm(log, now, offset, len))
+	if (covers(&log->warm_end, now, offset, len) ||
+	    covers(warm_at(log, offset), now, offset, len))
 		return true;
 	uint64_t in_segment = offset - segment->start;
 	uint64_t page = log->page_bytes, from = mlog_page_floor(log, in_segment);

@@ -51,6 +51,7 @@ struct mmap_buffers {
 	struct job job; /* first */
 	bool is_running;
 	bool is_allowed;
+	bool is_refused; /* by the kernel or the file system, for good */
 	bool is_on;      /* bytes from `from` on may only be appended to buffers */
 	bool is_ending;  /* nothing is appended until the buffers are removed */
 	bool is_awaited; /* by the writer */
@@ -61,7 +62,7 @@ struct mmap_buffers {
 	uint64_t mapped_upto; /* out: less than next_upto after an error */
 	int os_errno;         /* out: that error, which does not fail the store */
 	uint8_t *memory;      /* all slots; the first job creates it */
-	uint32_t clock;       /* counts the jobs, above one bit for each slot */
+	uint32_t clock;       /* counts the jobs in 24 bits; the low 8 are for a pin's slots */
 	struct buffer_slot slots[BUFFERS_MOST];
 };
 
@@ -151,6 +152,7 @@ struct mmap_log {
 	struct mmap_buffers buffers;
 
 	struct warm warm[WARM_BLOCKS];
+	struct warm warm_end; /* reaches the end of the log, with whatever is appended to it */
 	bool cannot_probe; /* the kernel may not be asked: what was not just brought in is cold */
 
 	struct mmap_sync sync;

@@ -135,8 +135,9 @@ static const struct mosaic_option options[] = {
 	  "ahead of the write position. The actual amount follows the write rate" },
 	{ "direct", MOSAIC_T_BOOL, 0, offsetof(struct store_options, uses_direct), "true", NULL,
 	  NULL, NULL,
-	  "Lets a busy slave write its commit log with direct I/O if its master waits for that "
-	  "disk. This saves CPU time, but after a failover, a backlog is not in the page cache" },
+	  "Lets a busy slave write its commit log with direct I/O if its master waits for the "
+	  "slave's syncs. This saves CPU time, but after a failover, a backlog is not in the page "
+	  "cache" },
 };
 
 MOSAIC_PLUGIN(MOSAIC_KIND_STORE, MOSAIC_OPTIONS(struct store_options, options),

@@ -10,6 +10,7 @@
 #include "wire/reasons.h"
 #include <stdlib.h>
 
+#define QUOTED_MAX 100 /* a longer value could push the reason out of a remark */
 #define LINES_MAX 10000
 #define NAMES_SHOWN_MAX 1000 /* bytes of names without an effect in an answer */
 
@@ -210,6 +211,10 @@ void admin_on_update_config(void *control, struct request *req)
 			reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 				     "nothing was changed: automatic failover assigns the broker "
 				     "ids; use \"mosaic promote\" to choose another master");
+		else if (value.len > QUOTED_MAX)
+			reply_remark(&req->ticket, RES_SYSTEM_ERROR,
+				     "nothing was changed: the value of %zu bytes is too long or "
+				     "not valid for %.*s", (size_t)value.len, SLICE_ARG(name));
 		else
 			reply_remark(&req->ticket, RES_SYSTEM_ERROR,
 				     "nothing was changed: \"%.*s\" is not a valid value for %.*s",

@@ -197,7 +197,7 @@ bool log_is_broken(const struct log *log);
 const char *log_why(const struct log *log, int status);
 /* The last append found no room on the disk. */
 bool log_is_out_of_space(const struct log *log);
-/* Keeps a slave's store from bypassing the page cache, if a promotion would read much of it. */
+/* Keeps a slave's commit log in the page cache, if a promotion would read much of the log. */
 void log_keep_cached(struct log *log, bool is_needed);
 const struct log_stats *log_stats(const struct log *log);
 const struct log_config *log_config(const struct log *log);

@@ -69,6 +69,11 @@ static void a_request_with_one_wrong_value_changes_nothing(void **state)
 		      "nothing was changed: \"9\" is not a valid value for brokerPermission");
 	assert_int_equal(r.broker->config.tables.default_queues, 8);
 	assert_int_equal(set_config(&r, c, "autoCreateTopicEnable=perhaps").header.code, 1);
+	char line[4000];
+	snprintf(line, sizeof(line), "mosaicTopics=%03000d", 0);
+	f = set_config(&r, c, line);
+	assert_remark(&f, 1, "nothing was changed: the value of 3000 bytes is too long or not "
+			     "valid for mosaicTopics");
 	rig_close(&r);
 }
 

@@ -20,7 +20,7 @@ static void text_has_everything_that_a_reader_needs(void **state)
 	describe_text(find(f, "repl-needy"), &out);
 	assert_string_equal(buf_cstr(&out),
 		"repl-needy 0.0.1: Does nothing\n\n"
-		"kind     replication, interface 1.4, needs at least 1.4\n"
+		"kind     replication, interface 1.5, needs at least 1.5\n"
 		"ABI      1.0, needs at least 1.0\n"
 		"license  none\n"
 		"file     (built in)\n"
