@@ -26,6 +26,10 @@
 #include <sys/vfs.h>
 #include <unistd.h>
 
+#ifndef STATX_ATTR_MOUNT_ROOT /* the tarball is built with older headers */
+#define STATX_ATTR_MOUNT_ROOT 0x2000
+#endif
+
 #define IN_MEMORY '~' /* replaces the space of an entry on tmpfs */
 
 struct volume_record {
