@@ -86,7 +86,7 @@ static void guard_done(struct job *job)
 			  "write preallocated files. Free some space; until then, sends are "
 			  "rejected",
 			  store->options.dir);
-	log->base.is_tight = g->is_tight;
+	log->base.is_tight = g->is_tight || log->sync.awaits_space;
 	mlog_find_tail(log);
 	clog_tell_room(&log->base, 0); /* who waits hears E_NOSPACE, or goes on */
 	if (log->base.is_tight)

@@ -251,7 +251,8 @@ static void cold_is_warm(const struct mmap_cold *cold)
 	const struct mosaic_host *host = cold->job.store->host;
 	uint64_t from = cold->segment->start + cold->from;
 	uint64_t upto = from + cold->n_need + (cold->has_ahead ? cold->n_ahead : 0);
-	if (cold->has_ahead && cold->reaches_end) /* and what was written since */
+	/* And what was written since, unless that may have bypassed the page cache. */
+	if (cold->has_ahead && cold->reaches_end && !log->buffers.is_on)
 		upto = UINT64_MAX;
 	remember_warm(log, host->now_ns(host), from, upto);
 }

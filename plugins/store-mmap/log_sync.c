@@ -12,14 +12,16 @@
  * to send than to sync, so two of them in turn keep both the disk and the processor busy.
  *
  * Failure modes: any error is final (store_fail): the kernel may have dropped what it could not
- * write, and tells of it once. Only a write of buffers to a full disk is repeated, because its
- * bytes are still in memory. That happens if a copy shares the file's blocks (log_guard.c).
+ * write, and tells of it once. Only a write of buffers to a full disk is repeated until the
+ * store closes, because its bytes are still in memory. The disk can lack space for it if a copy
+ * shares the file's blocks (log_guard.c).
  */
 #include "mmap_log.h"
 
 #include "io.h"
 
 #include <errno.h>
+#include <string.h>
 #include <sys/mman.h>
 #include <time.h>
 
@@ -124,7 +126,23 @@ static void sync_run(struct job *job)
 
 void mlog_retry_sync(struct mosaic_timer *timer)
 {
+	clog_cut_step(timer->data); /* the store may have broken meanwhile */
 	mlog_start_sync(timer->data);
+}
+
+/* Appends are refused until the guard finds space again. */
+static void await_space(struct mmap_log *log)
+{
+	struct mosaic_store *store = log->base.stream.store;
+	if (!log->base.is_tight)
+		store_log(store, MOSAIC_LOG_WARN, "disk_full",
+			  "cannot write the commit log: %s: retrying",
+			  strerror(log->sync.job.os_errno));
+	log->base.is_tight = true;
+	log->is_folder_dirty |= log->sync.syncs_folder;
+	store->engine->look_ahead(&log->base);
+	clog_tell_room(&log->base, 0);
+	store->host->timer_start(store->host, &log->sync.retry, RETRY_NS);
 }
 
 static void sync_done(struct job *job)
@@ -135,9 +153,9 @@ static void sync_done(struct job *job)
 	for (uint32_t i = 0; i < sync->n_segments; i++)
 		clog_segment_unref(sync->segments[i]);
 	sync->is_running = false;
-	if (sync->lacks_space && !store->is_closing) {
-		log->is_folder_dirty |= sync->syncs_folder;
-		store->host->timer_start(store->host, &sync->retry, RETRY_NS);
+	sync->awaits_space = sync->lacks_space && !store->is_closing;
+	if (sync->awaits_space) {
+		await_space(log);
 		return;
 	}
 	if (job->status != 0) { /* final: the kernel may have dropped what it could not write */

@@ -124,7 +124,8 @@ struct mmap_sync {
 	uint64_t ns;     /* how long one takes, smoothed */
 	bool syncs_folder;
 	bool lacks_space;          /* out: buffers could not be written */
-	struct mosaic_timer retry; /* after that */
+	bool awaits_space;         /* [core] the same, until a sync succeeds */
+	struct mosaic_timer retry; /* of such a sync */
 	bool cannot_populate; /* the kernel lacks MADV_POPULATE_READ, or the pages are locked */
 };
 

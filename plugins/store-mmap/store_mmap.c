@@ -83,7 +83,7 @@ static void mmap_hurry(struct log_stream *log)
 	host->timer_stop(host, &((struct mmap_log *)log)->guard.timer);
 	host->timer_stop(host, &((struct mmap_log *)log)->remap.timer);
 	host->timer_stop(host, &((struct mmap_log *)log)->sync.retry);
-	mlog_start_sync(log); /* a last attempt */
+	mlog_retry_sync(&((struct mmap_log *)log)->sync.retry); /* a last attempt */
 }
 
 /* The writer and the syncer work on the same mapped pages: a cut waits for neither. It waits until

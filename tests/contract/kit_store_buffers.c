@@ -340,12 +340,16 @@ static void store_04_a_failed_write_or_sync_of_buffers_is_final(void **)
 static void sync_on_a_full_disk(struct store_kit *k, struct mosaic_sync *sync, uint32_t *n_done)
 {
 	start_buffered(k);
+	kit_append(k, k->log, 100);
 	__atomic_store_n(&faults.only_thread, "store-sync", __ATOMIC_SEQ_CST);
 	fault_set(&faults.pwritev, ENOSPC);
 	*sync = (struct mosaic_sync){ .upto = end_of(k) };
 	kit_expect(&sync->req, n_done);
 	assert_int_equal(k->ops->sync(k->log, sync), MOSAIC_PENDING);
-	assert_false(loop_host_until(&k->h, n_done, 100));
+	struct mosaic_span room;
+	while (k->ops->reserve(k->log, 1, &room) != MOSAIC_E_NOSPACE && *n_done == 0)
+		loop_host_turn(&k->h, 1);
+	assert_int_equal(*n_done, 0);
 }
 
 static void a_write_to_a_full_disk_waits_for_space(void **)
@@ -357,6 +361,9 @@ static void a_write_to_a_full_disk_waits_for_space(void **)
 	fault_set(&faults.pwritev, 0);
 	kit_wait(&k, &n_done);
 	assert_int_equal(sync.req.status, 0);
+	for (struct mosaic_span room; k.ops->reserve(k.log, 1, &room) == MOSAIC_E_NOSPACE;)
+		loop_host_turn(&k.h, 1);
+	append_and_sync(&k, LARGE_SYNC);
 	check_and_stop(&k);
 }
 
@@ -368,6 +375,26 @@ static void closing_does_not_wait_for_space(void **)
 	sync_on_a_full_disk(&k, &sync, &n_done);
 	assert_int_equal(kit_close(&k), MOSAIC_E_FATAL);
 	assert_true(n_done == 1 && sync.req.status < 0);
+	kit_fini(&k);
+}
+
+static void a_truncation_ends_if_the_store_breaks_while_it_waits_for_space(void **)
+{
+	struct store_kit k;
+	struct mosaic_sync sync;
+	struct mosaic_req cut;
+	uint32_t n_synced, n_cut;
+	sync_on_a_full_disk(&k, &sync, &n_synced);
+	kit_expect(&cut, &n_cut);
+	assert_int_equal(k.ops->truncate(k.log, end_of(&k) - 1, &cut), MOSAIC_PENDING);
+	kit_append(&k, kit_queue(&k, "T", 0), 20);
+	fault_set(&faults.pwritev, 0);
+	__atomic_store_n(&faults.only_thread, NULL, __ATOMIC_SEQ_CST);
+	fault_set(&faults.fdatasync, EIO);
+	fault_set(&faults.fsync, EIO);
+	assert_true(kit_sync_queues(&k) < 0);
+	kit_wait(&k, &n_cut);
+	assert_int_equal(kit_close(&k), MOSAIC_E_FATAL);
 	kit_fini(&k);
 }
 
@@ -486,6 +513,7 @@ int main(void)
 		cmocka_unit_test(store_04_a_failed_write_or_sync_of_buffers_is_final),
 		cmocka_unit_test(a_write_to_a_full_disk_waits_for_space),
 		cmocka_unit_test(closing_does_not_wait_for_space),
+		cmocka_unit_test(a_truncation_ends_if_the_store_breaks_while_it_waits_for_space),
 		cmocka_unit_test(store_05_a_kill_keeps_the_synced_bytes_and_leaves_no_gap),
 	};
 	return cases_run_alone("buffers", tests, sizeof(tests) / sizeof(tests[0]), NULL);

@@ -573,9 +573,9 @@ const struct rule store_rules[] = {
 	  a_failure_is_final },
 	{ "STORE-05", "synced data survives kill -9",
 	  "A reopened store must contain all synced data. With MOSAIC_STORE_CAP_CRASH, it must "
-	  "also contain all bytes that were committed to the commit log before any call of "
-	  "allow_buffering(). open() sets `was_clean` to 1 only if the previous run ended with a "
-	  "successful close(). If it is 0, the host runs its recovery.",
+	  "also contain all bytes that were committed to the commit log before the first call "
+	  "of allow_buffering(). open() sets `was_clean` to 1 only if the previous run ended with "
+	  "a successful close(). If it is 0, the host runs its recovery.",
 	  a_kill_takes_nothing_that_was_promised },
 	{ "STORE-06", "reserved space never crosses a segment boundary",
 	  "If the rest of the segment is too small, reserve() returns MOSAIC_E_LIMIT and reports "
