@@ -82,12 +82,14 @@ static const struct warm *warm_at(const struct mmap_log *log, uint64_t offset)
 	return &log->warm[offset / WARM_BLOCK % WARM_BLOCKS];
 }
 
+/* Joins stretches that touch, because readers come back: a pull for the records that its filter
+ * has selected, and queries in any order. The result expires with the older one. */
 static void note_warm(struct warm *w, uint64_t now, uint64_t from, uint64_t upto)
 {
-	if (from >= w->from && from <= w->upto && now - w->ns < WARM_NS / 2)
-		w->upto = upto; /* a pull comes back for the records that its filter selected */
-	else
+	if (upto < w->from || from > w->upto || now - w->ns >= WARM_NS / 2)
 		*w = (struct warm){ from, upto, now };
+	w->from = from < w->from ? from : w->from;
+	w->upto = upto > w->upto ? upto : w->upto;
 }
 
 /* `upto` may be UINT64_MAX, for the rest of the log and whatever this thread appends. */

@@ -21,7 +21,7 @@ struct warm {
 };
 /* Each block of the log has one place for such a stretch, which it shares with distant blocks. */
 #define WARM_BLOCK (UINT64_C(256) << 10)
-#define WARM_BLOCKS 128
+#define WARM_BLOCKS 256
 
 /* What consumers read at the end stays mapped; dropping smaller parts would cost more calls. */
 #define KEEP_BEHIND (UINT64_C(4) << 20)
