@@ -514,7 +514,11 @@ int main(void)
 		cmocka_unit_test(a_write_to_a_full_disk_waits_for_space),
 		cmocka_unit_test(closing_does_not_wait_for_space),
 		cmocka_unit_test(a_truncation_ends_if_the_store_breaks_while_it_waits_for_space),
+	};
+	/* It starts its own processes, and ThreadSanitizer cannot follow two forks in a row. */
+	const struct CMUnitTest kills[] = {
 		cmocka_unit_test(store_05_a_kill_keeps_the_synced_bytes_and_leaves_no_gap),
 	};
-	return cases_run_alone("buffers", tests, sizeof(tests) / sizeof(tests[0]), NULL);
+	return cases_run_alone("buffers", tests, sizeof(tests) / sizeof(tests[0]), NULL) +
+	       cmocka_run_group_tests(kills, NULL, NULL);
 }
