@@ -31,19 +31,31 @@ static void configure(struct store_kit *k)
 	kit_option(k, "prefault", "1MiB");
 }
 
-static void init_on_disk(struct store_kit *k)
+static void make_directory(char dir[SCRATCH_MAX])
 {
 	struct statfs fs;
-	kit_init(k, &mosaic_plugin_store_mmap);
-	scratch_remove(k->dir);
-	scratch_make(k->dir, "buffers");
-	configure(k);
-	assert_int_equal(statfs(k->dir, &fs), 0);
+	scratch_make(dir, "buffers");
+	assert_int_equal(statfs(dir, &fs), 0);
 	if ((fs.f_type == EXT4_SUPER_MAGIC || fs.f_type == XFS_SUPER_MAGIC) &&
 	    sysconf(_SC_PAGESIZE) == 4096)
 		return;
-	kit_fini(k);
+	scratch_remove(dir);
 	case_skip("buffers are used only on ext4 and XFS, with 4 KiB pages");
+}
+
+static void init_in(struct store_kit *k, const char dir[SCRATCH_MAX])
+{
+	kit_init(k, &mosaic_plugin_store_mmap);
+	scratch_remove(k->dir);
+	memcpy(k->dir, dir, sizeof(k->dir));
+	configure(k);
+}
+
+static void init_on_disk(struct store_kit *k)
+{
+	char dir[SCRATCH_MAX] = "";
+	make_directory(dir);
+	init_in(k, dir);
 }
 
 static uint64_t end_of(struct store_kit *k)
@@ -458,10 +470,7 @@ static void live_until_killed(void **state)
 {
 	struct life *life = *state;
 	struct store_kit k;
-	kit_init(&k, &mosaic_plugin_store_mmap);
-	scratch_remove(k.dir);
-	memcpy(k.dir, life->dir, sizeof(k.dir));
-	configure(&k);
+	init_in(&k, life->dir);
 	assert_int_equal(kit_open(&k), 0);
 	uint64_t end = find_end(&k, kit_info(&k, k.log).begin);
 	assert_true(end >= life->synced);
@@ -475,13 +484,11 @@ static void live_until_killed(void **state)
 
 static void store_05_a_kill_keeps_the_synced_bytes_and_leaves_no_gap(void **)
 {
-	struct store_kit k;
 	struct life *life = mmap(NULL, sizeof(*life), PROT_READ | PROT_WRITE,
 				 MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 	if (life == MAP_FAILED)
 		abort();
-	init_on_disk(&k);
-	memcpy(life->dir, k.dir, sizeof(life->dir));
+	make_directory(life->dir); /* no kit here, because its threads must not precede a fork */
 	life->seed = case_number("CRASH_SEED", 1);
 	for (uint64_t round = 0; round < case_number("CRASH_ROUNDS", 6); round++) {
 		int status = 0;
@@ -491,8 +498,8 @@ static void store_05_a_kill_keeps_the_synced_bytes_and_leaves_no_gap(void **)
 			fail_msg("round %" PRIu64 " failed", round);
 	}
 	assert_true(life->n_buffered > 0);
+	scratch_remove(life->dir);
 	munmap(life, sizeof(*life));
-	kit_fini(&k);
 }
 
 int main(void)
@@ -514,11 +521,7 @@ int main(void)
 		cmocka_unit_test(a_write_to_a_full_disk_waits_for_space),
 		cmocka_unit_test(closing_does_not_wait_for_space),
 		cmocka_unit_test(a_truncation_ends_if_the_store_breaks_while_it_waits_for_space),
-	};
-	/* It starts its own processes, and ThreadSanitizer cannot follow two forks in a row. */
-	const struct CMUnitTest kills[] = {
 		cmocka_unit_test(store_05_a_kill_keeps_the_synced_bytes_and_leaves_no_gap),
 	};
-	return cases_run_alone("buffers", tests, sizeof(tests) / sizeof(tests[0]), NULL) +
-	       cmocka_run_group_tests(kills, NULL, NULL);
+	return cases_run_alone("buffers", tests, sizeof(tests) / sizeof(tests[0]), NULL);
 }
