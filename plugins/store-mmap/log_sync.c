@@ -73,7 +73,7 @@ static int sync_buffers(struct mmap_sync *sync, const struct mmap_segment *segme
 			uint64_t upto)
 {
 	int rc = mlog_write_buffers(segment, from, upto);
-	sync->lacks_space = rc == ENOSPC || rc == EDQUOT;
+	sync->lacks_space = io_is_full(rc);
 	return rc == 0 ? io_sync(segment->direct_fd, false) : rc;
 }
 

@@ -159,7 +159,7 @@ static struct io_uring_sqe *write_put(struct run_write *w)
  * has all its blocks needs more of them. What cannot be written is in memory still: it waits. */
 bool is_disk_full(int32_t res)
 {
-	return res == -ENOSPC || res == -EDQUOT;
+	return io_is_full(-res);
 }
 
 static void write_waits(struct run_write *w, int32_t res)

@@ -47,11 +47,6 @@ void directory_forget_cache(const struct mosaic_store *store, int fd)
 		(void)posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
 }
 
-static bool is_disk_full(int os_errno)
-{
-	return os_errno == ENOSPC || os_errno == EDQUOT;
-}
-
 static bool lacks_entry(int dir_fd, const char *name)
 {
 	return faccessat(dir_fd, name, F_OK, 0) != 0 && errno == ENOENT;
@@ -143,7 +138,7 @@ static int32_t take_lock(struct mosaic_store *store)
 		store->lock_fd = fd;
 		clean_stop_load(store);
 		int rc = io_pwrite(fd, "lock", 4, 0);
-		if (rc == 0 || is_disk_full(rc)) /* nobody reads the text */
+		if (rc == 0 || io_is_full(rc)) /* nobody reads the text */
 			return 0;
 		return store_refuse(store, MOSAIC_E_IO, rc, "cannot write %s/" LOCK_FILE ": %s",
 				    dir, strerror(rc));
@@ -247,12 +242,12 @@ static int write_marker(const struct mosaic_store *store, const char *name, cons
 			bool sync)
 {
 	int rc = io_write_file(store->dir_fd, name, text, strlen(text), sync);
-	if (is_disk_full(rc))
+	if (io_is_full(rc))
 		rc = io_write_file(store->dir_fd, name, "", 0, sync);
-	if (is_disk_full(rc) && unlinkat(store->dir_fd, BALLAST_FILE, 0) == 0)
+	if (io_is_full(rc) && unlinkat(store->dir_fd, BALLAST_FILE, 0) == 0)
 		rc = io_write_file(store->dir_fd, name, "", 0, sync);
 	/* Other brokers leave no ballast. A second name needs neither an inode nor a block. */
-	if (is_disk_full(rc) && linkat(store->dir_fd, LOCK_FILE, store->dir_fd, name, 0) == 0)
+	if (io_is_full(rc) && linkat(store->dir_fd, LOCK_FILE, store->dir_fd, name, 0) == 0)
 		rc = 0;
 	return rc;
 }
@@ -278,7 +273,7 @@ static int32_t mark_used(struct mosaic_store *store)
 	snprintf(pid, sizeof(pid), "%d", (int)getpid());
 	/* Before anything is written: a crash from here on must be seen. */
 	int rc = write_marker(store, ABORT_FILE, pid, has_clean_text);
-	if (is_disk_full(rc) && store->found_abort && !has_clean_text)
+	if (io_is_full(rc) && store->found_abort && !has_clean_text)
 		rc = 0; /* it marks a crash as it is */
 	keep_ballast(store);
 	/* After a role change that kept the queues, the file's name is durable already. */

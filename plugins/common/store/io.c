@@ -62,6 +62,11 @@ int io_written(int fd)
 	return lacks_range_sync(errno) ? io_sync(fd, false) : io_passes(errno) ? EIO : errno;
 }
 
+bool io_is_full(int os_errno)
+{
+	return os_errno == ENOSPC || os_errno == EDQUOT;
+}
+
 bool io_keeps_promises(int fd)
 {
 	struct statfs fs;

@@ -13,6 +13,8 @@
 /* What has run out for a moment: descriptors, memory. The call has done nothing, and may work when
  * it is made again. [any] */
 bool io_passes(int os_errno);
+/* Returns true if the error means that the disk or a quota is full. [any] */
+bool io_is_full(int os_errno);
 /* Makes a file durable; without `all` the size and bytes, not its times. What fails is final: the
  * kernel may have dropped what it could not write, so no error of it passes. */
 int io_sync(int fd, bool all);

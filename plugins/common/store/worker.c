@@ -204,7 +204,7 @@ void job_fail(struct job *job, int os_errno, const char *what)
 {
 	if (job->status != 0) /* the first failure tells why */
 		return;
-	bool is_full = os_errno == ENOSPC || os_errno == EDQUOT || os_errno == EFBIG;
+	bool is_full = io_is_full(os_errno) || os_errno == EFBIG;
 	job->status = is_full ? MOSAIC_E_NOSPACE
 			      : (os_errno == ENOMEM ? MOSAIC_E_NOMEM : MOSAIC_E_IO);
 	job->os_errno = os_errno;
