@@ -462,7 +462,6 @@ int node_run(struct config *config, struct logger *logger, const struct node_hoo
 			  .hooks = hooks, .err = err };
 	n.memory.limit = config->memory_limit;
 	n.memory.needed = memory_need_of(config).bytes;
-	keep_heap(config->memory_limit);
 	grow_descriptor_table(logger->fd);
 	int rc = own_names_init(&n.names, config, err);
 	enum own_names_result names = OWN_NAMES_STOP;
@@ -475,6 +474,9 @@ int node_run(struct config *config, struct logger *logger, const struct node_hoo
 	}
 	n.wants_reload = names == OWN_NAMES_RELOAD && hooks && hooks->load;
 	rc = make_threads(&n, err);
+	/* Until here, large allocations get fresh mappings, which calloc() need not clear. The
+	 * roles' tables are sized for their limits, and so their unused parts take no memory. */
+	keep_heap(config->memory_limit);
 	if (rc == 0)
 		rc = start_web(&n, err);
 	if (rc == 0) {
