@@ -191,6 +191,7 @@ static void move_done(struct job *job)
 		b->is_refused = !io_passes(b->os_errno);
 	} else if (b->resume_at != UINT64_MAX) {
 		b->is_on = b->is_ending = false;
+		log->sync.awaits_space = false; /* a truncation may have removed those bytes */
 		b->off_until = log->base.end + BUFFER_BYTES; /* so that the writer gets its turn */
 	}
 	if (job->status != 0)

@@ -126,7 +126,6 @@ static void sync_run(struct job *job)
 
 void mlog_retry_sync(struct mosaic_timer *timer)
 {
-	clog_cut_step(timer->data); /* the store may have broken meanwhile */
 	mlog_start_sync(timer->data);
 }
 
@@ -136,8 +135,9 @@ static void await_space(struct mmap_log *log)
 	struct mosaic_store *store = log->base.stream.store;
 	if (!log->base.is_tight)
 		store_log(store, MOSAIC_LOG_WARN, "disk_full",
-			  "cannot write the commit log: %s: retrying",
-			  strerror(log->sync.job.os_errno));
+			  "cannot write the commit log in %s: %s. Free some space; until then, "
+			  "appends are rejected",
+			  store->options.dir, strerror(log->sync.job.os_errno));
 	log->base.is_tight = true;
 	log->is_folder_dirty |= log->sync.syncs_folder;
 	store->engine->look_ahead(&log->base);
@@ -160,8 +160,7 @@ static void sync_done(struct job *job)
 	}
 	if (job->status != 0) { /* final: the kernel may have dropped what it could not write */
 		store_fail(store, MOSAIC_E_IO, job->os_errno, job->what, LOG_FOLDER);
-		clog_cut_step(&log->base);
-		mlog_start_sync(&log->base); /* a trim may be waiting for buffers */
+		mlog_start_sync(&log->base); /* a trim or a truncation may be waiting for buffers */
 		return;
 	}
 	log->flight = log->base.end > sync->from ? log->base.end - sync->from : 0;
@@ -209,6 +208,7 @@ void mlog_start_sync(struct log_stream *base)
 {
 	struct mmap_log *log = (struct mmap_log *)base;
 	struct mmap_sync *sync = &log->sync;
+	clog_cut_step(base); /* if the store has broken, no sync will remove the buffers for it */
 	if (sync->is_running || log->buffers.is_running || base->is_writing_again ||
 	    sync->retry.due_ns != 0 || (log->buffers.is_on && base->is_repairing_tail))
 		return;

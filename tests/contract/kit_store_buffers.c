@@ -15,6 +15,7 @@
 #include <sys/mman.h>
 #include <sys/vfs.h>
 #include <sys/wait.h>
+#include <time.h>
 #include <unistd.h>
 
 #define KIB UINT64_C(1024)
@@ -294,16 +295,21 @@ static void a_trim_takes_the_buffers_out_of_its_segments(void **)
 	check_and_stop(&k);
 }
 
+static void start_repair(struct store_kit *k, struct mosaic_write *write, uint32_t *n_done)
+{
+	int32_t rc;
+	kit_expect(&write->req, n_done);
+	while ((rc = k->ops->repair(k->log, write)) == MOSAIC_E_AGAIN)
+		loop_host_turn(&k->h, 1);
+	assert_int_equal(rc, MOSAIC_PENDING);
+}
+
 static int32_t repair(struct store_kit *k, uint64_t offset)
 {
 	const uint8_t byte = kit_byte(offset);
 	struct mosaic_write write = { .offset = offset, .ptr = &byte, .len = 1 };
 	uint32_t n_done;
-	int32_t rc;
-	kit_expect(&write.req, &n_done);
-	while ((rc = k->ops->repair(k->log, &write)) == MOSAIC_E_AGAIN)
-		loop_host_turn(&k->h, 1);
-	assert_int_equal(rc, MOSAIC_PENDING);
+	start_repair(k, &write, &n_done);
 	kit_wait(k, &n_done);
 	return write.req.status;
 }
@@ -349,6 +355,16 @@ static void store_04_a_failed_write_or_sync_of_buffers_is_final(void **)
 	assert_failure_is_final(&faults.fdatasync, EIO);
 }
 
+static void await_disk(struct store_kit *k, bool is_full)
+{
+	struct mosaic_span room;
+	time_t deadline = time(NULL) + 20;
+	while ((k->ops->reserve(k->log, 1, &room) == MOSAIC_E_NOSPACE) != is_full) {
+		assert_true(time(NULL) < deadline);
+		loop_host_turn(&k->h, 1);
+	}
+}
+
 static void sync_on_a_full_disk(struct store_kit *k, struct mosaic_sync *sync, uint32_t *n_done)
 {
 	start_buffered(k);
@@ -358,9 +374,7 @@ static void sync_on_a_full_disk(struct store_kit *k, struct mosaic_sync *sync, u
 	*sync = (struct mosaic_sync){ .upto = end_of(k) };
 	kit_expect(&sync->req, n_done);
 	assert_int_equal(k->ops->sync(k->log, sync), MOSAIC_PENDING);
-	struct mosaic_span room;
-	while (k->ops->reserve(k->log, 1, &room) != MOSAIC_E_NOSPACE && *n_done == 0)
-		loop_host_turn(&k->h, 1);
+	await_disk(k, true);
 	assert_int_equal(*n_done, 0);
 }
 
@@ -373,8 +387,31 @@ static void a_write_to_a_full_disk_waits_for_space(void **)
 	fault_set(&faults.pwritev, 0);
 	kit_wait(&k, &n_done);
 	assert_int_equal(sync.req.status, 0);
-	for (struct mosaic_span room; k.ops->reserve(k.log, 1, &room) == MOSAIC_E_NOSPACE;)
-		loop_host_turn(&k.h, 1);
+	await_disk(&k, false);
+	append_and_sync(&k, LARGE_SYNC);
+	check_and_stop(&k);
+}
+
+static void appends_resume_after_a_truncation_of_the_bytes_that_found_no_space(void **)
+{
+	struct store_kit k;
+	start_buffered(&k);
+	append_and_sync(&k, KIB - end_of(&k) % KIB);
+	uint64_t synced = end_of(&k);
+	__atomic_store_n(&faults.only_thread, "store-sync", __ATOMIC_SEQ_CST);
+	fault_set(&faults.pwritev, ENOSPC);
+	/* At the end of its buffers, the store starts a sync that nobody has requested. */
+	struct mosaic_span room;
+	for (int32_t rc; (rc = k.ops->reserve(k.log, KIB, &room)) != MOSAIC_E_NOSPACE;) {
+		assert_true(end_of(&k) < synced + 32 * MIB);
+		if (rc == 0)
+			k.ops->commit(k.log, KIB);
+		else
+			loop_host_turn(&k.h, 1);
+	}
+	assert_int_equal(kit_truncate(&k, k.log, synced), 0);
+	fault_set(&faults.pwritev, 0);
+	await_disk(&k, false);
 	append_and_sync(&k, LARGE_SYNC);
 	check_and_stop(&k);
 }
@@ -406,6 +443,23 @@ static void a_truncation_ends_if_the_store_breaks_while_it_waits_for_space(void 
 	fault_set(&faults.fsync, EIO);
 	assert_true(kit_sync_queues(&k) < 0);
 	kit_wait(&k, &n_cut);
+	assert_int_equal(cut.status, MOSAIC_E_FATAL);
+	assert_int_equal(kit_close(&k), MOSAIC_E_FATAL);
+	kit_fini(&k);
+}
+
+static void a_truncation_ends_if_the_repair_that_it_waits_for_breaks_the_store(void **)
+{
+	struct store_kit k;
+	uint32_t n_repaired;
+	start_buffered(&k);
+	kit_append(&k, k.log, 100);
+	const uint8_t byte = kit_byte(end_of(&k) - 50);
+	struct mosaic_write write = { .offset = end_of(&k) - 50, .ptr = &byte, .len = 1 };
+	fault_set(&faults.fdatasync, EIO);
+	start_repair(&k, &write, &n_repaired);
+	assert_int_equal(kit_truncate(&k, k.log, end_of(&k) - 1), MOSAIC_E_FATAL);
+	assert_true(n_repaired == 1 && write.req.status < 0);
 	assert_int_equal(kit_close(&k), MOSAIC_E_FATAL);
 	kit_fini(&k);
 }
@@ -519,8 +573,12 @@ int main(void)
 		cmocka_unit_test(the_next_sync_does_not_undo_a_repair),
 		cmocka_unit_test(store_04_a_failed_write_or_sync_of_buffers_is_final),
 		cmocka_unit_test(a_write_to_a_full_disk_waits_for_space),
+		cmocka_unit_test(
+			appends_resume_after_a_truncation_of_the_bytes_that_found_no_space),
 		cmocka_unit_test(closing_does_not_wait_for_space),
 		cmocka_unit_test(a_truncation_ends_if_the_store_breaks_while_it_waits_for_space),
+		cmocka_unit_test(
+			a_truncation_ends_if_the_repair_that_it_waits_for_breaks_the_store),
 		cmocka_unit_test(store_05_a_kill_keeps_the_synced_bytes_and_leaves_no_gap),
 	};
 	return cases_run_alone("buffers", tests, sizeof(tests) / sizeof(tests[0]), NULL);
