@@ -3,9 +3,11 @@
 # shellcheck disable=SC2154,SC2086 # `dev` sets the lists of packages
 
 # The first four tests compile code with this machine's compiler. The others need what the emulator
-# lacks: errors from posix_spawn(), 64 GiB mappings and a second user, epoll_pwait2(), TCP_INFO, or SO_BUF_LOCK.
+# lacks: errors from posix_spawn(), 64 GiB mappings and a second user, epoll_pwait2(), TCP_INFO, SO_BUF_LOCK,
+# or statx()'s alignment for direct I/O and an mremap() that duplicates a mapping.
 not_emulated='cli_warnings|cli_matrix|plugins_macro|plugins_outside'
 not_emulated+='|cli_init|cli_store|bench_compare|monitoring_listener|kit_transport_limit|kit_transport_limit_threads'
+not_emulated+='|kit_store_buffers'
 
 # The libraries of an Arm server lie in a folder of their own: the packages of this machine stay as
 # they are.
