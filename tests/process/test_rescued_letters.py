@@ -1,6 +1,7 @@
 """Resending and finding dead letters that are older than the log. The simulator lacks the command line."""
 import json
 
+from fixture import until
 from small_disk import SmallBroker, small_volume
 
 LETTERS, RETRIES = '%DLQ%billing', '%RETRY%billing'
@@ -43,5 +44,7 @@ def test_a_letter_that_is_only_counted_as_resent_must_be_selected(lab):
         assert outcomes(broker, *RESEND, status=1) == ['not resent', 'resent', 'resent']
         broker.flood()
         assert outcomes(broker, *RESEND, '--key', ids[0]) == ['resent']
-        assert outcomes(broker) == ['resent earlier'] * 3
+        # All three are handled now, so the broker may release them before they are listed.
+        assert set(outcomes(broker)) <= {'resent earlier'}
+        until('the release of the letters', lambda: outcomes(broker) == [])
         broker.server.stop()
