@@ -144,7 +144,8 @@ class Conversation:
 
     def pop(self):
         name, lite, queue = self.name, self.lite, self.queue
-        times = {'invisibleTime': 60_000, 'pollTime': 0, 'bornTime': int(time.time() * 1000)}
+        # Each request finds messages at once. The poll time keeps it from expiring on a busy machine.
+        times = {'invisibleTime': 60_000, 'pollTime': 30_000, 'bornTime': int(time.time() * 1000)}
         for request in 'PEEK_MESSAGE', 'NOTIFICATION', 'POLLING_INFO':
             self.call(request, **queue, **times, maxMsgNums=1)
         popped = self.call('POP_MESSAGE', **queue, **times, maxMsgNums=3, initMode=0)
@@ -156,7 +157,7 @@ class Conversation:
         self.call('LITE_SUBSCRIPTION_CTL', {'subscriptionSet': [{'action': 'PARTIAL_ADD', 'clientId': name, 'group': lite, 'topic': lite,
                                                                  'liteTopicSet': ['chat']}]})
         self.call('SEND_MESSAGE', b'hello', **send_fields(lite, UNIQ_KEY=lite, **{LITE_TOPIC: 'chat'}))
-        self.call('POP_LITE_MESSAGE', **times | {'pollTime': 30_000}, clientId=name, consumerGroup=lite, topic=lite, maxMsgNum=1)
+        self.call('POP_LITE_MESSAGE', **times, clientId=name, consumerGroup=lite, topic=lite, maxMsgNum=1)
 
     def inspect(self, sent):
         """Sends the requests of tools, which always name the broker."""
