@@ -177,7 +177,8 @@ def test_an_incomplete_search_is_reported_and_resends_nothing(lab):
     assert 'the search is incomplete' in lab.run('admin', 'find', 'T', '--key', 'id-1', status=1)
     output = lab.run('admin', 'why', 'T', '--key', 'other', status=1)
     assert 'cannot tell whether' in output and output.count('may be missing') == 1
-    assert 'the search is incomplete' in shop.fetch('api/messages', {'mode': 'key', 'topic': 'T', 'key': 'id-1'})
+    page = shop.fetch('api/messages', {'mode': 'key', 'topic': 'T', 'key': 'id-1'})
+    assert 'the search is incomplete' in page, page
 
 
 def test_a_quota_delays_the_copies_and_keeps_their_order(lab):
