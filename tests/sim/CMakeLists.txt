@@ -83,6 +83,7 @@ mosaic_inside(sim_timers PRIVATE log timer)
 foreach(name repair succession stand_in operations metadata consumers forwarding relay group_start)
 	mosaic_test(sim_${name} test_${name}.c sim LIBS sim_cluster)
 endforeach()
+target_link_options(sim_consumers PRIVATE -Wl,--wrap=document_saves_version)
 target_link_options(sim_metadata PRIVATE -Wl,--wrap=changes_allow_offsets)
 target_link_options(sim_repair PRIVATE -Wl,--wrap=reply_end_copy)
 

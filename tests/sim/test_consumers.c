@@ -397,6 +397,15 @@ static void a_consumer_that_a_slave_has_checked_is_not_moved_back(void **state)
 	}
 }
 
+static bool is_save_wait_over; /* the groups' holder waits only a second for the offsets file */
+
+__typeof__(document_saves_version) __real_document_saves_version, __wrap_document_saves_version;
+
+bool __wrap_document_saves_version(struct document *doc, uint64_t version)
+{
+	return !is_save_wait_over && __real_document_saves_version(doc, version);
+}
+
 static void retention_deletes_no_unsaved_change(void **state)
 {
 	char body[6000] = { 0 };
@@ -414,8 +423,10 @@ static void retention_deletes_no_unsaved_change(void **state)
 			assert_int_equal(ask(w, A, REQ_SEND_MESSAGE_V2, SEND_FIELDS(""), body), 0);
 		log_retention(log)->config = (struct retention_config){ .interval_ns = SECOND_NS,
 									.size_bytes = 128 << 10 };
+		is_save_wait_over = true;
 		retention_now(log_retention(log));
 		pass_ms(w, 300);
+		is_save_wait_over = false;
 		assert_true(log_begin(log) > lift_end);
 		crash(w, A, MOSAIC_CRASH_PROCESS);
 		start(w, A);

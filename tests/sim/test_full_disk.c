@@ -161,24 +161,42 @@ static int32_t send_other(struct world *w, int n)
 	return send_filler(w, A, "Other");
 }
 
+/* P's leases are in the first segment. Later ones hold a backlog that is too large to be rescued. */
+static struct world *create_with_backlog_behind_leases(void)
+{
+	struct world *w = create_with_leases();
+	pass_ms(w, 60000); /* a lease counts as work in progress for a minute */
+	for (int n = 0; n < DISK_MESSAGES / 2; n++)
+		assert_int_equal(send_filler(w, A, n <= 10 ? "Other" : TOPIC), RES_SUCCESS);
+	assert_int_equal(commit(w, A, count_messages(w, A)), RES_SUCCESS);
+	return w;
+}
+
 /* A slave learns of the carry from the log, but of the group's new offset only later. */
 static void slaves_keep_the_backlog_behind_carried_retries(void **state)
 {
-	struct world *w = create_with_leases();
+	struct world *w = create_with_backlog_behind_leases();
 	(void)state;
-	pass_ms(w, 60000); /* a lease counts as work in progress for a minute */
-	for (int n = 0; send_other(w, n) == RES_SUCCESS; n++) {
+	for (int n = DISK_MESSAGES / 2; send_other(w, n) == RES_SUCCESS; n++)
 		assert_true(n < DISK_MESSAGES);
-		if (n != 10)
-			continue;
-		send_many(w, A, 1);
-		while (n++ < DISK_MESSAGES / 2) /* too many to be rescued */
-			assert_int_equal(send_filler(w, A, TOPIC), RES_SUCCESS);
-		assert_int_equal(commit(w, A, count_messages(w, A)), RES_SUCCESS);
-	}
 	assert_non_null(strstr(w->remark, "the group P of the topic " TOPIC));
 	for (enum who who = B; who <= C; who++)
 		assert_int_equal(pull_at(w, who, "3"), RES_SUCCESS);
+	world_destroy(w);
+}
+
+/* B's retention runs between the carry and the checkpoint with the group's new offset. */
+static void a_slave_keeps_the_messages_at_the_offset_that_it_reports(void **)
+{
+	const char *const *fields = FIELDS("consumerGroup", "P", "topic", TOPIC, "queueId", "0");
+	struct world *w = create_with_backlog_behind_leases();
+	for (int n = DISK_MESSAGES / 2; member_log(w->members[A])->begin == 0; n++)
+		assert_int_equal(send_other(w, n), RES_SUCCESS);
+	retention_now(log_retention(w->members[B]->broker->service.log));
+	pass_ms(w, 100);
+	assert_int_equal(ask(w, B, REQ_QUERY_CONSUMER_OFFSET, fields, ""), RES_SUCCESS);
+	assert_int_equal(w->offset, 0);
+	assert_int_equal(pull_at(w, B, "0"), RES_SUCCESS);
 	world_destroy(w);
 }
 
@@ -312,6 +330,7 @@ int main(void)
 		cmocka_unit_test(the_next_master_has_the_messages_of_a_new_group),
 		cmocka_unit_test(a_failover_does_not_shorten_the_time_of_a_stopped_group),
 		cmocka_unit_test(slaves_keep_the_backlog_behind_carried_retries),
+		cmocka_unit_test(a_slave_keeps_the_messages_at_the_offset_that_it_reports),
 		cmocka_unit_test(the_next_master_delivers_carried_retries_once),
 		cmocka_unit_test(a_slave_keeps_pending_messages_that_its_master_has_not_moved),
 		cmocka_unit_test(a_much_smaller_slave_keeps_copying_despite_a_timer),

@@ -532,6 +532,28 @@ static void a_new_slave_keeps_a_backlog_that_begins_with_rescued_messages(void *
 	world_destroy(w);
 }
 
+/* G returns while B is down. */
+static void a_restarted_slave_waits_to_learn_which_groups_are_live(void **)
+{
+	struct world *w = start_group(create_pair(2), B);
+	stuck_create(w, A);
+	fill_with(w, A, TOPIC, 50);
+	pass_ms(w, 300000);
+	stop(w, B);
+	commit(w, A, 0);
+	reject_requests(w, A, REQ_MOSAIC_GET_TABLE_COPY);
+	start(w, B);
+	(void)add_files(w, B, 88);
+	for (int n = 0; n < 30; n++) {
+		commit(w, A, 0);
+		pass_ms(w, 1000);
+	}
+	accept_requests();
+	pass_ms(w, 5000);
+	assert_true(stuck_is_served(w, B));
+	world_destroy(w);
+}
+
 static void a_slave_that_never_learns_the_needs_frees_its_disk(void **)
 {
 	struct world *w = start_group(group_create_stopped(PAIR), B);
@@ -550,6 +572,11 @@ static void a_slave_that_never_learns_the_needs_frees_its_disk(void **)
 	world_destroy(w);
 }
 
+static bool reports_lacking_backlog(struct world *w, enum who who)
+{
+	return w->members[who]->broker->service.replication->roster.lacks_backlog;
+}
+
 /* B's disk has half the size, and G needs more than that. */
 static struct world *with_smaller_slave(enum group_shape shape)
 {
@@ -560,6 +587,7 @@ static struct world *with_smaller_slave(enum group_shape shape)
 		assert_int_equal(send_filler(w, A, TOPIC), RES_SUCCESS);
 		commit(w, A, 0);
 		pass_ms(w, 250);
+		assert_true(begin_of(w, B) == 0 || reports_lacking_backlog(w, B));
 	}
 	pass_ms(w, 5000);
 	assert_true(begin_of(w, B) > 0);
@@ -647,7 +675,7 @@ static void a_slave_reports_a_small_backlog_that_it_had_no_space_to_rescue(void 
 		assert_true(n < 1000);
 		pass_ms(w, 10);
 	}
-	assert_true(w->members[B]->broker->service.replication->roster.lacks_backlog);
+	assert_true(reports_lacking_backlog(w, B));
 	world_destroy(w);
 }
 
@@ -771,6 +799,7 @@ int main(void)
 		cmocka_unit_test(a_slave_that_could_not_wait_is_not_in_sync),
 		cmocka_unit_test(timers_that_do_not_fit_the_slave_are_not_moved_for_ever),
 		cmocka_unit_test(a_slave_spares_a_live_group_that_has_lost_messages),
+		cmocka_unit_test(a_restarted_slave_waits_to_learn_which_groups_are_live),
 		cmocka_unit_test(a_slave_that_never_learns_the_needs_frees_its_disk),
 		cmocka_unit_test(a_new_slave_keeps_a_backlog_that_begins_with_rescued_messages),
 		cmocka_unit_test(F22_a_slave_without_a_live_backlog_is_not_in_sync),

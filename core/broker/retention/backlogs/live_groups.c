@@ -195,7 +195,7 @@ static int64_t first_unfinished(const struct control *c, const struct queue *q,
 	if (need_at_source(&c->tables, q, group, &need))
 		return need;
 	if (q->log->is_copy && committed >= 0)
-		need = committed; /* its pop state may be ahead, and would trigger the rule below */
+		need = committed; /* consumers resume there, even if its pop state is ahead */
 	else if (committed >= 0 || !need_by_pulls(&c->tables, q, group, &need))
 		need = queue_lag_of(&c->tables, &c->pop, group, q).oldest;
 	return losses_first_wanted(t, q->queue_id, need);
