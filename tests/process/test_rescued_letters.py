@@ -6,6 +6,7 @@ from small_disk import SmallBroker, small_volume
 
 LETTERS, RETRIES = '%DLQ%billing', '%RETRY%billing'
 RESEND = '--resend', 'group'
+MAX_OFFSET = 30
 
 
 def bury_three(lab, volume):
@@ -43,8 +44,14 @@ def test_a_letter_that_is_only_counted_as_resent_must_be_selected(lab):
         broker.flood()
         assert outcomes(broker, *RESEND, status=1) == ['not resent', 'resent', 'resent']
         broker.flood()
+        assert outcomes(broker, status=1) == ['not resent', 'resent earlier', 'resent earlier']
+        # Without this group's offset, the broker could release the handled letters before they are listed.
+        broker.run('admin', 'create-group', 'holder')
+        broker.commit('holder', LETTERS, 0)
         assert outcomes(broker, *RESEND, '--key', ids[0]) == ['resent']
-        # All three are handled now, so the broker may release them before they are listed.
-        assert set(outcomes(broker)) <= {'resent earlier'}
-        until('the release of the letters', lambda: outcomes(broker) == [])
+        assert outcomes(broker, *RESEND) == ['resent earlier'] * 3
+        broker.commit('holder', LETTERS, 3)  # it has pulled nothing, so this marks no letter as consumed
+        until('the release of the letters', lambda: broker.first_offset(LETTERS) == 3)
+        assert outcomes(broker, *RESEND) == []
+        assert broker.client.ask(MAX_OFFSET, topic=RETRIES, queueId=0)[1]['offset'] == '3'
         broker.server.stop()
