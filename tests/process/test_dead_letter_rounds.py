@@ -10,7 +10,8 @@ from fixture import until
 from relay import Relay
 
 SEND, SEND_BACK, MAX_OFFSET, QUERY_OFFSET, UPDATE_OFFSET = 10, 36, 30, 14, 15
-PULL, POP, ACK, VIEW_MESSAGE, SYSTEM_BUSY = 11, 200050, 200051, 33, 2
+PULL, POP, ACK, QUERY_MESSAGE, VIEW_MESSAGE = 11, 200050, 200051, 12, 33
+SYSTEM_ERROR, SYSTEM_BUSY = 1, 2
 
 
 class Shop:
@@ -171,14 +172,38 @@ def test_an_incomplete_search_is_reported_and_resends_nothing(lab):
     shop.server.start()
     shop.server.await_log('index_broken')
     shop.client = lab.client(shop.server.address)
-    output = lab.run('admin', 'dlq', 'G', '--resend', 'group', status=1)
-    assert output.count('resent earlier') == 1 and output.count('cannot check') == 2 and shop.count('%RETRY%G') == 1
-    assert shop.not_resent() == 2
-    assert 'the search is incomplete' in lab.run('admin', 'find', 'T', '--key', 'id-1', status=1)
-    output = lab.run('admin', 'why', 'T', '--key', 'other', status=1)
-    assert 'cannot tell whether' in output and output.count('may be missing') == 1
-    page = shop.fetch('api/messages', {'mode': 'key', 'topic': 'T', 'key': 'id-1'})
-    assert 'the search is incomplete' in page, page
+
+    def check() -> None:
+        output = lab.run('admin', 'dlq', 'G', '--resend', 'group', status=1)
+        assert output.count('resent earlier') == 1 and output.count('cannot check') == 2 and shop.count('%RETRY%G') == 1
+        assert shop.not_resent() == 2
+        assert 'the search is incomplete' in lab.run('admin', 'find', 'T', '--key', 'id-1', status=1)
+        output = lab.run('admin', 'why', 'T', '--key', 'other', status=1)
+        assert 'cannot tell whether' in output and output.count('may be missing') == 1
+        page = shop.fetch('api/messages', {'mode': 'key', 'topic': 'T', 'key': 'id-1'})
+        assert 'the search is incomplete' in page, page
+
+    # For a second, the broken index still has its entries in memory. After that, a search for them fails.
+    check()
+    query = {'topic': 'T', 'key': 'id-1', 'maxNum': 1, 'beginTimestamp': 0, 'endTimestamp': 1 << 50}
+    until('a failed search', lambda: shop.client.ask(QUERY_MESSAGE, **query)[0] == SYSTEM_ERROR)
+    check()
+
+
+def test_a_search_reports_a_damaged_match_and_a_resend_continues(lab):
+    shop = Shop(lab)
+    shop.bury(shop.send('original', UNIQ_KEY='id'))
+    shop.send('intact', UNIQ_KEY='other')
+    shop.server.stop()
+    shop.server.start()
+    with min(shop.server.dir.glob('store/commitlog/0*')).open('r+b') as segment:
+        segment.seek(segment.read(4096).index(b'original'))
+        segment.write(b'O')
+    assert 'may match are damaged' in lab.run('admin', 'find', 'T', '--key', 'id', status=1)
+    assert 'may match are damaged' in lab.run('admin', 'why', 'T', '--key', 'id', status=1)
+    assert 'may match are damaged' in shop.fetch('api/messages', {'mode': 'key', 'topic': 'T', 'key': 'id'})
+    assert 'intact' in lab.run('admin', 'find', 'T', '--key', 'other')
+    assert shop.outcomes('--resend', 'group') == ['resent']
 
 
 def test_a_quota_delays_the_copies_and_keeps_their_order(lab):

@@ -7,10 +7,12 @@
 #define REASON_FIELD "mosaicReason"
 #define REASON_NO_EFFECT "no_effect" /* with SUCCESS: the broker ignores a setting */
 #define REASON_NO_INDEX "no_index"
-/* With SUCCESS or QUERY_NOT_FOUND: a search by key may have missed messages. */
+/* A search by key may have missed messages. The code is SUCCESS or QUERY_NOT_FOUND, or SYSTEM_ERROR
+ * if a read has failed and nothing was found. */
 #define REASON_INDEX_BEHIND "index_behind" /* the index has yet to read a part of the log */
 #define REASON_UNREADABLE "unreadable"     /* the index, a record or the archive */
 #define REASON_RESCUED "rescued"           /* not all rescued messages were searched */
+#define REASON_DAMAGED "damaged"           /* a record that may match, or one that hides others */
 /* With SYSTEM_ERROR: a search by time needs an archive that is still loading, or is busy. */
 #define REASON_NOT_YET "not_yet"
 #define REASON_NO_USERS "no_users"   /* the broker cannot manage users */

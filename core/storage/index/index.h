@@ -71,7 +71,12 @@ void index_trim(struct index *index, uint64_t below);
 #define INDEX_QUERY_MAX 64 /* maxMsgsNumBatch */
 
 /* Whether a query has searched all records that consumers could read when it began. */
-enum index_coverage { INDEX_COVERS_ALL, INDEX_IS_BEHIND, INDEX_HAS_FAILED };
+enum index_coverage {
+	INDEX_COVERS_ALL,
+	INDEX_HAS_GAP, /* since it was opened, the index has skipped a damaged part of the log */
+	INDEX_IS_BEHIND,
+	INDEX_HAS_FAILED
+};
 
 /*
  * Records by key: at most `max` offsets, and the end of the last file. Equal hashes are not told

@@ -26,6 +26,7 @@ static int read_record(struct index *ix)
 		LOG_WARN(ix->log->host, "index_skips", "at=%" PRIu64 " bytes=%" PRIu64, ix->at,
 			 left);
 		ix->at += left;
+		ix->gap_end = ix->at;
 		ix->skip = 0;
 		return 0;
 	}

@@ -78,6 +78,7 @@ struct index {
 	struct index_file *tail; /* takes entries; NULL: the next entry makes one */
 	uint64_t at;             /* records below are in the index */
 	uint32_t skip;           /* keys of the record at `at` that are in */
+	uint64_t gap_end;        /* of the last range that was skipped because of damage, or 0 */
 	struct index_chunk *chunks, **chunks_end, *open_chunk, *free_chunk;
 	uint32_t n_chunks;
 	struct index_finish finish;

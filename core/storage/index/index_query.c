@@ -171,9 +171,9 @@ static enum index_coverage coverage_of(const struct index *ix)
 {
 	if (ix->state == INDEX_BROKEN)
 		return INDEX_HAS_FAILED;
-	return ix->state == INDEX_LIVE || ix->at >= ix->owner.revealed(ix->owner.ctx)
-		       ? INDEX_COVERS_ALL
-		       : INDEX_IS_BEHIND;
+	if (ix->state != INDEX_LIVE && ix->at < ix->owner.revealed(ix->owner.ctx))
+		return INDEX_IS_BEHIND;
+	return ix->gap_end > ix->log->begin ? INDEX_HAS_GAP : INDEX_COVERS_ALL;
 }
 
 int index_query(struct index *ix, struct index_query *q)

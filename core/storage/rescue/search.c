@@ -115,6 +115,7 @@ int rescue_search_step(struct rescue *r, struct rescue_search *s, struct mosaic_
 		return rc;
 	if (rc == 0) {
 		scan(r, s, c);
+		s->has_damage |= !rescue_file_is_whole(&r->list.files[id.slot]);
 		*cost_ns += RECORD_NS * (uint64_t)c->n + id.len / 2; /* and its verification */
 	} else {
 		s->status = rc;

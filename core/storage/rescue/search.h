@@ -25,6 +25,7 @@ struct rescue_search {
 	struct rescue_match matches[RESCUE_MATCHES_MAX + 1]; /* the newest ones, newest first */
 	uint32_t n;
 	int status;         /* 0, or why a file could not be read */
+	bool has_damage;    /* a scanned file lacks records, whose keys are unknown */
 	struct map scanned; /* private: the files */
 };
 

@@ -220,6 +220,10 @@ static void a_damaged_message_is_not_handed_out(void **state)
 	assert_int_equal(f.header.code, RES_SYSTEM_ERROR);
 	assert_int_equal(r.log->bytes.damage.n, 2);
 	assert_true(fake_host_logged(&r.host, "message_damaged"));
+	f = by_key(&r, c, "T", "k", "64", "0", "9223372036854775807", "false");
+	assert_true(slice_is(header_str(&f.header, REASON_FIELD), REASON_DAMAGED));
+	f = by_key(&r, c, "T", "other", "64", "0", "9223372036854775807", "false");
+	assert_null(header_find(&f.header, REASON_FIELD));
 	rig_close(&r);
 }
 
@@ -240,6 +244,8 @@ static void a_slow_disk_is_waited_for_and_a_broken_one_named(void **state)
 		struct fake_frame f =
 			by_key(&r, c, "T", "a", "64", "0", "9223372036854775807", "false");
 		assert_int_equal(f.header.code, code);
+		assert_true(slice_is(header_str(&f.header, REASON_FIELD),
+				     is_broken ? REASON_UNREADABLE : ""));
 		if (!is_broken)
 			assert_string_equal(rig_bodies(&f, out, sizeof(out)), "one");
 		fake_conn_request(c, REQ_VIEW_MESSAGE_BY_ID, NO_BODY, "offset", "0", NULL);

@@ -248,6 +248,20 @@ static void a_search_that_takes_too_long_does_not_deny_the_message(void **)
 	assert_true(f.header.code == RES_SUCCESS && f.body.len > 0);
 }
 
+static void a_search_of_a_damaged_file_does_not_deny_the_message(void **)
+{
+	put(0, "KEYS\1k\2", "one");
+	rescue_all();
+	struct mosaic_doc doc = { .req = { .done = rig_done, .data = &r }, .name = "rescued/0",
+				  .content = (const uint8_t *)"damaged", .len = 7 };
+	assert_true(r.store_ops->doc_save(r.store, &doc) >= 0);
+	fake_host_advance_ms(&r.host, 10000);
+	post_query(c, "k", 64, 0, FOREVER, 0);
+	struct fake_frame f = rig_wait(&r, c);
+	assert_int_equal(f.header.code, RES_QUERY_NOT_FOUND);
+	assert_true(slice_is(header_str(&f.header, REASON_FIELD), REASON_DAMAGED));
+}
+
 static void a_topic_keeps_its_size_when_it_is_rescued(void **)
 {
 	uint64_t before = log_end(r.log);
@@ -272,6 +286,7 @@ int main(void)
 		CASE(a_topic_keeps_its_size_when_it_is_rescued),
 		CASE(many_searches_delay_no_consumer),
 		CASE(a_search_that_takes_too_long_does_not_deny_the_message),
+		CASE(a_search_of_a_damaged_file_does_not_deny_the_message),
 	};
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -350,6 +350,24 @@ static void log_that_had_no_index_gets_one(void **state)
 	world_destroy(w);
 }
 
+static void a_query_reports_the_gap_that_a_damaged_record_leaves(void **)
+{
+	struct world *w = world_create(0, 0);
+	struct index_query q;
+	struct mosaic_read magic = {};
+	send_some(w, 1500);
+	world_close(w);
+	w->shape = (struct index_shape){ 50, 200 };
+	world_open(w);
+	assert_int_equal(commit_log_read(&w->log->bytes, w->at[1200] + 4, 1, &magic), 0);
+	*(uint8_t *)(uintptr_t)magic.ptr ^= 2;
+	commit_log_unpin(&w->log->bytes, &magic);
+	world_follow(w);
+	assert_int_equal(find(w, "1200", &q), 0);
+	assert_int_equal(q.coverage, INDEX_HAS_GAP);
+	world_destroy(w);
+}
+
 static void files_of_another_shape_are_made_again(void **state)
 {
 	struct world *w = world_create(50, 200);
@@ -640,6 +658,7 @@ int main(void)
 		cmocka_unit_test(messages_are_found_by_key_and_time_however_the_clock_is_set),
 		cmocka_unit_test(keys_are_vouched_for_when_their_records_are_durable),
 		cmocka_unit_test(log_that_had_no_index_gets_one),
+		cmocka_unit_test(a_query_reports_the_gap_that_a_damaged_record_leaves),
 		cmocka_unit_test(files_of_another_shape_are_made_again),
 		cmocka_unit_test(crash_costs_only_what_is_newer_than_the_checkpoint),
 		cmocka_unit_test(what_no_checkpoint_knows_is_made_again_after_a_crash),

@@ -182,9 +182,12 @@ static bool query(struct key_search *s, struct key_page *p)
 		p->flaw = "the key index is still reading the commit log; try again later";
 	else if (has_reason(a, rc, REASON_UNREADABLE))
 		p->flaw = "the key index or a message cannot be read; see the broker's log";
-	else if (has_reason(a, rc, REASON_RESCUED) && !s->ignores_rescued)
+	else if (has_reason(a, rc, REASON_RESCUED) && !s->is_lenient)
 		p->flaw = "the broker has not searched all rescued messages; narrow the time "
 			  "range, or read them with \"mosaic consume\"";
+	else if (has_reason(a, rc, REASON_DAMAGED) && !s->is_lenient)
+		p->flaw = "messages that may match are damaged, or follow a damaged one; see the "
+			  "broker's log";
 	p->log_next = answer.number;
 	s->broker->is_silent = rc != 0 && a->code == 0;
 	p->next = strtoll(answer.value, &rest, 10);
@@ -280,7 +283,7 @@ static void search_log_from(struct key_search *s, struct key_page p)
 		has_more = is_ok && turn_page(&p, &has_gap);
 	} while (has_more && (a->search_limit == 0 || map_count(&p.seen) < a->search_limit));
 	map_free(&p.seen);
-	if (!is_ok) {
+	if (!is_ok && !admin_failed_for(a, REASON_UNREADABLE)) {
 		admin_miss(a, s->broker->name,
 			   "this broker's messages may be missing from the output");
 	} else if (p.flaw) {
@@ -493,6 +496,6 @@ bool admin_search(struct admin *a, struct admin_broker *b, const char *topic, co
 		  admin_found_fn found, void *ctx)
 {
 	struct key_search s = { a, topic, key, a->search_from_ms, INT64_MAX,
-				.ignores_rescued = true, .found = found, .ctx = ctx };
+				.is_lenient = true, .found = found, .ctx = ctx };
 	return key_search_broker(&s, b);
 }

@@ -226,7 +226,7 @@ static const struct option_row trace_rows[] = {
 	{ 0 },
 };
 
-/* Unlike admin_search(), it reports that it misses rescued messages. */
+/* Unlike admin_search(), it reports that it misses rescued or damaged messages. */
 static bool search(struct admin *a, struct admin_broker *b, const char *topic, admin_found_fn found,
 		   struct story *s)
 {
