@@ -145,9 +145,9 @@ def test_the_commands_find_rescued_messages_by_key_and_id(lab):
         broker = SmallBroker(lab, 'broker', volume, lambda config: config['broker'].update(index=True, indexSlots=1000, indexEntries=9000))
         broker.leave_backlog()
 
-        def send_order(i):
+        def send_order(i, body=b'order'):
             properties = f'KEYS\1shop\2UNIQ_KEY\1id-{i}\2'
-            until('space', lambda: broker.client.ask(SEND, b'order', b='Payments', e=0, f=0, g=1, h=0, i=properties)[0] == 0)
+            until('space', lambda: broker.client.ask(SEND, body, b='Payments', e=0, f=0, g=1, h=0, i=properties)[0] == 0)
         for i in range(100):
             send_order(i)
         broker.make_dead_letter(len(PAYMENTS))
@@ -174,6 +174,17 @@ def test_the_commands_find_rescued_messages_by_key_and_id(lab):
         broker.flood()
         send_order(101)
         assert sorted(row['id'] for row in find('shop')) == sorted(f'id-{i}' for i in range(102))
+
+        # A damaged match in the commit log does not hide the one in the archive.
+        send_order(100, b'repeated')
+        broker.server.stop()
+        broker.start()
+        segment, = (path for path in (broker.store / 'commitlog').glob('0*') if b'repeated' in path.read_bytes())
+        with segment.open('r+b') as file:
+            file.seek(file.read().index(b'repeated'))
+            file.write(b'R')
+        why = broker.run('admin', 'why', 'Payments', '--key', 'id-100', '--json', status=1)
+        assert len(json.loads(why.stdout)['messages']) == 1 and 'may match are damaged' in why
         broker.server.stop()
 
 

@@ -125,9 +125,10 @@ static bool search_broker(struct why *w, struct admin_broker *b, struct key_sear
 		w->lacks_retries = true;
 		w->partial_broker = b;
 	}
-	if (is_allowed && !is_named && quiet.n_missing > w->admin->n_missing)
+	bool is_missing = quiet.n_missing > w->admin->n_missing;
+	if (is_allowed && is_missing && !is_named)
 		admin_miss(w->admin, b->name, "this broker's messages may be missing");
-	else if (is_allowed && with_archive)
+	if (is_allowed && with_archive && (is_partial || !is_missing))
 		search_archive(w, &s);
 	key_search_free(&s);
 	json_decref(quiet.warnings);
