@@ -135,8 +135,8 @@ static void a_new_slave_does_not_claim_that_a_group_has_no_offset(void **state)
 	world_destroy(w);
 }
 
-/* Its snapshot has the topic, but precedes the group's first commit. */
-static void neither_does_a_new_slave_that_knows_the_topic(void **)
+/* C's snapshot has the topic, but precedes the group's first commit. */
+static void a_new_slave_that_knows_the_topic_awaits_the_offsets(void **)
 {
 	struct world *w = world_create(SYNC_TWO);
 	stop(w, B);
@@ -197,7 +197,7 @@ int main(void)
 		cmocka_unit_test(a_slave_leaves_messages_that_it_has_deleted_to_its_master),
 		cmocka_unit_test(a_slave_that_restarts_in_its_first_copy_reports_no_lowered_offset),
 		cmocka_unit_test(a_new_slave_does_not_claim_that_a_group_has_no_offset),
-		cmocka_unit_test(neither_does_a_new_slave_that_knows_the_topic),
+		cmocka_unit_test(a_new_slave_that_knows_the_topic_awaits_the_offsets),
 		cmocka_unit_test(a_slave_that_drops_one_topic_keeps_the_groups_other_offsets),
 		cmocka_unit_test(a_promoted_slave_reports_no_offset_in_a_deleted_topic),
 	};
