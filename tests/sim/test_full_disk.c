@@ -161,7 +161,7 @@ static int32_t send_other(struct world *w, int n)
 	return send_filler(w, A, "Other");
 }
 
-/* P's leases are in the first segment. Later ones hold a backlog that is too large to be rescued. */
+/* P's leases are in the first segment. Later segments hold a backlog too large to be rescued. */
 static struct world *create_with_backlog_behind_leases(void)
 {
 	struct world *w = create_with_leases();
