@@ -1,6 +1,20 @@
 """Certificates for tests. Needs the openssl program."""
 import subprocess
+import tempfile
+import time
 from pathlib import Path
+
+AUTHORITY = b"""
+[authority]
+database = issued
+new_certs_dir = .
+rand_serial = yes
+default_md = sha256
+copy_extensions = copy
+policy = names
+[names]
+commonName = supplied
+"""
 
 
 class Certificate:
@@ -31,5 +45,11 @@ class Certificate:
         """Returns the text of a copy that `issuer` has signed, and that has expired a day ago."""
         request = subprocess.check_output(['openssl', 'x509', '-x509toreq', '-in', self.pem, '-key', self.key, '-copy_extensions', 'copy',
                                            '-ext', 'basicConstraints,keyUsage'])
-        return subprocess.run(['openssl', 'x509', '-req', '-CA', issuer.pem, '-CAkey', issuer.key, '-set_serial', '1', '-days', '-1',
-                               '-copy_extensions', 'copy'], input=request, check=True, capture_output=True).stdout.decode()
+        start, end = (time.strftime('%Y%m%d%H%M%SZ', time.gmtime(time.time() - days * 86400)) for days in (2, 1))
+        # Only `openssl ca` accepts dates in the past in both OpenSSL 3.0 and 3.5.
+        with tempfile.TemporaryDirectory() as directory:
+            for name, content in ('config', AUTHORITY), ('issued', b''), ('request', request):
+                Path(directory, name).write_bytes(content)
+            return subprocess.run(['openssl', 'ca', '-batch', '-notext', '-config', 'config', '-name', 'authority', '-in', 'request',
+                                   '-cert', issuer.pem.resolve(), '-keyfile', issuer.key.resolve(), '-startdate', start, '-enddate', end],
+                                  cwd=directory, check=True, capture_output=True, text=True).stdout
