@@ -4,6 +4,8 @@ tests/process/run passes a new Lab to each case. After the case, the Lab sends S
 The case fails if a server had exited by itself, if a server exits with a status other than 0, or if a thread has
 raised an exception. A case therefore calls kill() or await_exit() on a server that cannot stop normally.
 """
+import ctypes
+import errno
 import os
 import signal
 import subprocess
@@ -20,6 +22,7 @@ from waiting import Failure, until
 __all__ = ['Failure', 'Lab', 'Skipped', 'skip', 'until']
 
 COMMAND_SECONDS = 120
+SYS_IO_URING_SETUP = 425  # on x86-64 and 64-bit Arm
 
 
 class Skipped(BaseException):
@@ -28,6 +31,12 @@ class Skipped(BaseException):
 
 def skip(reason):
     raise Skipped(reason)
+
+
+def has_io_uring():
+    """A kernel that allows the call rejects only its null pointer."""
+    ctypes.CDLL(None, use_errno=True).syscall(SYS_IO_URING_SETUP, 1, None)
+    return ctypes.get_errno() == errno.EFAULT
 
 
 def merged(defaults, changes):
@@ -121,9 +130,11 @@ class Lab(rig.Lab):
         return [server.config['namesrv']['listen'] for server in self.servers if 'namesrv' in server.config]
 
     def require_plugin(self, name):
-        """Skips the case if the plugin is not built."""
+        """Skips the case if the plugin is not built, or cannot run on this machine."""
         if not (Path(self.mosaic).parent / 'plugins' / f'{name}.so').exists():
             skip(f'{name} is not built')
+        if name == 'store-uring' and not has_io_uring():
+            skip('this machine has no io_uring')
 
     # ---- commands and clients ----
 
