@@ -151,7 +151,8 @@ static bool has_reason(const struct admin *a, int rc, const char *reason)
 }
 
 /* Repeats the request while the index is behind. All searches of a command share that wait. */
-static int ask_index(struct key_search *s, const char *const *fields, struct admin_answer *answer)
+static int ask_index(struct key_search *s, const struct key_page *p, const char *const *fields,
+		     struct admin_answer *answer)
 {
 	struct admin_broker *b = s->broker;
 	for (;; b->n_index_waits++) {
@@ -159,7 +160,7 @@ static int ask_index(struct key_search *s, const char *const *fields, struct adm
 		int rc = admin_ask(s->admin, b->address, REQ_QUERY_MESSAGE, fields, slice(NULL, 0),
 				   answer);
 		bool is_behind = has_reason(s->admin, rc, REASON_INDEX_BEHIND);
-		if (!is_behind)
+		if (!is_behind && p->before == 0) /* a search of the archive bypasses the index */
 			b->n_index_waits = 0;
 		if (!is_behind || b->n_index_waits == INDEX_WAITS)
 			return rc;
@@ -176,7 +177,7 @@ static bool query(struct key_search *s, struct key_page *p)
 	struct key_request request;
 	char *key = slice_dup(s->word), *rest;
 	key_request_init(&request, s->topic, key, p);
-	int rc = ask_index(s, request.fields, &answer);
+	int rc = ask_index(s, p, request.fields, &answer);
 	free(key);
 	if (has_reason(a, rc, REASON_INDEX_BEHIND))
 		p->flaw = "the key index is still reading the commit log; try again later";
