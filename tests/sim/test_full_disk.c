@@ -195,6 +195,7 @@ static void a_slave_keeps_the_messages_at_the_offset_that_it_reports(void **)
 	retention_now(log_retention(w->members[B]->broker->service.log));
 	pass_ms(w, 100);
 	assert_int_equal(ask(w, B, REQ_QUERY_CONSUMER_OFFSET, fields, ""), RES_SUCCESS);
+	assert_true(w->offset == 0 || w->offset == 3);
 	assert_int_equal(pull_at(w, B, w->offset == 3 ? "3" : "0"), RES_SUCCESS);
 	world_destroy(w);
 }
