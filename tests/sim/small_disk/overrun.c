@@ -296,7 +296,7 @@ void overrun_run(struct cluster *c, const struct scenario *sc)
 	watch(&o->watch);
 	c->sim.after_event = check_ledger;
 	c->sim.after_event_ctx = o;
-	/* A group that lags when the topic is created has never read it, and so holds nothing. */
+	/* Creates the topic before any lag, because a group holds only topics that it has read. */
 	(void)producer_send(&r->producer, QUEUE_AUTO);
 	cluster_run(c, WARM_UP_NS);
 	for (int i = 0; goes_on(r) && i < (missed_mechanism(o) ? MOST_EPISODES : EPISODES); i++)

@@ -10,7 +10,7 @@ struct key_search {
 	const char *topic, *key;
 	int64_t from_ms, to_ms; /* store times, both inclusive */
 	bool uses_id_time;      /* the search may end after a match near the time in an ID */
-	bool is_lenient;        /* missing rescued or damaged messages is not reported */
+	bool is_lenient;        /* does not report missed rescued or damaged messages */
 	admin_found_fn found;
 	void *ctx;
 
